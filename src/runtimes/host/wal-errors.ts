@@ -11,8 +11,8 @@ export interface Damage {
 const REMEDY =
   'Put the files back as they were. If they are lost: a store of one can be restored, the whole data directory, from a ' +
   'backup. A member of a cluster can not, neither on a backup nor on an empty directory, as it would break promises ' +
-  'that it no longer remembers, and the others refuse it: keep the others running, and copy their keys ' +
-  "into a new cluster ('coterie copy').";
+  'that it no longer remembers, and the others refuse it: keep the others running, and let a new member take its ' +
+  "place, on another directory, with 'coterie serve --join HOST:PORT --replace NAME'.";
 
 /** Records that were acknowledged can't be read any more. The node must not start: it would forget its promises. */
 export class WalCorruptError extends Error {

@@ -243,7 +243,7 @@ test('damage is reported with its place and with what to do', async () => {
       /"wal\/\d+.wal" at byte 41\d\d: the record's checksum is [0-9a-f]{8}, expected [0-9a-f]{8}/,
     );
     assert.match(error.message, /a store of one can be restored/);
-    assert.match(error.message, /keep the others running, and copy their keys/);
+    assert.match(error.message, /a new member take its place.*'coterie serve --join HOST:PORT --replace NAME'/);
     return true;
   });
 });
