@@ -109,6 +109,25 @@ test('bytes that are no frames end the connection and are counted', async (t) =>
   assert.match(b.lines.join(), /refused a connection: a frame announces/);
 });
 
+test('a stranger who sends other bytes each time does not fill the log, which tells the count', async (t) => {
+  const b = node(t, 'b');
+  const endpoint = await b.transport.listen(LOCAL);
+  for (let byte = 100; byte < 140; byte += 1) {
+    const socket = connect(endpoint);
+    socket.write(new Uint8Array(32).fill(byte));
+    await once(socket, 'close');
+  }
+  assert.equal(b.lines.length, 6);
+  assert.match(b.lines.at(-1) ?? '', /^refused a connection: .* \(32 so far\)$/);
+});
+
+test('the log tells how many malformed messages were dropped', async (t) => {
+  const { a, b } = await pair(t, { accepts: (message) => (message as Note).number === 0 });
+  for (let number = 4; number >= 0; number -= 1) a.send('b', 'p', { number });
+  await b.received(1);
+  assert.equal(b.lines.at(-1), 'refused a malformed message from node "a" (4 so far)');
+});
+
 test('a message above the limit is an error that names it', async (t) => {
   const { a } = await pair(t, { frameBytesMax: 1000 });
   assert.throws(() => a.send('b', 'p', { number: 1, bytes: new Uint8Array(1000) }), {

@@ -304,7 +304,7 @@ export class Transport {
       // bytes that hold nothing
     }
     this.metrics.malformedMessages += 1;
-    this.#logRefusal(`a malformed message from node "${node}"`);
+    this.#logCounted(`a malformed message from node "${node}"`, this.metrics.malformedMessages);
     return null;
   }
 
@@ -313,7 +313,9 @@ export class Transport {
     if (reason instanceof CorruptFrameError) this.metrics.corruptFrames += 1;
     if (this.#accepted.delete(connection)) {
       this.metrics.refusals += 1;
-      if (reason !== null) this.#logRefusal(`a connection: ${reason.message}`);
+      if (reason instanceof CorruptFrameError)
+        this.#logCounted(`a connection: ${reason.message}`, this.metrics.corruptFrames);
+      else if (reason !== null) this.#logRefusal(`a connection: ${reason.message}`);
       return;
     }
     for (const peer of this.#peers.values()) {
@@ -350,6 +352,11 @@ export class Transport {
   #logRefusal(reason: string): void {
     if (reason !== this.#lastRefusal) this.#log(`refused ${reason}`);
     this.#lastRefusal = reason;
+  }
+
+  /** Logs the first refusal of a kind, the second, the fourth and so on, as anybody can send bytes without end. */
+  #logCounted(reason: string, count: number): void {
+    if (Number.isInteger(Math.log2(count))) this.#log(`refused ${reason} (${count} so far)`);
   }
 
   #log(line: string): void {
