@@ -1,21 +1,40 @@
+import { createSocket } from 'node:dgram';
+import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { type Endpoint, formatEndpoint } from '../runtimes/host/endpoint.ts';
 import { checkPort } from './check-port.ts';
 import { CommandFailure } from './command.ts';
 
-/** This machine has this address for whoever is there. */
-export async function addressTowards({ host, port }: Endpoint): Promise<string> {
-  const socket = connect({ host, port });
+const CONNECT_MS_MAX = 5_000;
+
+/** Finds the address from which this machine reaches a member. One that is a member itself needs no answer from there. */
+export async function addressTowards({ host, port }: Endpoint, isMember: boolean): Promise<string> {
+  const socket = connect({ host, port, timeout: CONNECT_MS_MAX });
+  socket.on('timeout', () => socket.destroy(new Error(`no connection within ${CONNECT_MS_MAX} ms`)));
   try {
     await once(socket, 'connect');
     return socket.localAddress ?? '127.0.0.1';
   } catch (cause) {
+    const routed = isMember ? await addressOfRoute({ host, port }).catch(() => null) : null;
+    if (routed !== null) return routed;
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new CommandFailure(`no member answers at ${formatEndpoint({ host, port })}: ${why}`, { cause });
+    throw new CommandFailure(
+      `no member answers at ${formatEndpoint({ host, port })}: ${why}. Name another with --join`,
+      { cause },
+    );
   } finally {
     socket.destroy();
   }
+}
+
+/** Asks the routing table: a UDP socket that connects gets its address, and sends nothing. */
+async function addressOfRoute({ host, port }: Endpoint): Promise<string> {
+  const { address, family } = await lookup(host, { order: 'ipv4first' });
+  await using socket = createSocket(family === 6 ? 'udp6' : 'udp4');
+  socket.connect(port, address);
+  await once(socket, 'connect');
+  return socket.address().address;
 }
 
 /** `up` counts in the same way: here the first member of a machine is, and here each further one. */

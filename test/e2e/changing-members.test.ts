@@ -93,6 +93,21 @@ test('a member that never said where it serves clients is replaced at its addres
   await untilVoters(a.client, 'acd');
 });
 
+test('a member starts again with its --join, though the member that it names is gone', async (t) => {
+  const { nodes, directory, peers } = await threeMembers(t, 'ac');
+  const [a, b] = nodes;
+  assert(a !== undefined && b !== undefined);
+  const place = { name: 'd', client: b.client, calls: b.calls.port };
+  const d = new TestNode(place, join(directory, 'd'), ['--join', a.client, '--replace', 'b', '--peer', peers[1] ?? '']);
+  nodes.push(d);
+  await d.start();
+  await untilVoters(d.client, 'acd');
+  await Promise.all([a.kill(), d.kill()]);
+  await d.start();
+  await using store = connect(d.client, { timeoutMs: 30_000 });
+  await store.put('key', 'value');
+});
+
 test('the one member that is left goes on with all that it had, and no member of the old cluster comes back', async (t) => {
   const { nodes, directory } = await threeMembers(t);
   const [a, b, c] = nodes;

@@ -171,7 +171,7 @@ async function joiningOptionsOf(given: Arguments, typedName: string): Promise<Se
   const through = parseHostPort(given.text('join') ?? '', '--join');
   const directory = given.text('data') ?? `./coterie-data/${typedName || 'joined'}`;
   const advertised = advertisedHost(given);
-  const own = await addressTowards(through);
+  const own = await addressTowards(through, (await ownerOf(directory)) !== null);
   const clientText = given.text('client');
   const client =
     clientText === undefined ? { host: own, port: await freeClientPort(own) } : parseHostPort(clientText, '--client');
