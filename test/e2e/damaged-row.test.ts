@@ -51,9 +51,9 @@ test('a member of a cluster names a damaged row, and receives it from the others
   await using own = connect(damaged.client);
   await assert.rejects(own.get(KEY), {
     code: 'unavailable',
-    message: /key "needle", revision 2: .*storage\/data\.mdb/,
+    message: /key "needle", revision 2: .*storage\//,
   });
-  await damaged.complaint(/found row 7a[0-9a-f]* \(revision 2\) damaged in storage\/data\.mdb/);
+  await damaged.complaint(/found row 7a[0-9a-f]* \(revision 2\) damaged in storage\//);
   await damaged.complaint(/has received all rows/);
   assert.equal(await text(own), NEEDLE);
   assert.equal(await text(own, 'other'), 'whole');
@@ -68,7 +68,7 @@ test('a store of one names a damaged value to whoever needs it, and goes on with
   await store.put(KEY, NEEDLE);
   await store.put('other', 'whole');
   await restartDamaged(node);
-  const isNamed = { code: 'damagedRow', message: /key "needle", revision 2: .*storage\/data\.mdb/ };
+  const isNamed = { code: 'damagedRow', message: /key "needle", revision 2: .*storage\// };
   await assert.rejects(store.get(KEY), isNamed);
   assert.equal(await text(store, 'other'), 'whole');
   await store.compact((await store.status()).revision);
@@ -86,7 +86,7 @@ test('a store of one makes a damaged index again, and says so', async (t) => {
   await store.put('other', 'whole');
   await restartDamaged(node, 'index');
   assert.equal(await text(store), NEEDLE);
-  await node.complaint(/found the index of the keys damaged in storage\/data\.mdb, and has made it again/);
+  await node.complaint(/found the index of the keys damaged in storage\/, and has made it again/);
   assert.equal(await text(store, 'other'), 'whole');
   assert.equal((await store.delete({ prefix: '' })).deleted, 2);
 });

@@ -52,6 +52,10 @@ export interface HostOptions extends PeerOptions {
   readonly openStorage?: (directory: string, onFull: () => void) => StorageEngine;
 }
 
+const START_REMEDY =
+  'Put the data directory back as this node left it, all of it. If a member of a cluster has lost it, let a new member ' +
+  "take its place: 'coterie member replace'";
+
 /** A process found that it can't go on from what its node kept. */
 export class NodeStartError extends Error {
   override readonly name = 'NodeStartError';
@@ -59,7 +63,7 @@ export class NodeStartError extends Error {
 
   constructor(cause: Error, { node, directory }: HostOptions) {
     const where = directory === null ? '' : ` on what is in "${directory}"`;
-    const remedy = directory === null ? '' : '. Put the data directory back as this node left it, all of it';
+    const remedy = directory === null ? '' : `. ${START_REMEDY}`;
     super(`node "${node}" can not start${where}: ${cause.message}${remedy}`, { cause });
   }
 }

@@ -22,10 +22,9 @@ export class StorageOpenError extends Error {
   constructor(directory: string, cause: unknown) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     super(
-      `cannot open the storage in "${directory}": ${reason}. If its files are damaged, restore the data directory`,
-      {
-        cause,
-      },
+      `cannot open the storage in "${directory}": ${reason}. If its files are damaged, restore the data directory ` +
+        "of a store of one; in a cluster, let a new member take this one's place: 'coterie member replace'",
+      { cause },
     );
   }
 }

@@ -188,7 +188,7 @@ function damagedRow(key: string): DamagedRowError {
   const name = `${JSON.stringify(key.slice(0, ROW_NAME_MAX))} (${Buffer.from(key, 'latin1').toString('hex')})`;
   return new DamagedRowError(
     key,
-    `the storage is damaged: the checksum of row ${name} in storage/data.mdb is wrong. Where no other member has the row, the ` +
+    `the storage is damaged: the checksum of row ${name} in storage/ is wrong. Where no other member has the row, the ` +
       'whole data directory can be restored from a backup',
   );
 }

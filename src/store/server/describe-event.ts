@@ -18,8 +18,8 @@ export function describeEvent(
       return 'lags: the log of the others does not reach back to where it is, so it receives their rows';
     case 'damaged':
       if (event.row.startsWith(INDEX))
-        return 'found the index of the keys damaged in storage/data.mdb, and has made it again from the rows: look at the disk';
-      return `found row ${describeRow(event.row)} damaged in storage/data.mdb, and receives it from the others`;
+        return 'found the index of the keys damaged in storage/, and has made it again from the rows: look at the disk';
+      return `found row ${describeRow(event.row)} damaged in storage/, and receives it from the others`;
     case 'caughtUp':
       return 'has received all rows that it lacked, and goes on with the log';
     case 'members':
