@@ -253,6 +253,21 @@ export const spec = { invariants: { any: () => null } };`);
     );
   });
 
+  it('says what an invariant has to return, as sim does, if it returns true or nothing', async () => {
+    for (const answer of ['true', 'undefined']) {
+      const file = join(directory, `returns-${answer}.mjs`);
+      await writeFile(
+        file,
+        `export { nodes } from '${new URL(`../../${NAIVE}`, import.meta.url)}';
+export const spec = { invariants: { fine: () => ${answer} } };`,
+      );
+      for (const command of ['check', 'sim']) {
+        const { stdout } = await runRecorded([command, file]);
+        assert.match(stdout, new RegExp(`it returned ${answer}, but has to return null if it holds`));
+      }
+    }
+  });
+
   it('searches depth first, best first and at random, and tells a run without needless steps', async () => {
     const file = await module(COUNTER);
     for (const how of [['dfs'], ['best-first'], ['walk', '--seed', '7']]) {

@@ -1,4 +1,5 @@
 import type { Address } from './address.ts';
+import { print } from './data/print.ts';
 import type { AnyProcess } from './process.ts';
 
 /**
@@ -32,6 +33,12 @@ export type Invariant = (world: World) => string | null;
 
 /** Says what is wrong with one step from a world to the next; null if nothing is. */
 export type StepInvariant = (before: World, after: World) => string | null;
+
+/** Puts into words what an invariant returned in place of null. Node checks no types, so it may be a boolean. */
+export function describeReason(reason: unknown): string {
+  if (typeof reason === 'string') return reason;
+  return `it returned ${print(reason)}, but has to return null if it holds, and else a string that says what is wrong`;
+}
 
 /** Tells whether a protocol exists to reach a world: this *sometimes* keeps an *always* from being vacuous. */
 export type Goal = (world: World) => boolean;

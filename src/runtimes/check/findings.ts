@@ -1,4 +1,4 @@
-import { framesOf } from '../../kernel/index.ts';
+import { describeReason, framesOf } from '../../kernel/index.ts';
 import { DeclarationError } from './declaration-error.ts';
 import type { Model, Run } from './model.ts';
 import type { Options } from './options.ts';
@@ -148,7 +148,7 @@ function firstFailing<About extends readonly unknown[]>(
       const reason = check(...about);
       if (reason === null) continue;
       checks.delete(property);
-      return { property, reason };
+      return { property, reason: describeReason(reason) };
     } catch (error) {
       checks.delete(property);
       return { property, error };

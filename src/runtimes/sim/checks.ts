@@ -1,3 +1,4 @@
+import { describeReason } from '../../kernel/index.ts';
 import type { SimulationOptions } from './options.ts';
 import type { SimulatedWorld, WorldBefore } from './world.ts';
 
@@ -51,5 +52,5 @@ function ask(name: string, check: () => string | null, violated: Violated): void
   } catch (error) {
     return violated(name, `it cannot be told, as '${name}' threw: ${String(error)}`, error);
   }
-  if (what !== null) violated(name, what);
+  if (what !== null) violated(name, describeReason(what));
 }
