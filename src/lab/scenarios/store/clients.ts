@@ -68,8 +68,11 @@ type ClientMessage = Ask | Replace | Call | Query | CallOutcome | ReplicaOutput;
 /** A gateway may go down with its node: so much longer than a call may take, its outcome is waited for. */
 const GRACE_MS = 1_000;
 
+/** A refusal takes next to no time, so a client that insists waits this long before it asks again. */
+const REFUSED_PAUSE_MS = 50;
+
 /** Holds all clients of a store: each asks one thing after the other of some node's gateway, and looks at the answer. */
-export class StoreClients extends Process<ClientMessage, 'giveUp', never, Attempt> {
+export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, Attempt> {
   readonly options: ClientsOptions;
   nodes: NodeId[];
   backlog: Map<string, Ask[]> = new Map();
@@ -117,7 +120,8 @@ export class StoreClients extends Process<ClientMessage, 'giveUp', never, Attemp
     }
   }
 
-  override onTimer(): void {
+  override onTimer(timer: 'giveUp' | Ask): void {
+    if (timer !== 'giveUp') return this.act(timer);
     for (const [id, { invokeAt }] of this.pending) {
       if (this.now() < invokeAt + this.patienceMs) break;
       this.onOutcome({ type: 'unknownOutcome', id });
@@ -178,6 +182,8 @@ export class StoreClients extends Process<ClientMessage, 'giveUp', never, Attemp
     else if (pending.ask !== null) this.onFailure(pending, outcome.type === 'unknownOutcome');
     const { ask, client } = pending;
     if (ask === null) return;
+    const isRefused = outcome.type === 'unavailable' && outcome.reason !== 'noLeader';
+    if (ask.insists && isRefused) return this.setTimer(ask, REFUSED_PAUSE_MS);
     this.busy.delete(client);
     const next = this.backlog.get(client)?.shift();
     if (ask.insists && outcome.type !== 'answered') this.act(ask);
