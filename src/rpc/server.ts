@@ -15,7 +15,7 @@ export interface RpcServerOptions {
   readonly services: readonly ServiceDefinition[];
   /** The clients agreed to this; `DEFAULT_AGREEMENT` says the rest. */
   readonly agreement?: Partial<protocol.Agreement>;
-  /** For calls under way and for answers that are remembered. Default 64 MiB. */
+  /** Calls under way and remembered answers take no more than this. Default 64 MiB. */
   readonly cacheBytesMax?: number;
   /** The server shares this key with the clients, to authenticate datagrams. */
   readonly key?: Uint8Array;

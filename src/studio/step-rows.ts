@@ -97,7 +97,7 @@ export function writeTitles(run: Searched, from: number, hasTime: () => boolean)
   return row < count ? row : null;
 }
 
-/** What a step is in a few words, for where there is little room. */
+/** Describes a step in a few words, for where there is little room. */
 export interface Brief {
   readonly node: NodeId | null;
   readonly what: string;

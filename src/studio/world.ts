@@ -44,7 +44,7 @@ export function stepped(
   return { steps, after: taken.type === 'failure' ? null : model.next(before, taken) };
 }
 
-/** The same, when the node's clock shows another time. */
+/** Returns the same state and action, but the node's clock shows another time. */
 function atTime({ cache }: StudioModel, state: WorldState, action: Action, nowMs: number): [WorldState, Action] {
   if (action.type === 'drop' || action.type === 'cut') return [state, action];
   const { index, event, chosen } = happeningOf(action);

@@ -20,7 +20,7 @@ export type Hit =
   /** The message is this row of the timeline's flights. */
   | { readonly type: 'message'; readonly flight: number };
 
-/** What is known of a run besides its steps. */
+/** Holds what is known of a run besides its steps. */
 export interface Remarks {
   readonly violations?: readonly { readonly at: number; readonly property: string }[];
   /** So many of the runs that go on from this moment end in something wrong, from 0 to 1. */
@@ -46,7 +46,7 @@ export interface Watched {
   readonly changes: readonly { readonly at: number; readonly value: number | string }[];
 }
 
-/** Where things stand on the canvas. */
+/** Says where things stand on the canvas. */
 export interface Frame {
   readonly left: number;
   readonly right: number;

@@ -24,7 +24,7 @@ const HEAD = 7;
 /** Room for the dots at both ends. */
 const GAP = 6;
 
-/** By relation to where one is. */
+/** The opacity depends on the relation to the current step. */
 const OPACITY = [0.22, 0.6, 1];
 
 /** The flights that can be seen among these rows are among those from the first to before the last. */
@@ -106,7 +106,7 @@ export function drawChain(
   return layer.shapes();
 }
 
-/** How far apart steps are on average. */
+/** Returns how far apart steps are on average. */
 export function meanGap({ places }: Chart): number {
   return ((places.at(-1) ?? 0) - (places[0] ?? 0)) / Math.max(places.length, 1);
 }

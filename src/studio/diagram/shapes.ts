@@ -1,4 +1,4 @@
-/** What a picture is made of. Coordinates stand in a row, so that thousands of lines are one shape and one stroke. */
+/** A picture is made of shapes. Coordinates stand in a row, so that thousands of lines are one shape and one stroke. */
 export type Shape =
   /** x1, y1, x2, y2 of one line after another. */
   | {

@@ -7,7 +7,7 @@ import { faded, type Shape } from './shapes.ts';
 import { inkOf } from './theme.ts';
 
 const RADIUS = 5;
-/** By relation to where one is. */
+/** The opacity depends on the relation to the current step. */
 const OPACITY = [0.35, 0.75, 1];
 
 /** Draws each lane: dotted while its node is down, hatched while it is cut off, and thick while it has a role. */

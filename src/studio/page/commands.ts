@@ -5,7 +5,7 @@ import { type Sign, sign } from './signs.ts';
 
 /** Whatever can be done has a key, a button that names it, and a line in the list of keys. */
 export interface Command {
-  /** As `KeyboardEvent.key` tells it, after `Shift+` if that is held. */
+  /** Names the key as `KeyboardEvent.key` does, after `Shift+` if that is held. */
   readonly key: string;
   readonly does: string;
   readonly sign: Sign;
