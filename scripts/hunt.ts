@@ -1,11 +1,13 @@
 /**
- * Runs seeds of the whole store under every fault at once until the time is up, or one fails.
+ * Runs seeds of the whole store under every fault at once, and of the fuzzers of its ports, until the time is up, or one fails.
  *
  *   npm run hunt -- --minutes 60          seeds from a random one on
+ *   npm run hunt -- --fuzz                the fuzzers alone
  *   npm run -s coterie -- sim everything --seed 259   one seed again, made smaller and told
  */
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
+import { fuzz } from '../test/fuzz/fuzzers.ts';
 import { everything } from '../test/simulation/shipped.ts';
 
 const REPORT_EVERY_MS = 5_000;
@@ -14,16 +16,31 @@ const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '10' },
     from: { type: 'string' },
+    fuzz: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
 
-if (values.help) console.log('npm run hunt -- [--minutes N] [--from SEED] [--json]');
-else hunt(Number(values.minutes), values.from === undefined ? randomInt(2 ** 31) : wholeNumber('from', values.from));
-
-function hunt(minutes: number, from: number): void {
+if (values.help) console.log('npm run hunt -- [--minutes N] [--from SEED] [--fuzz] [--json]');
+else {
+  const minutes = Number(values.minutes);
   if (!(minutes > 0)) throw new RangeError(`--minutes takes a number above 0: got ${values.minutes}`);
+  const from = values.from === undefined ? randomInt(2 ** 31) : wholeNumber('from', values.from);
+  await (values.fuzz ? fuzzAlone : hunt)(minutes, from);
+}
+
+async function fuzzAlone(minutes: number, from: number): Promise<void> {
+  const untilMs = performance.now() + minutes * 60_000;
+  const outcomes = new Map<string, number>();
+  let seeds = 0;
+  for (; performance.now() < untilMs; seeds += 1) await fuzz(from + seeds, outcomes);
+  if (values.json) return console.log(JSON.stringify({ from, seeds, outcomes: Object.fromEntries(outcomes) }));
+  for (const [outcome, count] of [...outcomes].sort()) console.log(`${String(count).padStart(9)}  ${outcome}`);
+  console.log(`${seeds} seeds from ${from} on did no harm`);
+}
+
+async function hunt(minutes: number, from: number): Promise<void> {
   const trial = everything();
   const startedAt = performance.now();
   const sums = { seeds: 0, simulatedMs: 0, operations: 0 };
@@ -39,6 +56,7 @@ function hunt(minutes: number, from: number): void {
       process.exitCode = 1;
       return;
     }
+    await fuzz(seed);
     if (performance.now() < reportAt) continue;
     report(seed, sums, performance.now() - startedAt);
     reportAt = performance.now() + REPORT_EVERY_MS;

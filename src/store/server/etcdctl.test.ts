@@ -127,6 +127,13 @@ test('etcdctl is told what is refused and what is not served, in one line', { sk
   await assert.rejects(etcdctl('auth', 'disable'), /coterie: \/etcdserverpb\.Auth\/AuthDisable is not served/);
 });
 
+test('etcdctl is served with an http:// endpoint, which it sends as the authority', { skip }, async (t) => {
+  const endpoint = `http://${(await start(t)).address}`;
+  for (const command of ['status', 'hashkv']) {
+    assert((await run(['--endpoints', endpoint, 'endpoint', command])).startsWith(`${endpoint}, `));
+  }
+});
+
 test('etcdctl sees the status, the health and the members', { skip }, async (t) => {
   const { etcdctl, address } = await start(t);
   await etcdctl('put', 'k', 'v');

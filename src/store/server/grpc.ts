@@ -1,16 +1,28 @@
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { gunzipSync, inflateSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import { WRAP_BYTES } from '../api/codec.ts';
-import { Connection, type Listener, type Stream } from './http2/connection.ts';
-import { encodeHeaders } from './http2/headers.ts';
+import { type Account, Accounts } from './http2/accounts.ts';
+import { Connection } from './http2/connection.ts';
+import { encodeHeaders, type Headers } from './http2/headers.ts';
+import type { Listener, Stream } from './http2/stream.ts';
 import { Failure } from './status.ts';
 
 /** A larger message is not even read. One between `REQUEST_BYTES_MAX` and this is refused with etcd's own text. */
 const MESSAGE_BYTES_MAX = 2 * 1024 * 1024;
-/** Messages that are on their way in may take so much memory together; short ones do not count. */
+/** Messages that are on their way in on a connection may take so much memory together; short ones do not count. */
 const ARRIVING_BYTES_MAX = 256 * 1024 * 1024;
 const SHORT_BYTES_MAX = 64 * 1024;
+/** A call takes about so much memory besides its headers and messages. */
+const CALL_BYTES = 2_048;
+/** A longer answer has waited for room of its own (turns.ts), and may be longer than all that callers may hold. */
+const COUNTED_BYTES_MAX = 64 * 1024 * 1024;
+/** To inflate so much is as wasteful as a frame that asks nothing. */
+const INFLATED_BYTES_PER_FRAME = 32 * 1024;
+const DECOMPRESSORS = new Map([
+  ['gzip', gunzipSync],
+  ['deflate', inflateSync],
+]);
 const MESSAGE_HEAD_BYTES = 5;
 /** Shorter messages are one frame with their heads. */
 const JOINED_BYTES_MAX = 4_096;
@@ -35,9 +47,11 @@ const NO_ROOM = new Failure(
 
 type Method = (call: Call) => void;
 
-/** All callers together may fill so much with messages that are not whole yet. */
-interface Arriving {
-  bytes: number;
+export interface GrpcLimits {
+  /** More are closed at once, so that the log and the other members still get a file descriptor. */
+  readonly connectionsMax?: number;
+  /** All calls together hold so much memory: headers, requests, and answers that are not taken yet. */
+  readonly heldBytesMax?: number;
 }
 
 /**
@@ -46,27 +60,35 @@ interface Arriving {
  */
 export class GrpcServer {
   readonly #methods = new Map<string, Method>();
-  readonly #connections = new Set<Connection>();
-  readonly #arriving: Arriving = { bytes: 0 };
+  readonly #accounts: Accounts;
+  readonly #connectionsMax: number;
+
+  constructor({ connectionsMax = 16_384, heldBytesMax = 1024 ** 3 }: GrpcLimits = {}) {
+    this.#connectionsMax = connectionsMax;
+    this.#accounts = new Accounts(heldBytesMax);
+  }
 
   /** Does nothing for a path that is served already. */
   register(path: string, method: Method): void {
     if (!this.#methods.has(path)) this.#methods.set(path, method);
   }
 
-  serve(socket: Socket): void {
-    const connection = new Connection(socket, (stream, headers) => this.#accept(stream, headers));
-    this.#connections.add(connection);
-    socket.once('close', () => this.#connections.delete(connection));
+  serve(socket: Duplex): void {
+    const { all } = this.#accounts;
+    if (all.size >= this.#connectionsMax) return void socket.destroy();
+    const connection = new Connection(socket, (stream, headers) => this.#accept(stream, headers, account));
+    const account = this.#accounts.open(connection);
+    socket.once('close', () => all.delete(account));
   }
 
   /** Each connection ends after its last call. */
   end(): void {
-    for (const connection of this.#connections) connection.end();
+    for (const { connection } of this.#accounts.all) connection.end();
   }
 
-  #accept(stream: Stream, headers: ReadonlyMap<string, string>): void {
-    const call = new Call(stream, headers, this.#arriving);
+  #accept(stream: Stream, headers: Headers, account: Account): void {
+    const call = new Call(stream, headers, account);
+    if (call.isClosed) return; // it was one too many
     const path = headers.get(':path') ?? '';
     const method = this.#methods.get(path);
     if (!headers.get('content-type')?.startsWith('application/grpc')) stream.end(NOT_GRPC);
@@ -77,7 +99,7 @@ export class GrpcServer {
 
 /** A server sees a call so: messages come and go, and a status stands at the end. */
 export class Call implements Listener {
-  readonly headers: ReadonlyMap<string, string>;
+  readonly headers: Headers;
   /** The caller's patience ends at this `Date.now()`. */
   readonly deadline: number;
   /** Is given each message of the caller's, with `WRAP_BYTES` of its own memory in front of it. */
@@ -89,26 +111,31 @@ export class Call implements Listener {
   onOver: () => void = () => undefined;
   readonly #stream: Stream;
   readonly #timer: NodeJS.Timeout | null = null;
-  readonly #arriving: Arriving;
-  /** So much of it is for this call's message. */
+  readonly #account: Account;
+  /** The account has so much for this call, and so much of it for a large message that is arriving. */
+  #held = 0;
   #reserved = 0;
+  /** The last message is as long: the method may have kept it. */
+  #keptBytes = 0;
+  #uncountedBytes = 0;
   #hasAnswered = false;
   /** So much of the head of the next message is here: whether it is compressed, and its length. */
   #headBytes = 0;
   #isCompressed = false;
   #length = 0;
   /** Holds the message that is arriving. */
-  #parts: Buffer[] = [];
+  #message: Buffer | null = null;
   #missing = 0;
 
-  constructor(stream: Stream, headers: ReadonlyMap<string, string>, arriving: Arriving) {
+  constructor(stream: Stream, headers: Headers, account: Account) {
     this.#stream = stream;
-    this.#arriving = arriving;
+    this.#account = account;
     stream.listener = this;
     this.headers = headers;
     const timeoutMs = timeoutOf(headers.get('grpc-timeout'));
     this.deadline = Date.now() + timeoutMs;
-    if (timeoutMs <= TIMEOUT_MS_MAX) this.#timer = setTimeout(() => this.end(TOO_LATE), timeoutMs);
+    if (timeoutMs <= TIMEOUT_MS_MAX) this.#timer = setTimeout(() => this.#expire(), timeoutMs);
+    this.#count();
   }
 
   get isClosed(): boolean {
@@ -131,11 +158,18 @@ export class Call implements Listener {
     this.sendHeaders();
     let length = 0;
     for (const part of parts) length += part.length;
-    const head = Buffer.alloc(MESSAGE_HEAD_BYTES); // the first byte says that nothing is compressed
-    head.writeUInt32BE(length, 1);
-    if (length <= JOINED_BYTES_MAX) return this.#stream.write(Buffer.concat([head, ...parts]));
-    this.#stream.write(head);
-    for (const part of parts) this.#stream.write(part);
+    const isJoined = length <= JOINED_BYTES_MAX;
+    const first = Buffer.allocUnsafe(MESSAGE_HEAD_BYTES + (isJoined ? length : 0));
+    first[0] = 0; // nothing is compressed
+    let at = first.writeUInt32BE(length, 1);
+    for (const part of isJoined ? parts : []) {
+      first.set(part, at);
+      at += part.length;
+    }
+    this.#stream.write(first);
+    if (!isJoined) for (const part of parts) this.#stream.write(part);
+    if (length > COUNTED_BYTES_MAX) this.#uncountedBytes = length;
+    this.#count();
   }
 
   /** Ends the call, well or with a failure; whatever comes after that is left out. */
@@ -159,14 +193,20 @@ export class Call implements Listener {
   onClosed(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#reserve(0);
+    this.#count();
     this.onOver();
   }
 
+  onTaken(): void {
+    this.#count();
+    this.onDrain();
+  }
+
   onData(bytes: Buffer): void {
-    for (let at = 0; !this.isClosed; ) {
+    for (let at = 0; this.#stream.isOpen; ) {
       while (this.#headBytes < MESSAGE_HEAD_BYTES) {
-        const byte = bytes[at];
-        if (byte === undefined) return;
+        if (at === bytes.length) return;
+        const byte = bytes[at] ?? 0;
         if (this.#headBytes === 0) this.#isCompressed = byte === 1;
         else this.#length = this.#length * 256 + byte;
         this.#headBytes += 1;
@@ -175,57 +215,78 @@ export class Call implements Listener {
       }
       if (this.#length > MESSAGE_BYTES_MAX) return this.end(tooLarge(this.#length));
       if (this.#length > SHORT_BYTES_MAX && !this.#reserve(this.#length)) return this.end(NO_ROOM);
-      const part = bytes.subarray(at, at + this.#missing);
-      this.#parts.push(part);
-      this.#missing -= part.length;
-      at += part.length;
+      const message = this.#message ?? this.#allocate(this.#length);
+      const copied = bytes.copy(message, this.#length - this.#missing, at);
+      this.#missing -= copied;
+      at += copied;
+      this.#message = this.#missing > 0 ? message : null;
       if (this.#missing > 0) return;
-      const message = joined(this.#parts);
-      this.#parts = [];
       this.#reserve(0);
       this.#headBytes = 0;
       this.#length = 0;
-      this.#deliver(message, this.#isCompressed);
+      const plain = this.#isCompressed ? this.#decompress(message) : message;
+      if (plain instanceof Failure) return this.end(plain);
+      // Thousands of messages fit into a frame.
+      if (at < bytes.length) this.#account.connection.work(1);
+      if (this.#stream.isOpen) this.onMessage(plain);
     }
   }
 
   /** Takes room for a message of so many bytes, in the place of what was taken before; false if there is none. */
   #reserve(bytes: number): boolean {
     const more = bytes - this.#reserved;
-    if (more > 0 && this.#arriving.bytes + more > ARRIVING_BYTES_MAX) return false;
-    this.#arriving.bytes += more;
+    if (more > 0 && this.#account.arrivingBytes + more > ARRIVING_BYTES_MAX) return false;
+    this.#account.arrivingBytes += more;
     this.#reserved = bytes;
     return true;
   }
 
-  #deliver(message: Buffer, isCompressed: boolean): void {
-    if (!isCompressed) return this.onMessage(message);
+  /** A message gets memory of its own, as who keeps a part of it is to keep no more. */
+  #allocate(length: number): Buffer {
+    this.#keptBytes = length;
+    this.#count();
+    return Buffer.allocUnsafe(WRAP_BYTES + length).subarray(WRAP_BYTES);
+  }
+
+  #decompress(message: Buffer): Buffer | Failure {
     const encoding = this.headers.get('grpc-encoding') ?? 'identity';
-    const decompress = { gzip: gunzipSync, deflate: inflateSync }[encoding];
+    const decompress = DECOMPRESSORS.get(encoding);
     if (decompress === undefined) {
-      return this.end(
-        new Failure(status.UNIMPLEMENTED, `a message is compressed by '${encoding}', which is not known here`),
-      );
+      return new Failure(status.UNIMPLEMENTED, `a message is compressed by '${encoding}', which is not known here`);
     }
+    let length = MESSAGE_BYTES_MAX;
     try {
-      this.onMessage(joined([decompress(message, { maxOutputLength: MESSAGE_BYTES_MAX })]));
+      const inflated = decompress(message, { maxOutputLength: MESSAGE_BYTES_MAX });
+      length = inflated.length;
+      const plain = this.#allocate(length);
+      plain.set(inflated);
+      return plain;
     } catch (error) {
       const isLong = error instanceof RangeError;
-      this.end(isLong ? tooLarge(MESSAGE_BYTES_MAX + 1) : new Failure(status.INTERNAL, 'cannot decompress a message'));
+      return isLong ? tooLarge(MESSAGE_BYTES_MAX + 1) : new Failure(status.INTERNAL, 'cannot decompress a message');
+    } finally {
+      this.#account.connection.waste(Math.floor(length / INFLATED_BYTES_PER_FRAME));
     }
+  }
+
+  /** A deadline gives a request up as a reset does, and costs the same ("MadeYouReset"). */
+  #expire(): void {
+    this.end(TOO_LATE);
+    this.#account.connection.waste(1);
+  }
+
+  #count(): void {
+    const unsent = Math.max(0, this.#stream.heldBytes - this.#uncountedBytes);
+    const before = this.#held;
+    this.#held = this.isClosed ? 0 : CALL_BYTES + this.headers.bytes + this.#keptBytes + unsent;
+    this.#account.hold(this.#held - before);
   }
 }
 
-/** Joins them in memory of its own, as who keeps a part of a message is to keep no more. */
-function joined(parts: readonly Buffer[]): Buffer {
-  return Buffer.concat([ROOM_IN_FRONT, ...parts]).subarray(WRAP_BYTES);
-}
-
-const ROOM_IN_FRONT = Buffer.alloc(WRAP_BYTES);
-
 /** Returns infinity for a caller that sets no deadline. */
 function timeoutOf(header: string | undefined): number {
-  const [, number, unit = ''] = /^(\d{1,8})([HMSmun])$/.exec(header ?? '') ?? [];
+  if (header === undefined) return Number.POSITIVE_INFINITY;
+  const [, number, unit = ''] = /^(\d{1,8})([HMSmun])$/.exec(header) ?? [];
   return number === undefined ? Number.POSITIVE_INFINITY : Number(number) * (TIMEOUT_UNIT_MS[unit] ?? 1);
 }
 

@@ -1,14 +1,22 @@
+import { status } from '@grpc/grpc-js';
 import { type LeaseKeepAliveRequest, leaseService } from '../api/lease_pb.ts';
 import { WireError } from '../api/wire.ts';
 import { isRefused } from '../machine/refusal.ts';
 import { Signature } from './header.ts';
-import { errorFailure, type Failure, refusalFailure } from './status.ts';
+import { errorFailure, Failure, refusalFailure } from './status.ts';
 import { type FrontDoor, type OpenCall, read } from './unary.ts';
+
+/** So many renewals may wait, of all streams together: they are asked for faster than they are made. */
+const WAITING_MAX = 200_000;
+/** A stream with no more than these is not the one to blame. */
+const FEW = 16;
+const TOO_MANY = new Failure(status.RESOURCE_EXHAUSTED, 'etcdserver: too many requests');
 
 /** Serves the one method of etcd's Lease service that is a stream: a client keeps all its leases alive by one. */
 export function serveKeepAlive(door: FrontDoor): void {
   const { path, request, response } = leaseService.leaseKeepAlive;
   const signature = new Signature(door.member);
+  let waitingInAll = 0;
 
   door.server.register(path, (call) => {
     const abort = new AbortController();
@@ -22,21 +30,44 @@ export function serveKeepAlive(door: FrontDoor): void {
       door.open.delete(open);
       abort.abort();
     };
-    const keepAlive = async (asked: LeaseKeepAliveRequest | WireError): Promise<void> => {
-      if (abort.signal.aborted) return;
-      if (asked instanceof WireError) throw asked;
-      const answer = await door.member.call(asked, { signal: abort.signal });
-      if (isRefused(answer)) fail(refusalFailure(answer));
-      else call.write(response.encode(signature.under(answer)));
+    const waiting: LeaseKeepAliveRequest[] = [];
+    let unanswered = 0;
+    let isHeard = false;
+    const endIfDone = (): void => {
+      if (isHeard && unanswered === 0 && door.open.delete(open)) call.end();
     };
-    let last = Promise.resolve(); // answers come in the order of the questions
-    const next = (work: () => Promise<void> | void): void => {
-      last = last.then(work).catch((error) => fail(errorFailure(error, door.member.status().leader !== null)));
+    const keepAlive = async (asked: LeaseKeepAliveRequest): Promise<void> => {
+      try {
+        const answer = await door.member.call(asked, { signal: abort.signal });
+        if (isRefused(answer)) fail(refusalFailure(answer));
+        else call.write(response.encode(signature.under(answer)));
+      } catch (error) {
+        fail(errorFailure(error, door.member.status().leader !== null));
+      }
     };
-    call.onMessage = (message) => next(() => keepAlive(read(request, message)));
-    call.onEnd = () =>
-      next(() => {
-        if (door.open.delete(open)) call.end();
-      });
+    // Answers come in the order of the questions.
+    const answerAll = async (): Promise<void> => {
+      while (waiting.length > 0) {
+        for (const asked of waiting.splice(0)) {
+          if (!abort.signal.aborted) await keepAlive(asked);
+          unanswered -= 1;
+          waitingInAll -= 1;
+        }
+      }
+      endIfDone();
+    };
+    call.onMessage = (message) => {
+      const asked = read(request, message);
+      if (asked instanceof WireError) return fail(errorFailure(asked, true));
+      if (waitingInAll >= WAITING_MAX && unanswered > FEW) return fail(TOO_MANY);
+      waiting.push(asked);
+      waitingInAll += 1;
+      unanswered += 1;
+      if (unanswered === 1) void answerAll();
+    };
+    call.onEnd = () => {
+      isHeard = true;
+      endIfDone();
+    };
   });
 }

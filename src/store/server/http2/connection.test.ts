@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type ClientHttp2Session, connect } from 'node:http2';
-import { type AddressInfo, connect as connectSocket, createServer, type Socket } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { Random } from '../../../kernel/index.ts';
-import { Connection, type Stream } from './connection.ts';
+import { Connection } from './connection.ts';
 import { encodeHeaders } from './headers.ts';
+import type { Stream } from './stream.ts';
 
 const OK = encodeHeaders([[':status', '200']]);
 const TRAILERS = encodeHeaders([['last', 'yes']]);
@@ -20,7 +20,7 @@ async function serve(t: TestContext, answer: Answer, pieceBytes = Number.POSITIV
     stream.listener = {
       onData: (bytes) => void parts.push(Buffer.from(bytes)),
       onEnd: () => answer(stream, headers, Buffer.concat(parts)),
-      onDrain: () => undefined,
+      onTaken: () => undefined,
       onClosed: () => undefined,
     };
   };
@@ -117,81 +117,4 @@ test('an answer that waits for its caller ends as it was to end', async (t) => {
   };
   const session = dial(t, await serve(t, answer), 1_000);
   assert.deepEqual(await ask(session, {}, Buffer.alloc(0)), { body: long, trailers: 'yes' });
-});
-
-test('a caller who asks for acknowledgements and takes none is cut off', async (t) => {
-  const socket = connectSocket(await serve(t, () => undefined), '127.0.0.1');
-  socket.on('error', () => undefined);
-  const closed = new Promise((resolve) => socket.on('close', resolve));
-  socket.pause();
-  socket.write(Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'));
-  const pings = Buffer.concat(
-    Array.from({ length: 10_000 }, () => Buffer.from('0000080600000000000102030405060708', 'hex')),
-  );
-  const more = (): void => {
-    while (!socket.destroyed && socket.write(pings));
-  };
-  socket.on('drain', more);
-  more();
-  await closed;
-});
-
-const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-
-function frame(type: number, flags: number, id: number, content: Buffer): Buffer {
-  const head = Buffer.alloc(9);
-  head.writeUIntBE(content.length, 0, 3);
-  head[3] = type;
-  head[4] = flags;
-  head.writeUInt32BE(id, 5);
-  return Buffer.concat([head, content]);
-}
-
-/** Sends bytes, and resolves with what came back when the server has ended the connection. */
-async function send(port: number, bytes: Buffer): Promise<Buffer> {
-  const socket = connectSocket(port, '127.0.0.1');
-  socket.on('error', () => undefined);
-  const parts: Buffer[] = [];
-  socket.on('data', (part: Buffer) => parts.push(part));
-  const closed = new Promise((resolve) => socket.on('close', resolve));
-  socket.end(bytes);
-  await closed;
-  return Buffer.concat(parts);
-}
-
-test('a caller who gives up request after request is cut off, and told to calm down', async (t) => {
-  let served = 0;
-  const port = await serve(t, () => {
-    served += 1;
-  });
-  const headers = encodeHeaders([[':method', 'POST']]);
-  const reset = Buffer.from([0, 0, 0, 8]);
-  const requests = Array.from({ length: 5_000 }, (_, index) => {
-    return Buffer.concat([frame(1, 5, 2 * index + 1, headers), frame(3, 0, 2 * index + 1, reset)]);
-  });
-  const answer = await send(port, Buffer.concat([PREFACE, frame(4, 0, 0, Buffer.alloc(0)), ...requests]));
-  assert.ok(answer.subarray(-4).equals(Buffer.from([0, 0, 0, 0xb])), 'the last thing said is: enhance your calm');
-  assert.ok(served < 1_100, `${served} requests were served`);
-});
-
-test('whatever comes ends no more than its own connection', async (t) => {
-  const port = await serve(t, (stream) => {
-    stream.sendHeaders(OK);
-    stream.end(TRAILERS);
-  });
-  const random = new Random('strangers at the front door');
-  const bytes = (length: number): Buffer => Buffer.from(Array.from({ length }, () => random.integer(256)));
-  for (let caller = 0; caller < 300; caller += 1) {
-    const frames = Array.from({ length: random.integer(20) }, () => {
-      const content = random.chance(0.3)
-        ? encodeHeaders([
-            [':path', '/'],
-            ['x', 'y'],
-          ])
-        : bytes(random.integer(40));
-      return frame(random.integer(11), random.integer(64), random.integer(6), content);
-    });
-    await send(port, Buffer.concat([random.chance(0.95) ? PREFACE : bytes(24), ...frames]));
-  }
-  assert.equal((await ask(dial(t, port), {}, Buffer.alloc(0))).trailers, 'yes');
 });

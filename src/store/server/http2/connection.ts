@@ -1,9 +1,46 @@
-import type { Socket } from 'node:net';
-import { HeaderReader, ProtocolError } from './headers.ts';
+import type { Duplex } from 'node:stream';
+import {
+  ACK,
+  CANCEL,
+  CONTINUATION,
+  DATA,
+  END_HEADERS,
+  END_STREAM,
+  excess,
+  FLOW_CONTROL_ERROR,
+  FRAME_BYTES_MAX,
+  FRAME_HEAD_BYTES,
+  FRAME_SIZE_ERROR,
+  frame,
+  frameHead,
+  GOAWAY,
+  goAway,
+  HEADER_TABLE_SIZE,
+  HEADERS,
+  INITIAL_WINDOW_SIZE,
+  MAX_CONCURRENT_STREAMS,
+  MAX_FRAME_SIZE,
+  misplaced,
+  NO_ERROR,
+  NOTHING,
+  numberFrame,
+  PADDED,
+  PING,
+  PREFACE,
+  PRIORITY,
+  PROTOCOL_ERROR,
+  ProtocolError,
+  PUSH_PROMISE,
+  REFUSED_STREAM,
+  RST_STREAM,
+  SETTINGS,
+  STREAM_CLOSED,
+  unpadded,
+  WINDOW_UPDATE,
+} from './frames.ts';
+import { HeaderReader, type Headers, NO_TABLE } from './headers.ts';
+import { type Carrier, Stream } from './stream.ts';
 
-const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-const FRAME_HEAD_BYTES = 9;
-const FRAME_BYTES_MAX = 16_384;
 const HEADERS_BYTES_MAX = 64 * 1024;
 const HEADERS_PARTS_MAX = 64;
 const DEFAULT_WINDOW = 65_535;
@@ -13,53 +50,29 @@ const STREAM_WINDOW = 4 * 1024 * 1024;
 const CONNECTION_WINDOW = 32 * 1024 * 1024;
 /** More than this is not given to a socket that has yet to send it. */
 const UNSENT_BYTES_MAX = 1024 * 1024;
-/** A caller who asks on and on for acknowledgements, and takes none, is cut off. */
+/** A caller who asks on and on, and takes nothing, is cut off. */
 const UNTAKEN_BYTES_MAX = 4 * UNSENT_BYTES_MAX;
 const JOINED_BYTES_MAX = 32 * 1024;
 /** So many requests may be open on a connection at once. */
 const STREAMS_MAX = 10_000;
-/** A caller may give up so many requests more than it lets end: else it makes us work for nobody ("rapid reset"). */
-const GIVEN_UP_MAX = 1_000;
-
-const DATA = 0x0;
-const HEADERS = 0x1;
-const RST_STREAM = 0x3;
-const SETTINGS = 0x4;
-const PUSH_PROMISE = 0x5;
-const PING = 0x6;
-const GOAWAY = 0x7;
-const WINDOW_UPDATE = 0x8;
-const CONTINUATION = 0x9;
-
-const END_STREAM = 0x1;
-const ACK = 0x1;
-const END_HEADERS = 0x4;
-const PADDED = 0x8;
-const PRIORITY = 0x20;
-
-const MAX_CONCURRENT_STREAMS = 0x3;
-const INITIAL_WINDOW_SIZE = 0x4;
-const MAX_FRAME_SIZE = 0x5;
-
-const NO_ERROR = 0x0;
-const PROTOCOL_ERROR = 0x1;
-const FLOW_CONTROL_ERROR = 0x3;
-const FRAME_SIZE_ERROR = 0x6;
-const ENHANCE_YOUR_CALM = 0xb;
-
-const NOTHING = Buffer.alloc(0);
-
-/** Whoever serves a stream hears of it so. */
-export interface Listener {
-  /** The bytes stay as they are, and with them a larger piece of memory. */
-  onData(bytes: Buffer): void;
-  /** The caller has said everything. */
-  onEnd(): void;
-  /** What was to be sent is under way, as far as the caller takes it. */
-  onDrain(): void;
-  /** The stream is over: answered, or the caller wants no more. */
-  onClosed(): void;
-}
+const SETTINGS_MAX = 32;
+/**
+ * Most attacks are floods of what is allowed and leads to no answer: requests given up, pings, settings, priorities, empty frames,
+ * windows of a byte. One account pays for all such waste, and whoever overdraws it is cut off. It is enough for all open
+ * requests to be late and then cancelled.
+ */
+const CREDIT_MAX = 2 * STREAMS_MAX + 1_000;
+const CREDIT_PER_SECOND = 2_000;
+/** Go's client follows a frame of an answer with a ping and two window updates, and others with a reset. */
+const CREDIT_PER_DATA = 4;
+/** A window that lets less of an answer through is waste. */
+const DRIBBLE_BYTES = 128;
+/** After so many frames everybody else has a turn, heartbeats first of all: Node would read 2 MiB of a socket in one. */
+const FRAMES_PER_TURN = 512;
+/** The greeting, a frame, or a block of headers may take so long to arrive. */
+const ARRIVAL_SECONDS_MAX = 30;
+/** A whole answer waits so long for its caller to take more of it. */
+const STALL_SECONDS_MAX = 60;
 
 interface HeadersUnderWay {
   readonly id: number;
@@ -69,9 +82,9 @@ interface HeadersUnderWay {
 }
 
 /** The server's end of an HTTP/2 connection (RFC 9113). Each stream is a request of the caller's. */
-export class Connection {
-  readonly #socket: Socket;
-  readonly #onStream: (stream: Stream, headers: ReadonlyMap<string, string>) => void;
+export class Connection implements Carrier {
+  readonly #socket: Duplex;
+  readonly #onStream: (stream: Stream, headers: Headers) => void;
   readonly #headers = new HeaderReader();
   readonly #streams = new Map<number, Stream>();
   /** These have something to send, each a frame in turn. */
@@ -81,24 +94,31 @@ export class Connection {
   #frameBytesMax = FRAME_BYTES_MAX;
   #received = 0; // since the caller was last told that it may send on
   #rest: Buffer = NOTHING;
+  #beforeHeaders: Buffer = NOTHING;
   #isGreeted = false;
   #underWay: HeadersUnderWay | null = null;
   #data: { readonly stream: Stream | undefined; readonly isLast: boolean; left: number } | null = null;
   #lastStream = 0;
-  #givenUp = 0;
+  #credit = CREDIT_MAX;
+  #turnFrames = 0;
+  #arrivalSeconds = 0;
   #isEnding = false;
   #isBroken = false;
   #out: Uint8Array[] = [];
   #outBytes = 0;
 
   /** @param onStream  sets the stream's listener */
-  constructor(socket: Socket, onStream: (stream: Stream, headers: ReadonlyMap<string, string>) => void) {
+  constructor(socket: Duplex, onStream: (stream: Stream, headers: Headers) => void) {
     this.#socket = socket;
     this.#onStream = onStream;
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));
     socket.on('drain', () => this.#sendOn());
     socket.on('error', () => undefined); // it closes
-    socket.on('close', () => this.#close());
+    const seconds = setInterval(() => this.#onSecond(), 1_000).unref();
+    socket.on('close', () => {
+      clearInterval(seconds);
+      this.#close();
+    });
     socket.resume(); // who has accepted it may have read its beginning, and put it back
     const settings = Buffer.alloc(12);
     settings.writeUInt16BE(INITIAL_WINDOW_SIZE, 0);
@@ -117,8 +137,50 @@ export class Connection {
     this.#endIfIdle();
   }
 
+  /** Ends at once. The caller is told why, if it takes anything. */
+  cutOff(error: ProtocolError): void {
+    if (this.#isBroken) return;
+    this.#write(goAway(this.#lastStream, error.reason, error.message));
+    this.#flush();
+    if (this.#socket.writableLength > UNSENT_BYTES_MAX) this.#socket.destroy();
+    else this.#socket.end(() => this.#socket.destroy());
+    this.#close();
+  }
+
+  /** Counts work towards the end of this connection's turn. */
+  work(frames: number): void {
+    this.#turnFrames += frames;
+  }
+
+  /** Charges the caller for work that leads to no answer, as much as for so many frames. */
+  waste(frames: number): void {
+    this.#credit -= frames;
+    this.work(frames);
+    if (this.#credit < 0) this.cutOff(excess('too much is sent that leads to no answer'));
+  }
+
+  #earn(frames: number): void {
+    this.#credit = Math.min(CREDIT_MAX, this.#credit + frames);
+  }
+
+  /** Seconds are counted, and no clock is read: a pause of this process is not the caller's fault. */
+  #onSecond(): void {
+    if (this.#isBroken) return void this.#socket.destroy();
+    this.#earn(CREDIT_PER_SECOND);
+    if (!this.#isGreeted || this.#rest.length > 0 || this.#data !== null || this.#underWay !== null)
+      this.#arrivalSeconds += 1;
+    if (this.#arrivalSeconds > ARRIVAL_SECONDS_MAX) return this.cutOff(excess('a frame takes too long to arrive'));
+    for (const stream of this.#streams.values()) {
+      if (stream.trailers !== null) stream.stalledSeconds += 1;
+      if (stream.stalledSeconds <= STALL_SECONDS_MAX) continue;
+      this.#write(numberFrame(RST_STREAM, stream.id, CANCEL));
+      this.#forget(stream);
+    }
+  }
+
   #close(): void {
-    for (const stream of [...this.#streams.values()]) this.forget(stream);
+    this.#isBroken = true;
+    for (const stream of this.#streams.values()) this.#forget(stream);
   }
 
   #endIfIdle(): void {
@@ -132,28 +194,30 @@ export class Connection {
   #receive(chunk: Buffer): void {
     if (this.#isBroken) return;
     try {
-      const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
-      this.#rest = bytes.subarray(this.#readFrames(bytes));
+      const bytes = joined(this.#rest, chunk);
+      const end = this.#readFrames(bytes);
+      this.#rest = end === bytes.length ? NOTHING : bytes.subarray(end);
+      if (this.#socket.writableLength > UNTAKEN_BYTES_MAX) throw excess('what is sent is not taken');
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#break(error.reason);
+      this.cutOff(error);
     }
+    if (this.#turnFrames >= FRAMES_PER_TURN && !this.#socket.isPaused()) this.#awaitTurn();
   }
 
-  /** The caller is told why, if it takes anything. */
-  #break(reason: number): void {
-    this.#isBroken = true;
-    this.#write(goAway(this.#lastStream, reason));
-    this.#flush();
-    if (this.#socket.writableLength > UNSENT_BYTES_MAX) this.#socket.destroy();
-    else this.#socket.destroySoon();
-    this.#close();
+  #awaitTurn(): void {
+    this.#socket.pause();
+    setImmediate(() => {
+      this.#turnFrames = 0;
+      this.#socket.resume();
+      this.#receive(NOTHING);
+    });
   }
 
   /** Returns where the first frame begins that is not there yet. Data are given on as they come. */
   #readFrames(bytes: Buffer): number {
     let at = this.#isGreeted ? 0 : this.#readPreface(bytes);
-    while (this.#isGreeted && at < bytes.length) {
+    while (this.#isGreeted && !this.#isBroken && at < bytes.length && this.#turnFrames < FRAMES_PER_TURN) {
       if (this.#data !== null) {
         at += this.#readData(this.#data, bytes.subarray(at, at + this.#data.left));
         continue;
@@ -172,6 +236,8 @@ export class Connection {
       if (contentAt + length > bytes.length) break;
       this.#onFrame(type, flags, id, bytes.subarray(contentAt, contentAt + length));
       at = contentAt + length;
+      this.#turnFrames += 1 + (length >> 8);
+      if (this.#underWay === null) this.#arrivalSeconds = 0;
     }
     return at;
   }
@@ -186,7 +252,13 @@ export class Connection {
 
   #beginData(id: number, length: number, isLast: boolean): void {
     if (id === 0 || id > this.#lastStream || this.#underWay !== null) throw misplaced('data');
-    this.#data = { stream: this.#streams.get(id), isLast, left: length };
+    const stream = this.#streams.get(id);
+    if (stream?.isHeard) throw new ProtocolError('data follow the end of a request', STREAM_CLOSED);
+    // The rest of a large request that was refused is under way, and no waste.
+    if (stream === undefined ? length < DRIBBLE_BYTES : length === 0 && !isLast) this.waste(1);
+    this.#turnFrames += 1;
+    this.#arrivalSeconds = 0;
+    this.#data = { stream, isLast, left: length };
     if (length === 0) this.#readData(this.#data, NOTHING);
   }
 
@@ -219,10 +291,12 @@ export class Connection {
 
   #onFrame(type: number, flags: number, id: number, content: Buffer): void {
     if (this.#underWay !== null && type !== CONTINUATION) throw misplaced('a frame among headers');
+    if (type !== DATA && type !== HEADERS) this.waste(1);
+    if (id !== 0 && (type === SETTINGS || type === PING || type === GOAWAY)) throw misplaced('a stream');
     switch (type) {
       case DATA: {
         const data = unpadded(content, flags);
-        this.#acknowledge(undefined, content.length - data.length);
+        this.#acknowledge(this.#streams.get(id), content.length - data.length);
         this.#beginData(id, data.length, (flags & END_STREAM) !== 0);
         if (this.#data !== null) this.#readData(this.#data, data);
         return;
@@ -239,17 +313,16 @@ export class Connection {
         underWay.parts.push(content);
         underWay.bytes += content.length;
         if (underWay.bytes > HEADERS_BYTES_MAX || underWay.parts.length > HEADERS_PARTS_MAX) {
-          throw new ProtocolError('the headers are too long', ENHANCE_YOUR_CALM);
+          throw excess('the headers are too long');
         }
         return this.#readHeaders(underWay, flags);
       }
       case RST_STREAM: {
         if (id === 0 || id > this.#lastStream) throw misplaced('a reset');
+        if (content.length !== 4) throw new ProtocolError('a reset has 4 bytes', FRAME_SIZE_ERROR);
         const stream = this.#streams.get(id);
-        if (stream === undefined) return;
-        this.#givenUp += 1;
-        if (this.#givenUp > GIVEN_UP_MAX) throw new ProtocolError('too many requests are given up', ENHANCE_YOUR_CALM);
-        return this.forget(stream);
+        if (stream !== undefined) this.#forget(stream);
+        return;
       }
       case SETTINGS:
         if ((flags & ACK) === 0) this.#onSettings(content);
@@ -258,7 +331,7 @@ export class Connection {
         throw misplaced('a promise');
       case PING:
         if (content.length !== 8) throw new ProtocolError('a ping has 8 bytes', FRAME_SIZE_ERROR);
-        if ((flags & ACK) === 0) this.#acknowledgeBy(frame(PING, ACK, 0, content));
+        if ((flags & ACK) === 0) this.#write(frame(PING, ACK, 0, content));
         return;
       case WINDOW_UPDATE:
         return this.#onWindowUpdate(id, content);
@@ -272,12 +345,15 @@ export class Connection {
     this.#underWay = null;
     const headers = this.#headers.read(parts.length === 1 && parts[0] !== undefined ? parts[0] : Buffer.concat(parts));
     const known = this.#streams.get(id);
+    if (known !== undefined && (known.isHeard || !isLast)) throw misplaced('a block of headers');
     if (known !== undefined) return known.receiveEnd(); // trailers
     if (id % 2 === 0) throw misplaced('a stream of the server');
-    if (id <= this.#lastStream) return; // trailers of a call that is over
+    if (id <= this.#lastStream) return this.waste(1); // trailers of a call that is over
     this.#lastStream = id;
-    const isRefused = this.#isEnding || this.#streams.size === STREAMS_MAX;
-    if (isRefused) return this.#write(numberFrame(RST_STREAM, id, REFUSED_STREAM));
+    if (this.#isEnding || this.#isBroken || this.#streams.size === STREAMS_MAX) {
+      this.#write(numberFrame(RST_STREAM, id, REFUSED_STREAM));
+      return this.waste(1);
+    }
     const stream = new Stream(this, id, this.#streamWindow);
     this.#streams.set(id, stream);
     this.#onStream(stream, headers);
@@ -286,28 +362,29 @@ export class Connection {
 
   #onSettings(content: Buffer): void {
     if (content.length % 6 !== 0) throw new ProtocolError('settings have 6 bytes each', FRAME_SIZE_ERROR);
+    if (content.length > 6 * SETTINGS_MAX) throw excess('there are too many settings');
     for (let at = 0; at < content.length; at += 6) {
       const value = content.readUInt32BE(at + 2);
       const setting = content.readUInt16BE(at);
-      if (setting === INITIAL_WINDOW_SIZE) {
-        if (value > WINDOW_MAX) throw new ProtocolError('a window is too large', FLOW_CONTROL_ERROR);
-        for (const stream of this.#streams.values()) stream.window += value - this.#streamWindow;
-        this.#streamWindow = value;
-      } else if (setting === MAX_FRAME_SIZE) {
+      if (setting === INITIAL_WINDOW_SIZE) this.#resizeWindows(value);
+      else if (setting === HEADER_TABLE_SIZE) this.#beforeHeaders = NO_TABLE;
+      else if (setting === MAX_FRAME_SIZE) {
         if (value < FRAME_BYTES_MAX) throw new ProtocolError('frames are too small', PROTOCOL_ERROR);
         this.#frameBytesMax = Math.min(value, 4 * FRAME_BYTES_MAX);
       }
     }
-    this.#acknowledgeBy(frame(SETTINGS, ACK, 0, NOTHING));
-    for (const stream of this.#streams.values()) if (stream.hasMore) this.#sending.add(stream);
+    this.#write(frame(SETTINGS, ACK, 0, NOTHING));
     this.#sendOn();
   }
 
-  #acknowledgeBy(bytes: Buffer): void {
-    if (this.#socket.writableLength + this.#outBytes > UNTAKEN_BYTES_MAX) {
-      throw new ProtocolError('acknowledgements are not taken', ENHANCE_YOUR_CALM);
+  #resizeWindows(bytes: number): void {
+    if (bytes > WINDOW_MAX) throw new ProtocolError('a window is too large', FLOW_CONTROL_ERROR);
+    this.waste(this.#streams.size >> 5); // one frame makes work for every stream
+    for (const stream of this.#streams.values()) {
+      stream.window += bytes - this.#streamWindow;
+      if (stream.hasData) this.#sending.add(stream);
     }
-    this.#write(bytes);
+    this.#streamWindow = bytes;
   }
 
   #onWindowUpdate(id: number, content: Buffer): void {
@@ -318,7 +395,7 @@ export class Connection {
     else if (stream === undefined) return;
     else {
       stream.window += more;
-      if (stream.hasMore) this.#sending.add(stream);
+      if (stream.hasData) this.#sending.add(stream);
     }
     if (more === 0 || this.#window > WINDOW_MAX || (stream?.window ?? 0) > WINDOW_MAX) {
       throw new ProtocolError('a window grows by nothing, or too much', FLOW_CONTROL_ERROR);
@@ -329,46 +406,54 @@ export class Connection {
   // ---------------------------------------------------------------------------------------------------- sending
 
   writeHeaders(id: number, block: Buffer, isLast: boolean): void {
-    this.#write(frame(HEADERS, END_HEADERS | (isLast ? END_STREAM : 0), id, block));
+    this.#write(frame(HEADERS, END_HEADERS | (isLast ? END_STREAM : 0), id, joined(this.#beforeHeaders, block)));
+    this.#beforeHeaders = NOTHING;
   }
 
-  /** Sends what a stream has, as far as the caller takes it. */
   send(stream: Stream): void {
-    this.#sending.add(stream);
+    if (!stream.hasData) return this.#finish(stream);
+    if (this.#sending.size === 0 && this.#hasRoom) this.#sendFrame(stream);
+    else this.#sending.add(stream);
     this.#sendOn();
+  }
+
+  get #hasRoom(): boolean {
+    return this.#window > 0 && this.#socket.writableLength + this.#outBytes <= UNSENT_BYTES_MAX;
   }
 
   /** Sends a frame of each stream in turn, so that short answers need not wait for long ones. */
   #sendOn(): void {
     for (const stream of this.#sending) {
-      if (this.#socket.writableLength + this.#outBytes > UNSENT_BYTES_MAX) return;
-      const room = Math.min(this.#window, stream.window, this.#frameBytesMax);
-      if (this.#window <= 0 && stream.hasData) continue; // until the caller takes more of anything
+      if (!this.#hasRoom) return;
       this.#sending.delete(stream);
-      if (room <= 0 && stream.hasData) continue; // until the caller takes more of it
-      const data = stream.take(room);
-      if (data !== null) {
-        this.#window -= data.length;
-        this.#write(frameHead(DATA, 0, stream.id, data.length));
-        this.#write(data);
-      }
-      if (stream.hasMore) this.#sending.add(stream);
+      this.#sendFrame(stream);
     }
   }
 
-  /** Ends a stream of which everything is sent. A caller that has not said everything need not go on. */
-  finish(stream: Stream, isHeard: boolean): void {
-    this.#givenUp = Math.max(0, this.#givenUp - 1);
-    if (!isHeard) this.#write(numberFrame(RST_STREAM, stream.id, NO_ERROR));
-    this.forget(stream);
+  #sendFrame(stream: Stream): void {
+    const room = Math.min(this.#window, stream.window, this.#frameBytesMax);
+    if (room <= 0) return; // until the caller takes more of it
+    const data = stream.take(room);
+    this.#window -= data.length;
+    this.#write(frameHead(DATA, 0, stream.id, data.length));
+    this.#write(data);
+    if (room >= DRIBBLE_BYTES) {
+      this.#earn(CREDIT_PER_DATA);
+      stream.stalledSeconds = 0;
+    } else this.waste(1);
+    if (stream.hasData) this.#sending.add(stream);
+    else this.#finish(stream);
   }
 
-  reset(stream: Stream, reason: number): void {
-    this.#write(numberFrame(RST_STREAM, stream.id, reason));
-    this.forget(stream);
+  /** Ends a stream of which all data are sent, if it is to end. A caller that has not said everything need not go on. */
+  #finish(stream: Stream): void {
+    if (stream.trailers === null) return;
+    this.writeHeaders(stream.id, stream.trailers, true);
+    if (!stream.isHeard) this.#write(numberFrame(RST_STREAM, stream.id, NO_ERROR));
+    this.#forget(stream);
   }
 
-  forget(stream: Stream): void {
+  #forget(stream: Stream): void {
     if (!this.#streams.delete(stream.id)) return;
     this.#sending.delete(stream);
     stream.close();
@@ -397,146 +482,7 @@ export class Connection {
   }
 }
 
-const REFUSED_STREAM = 0x7;
-const HIGH_WATER_BYTES = 64 * 1024;
-
-/** One request and its answer. */
-export class Stream {
-  readonly id: number;
-  readonly #connection: Connection;
-  listener: Listener | null = null;
-  /** So many bytes more may be sent. */
-  window: number;
-  received = 0;
-  #queue: Uint8Array[] = [];
-  #queuedBytes = 0;
-  #trailers: Buffer | null = null;
-  #isHeard = false;
-  #isClosed = false;
-
-  constructor(connection: Connection, id: number, window: number) {
-    this.#connection = connection;
-    this.id = id;
-    this.window = window;
-  }
-
-  get isClosed(): boolean {
-    return this.#isClosed;
-  }
-
-  /** More waits than should: `onDrain` tells when it does no more. */
-  get needsDrain(): boolean {
-    return this.#queuedBytes > HIGH_WATER_BYTES;
-  }
-
-  sendHeaders(block: Buffer): void {
-    if (!this.#isClosed) this.#connection.writeHeaders(this.id, block, false);
-  }
-
-  /** Sends bytes, which must not change any more. */
-  write(bytes: Uint8Array): void {
-    if (this.#isClosed || this.#trailers !== null || bytes.length === 0) return;
-    this.#queue.push(bytes);
-    this.#queuedBytes += bytes.length;
-    this.#connection.send(this);
-  }
-
-  /** Ends the stream, with last headers, behind all that was written. */
-  end(trailers: Buffer): void {
-    if (this.#isClosed || this.#trailers !== null) return;
-    this.#trailers = trailers;
-    this.#connection.send(this);
-  }
-
-  // ------------------------------------------------------------------------------------------- for the connection
-
-  get hasData(): boolean {
-    return this.#queue.length > 0;
-  }
-
-  get hasMore(): boolean {
-    return this.hasData || (this.#trailers !== null && !this.#isClosed);
-  }
-
-  /** Takes the next data, of so many bytes at most; without any, ends if it is to. */
-  take(bytesMax: number): Uint8Array | null {
-    const [first] = this.#queue;
-    if (first === undefined) {
-      if (this.#trailers !== null) {
-        this.#connection.writeHeaders(this.id, this.#trailers, true);
-        this.#connection.finish(this, this.#isHeard);
-      }
-      return null;
-    }
-    const data = first.length <= bytesMax ? first : first.subarray(0, bytesMax);
-    if (data === first) this.#queue.shift();
-    else this.#queue[0] = first.subarray(bytesMax);
-    const didNeedDrain = this.needsDrain;
-    this.#queuedBytes -= data.length;
-    this.window -= data.length;
-    if (didNeedDrain && !this.needsDrain) process.nextTick(() => this.listener?.onDrain());
-    return data;
-  }
-
-  receive(bytes: Buffer): void {
-    this.listener?.onData(bytes);
-  }
-
-  receiveEnd(): void {
-    if (this.#isHeard) return;
-    this.#isHeard = true;
-    this.listener?.onEnd();
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    this.#queue = [];
-    this.#queuedBytes = 0;
-    this.listener?.onClosed();
-  }
-}
-
-function misplaced(what: string): ProtocolError {
-  return new ProtocolError(`${what} has no place here`, PROTOCOL_ERROR);
-}
-
-function unpadded(content: Buffer, flags: number): Buffer {
-  if ((flags & PADDED) === 0) return content;
-  const end = content.length - (content[0] ?? 0);
-  if (end < 1) throw new ProtocolError('a frame is all padding', PROTOCOL_ERROR);
-  return content.subarray(1, end);
-}
-
-function frameHead(type: number, flags: number, id: number, length: number): Buffer {
-  const head = Buffer.allocUnsafe(FRAME_HEAD_BYTES);
-  writeHead(head, type, flags, id, length);
-  return head;
-}
-
-function frame(type: number, flags: number, id: number, content: Buffer): Buffer {
-  const bytes = Buffer.allocUnsafe(FRAME_HEAD_BYTES + content.length);
-  writeHead(bytes, type, flags, id, content.length);
-  bytes.set(content, FRAME_HEAD_BYTES);
-  return bytes;
-}
-
-function writeHead(target: Buffer, type: number, flags: number, id: number, length: number): void {
-  target.writeUIntBE(length, 0, 3);
-  target[3] = type;
-  target[4] = flags;
-  target.writeUInt32BE(id, 5);
-}
-
-function numberFrame(type: number, id: number, number: number): Buffer {
-  const bytes = frameHead(type, 0, id, 4);
-  const content = Buffer.allocUnsafe(4);
-  content.writeUInt32BE(number);
-  return Buffer.concat([bytes, content]);
-}
-
-function goAway(lastStream: number, reason: number): Buffer {
-  const content = Buffer.allocUnsafe(8);
-  content.writeUInt32BE(lastStream, 0);
-  content.writeUInt32BE(reason, 4);
-  return frame(GOAWAY, 0, 0, content);
+function joined(first: Buffer, second: Buffer): Buffer {
+  if (first.length === 0) return second;
+  return second.length === 0 ? first : Buffer.concat([first, second]);
 }

@@ -1,18 +1,5 @@
+import { COMPRESSION_ERROR, ENHANCE_YOUR_CALM, NOTHING, ProtocolError } from './frames.ts';
 import { decodeHuffman } from './huffman.ts';
-
-/** A connection breaks the rules, and ends. */
-export class ProtocolError extends Error {
-  /** RFC 9113, section 7, lists the reasons. */
-  readonly reason: number;
-
-  constructor(message: string, reason: number) {
-    super(message);
-    this.reason = reason;
-  }
-}
-
-const COMPRESSION_ERROR = 0x9;
-const ENHANCE_YOUR_CALM = 0xb;
 
 type Field = readonly [name: string, value: string];
 
@@ -47,21 +34,29 @@ const FIELD_BYTES = 32; // besides name and value, as RFC 7541 counts
 /** A few bytes can stand for many: a block says no more than this. */
 const BLOCK_BYTES_MAX = 64 * 1024;
 
+export class Headers extends Map<string, string> {
+  /** Counts them as RFC 7541 does. */
+  bytes = 0;
+}
+
 /** Reads the headers of one connection, which refer to earlier ones (HPACK, RFC 7541). */
 export class HeaderReader {
   /** The latest one is the last. */
   readonly #known: Field[] = [];
   #knownBytes = 0;
   #bytesMax = TABLE_BYTES_MAX;
-  #block: Buffer = Buffer.alloc(0);
+  #block: Buffer = NOTHING;
+  /** The last block said this, and left the table as it was: a caller mostly says the same again. */
+  #repeatable: Headers | null = null;
   #at = 0;
 
   /** @throws ProtocolError */
-  read(block: Buffer): Map<string, string> {
+  read(block: Buffer): Headers {
+    if (this.#repeatable !== null && block.equals(this.#block)) return this.#repeatable;
     this.#block = block;
     this.#at = 0;
-    const headers = new Map<string, string>();
-    let bytes = 0;
+    const headers = new Headers();
+    this.#repeatable = headers;
     while (this.#at < block.length) {
       const first = block[this.#at] ?? 0;
       if ((first & 0xe0) === 0x20) {
@@ -69,8 +64,8 @@ export class HeaderReader {
         continue;
       }
       const [name, value] = first >= 0x80 ? this.#field(this.#number(7)) : this.#literal(first);
-      bytes += FIELD_BYTES + name.length + value.length;
-      if (bytes > BLOCK_BYTES_MAX) throw new ProtocolError('the headers are too long', ENHANCE_YOUR_CALM);
+      headers.bytes += FIELD_BYTES + name.length + value.length;
+      if (headers.bytes > BLOCK_BYTES_MAX) throw new ProtocolError('the headers are too long', ENHANCE_YOUR_CALM);
       const before = headers.get(name);
       headers.set(name, before === undefined ? value : `${before},${value}`);
     }
@@ -99,6 +94,7 @@ export class HeaderReader {
   }
 
   #evict(): void {
+    this.#repeatable = null;
     while (this.#knownBytes > this.#bytesMax) {
       const oldest = this.#known.shift();
       if (oldest !== undefined) this.#knownBytes -= sizeOf(oldest);
@@ -150,6 +146,9 @@ function unreadable(what: string): ProtocolError {
 function sizeOf([name, value]: Field): number {
   return FIELD_BYTES + name.length + value.length;
 }
+
+/** Says that the writer keeps no table. A reader that has made its own smaller must hear of it (RFC 7541, 4.2). */
+export const NO_TABLE: Buffer = Buffer.from([0x20]);
 
 /** Writes headers without a reference to earlier ones. Names are in lower case; all characters are below U+0100. */
 export function encodeHeaders(headers: Iterable<Field>): Buffer {

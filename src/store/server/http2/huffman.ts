@@ -43,7 +43,8 @@ for (let bits = 1; bits <= BITS_MAX; bits += 1) {
 
 /** Returns null if the bytes are no text in this code. */
 export function decodeHuffman(bytes: Uint8Array): string | null {
-  let text = '';
+  const text = Buffer.allocUnsafe(2 * bytes.length); // no code has fewer than five bits
+  let end = 0;
   let code = 0;
   let length = 0;
   for (const byte of bytes) {
@@ -54,12 +55,13 @@ export function decodeHuffman(bytes: Uint8Array): string | null {
       if (place < (COUNT[length] ?? 0)) {
         const character = CHARACTERS[(PLACE[length] ?? 0) + place] ?? END;
         if (character === END) return null;
-        text += String.fromCharCode(character);
+        text[end] = character;
+        end += 1;
         code = 0;
         length = 0;
       } else if (length === BITS_MAX) return null;
     }
   }
   // The last byte is filled up with the beginning of the longest code: ones.
-  return length < 8 && code === 2 ** length - 1 ? text : null;
+  return length < 8 && code === 2 ** length - 1 ? text.toString('latin1', 0, end) : null;
 }

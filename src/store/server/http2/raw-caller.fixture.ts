@@ -1,0 +1,80 @@
+import { Duplex } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
+import { END_HEADERS, FRAME_HEAD_BYTES, frame, GOAWAY, HEADERS, NOTHING, PREFACE, SETTINGS } from './frames.ts';
+import { encodeHeaders } from './headers.ts';
+
+export const GREETING: Buffer = Buffer.concat([PREFACE, frame(SETTINGS, 0, 0, NOTHING)]);
+
+export interface Frame {
+  readonly type: number;
+  readonly flags: number;
+  readonly id: number;
+  readonly content: Buffer;
+}
+
+/** A caller that sends what no library would. Its socket is in memory, so bytes arrive in just the pieces that it sends. */
+export class RawCaller {
+  /** While this is false, what the server writes stays in the socket. */
+  isReading = true;
+  readonly #heard: Buffer[] = [];
+  readonly socket: Duplex = new Duplex({
+    read: () => undefined,
+    write: (chunk: Buffer, _encoding, done) => {
+      if (!this.isReading) return;
+      this.#heard.push(chunk);
+      done();
+    },
+  });
+
+  /** Resolves when the server has read it, or will not. */
+  async send(...frames: readonly Buffer[]): Promise<void> {
+    this.socket.push(Buffer.concat(frames));
+    do await setImmediate();
+    while (this.socket.isPaused() && !this.socket.destroyed);
+  }
+
+  get frames(): Frame[] {
+    const bytes = Buffer.concat(this.#heard);
+    const frames: Frame[] = [];
+    for (let at = 0, end = 0; at < bytes.length; at = end) {
+      end = at + FRAME_HEAD_BYTES + bytes.readUIntBE(at, 3);
+      const content = bytes.subarray(at + FRAME_HEAD_BYTES, end);
+      frames.push({
+        type: bytes.readUInt8(at + 3),
+        flags: bytes.readUInt8(at + 4),
+        id: bytes.readUInt32BE(at + 5),
+        content,
+      });
+    }
+    return frames;
+  }
+
+  /** Tells why the server has closed the connection; null while it is open. */
+  get farewell(): string | null {
+    if (!this.socket.destroyed) return null;
+    return this.frames.find(({ type }) => type === GOAWAY)?.content.toString('utf8', 8) ?? 'without a word';
+  }
+}
+
+export function callHeaders(path: string, more: Readonly<Record<string, string>> = {}): Buffer {
+  return encodeHeaders(Object.entries({ ':path': path, 'content-type': 'application/grpc', ...more }));
+}
+
+export function begin(id: number, headers: Buffer): Buffer {
+  return frame(HEADERS, END_HEADERS, id, headers);
+}
+
+export function message(
+  bytes: Uint8Array,
+  { isCompressed = false, length = bytes.length }: { isCompressed?: boolean; length?: number } = {},
+): Buffer {
+  const head = Buffer.from([Number(isCompressed), 0, 0, 0, 0]);
+  head.writeUInt32BE(length, 1);
+  return Buffer.concat([head, bytes]);
+}
+
+export function setting(name: number, value: number): Buffer {
+  const content = Buffer.alloc(6);
+  content.writeUInt32BE(value, content.writeUInt16BE(name));
+  return frame(SETTINGS, 0, 0, content);
+}

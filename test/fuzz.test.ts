@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fuzz } from './fuzz/fuzzers.ts';
+
+test('whatever comes to a port ends no more than its own connection', async () => {
+  const outcomes = new Map<string, number>();
+  for (let seed = 1; seed <= 8; seed += 1) await fuzz(seed, outcomes);
+  const seen = [...outcomes.keys()].join('\n');
+  // A fuzzer that is turned away at the first byte proves nothing.
+  for (const layer of [
+    /grpc: a frame is too long/,
+    /grpc: cannot read the headers/,
+    /grpc: status 3/,
+    /grpc: status 0/,
+  ])
+    assert.match(seen, layer);
+});

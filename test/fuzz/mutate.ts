@@ -1,0 +1,31 @@
+import type { Random } from '../../src/kernel/index.ts';
+
+export function noise(random: Random, length: number): Buffer {
+  return Buffer.from(
+    Array.from({ length }, () => (random.chance(0.5) ? random.pick([0, 1, 0x7f, 0x80, 0xff]) : random.integer(256))),
+  );
+}
+
+/** Damages bytes in one place: what is nearly right gets further into a parser than noise does. */
+export function mutate(random: Random, bytes: Uint8Array): Buffer {
+  const at = random.integer(bytes.length + 1);
+  const length = 1 + random.integer(8);
+  const rests = [
+    [Buffer.from([(bytes[at] ?? 0) ^ (1 << random.integer(8))]), bytes.subarray(at + 1)],
+    [noise(random, length), bytes.subarray(at + length)],
+    [noise(random, length), bytes.subarray(at)],
+    [bytes.subarray(random.integer(bytes.length + 1))],
+    [],
+  ];
+  return Buffer.concat([bytes.subarray(0, at), ...random.pick(rests)]);
+}
+
+/** Cuts bytes into pieces, some of them tiny. */
+export function cut(random: Random, bytes: Buffer): Buffer[] {
+  const pieces: Buffer[] = [];
+  for (let at = 0, end = 0; at < bytes.length; at = end) {
+    end = at + 1 + random.integer(random.chance(0.3) ? 9 : bytes.length);
+    pieces.push(bytes.subarray(at, end));
+  }
+  return pieces;
+}
