@@ -73,8 +73,11 @@ export interface CompactionProgress {
   readonly cursor: Uint8Array;
   /** It goes on at this time by the replicated clock, though nobody writes. */
   readonly wakeAtMs: number;
+  /** It has done this much more than its share. */
+  readonly owedBytes: number;
 }
-export const CompactionProgress: Codec<CompactionProgress> = message(
-  () => ({ revision: read.whole(1), cursor: read.bytes(2), wakeAtMs: read.whole(3) }),
-  (m) => { write.whole(3, m.wakeAtMs); write.bytes(2, m.cursor); write.whole(1, m.revision); },
-);
+export const CompactionProgress: Codec<CompactionProgress> = message(() => ({
+  revision: read.whole(1), cursor: read.bytes(2), wakeAtMs: read.whole(3), owedBytes: read.whole(4)
+}), (m) => {
+  write.whole(4, m.owedBytes); write.whole(3, m.wakeAtMs); write.bytes(2, m.cursor); write.whole(1, m.revision);
+});

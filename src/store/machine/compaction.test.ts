@@ -143,6 +143,33 @@ test('the sweep ends without another command, a little work at a time', () => {
   assert.ok(wakes > 1);
 });
 
+test('large values are swept a few at a time, be they replaced or deleted, and however many small commands come', () => {
+  const keys = Array.from({ length: 20 }, (_, number) => `k${number}`);
+  const puts = keys.map((key) => set(key, 'x'.repeat(1_000_000)));
+  for (const later of [puts, keys.map(drop)]) {
+    const machine = machineAfter(...puts, ...later, compact(41));
+    while (machine.stats().sweeping) {
+      const before = machine.stats().bytes;
+      machine.wake({ slot: 1, timeMs: machine.wakeAtMs(), principal: '' });
+      for (let commands = 0; commands < 20; commands += 1) run(machine, get('a'));
+      assert.ok(before - machine.stats().bytes < 5_000_000, `${before - machine.stats().bytes} bytes at once`);
+    }
+    assert.equal(machine.stats().rows, later === puts ? 20 : 1);
+  }
+});
+
+test('the sweep of large values catches up with those who write them, at the same pace after a reload', () => {
+  const large = set('a', 'x'.repeat(200_000));
+  const history = [...Array.from({ length: 20 }, () => large), compact(21)];
+  const [whole, reloaded] = [machineAfter(...history), machineAfter(...history)];
+  for (let commands = 0; whole.stats().sweeping; commands += 1) {
+    assert.ok(commands < 12, 'the sweep is still not over');
+    while (!reloaded.reload());
+    for (const machine of [whole, reloaded]) run(machine, large);
+    assert.deepEqual(reloaded.stats(), whole.stats());
+  }
+});
+
 test('a later compaction takes over from one that is still being swept', () => {
   const machine = machineAfter(...overwrites(200), compact(100), ...overwrites(10), compact(205));
   assert.equal(machine.stats().sweeping, true);

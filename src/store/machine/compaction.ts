@@ -4,6 +4,13 @@ import { fromByteString, toByteString } from './byte-string.ts';
 import { rowAfter, rowKey } from './row.ts';
 import type { Versions } from './versions.ts';
 
+type Entry = readonly [key: string, row: Uint8Array];
+
+interface SweepShare {
+  readonly rows: number;
+  readonly bytes: number;
+}
+
 /**
  * A compaction counts at once: reads below its revision are refused. The rows go later, a few with each command, and
  * a few from time to time when nobody writes, so that no command waits for long. The sweep goes through rows in the
@@ -19,6 +26,8 @@ export class Compaction {
   /** The sweep goes on at the row of this key. */
   private cursor: string = rowKey(0, 0);
   private end: string = rowKey(0, 0);
+  /** A large row took this much more than its share, and the next shares pay for it. */
+  private owedBytes = 0;
 
   /** Begins to compact at a revision above the last one's, whose deletions have stayed. */
   begin(revision: number, versions: Versions): void {
@@ -33,20 +42,37 @@ export class Compaction {
     return this.cursor < this.end;
   }
 
-  /** Goes on through at most `rowsMax` rows. */
-  sweep(versions: Versions, rowsMax: number): void {
+  /** Goes on through at most `share.rows` rows, until it has read and removed `share.bytes`. */
+  sweep(versions: Versions, share: SweepShare): void {
     if (!this.isSweeping) return;
-    const batch: (readonly [string, Uint8Array])[] = [];
-    for (const row of versions.storage.entries(this.cursor, this.end)) {
-      if (batch.length === rowsMax) break;
-      batch.push(row);
+    let bytesLeft = share.bytes - this.owedBytes;
+    if (bytesLeft > 0) {
+      const { rows, isAll } = this.nextRows(versions.storage, { rows: share.rows, bytes: bytesLeft });
+      const last = firstRowOf(this);
+      let cursor = this.cursor;
+      for (const [key, bytes] of rows) {
+        const before = versions.bytes;
+        // A watch may begin at the revision itself, and has to see what that deleted.
+        versions.compactAt(key, bytes, key >= last);
+        cursor = rowAfter(key);
+        bytesLeft -= bytes.length + before - versions.bytes;
+        if (bytesLeft <= 0) break;
+      }
+      this.cursor = isAll && bytesLeft > 0 ? this.end : cursor;
     }
-    const last = firstRowOf(this);
-    // A watch may begin at the revision itself, and has to see what that deleted.
-    for (const [key, bytes] of batch) versions.compactAt(key, bytes, key >= last);
-    const [at = this.end] = batch.length < rowsMax ? [] : (batch.at(-1) ?? []);
-    this.cursor = at === this.end ? at : rowAfter(at);
+    this.owedBytes = Math.max(0, -bytesLeft);
     this.save(versions);
+  }
+
+  private nextRows(storage: View, share: SweepShare): { readonly rows: readonly Entry[]; readonly isAll: boolean } {
+    const rows: Entry[] = [];
+    let bytes = 0;
+    for (const row of storage.entries(this.cursor, this.end)) {
+      rows.push(row);
+      bytes += row[1].length;
+      if (rows.length === share.rows || bytes >= share.bytes) return { rows, isAll: false };
+    }
+    return { rows, isAll: true };
   }
 
   reload(storage: Storage): void {
@@ -54,20 +80,23 @@ export class Compaction {
     if (saved === undefined) {
       this.revision = -1;
       this.wakeAtMs = 0;
+      this.owedBytes = 0;
       this.cursor = rowKey(0, 0);
       this.end = this.cursor;
       return;
     }
-    const { revision, cursor, wakeAtMs } = CompactionProgress.decode(saved);
+    const { revision, cursor, wakeAtMs, owedBytes } = CompactionProgress.decode(saved);
     this.revision = revision;
     this.wakeAtMs = wakeAtMs;
+    this.owedBytes = owedBytes;
     this.cursor = toByteString(cursor);
     this.end = endOf(this);
   }
 
   private save(versions: Versions): void {
-    const { revision, wakeAtMs } = this;
-    versions.storage.set(SAVED, CompactionProgress.encode({ revision, wakeAtMs, cursor: fromByteString(this.cursor) }));
+    const { revision, wakeAtMs, owedBytes } = this;
+    const cursor = fromByteString(this.cursor);
+    versions.storage.set(SAVED, CompactionProgress.encode({ revision, wakeAtMs, owedBytes, cursor }));
     versions.noteChange();
   }
 }

@@ -102,7 +102,7 @@ export class StoreMachine implements StateMachine {
     }
     if (outcome !== null) this.transaction = null;
     this.watches.onChanges(changes, outcome !== null);
-    this.sweep(SWEEP_ROWS_MIN + SWEEP_ROWS_PER_WRITE * changes.length, at);
+    this.sweep(SWEEP_ROWS_MIN + SWEEP_ROWS_PER_WRITE * changes.length, at, command.length);
     if (outcome === null) return null;
     const told = 'type' in outcome ? [REFUSED, StoreErrorCode.indexOf(outcome.code)] : outcome;
     // To copy the consequences costs as much as to look for the key.
@@ -139,12 +139,13 @@ export class StoreMachine implements StateMachine {
   }
 
   /** It gets no further than a row that is damaged for good. */
-  private sweep(rowsMax: number, at: Moment): void {
+  private sweep(rows: number, at: Moment, writtenBytes = 0): void {
     if (!this.compaction.isSweeping) return;
+    const share = { rows, bytes: SWEEP_BYTES_PER_ROW * rows + SWEEP_BYTES_PER_BYTE * writtenBytes };
     try {
-      this.compaction.sweep(this.versions, rowsMax);
+      this.compaction.sweep(this.versions, share);
     } catch (error) {
-      this.mend(error, at, () => this.compaction.sweep(this.versions, rowsMax));
+      this.mend(error, at, () => this.compaction.sweep(this.versions, share));
     }
   }
 
@@ -459,6 +460,9 @@ const HIGH_UNIT = 2n ** 32n;
 /** More rows are swept than a command writes, so the sweep catches up under any load. */
 const SWEEP_ROWS_MIN = 4;
 const SWEEP_ROWS_PER_WRITE = 2;
+/** The same holds for bytes, each of which counts twice: when the sweep passes its row, and when it removes it. */
+const SWEEP_BYTES_PER_BYTE = 4;
+const SWEEP_BYTES_PER_ROW = 8 * 1024;
 /** It works for about one millisecond in ten, so that who writes meanwhile waits little. */
 const SWEEP_ROWS_PER_WAKE = 250;
 const SWEEP_PAUSE_MS = 10;
