@@ -2,17 +2,23 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { addressOfCarried, carried, isCarried, titleOf } from './run-link.ts';
 
-test('a link brings a module of one file, which imports from the site on which it is opened', async () => {
-  const code = "import { print } from '../src/kernel/index.js';\nexport const grüße = print(1);";
-  const run = await carried('own/lock.js', code);
-  assert(run !== null && isCarried(run));
-  assert.equal(titleOf(run), 'lock');
-  const address = await addressOfCarried(run, new URL('../../', import.meta.url).href);
-  const text = decodeURIComponent(address.slice(address.indexOf(',') + 1));
-  assert.equal(text, code.replace('../src/', new URL('../', import.meta.url).href));
+test('a link brings a module with those that it imports, and takes the kernel from the site on which it is opened', async () => {
+  const files: Readonly<Record<string, string>> = {
+    'own/lock/naive.js':
+      "import { one } from './spec.js'; import { only } from '../only.js'; export const grüße = one === only && one;",
+    'own/lock/spec.js': "export { only as one } from '../only.js';",
+    'own/only.js': "import { print } from '../src/kernel/index.ts'; export const only = [print(1)];",
+  };
+  const run = await carried('own/lock/naive.js', async (file) => files[file] ?? assert.fail(file));
+  assert(isCarried(run));
+  assert.equal(titleOf(run), 'naive');
+  const { grüße } = await import(await addressOfCarried(run, new URL('../../', import.meta.url).href));
+  assert.deepEqual(grüße, ['1']);
 });
 
-test('a module that imports others of its own stays where it is', async () => {
-  assert.equal(await carried('own/lock.js', "import { lock } from './rules.js';"), null);
-  assert.equal(await carried('own/lock.js', "import { lock } from '../lock/rules.js';"), null);
+test('modules that import one another stay where they are', async () => {
+  await assert.rejects(
+    carried('own/a.js', async () => "import './b.js'; import './a.js';"),
+    /lead back to it/,
+  );
 });

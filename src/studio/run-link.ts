@@ -36,11 +36,16 @@ export interface LinkedEdit {
 /**
  * Links to where somebody is in a run. Null if the link would be too long, as it holds what was recorded: then that is a file.
  * @param opened  the link by which the run was opened, and what is selected now
+ * @param subject  stands for the protocol of a recorded run, where the link is opened
  */
-export async function linkTo({ branches, branch, at }: Run, opened: RunLink): Promise<string | null> {
-  const [recorded] = branches;
-  const isFile = opened.run?.endsWith('.trace') === true && recorded !== undefined;
-  const trace = isFile ? formatTrace(recorded.trace) : opened.trace;
+export async function linkTo(
+  { branches, branch, at }: Run,
+  opened: RunLink,
+  subject: string = branch.trace.header.subject,
+): Promise<string | null> {
+  const { header, steps } = (branches[0] ?? branch).trace;
+  const isFile = opened.run?.endsWith('.trace') === true;
+  const trace = isFile ? formatTrace({ header: { ...header, subject }, steps }) : opened.trace;
   const link = await formatLink({ ...opened, run: isFile ? null : opened.run, trace, edits: branch.edits, at });
   return link.length > LINK_MAX ? null : link;
 }
@@ -109,8 +114,8 @@ function readable(encoded: string): string {
 }
 
 const CARRIED = 'code:';
-/** These are on every site of the studio, by this address from the module's own. */
-const EVERYWHERE = /(?<=(['"]))\.\.\/(?=(?:src|packages)\/[^'"\n]*\1)/g;
+/** Finds what a module imports by a relative address, with its quotes. */
+const IMPORTED = /(?<=\b(?:from|import)\s*\(?\s*)(['"])\.\.?\/[^'"\n]*\1/g;
 
 /** Tells whether a run is of a module that a link brings. */
 export function isCarried(run: string): boolean {
@@ -123,19 +128,40 @@ export function titleOf(run: string): string {
 }
 
 /**
- * Makes the name of a run that holds its module. Null if the module imports others of its own, which would not come with it.
+ * Makes the name of a run that holds a module of the user's, and all of the user's that it imports.
  * @param address  of the module, as in `own/lock.js`
- * @param code  its text, as the site serves it
+ * @param read  gives a text as the site serves it
  */
-export async function carried(address: string, code: string): Promise<string | null> {
-  if (/(?:from|import)\s*\(?\s*['"]\.{1,2}\//.test(code.replaceAll(EVERYWHERE, ''))) return null;
-  return `${CARRIED}${address.replace(/^.*\/|\.js$/g, '')}:${await packed(code)}`;
+export async function carried(address: string, read: (address: string) => Promise<string>): Promise<string> {
+  const files = new Map<string, string>(); // each stands behind those that it imports
+  const add = async (file: string, importers: readonly string[]): Promise<void> => {
+    if (!file.startsWith('own/') || files.has(file)) return;
+    if (importers.includes(file))
+      throw new Error(`The imports of ${titleOf(file)} lead back to it, which a link can't bring: send the files.`);
+    const code = await read(file);
+    for (const [quoted] of code.matchAll(IMPORTED)) await add(importedBy(file, quoted), [...importers, file]);
+    files.set(file, code);
+  };
+  await add(address, []);
+  return `${CARRIED}${address.replace(/^.*\/|\.js$/g, '')}:${await packed(JSON.stringify([...files]))}`;
 }
 
 /** Returns the address from which such a module is imported, on the site at this address. */
 export async function addressOfCarried(run: string, base: string): Promise<string> {
-  const code = await unpacked(run.slice(run.indexOf(':', CARRIED.length) + 1));
-  return `data:text/javascript,${encodeURIComponent(code.replaceAll(EVERYWHERE, base))}`;
+  const files: [string, string][] = JSON.parse(await unpacked(run.slice(run.indexOf(':', CARRIED.length) + 1)));
+  const addresses = new Map<string, string>();
+  for (const [file, code] of files) {
+    const linked = code.replaceAll(IMPORTED, (quoted) => {
+      const other = importedBy(file, quoted);
+      return JSON.stringify(addresses.get(other) ?? base + other);
+    });
+    addresses.set(file, `data:text/javascript,${encodeURIComponent(linked)}`);
+  }
+  return [...addresses.values()].at(-1) ?? '';
+}
+
+function importedBy(file: string, quoted: string): string {
+  return new URL(quoted.slice(1, -1), `http://site/${file}`).pathname.slice(1);
 }
 
 async function packed(text: string): Promise<string> {

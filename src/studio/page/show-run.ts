@@ -139,11 +139,10 @@ async function share(opened: RunLink, session: Session): Promise<void> {
   const say = (text: string): void => {
     session.notice.value = { text };
   };
-  const own = /^own\/.*\.js$/.exec(opened.run ?? '')?.[0];
-  const run = own === undefined ? opened.run : await carried(own, await library.text(own));
-  if (own !== undefined && run === null)
-    return say("This protocol has more than one file, which a link can't bring: send them, for 'coterie studio FILE'.");
-  const hash = await linkTo(session.run, { ...opened, run, node, only });
+  const { subject } = session.run.branch.trace.header;
+  const brought = subject.startsWith('own/') ? await carried(subject, library.text) : subject;
+  const run = opened.run === subject ? brought : opened.run;
+  const hash = await linkTo(session.run, { ...opened, run, node, only }, brought);
   if (hash === null) return say('This run is too long for a link: send its file, which can be dropped on this page.');
   await navigator.clipboard.writeText(new URL(hash, document.baseURI).href);
   say('The link is copied: it opens this very moment.');
