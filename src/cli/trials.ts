@@ -36,7 +36,7 @@ export async function loadTrial(given: string, without: readonly FaultKind[]): P
     const protocol = await load(given);
     return protocolTrial(protocol, protocol.scenario === null ? null : settingOf(protocol.scenario, given));
   }
-  const file = extname(given) === '' && !given.includes('/') ? await shipped(given) : locate(given);
+  const file = isShipped(given) ? await shipped(given) : locate(given);
   const scenario = parseScenario(String(await readBytes(file, `the scenario ${given}`)), given);
   switch (scenario.system) {
     case 'store':
@@ -57,6 +57,11 @@ export async function tracedProtocol(header: TraceHeader): Promise<Protocol> {
   }
   const protocol = await ofTrace(header, { module: importModule, text: (name) => readFile(name, 'utf8') });
   return protocol();
+}
+
+/** A bare name that is no protocol's means a scenario that comes with this program. */
+export function isShipped(given: string): boolean {
+  return !isModule(given) && extname(given) === '' && !given.includes('/');
 }
 
 /** Returns the file of a scenario that comes with this program. */

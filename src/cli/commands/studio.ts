@@ -19,7 +19,7 @@ import { isModule } from '../protocol-named.ts';
 import { recordingAt, repeatRecording } from '../recorded-run.ts';
 import { siteFile, writeSite } from '../site.ts';
 import type { Terminal } from '../terminal.ts';
-import { loadTrial } from '../trials.ts';
+import { isShipped, loadTrial } from '../trials.ts';
 
 const TYPES: Readonly<Record<string, string>> = {
   html: 'text/html',
@@ -75,7 +75,10 @@ forgotten, and the page's address is the run. Examples:
       server.once('error', refuse).listen({ host: '127.0.0.1', port, exclusive: true }, listening);
     });
     const page = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-    const link = shown.run === null ? '' : await formatLink({ ...NO_LINK, run: shown.run, ...placeIn(given) });
+    const link =
+      shown.run === null
+        ? ''
+        : await formatLink({ ...NO_LINK, run: shown.run, seed: shown.seed ?? null, ...placeIn(given) });
     await terminal.write(`open ${page}${link} in a browser; Ctrl-C ends it\n`);
     await interrupted;
     server.close();
@@ -87,6 +90,7 @@ forgotten, and the page's address is the run. Examples:
 /** The page shows this, and gets these files besides its own. */
 interface Shown {
   readonly run: string | null;
+  readonly seed?: number;
   /** Has the user's protocol, and what it imports. */
   readonly folder: string | null;
   readonly trace: Trace | null;
@@ -100,7 +104,7 @@ const RECORDED_STEPS = 50_000;
 async function opened(given: Arguments, terminal: Terminal): Promise<Shown> {
   const subject = subjectOf(given);
   const seed = given.number('seed', { min: 0, max: Number.MAX_SAFE_INTEGER });
-  if (seed !== undefined) return ofTrace(await simulated(given, terminal, seed), `${stemOf(subject)}-${seed}`);
+  if (seed !== undefined) return ofSeed(given, terminal, seed);
   const other = ['without', 'as-is'].find((flag) => given.has(flag));
   if (other !== undefined) throw new UsageError(`--${other} goes with --seed`);
   if (isModule(subject)) return ofModule(subject);
@@ -139,10 +143,15 @@ function ofTrace({ header, steps }: Trace, name: string): Shown {
   };
 }
 
-async function simulated(given: Arguments, terminal: Terminal, seed: number): Promise<Trace> {
-  const trial = await loadTrial(subjectOf(given), given.manyOf('without', FAULT_KINDS));
+async function ofSeed(given: Arguments, terminal: Terminal, seed: number): Promise<Shown> {
+  const subject = subjectOf(given);
+  const trial = await loadTrial(subject, given.manyOf('without', FAULT_KINDS));
   if ('system' in trial) throw new UsageError('a year of a cluster is no single run: its picture is `sim --report`');
-  return new Breath(terminal).finish(tracedSeed(trial, seed, { isAsIs: given.has('as-is') }));
+  const isAsIs = given.has('as-is');
+  // A trace of the store fits into no link, but every site has the shipped scenarios, and can run the seed itself.
+  if (isShipped(subject) && !isAsIs && !given.has('without')) return { ...NOTHING, run: `${subject}.jsonc`, seed };
+  const trace = await new Breath(terminal).finish(tracedSeed(trial, seed, { isAsIs }));
+  return ofTrace(trace, `${stemOf(subject)}-${seed}`);
 }
 
 function isOwn(subject: string): boolean {
