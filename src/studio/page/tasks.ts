@@ -38,7 +38,9 @@ export async function findCause(session: Session): Promise<void> {
   const known = new Map(odds.map((each) => [each.at, each]));
   const jump = jumpIn(known);
   if (jump === null) {
-    session.notice.value = { text: 'No step up to here makes it more likely that something goes wrong.' };
+    session.notice.value = {
+      text: `No step up to here makes it more likely: ${shareOf(known.get(0))} of all runs go wrong from the very start.`,
+    };
     return;
   }
   const { from, to } = jump;
