@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals';
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { equal, print } from '../../kernel/index.ts';
 import type { NodeMoment, ProcessMoment } from '../run.ts';
 import { ABSENT, type Pair, pairsOf, partsOf } from '../state-parts.ts';
@@ -36,11 +37,19 @@ export function State({ session }: { readonly session: Session }): VNode {
 
 function Node({ session, moment }: { readonly session: Session; readonly moment: NodeMoment }): VNode {
   const { node, isUp, processes, timers } = moment;
-  return html`<div class="tree">
+  const tree = useRef<HTMLElement>(null);
+  useLayoutEffect(() => showChange(tree.current), [moment]);
+  return html`<div class="tree" ref=${tree}>
     ${!isUp && html`<p class="quiet">${node} is down: its state is lost, but for what its disk holds.</p>`}
     ${processes.map((process) => html`<${Process} key=${`${node}/${process.name}`} session=${session} node=${node} process=${process} />`)}
     ${timers.length > 0 && html`<p class="timers">${sign('timer')} ${timers.join(', ')}</p>`}
   </div>`;
+}
+
+/** Scrolls a long state to the first part that has changed. */
+function showChange(tree: HTMLElement | null): void {
+  if (tree === null || tree.scrollHeight <= tree.clientHeight) return;
+  tree.querySelector('.changed:not(:has(.changed))')?.scrollIntoView({ block: 'nearest' });
 }
 
 interface ProcessProps {

@@ -66,7 +66,6 @@ export function Studio({ session, commands, subject }: StudioProps): VNode {
         <div class="next">
           <h2>What can happen next <${CommandButton} command=${runOn} label="Run on" /></h2>
           <${Choices} session=${session} />
-          <${NodeMap} session=${session} />
         </div>
       </div>
       <aside>
@@ -74,6 +73,7 @@ export function Studio({ session, commands, subject }: StudioProps): VNode {
         <${WatchedFields} session=${session} />
         <${State} session=${session} />
       </aside>
+      <${NodeMap} session=${session} />
       <${Branches} session=${session} />
     </main>
     <${KeyList} commands=${commands} />`;
