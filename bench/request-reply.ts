@@ -43,7 +43,6 @@ const subjects = [
   await echo('at least once', ports.udp, 'atLeastOnce'),
   await echo('at most once, authenticated', ports.authenticated, 'atMostOnce', KEY),
   await storePut('put into the store, at most once', ports.store, 'atMostOnce'),
-  await storePut('put into the store, exactly once', ports.store, 'exactlyOnce'),
 ];
 try {
   console.log(`median of ${rounds} rounds of ${seconds} s, ${BODY.length} bytes there and back\n`);

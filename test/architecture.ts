@@ -40,13 +40,17 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'store/client': {
     ...ON_NODE,
     packages: [...GRPC, 'croner'],
-    folders: ['runtimes/host', 'store/api', 'store/machine', 'store/server'],
+    folders: ['kernel', 'protocols', 'runtimes/host', 'store/api', 'store/machine', 'store/server'],
   },
   'store/simulated': {
     ...ON_NODE,
     folders: ['kernel', 'protocols', 'runtimes/sim', 'store/api', 'store/machine', 'store/client'],
   },
-  'store/adapters': { ...ON_NODE, packages: ['abstract-level', 'express-session'], folders: ['store/client'] },
+  'store/adapters': {
+    ...ON_NODE,
+    packages: ['abstract-level', 'express-session', ...PROTOBUF],
+    folders: ['rpc', 'store/server', 'store/client'],
+  },
   lab: { ...PURE, packages: ['@humanwhocodes/momoa'], folders: LAB },
   studio: {
     ...PURE,
@@ -56,7 +60,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   cli: {
     ...ON_NODE,
-    folders: ['studio', ...LAB, 'lab', 'rpc', 'runtimes/host', 'store/server', 'store/client'],
+    folders: ['studio', ...LAB, 'lab', 'rpc', 'runtimes/host', 'store/server', 'store/client', 'store/adapters'],
   },
 };
 
@@ -86,7 +90,7 @@ const IMPURE: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** All of the client but these takes time, timers and chance from its `Clock`, so that it runs in a simulation too. */
-const KNOWS_THIS_MACHINE = ['clock', 'grpc-endpoint'].map((name) => `src/store/client/${name}.ts`);
+const KNOWS_THIS_MACHINE = ['clock', 'grpc-endpoint', 'native-session'].map((name) => `src/store/client/${name}.ts`);
 
 const OWN_TIME: readonly (readonly [RegExp, string])[] = [
   [/\bDate\s*\.\s*now\b|\bnew\s+Date\s*(?:\(\s*\)|(?!\s*\())/, 'the clock: take it from store.clock'],

@@ -29,11 +29,11 @@ async function serve(
 }
 
 describe('coterie call', () => {
-  test('calls each method, with each semantics', async (t) => {
+  test('calls each method, with each semantics that needs no replica', async (t) => {
     const { call } = await serve(t);
     assert.deepEqual(await call('put', 'a', '1'), { code: EXIT.ok, stdout: 'revision 2\n', stderr: '' });
     assert.equal((await call('get', 'a', '--semantics', 'at-least-once')).stdout, '1\n');
-    assert.equal((await call('increment', 'a', '2', '--semantics', 'exactly-once')).stdout, '3\n');
+    assert.equal((await call('increment', 'a', '2', '--semantics', 'at-most-once')).stdout, '3\n');
     assert.equal((await call('compare-and-set', 'a', '3', '4', '--semantics', 'maybe')).stdout, 'revision 4\n');
     assert.equal((await call('remove', 'a')).stdout, 'revision 5\n');
     assert.match((await call('ping')).stdout, /^answered in [\d.]+ ms\n$/);
@@ -43,7 +43,7 @@ describe('coterie call', () => {
       'member fake of fake; leader fake; revision 5\n' +
         'network: N sent, N received, 0 corrupted, 0 malformed, 0 incomplete\n' +
         'cache: N bytes, N bytes max, N clients, N calls, 1 executing\n' +
-        'calls: 7 stale, 9 executed\n',
+        'calls: 7 stale, 8 executed\n',
     );
     assert.equal((await call('wipe', '--json')).stdout, '{"outcome":"answered","removed":0,"revision":5}\n');
   });

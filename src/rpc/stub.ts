@@ -19,9 +19,9 @@ export type Client<Service extends DescService> = {
     : never;
 };
 
-export type Handlers<Service extends DescService> = {
+export type Handlers<Service extends DescService, Call = IncomingCall> = {
   readonly [Name in keyof Service['method']]: Service['method'][Name] extends DescMethodUnary<infer In, infer Out>
-    ? (request: MessageShape<In>, call: IncomingCall) => Promise<MessageInitShape<Out>> | MessageInitShape<Out>
+    ? (request: MessageShape<In>, call: Call) => Promise<MessageInitShape<Out>> | MessageInitShape<Out>
     : never;
 };
 

@@ -72,7 +72,7 @@ test('a member that lost its disk is told the command that puts another in its p
   const pasted = new Program('sh', ['-c', `exec ${command}`]);
   t.after(() => pasted.kill());
   await pasted.during(untilVoters(c.client, 'ab.2c'));
-  await using replaced = connect(b.client);
+  await using replaced = connect(b.client, { discover: false });
   assert.equal((await replaced.get('key'))?.valueText, 'value');
   assert.ok(existsSync(`${join(directory, 'b')}-2`));
 
@@ -222,7 +222,7 @@ test('a store of one process grows to three members, five, and three others, and
     await load.progress(100);
     await load.stop();
     await load.verify([f.client]);
-    await using last = connect(f.client);
+    await using last = connect(f.client, { discover: false });
     assert.equal((await last.get('before'))?.valueText, 'all');
   } finally {
     await Promise.all(nodes.map((node) => node.kill()));

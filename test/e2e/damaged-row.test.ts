@@ -48,7 +48,7 @@ test('a member of a cluster names a damaged row, and receives it from the others
   await store.put(KEY, NEEDLE);
   await store.put('other', 'whole');
   await restartDamaged(damaged);
-  await using own = connect(damaged.client);
+  await using own = connect(damaged.client, { discover: false });
   await assert.rejects(own.get(KEY), {
     code: 'unavailable',
     message: /key "needle", revision 2: .*storage\//,

@@ -111,7 +111,7 @@ describe('a cluster of three under load', () => {
     for (let round = 1; round <= 2; round += 1) {
       const paused = await cluster.leader();
       await using around = connect(cluster.endpoints.filter((endpoint) => endpoint !== paused.client));
-      await using through = connect(paused.client);
+      await using through = connect(paused.client, { discover: false });
       await through.put('k', `before ${round}`);
 
       paused.pause();
@@ -145,7 +145,7 @@ describe('a cluster of three under load', () => {
   it('reads nothing stale from a leader that the others do not hear any more, and loses no write to it', async () => {
     const alone = await cluster.leader();
     await using around = connect(cluster.endpoints.filter((endpoint) => endpoint !== alone.client));
-    await using through = connect(alone.client);
+    await using through = connect(alone.client, { discover: false });
     await through.put('k', 'before');
     cluster.isolate(alone);
     assert.notEqual(await cluster.leader([alone]), alone);

@@ -166,7 +166,7 @@ describe('the instances of a service', () => {
     const [a, b, c] = await service('two');
     await Promise.all([a.start(), b.start(), c.start()]);
     await store.put('key', 'value');
-    await using alone = connect(c.address);
+    await using alone = connect(c.address, { discover: false });
     await until(
       async () => (await alone.get('key', { consistency: 'stale' })) ?? undefined,
       () => 'c has not what the others have',

@@ -40,7 +40,7 @@ describe('the log of a member says', () => {
     await away.start();
     await away.complaint(/ lags: the log of the others does not reach back to where it is/);
     await away.complaint(/ has received all rows that it lacked/);
-    await using own = connect(away.client);
+    await using own = connect(away.client, { discover: false });
     assert.deepEqual((await own.get('key/0'))?.value, value);
   });
 });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { CallError, type Client, createClient, KeyValue, RpcClient } from '../../src/rpc/index.ts';
+import { exactlyOnce } from '../../src/store/adapters/request-reply.ts';
 import { TestCluster } from './cluster.ts';
 
 /** So long passes between two looks at how far the others are. */
@@ -56,7 +57,7 @@ describe('a cluster that is called by request-reply', () => {
   it('executes increments exactly once while its members are killed and cut off, and says which were not executed', async (t) => {
     const [called] = cluster.nodes;
     assert.ok(called !== undefined);
-    await using client = await RpcClient.open({ server: called.calls });
+    await using client = await RpcClient.open({ server: called.calls, interceptors: [exactlyOnce()] });
     const store = createClient(KeyValue, client);
     const exactly = new Increments(store, 'exactly', 'exactlyOnce');
     const atMost = new Increments(store, 'at most', 'atMostOnce');
@@ -92,18 +93,16 @@ describe('a cluster that is called by request-reply', () => {
     assert.ok(alone !== undefined);
     cluster.isolate(alone);
     while ((await alone.status())?.leader !== null) await setTimeout(LOOK_MS);
-    await using client = await RpcClient.open({ server: alone.calls });
+    await using client = await RpcClient.open({ server: alone.calls, interceptors: [exactlyOnce()] });
     const store = createClient(KeyValue, client);
     await store.ping({}, { semantics: 'atLeastOnce' });
     const put = { key: Buffer.from('k') };
-    for (const semantics of ['atMostOnce', 'exactlyOnce'] as const) {
-      const timeout = semantics === 'exactlyOnce' ? { timeoutMs: 6 * PATIENCE_MS } : {};
-      await assert.rejects(store.put(put, { semantics, ...timeout }), {
-        code: 'unreachable',
-        mayHaveBeenExecuted: false,
-        message: /Put was not executed: no leader was reached in time/,
-      });
-    }
+    await assert.rejects(store.put(put), {
+      code: 'unreachable',
+      mayHaveBeenExecuted: false,
+      message: /Put was not executed: no leader was reached in time/,
+    });
+    await store.put(put, { semantics: 'exactlyOnce' }); // the native client turns to the others
     cluster.rejoin(alone);
   });
 });

@@ -17,6 +17,7 @@ import {
   RpcClient,
   UnknownOutcomeError,
 } from '../../src/rpc/index.ts';
+import { exactlyOnce } from '../../src/store/adapters/request-reply.ts';
 import { MAIN } from './cluster.ts';
 import { coterie } from './command.ts';
 import { freePorts } from './ports.ts';
@@ -55,7 +56,10 @@ test('increments are executed exactly once while their server is killed again an
     if (server.exitCode === null) await kill();
     await rm(directory, { recursive: true });
   });
-  await using client = await RpcClient.open({ server: { host: '127.0.0.1', port: calls } });
+  await using client = await RpcClient.open({
+    server: { host: '127.0.0.1', port: calls },
+    interceptors: [exactlyOnce()],
+  });
   const store = createClient(KeyValue, client);
   const exactly = { key: Buffer.from('exactly'), by: 1n };
   const atMost = { key: Buffer.from('at most'), by: 1n };

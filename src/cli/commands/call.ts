@@ -177,12 +177,13 @@ async function run(method: Method, given: Arguments, terminal: Terminal): Promis
   const key = keyFile === undefined ? {} : { key: await readSecret(keyFile, '--key') };
   // Loaded only here, as it takes longer than all other commands together.
   const { RpcClient, CallError, KeyValue, createClient, protocol } = await import('../../rpc/index.ts');
+  const { exactlyOnce } = await import('../../store/adapters/request-reply.ts');
   const retry = { ...protocol.DEFAULT_AGREEMENT.retry, tries };
   const patienceMs = protocol.isSentUntilAnswered(semantics) ? Number.POSITIVE_INFINITY : protocol.patienceMs(retry);
   const endWait = showWait(terminal, at, Math.min(timeoutMs, patienceMs));
   let client: RpcClient | null = null;
   try {
-    client = await RpcClient.open({ server, agreement: { retry }, ...key });
+    client = await RpcClient.open({ server, agreement: { retry }, interceptors: [exactlyOnce()], ...key });
     const options = { semantics, timeoutMs };
     const { text, json, exit = EXIT.ok } = await method.call(createClient(KeyValue, client), given, options);
     endWait();

@@ -25,6 +25,7 @@ export {
   type Query,
   type Question,
   SessionClient,
+  type SessionClientMessage,
 } from './session-client.ts';
-export { Sessions } from './sessions.ts';
+export { SECRET_SESSION_MIN, Sessions } from './sessions.ts';
 export { ChosenValues, type ClockedWorld, multiPaxosSpec, oneLeaseholder } from './spec.ts';

@@ -210,7 +210,7 @@ export class Learner extends Role {
     for (const [index, command] of commands.entries()) {
       if (index < (this.executed ?? 0)) continue;
       if (command.type === 'open') {
-        const session = this.sessions.open(at.timeMs);
+        const session = this.sessions.open(at.timeMs, command.isSecret ? command.nonce : null);
         if (isLeader) this.send(command.client, { type: 'opened', nonce: command.nonce, session }, EARLY);
         continue;
       }

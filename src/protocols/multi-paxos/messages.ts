@@ -16,7 +16,13 @@ export type Value =
 export type Command = OpenSession | Execute;
 
 /** Begins a client session; the nonce pairs the reply. */
-export type OpenSession = { readonly type: 'open'; readonly client: Address; readonly nonce: string };
+export type OpenSession = {
+  readonly type: 'open';
+  readonly client: Address;
+  readonly nonce: string;
+  /** The session gets a number that only those can guess who know the nonce. */
+  readonly isSecret?: boolean;
+};
 
 /** A command of a session is executed once, however often it is sent. */
 export type Execute = {

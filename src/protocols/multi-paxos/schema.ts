@@ -89,7 +89,7 @@ const change = union<MembershipChange>({
   move: { node: text, to: addresses },
 });
 const command = union<Command>({
-  open: { client: text, nonce: text },
+  open: { client: text, nonce: text, isSecret: anything },
   execute: { client: text, session: count, sequence: count, acknowledged: count, principal: text, body: bytes },
 });
 const value = union<Value>({

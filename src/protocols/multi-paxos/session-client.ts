@@ -28,6 +28,11 @@ export type Question = {
 /** Nobody waits for the answer any more. */
 export type Cancel = { readonly type: 'cancel'; readonly id: number };
 
+/** The client has connections to these replicas now. The first is asked for what may be stale. */
+export type Reachable = { readonly type: 'reachable'; readonly replicas: readonly Address[] };
+/** A replica says who leads, and in which round. */
+export type LeaderFound = { readonly type: 'leaderFound'; readonly leader: Address; readonly round: number };
+
 /** Nobody leads, or the leader has too much to do, or no quorum has room for what the command writes. */
 export type Unavailability = 'noLeader' | 'overloaded' | 'noSpace';
 
@@ -39,29 +44,40 @@ export type CallOutcome =
   /** It was sent and not answered: it may have been executed, or may still be. */
   | { readonly type: 'unknownOutcome'; readonly id: number };
 
-export type SessionClientMessage = PaxosMessage | Call | Query | Question | Cancel;
+export type SessionClientMessage = PaxosMessage | Call | Query | Question | Cancel | Reachable | LeaderFound;
 
-interface Outstanding {
-  readonly call: Call;
+interface Sent {
   readonly deadlineMs: number;
   sentAtMs: number;
+}
+
+interface Outstanding extends Sent {
+  readonly call: Call;
   /** So many copies were sent and not refused for certain: while there is one, the command may be executed. */
   copies: number;
 }
 
-interface OutstandingQuery {
+interface OutstandingQuery extends Sent {
   readonly query: Query | Question;
-  readonly deadlineMs: number;
-  sentAtMs: number;
+  copies: number;
 }
+
+/** While nobody answers, only so many calls and queries are sent again: thousands of copies would keep replicas from electing. */
+const PROBES_MAX = 8;
+const SECRET = { isSecret: true } as const;
 
 type SessionState =
   | { readonly type: 'none' }
-  | { readonly type: 'opening'; readonly nonce: string; readonly sentAtMs: number }
+  | { readonly type: 'opening'; readonly nonce: string }
   | { readonly type: 'open'; readonly session: number };
 
 export interface SessionClientOptions extends Pick<Boot, 'node' | 'life'> {
-  readonly replica: Address;
+  /** The client asks this replica, or one of these, until it is told which are `reachable`. */
+  readonly replica: Address | readonly Address[];
+  /** Nobody else knows this text, so nobody can guess the client's sessions and act in them. */
+  readonly secret?: string;
+  /** No message of this client arrives twice, as over TCP: a copy that is refused has no twin that is executed. */
+  readonly isNeverDuplicated?: boolean;
   readonly retryMs: number;
   /** It is half of the time after which the replicas forget a session, by default. */
   readonly idleMsMax?: number;
@@ -72,24 +88,42 @@ export interface SessionClientOptions extends Pick<Boot, 'node' | 'life'> {
  * command again, under its number, until it is answered or its time is up. So a failover costs a caller time, and
  * only a command whose answer never came has an unknown outcome.
  *
- * Talks to the replica on its own node, which forwards to the leader.
+ * Any replica forwards to the leader. A member's gateway has the one on its own node. The native client has several: it asks
+ * the leader if it can, and the next replica when one refuses, falls silent or is gone.
  */
 export class SessionClient extends Process<SessionClientMessage, 'retry', never, CallOutcome> {
   session: SessionState = { type: 'none' };
   /** The session was last known to be there then. */
   usedAtMs = 0;
   nextSequence = 1;
+  /** No call below this number is under way. */
+  oldest = 1;
   nonces = 0;
   /** Finds a call by its sequence number, which goes on from session to session. */
   calls: Map<number, Outstanding> = new Map();
   queries: Map<number, OutstandingQuery> = new Map();
   isTimerSet = false;
 
+  replicas: readonly Address[];
+  /** This replica is asked; null while none is reachable. */
+  asked: Address | null;
+  leader: Omit<LeaderFound, 'type'> | null = null;
+  /** So many replicas have refused since the last retry: when all have, it is of no use to go round again at once. */
+  refusals = 0;
+  /** An answer that needed a leader last came then. */
+  heardAtMs = 0;
+  /** All that was sent before this time has been overtaken by an answer. */
+  overtakenAtMs = 0;
+  /** Probes left at this time, and the rest follows when one is answered; null if nothing is held back. */
+  probedAtMs: number | null = null;
+
   readonly options: SessionClientOptions;
 
   constructor(options: SessionClientOptions) {
     super();
     this.options = options;
+    this.replicas = [options.replica].flat();
+    this.asked = this.replicas[0] ?? null;
   }
 
   override onMessage(from: Address, message: SessionClientMessage): void {
@@ -108,18 +142,23 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
       case 'readReply':
         return this.onReadReply(message);
       case 'refused':
-        return this.onRefused(message, nodeOf(from));
+        this.onRefused(message, nodeOf(from));
+        return message.reason === 'noLeader' ? this.onLeaderless(from) : undefined;
+      case 'reachable':
+        return this.onReachable(message);
+      case 'leaderFound':
+        return this.onLeaderFound(from, message);
       default:
         return; // between replicas
     }
   }
 
   private onCall(call: Call): void {
-    this.awaken();
+    this.awaken(call.timeoutMs);
     if (this.isIdle()) this.session = { type: 'none' };
     const sequence = this.nextSequence;
     this.nextSequence += 1;
-    const outstanding = { call, deadlineMs: this.now() + call.timeoutMs, sentAtMs: 0, copies: 0 };
+    const outstanding = { call, deadlineMs: this.now() + call.timeoutMs, sentAtMs: this.now(), copies: 0 };
     this.calls.set(sequence, outstanding);
     if (this.session.type === 'open') this.sendCopy(this.session.session, sequence, outstanding);
     else if (this.session.type === 'none') this.open();
@@ -134,17 +173,21 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     return this.session.type === 'open' && this.calls.size === 0 && this.now() - this.usedAtMs > idleMsMax;
   }
 
-  private awaken(): void {
+  /** Looks at what is under way after `retryMs`, or sooner if somebody's time is up by then. */
+  private awaken(leftMs: number): void {
     if (this.isTimerSet) return;
     this.isTimerSet = true;
-    this.setTimer('retry', this.options.retryMs);
+    const { retryMs } = this.options;
+    this.setTimer('retry', Math.min(retryMs, Math.max(leftMs, retryMs / 10)));
   }
 
   private open(): void {
-    this.nonces += 1;
-    const nonce = `${this.options.life}-${this.nonces}`; // an answer to an earlier life is none to this
-    this.session = { type: 'opening', nonce, sentAtMs: this.now() };
-    this.send(this.options.replica, { type: 'request', command: { type: 'open', client: this.self, nonce } });
+    const { life, secret } = this.options;
+    if (this.session.type !== 'opening') this.nonces += 1;
+    const nonce = `${secret ?? ''}${life}-${this.nonces}`; // an answer to an earlier life is none to this
+    this.session = { type: 'opening', nonce };
+    const command = { type: 'open', client: this.self, nonce, ...(secret === undefined ? {} : SECRET) } as const;
+    if (this.asked !== null) this.send(this.asked, { type: 'request', command });
   }
 
   private onOpened({ nonce, session }: Opened): void {
@@ -155,17 +198,19 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   }
 
   private sendCopy(session: number, sequence: number, outstanding: Outstanding): void {
+    if (this.asked === null) return;
     outstanding.copies += 1;
     outstanding.sentAtMs = this.now();
     const { principal = '', body } = outstanding.call;
-    const at = { client: this.self, session, sequence, acknowledged: this.acknowledged() };
-    this.send(this.options.replica, { type: 'request', command: { type: 'execute', ...at, principal, body } });
+    const acknowledged = this.acknowledged();
+    const command = { type: 'execute', client: this.self, session, sequence, acknowledged, principal, body } as const;
+    this.send(this.asked, { type: 'request', command });
   }
 
-  /** Every number up to this one is answered, or given up: calls are kept in order of their numbers. */
+  /** Every number up to this one is answered, or given up. */
   private acknowledged(): number {
-    for (const first of this.calls.keys()) return first - 1;
-    return this.nextSequence - 1;
+    while (this.oldest < this.nextSequence && !this.calls.has(this.oldest)) this.oldest += 1;
+    return this.oldest - 1;
   }
 
   private onReply({ session, sequence, reply }: Reply): void {
@@ -174,30 +219,41 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (outstanding === undefined) return;
     this.calls.delete(sequence);
     this.usedAtMs = this.now();
+    this.heard(outstanding);
     this.output({ type: 'answered', id: outstanding.call.id, reply });
   }
 
+  private heard({ sentAtMs }: Sent): void {
+    this.heardAtMs = this.now();
+    this.overtakenAtMs = Math.max(this.overtakenAtMs, sentAtMs);
+    const { probedAtMs } = this;
+    if (probedAtMs !== null && sentAtMs >= probedAtMs) this.sendAgain((other) => other.sentAtMs < probedAtMs);
+  }
+
   private onQuery(query: Query | Question): void {
-    this.awaken();
-    const outstanding = { query, deadlineMs: this.now() + query.timeoutMs, sentAtMs: 0 };
+    this.awaken(query.timeoutMs);
+    const outstanding = { query, deadlineMs: this.now() + query.timeoutMs, sentAtMs: this.now(), copies: 0 };
     this.queries.set(query.id, outstanding);
     this.ask(outstanding);
   }
 
   private ask(outstanding: OutstandingQuery): void {
+    const { query: asked, copies } = outstanding;
+    const to = isStale(asked) ? (this.replicas[copies % this.replicas.length] ?? null) : this.asked;
+    if (to === null) return;
+    outstanding.copies += 1;
     outstanding.sentAtMs = this.now();
-    const { query: asked } = outstanding;
     const { id } = asked;
-    if (asked.type === 'question') {
-      this.send(this.options.replica, { type: 'consult', client: this.self, id, question: asked.question });
-    } else {
-      const { query, consistency } = asked;
-      this.send(this.options.replica, { type: 'read', id, query, consistency });
-    }
+    if (asked.type === 'question') this.send(to, { type: 'consult', client: this.self, id, question: asked.question });
+    else this.send(to, { type: 'read', id, query: asked.query, consistency: asked.consistency });
   }
 
   private onReadReply({ id, reply }: ReadReply): void {
-    if (this.queries.delete(id)) this.output({ type: 'answered', id, reply });
+    const outstanding = this.queries.get(id);
+    if (outstanding === undefined) return;
+    this.queries.delete(id);
+    if (!isStale(outstanding.query)) this.heard(outstanding);
+    this.output({ type: 'answered', id, reply });
   }
 
   private onCancel({ id }: Cancel): void {
@@ -215,7 +271,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (this.session.type !== 'open' || this.session.session !== session) return;
     const outstanding = this.calls.get(of);
     if (outstanding === undefined) return;
-    if (definite && by === this.options.node) outstanding.copies -= 1;
+    if (definite && (by === this.options.node || this.options.isNeverDuplicated)) outstanding.copies -= 1;
     if ((reason === 'overloaded' || reason === 'noSpace') && outstanding.copies === 0)
       this.fail(of, outstanding, reason);
     if (reason !== 'sessionExpired') return;
@@ -229,23 +285,77 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     this.output(copies > 0 ? { type: 'unknownOutcome', id } : { type: 'unavailable', id, reason });
   }
 
+  // ------------------------------------------------------------------------------------- whom to ask, and when again
+
+  private onReachable({ replicas }: Reachable): void {
+    this.replicas = replicas;
+    if (this.asked !== null && replicas.includes(this.asked)) return;
+    this.asked = replicas[0] ?? null;
+    this.sendAgain();
+  }
+
+  /** A new leader may lack what was sent to the old one. Of the same leader, only its own word shows that it can be heard here. */
+  private onLeaderFound(from: Address, { leader, round }: LeaderFound): void {
+    if (round < (this.leader?.round ?? 0)) return;
+    const isNews = round !== this.leader?.round || leader !== this.leader.leader;
+    if (!isNews && from !== leader) return;
+    this.leader = { leader, round };
+    this.asked = [leader, from].find((replica) => this.replicas.includes(replica)) ?? this.asked;
+    if (isNews) this.sendAgain();
+  }
+
+  private onLeaderless(replica: Address): void {
+    if (replica !== this.asked || this.refusals >= this.replicas.length - 1) return;
+    this.refusals += 1;
+    this.turn();
+    this.sendAgain(() => true, PROBES_MAX);
+  }
+
+  private turn(): void {
+    if (this.asked === null) return;
+    this.asked = this.replicas[(this.replicas.indexOf(this.asked) + 1) % this.replicas.length] ?? null;
+  }
+
   override onTimer(_timer: 'retry'): void {
     const nowMs = this.now();
     this.isTimerSet = false;
+    this.refusals = 0;
     for (const [sequence, call] of this.calls) if (nowMs >= call.deadlineMs) this.fail(sequence, call, 'noLeader');
     for (const [id, { deadlineMs }] of this.queries) {
       if (nowMs >= deadlineMs && this.queries.delete(id)) this.output({ type: 'unavailable', id, reason: 'noLeader' });
     }
-    this.retry(nowMs);
-    if (this.calls.size + this.queries.size > 0) this.awaken();
+    const waiting = [...this.calls.values(), ...this.queries.values()];
+    if (waiting.length === 0) return;
+    this.retry(waiting);
+    this.awaken(waiting.reduce((ms, { deadlineMs }) => Math.min(ms, deadlineMs), Number.POSITIVE_INFINITY) - nowMs);
   }
 
-  private retry(nowMs: number): void {
-    const isDue = ({ sentAtMs }: { readonly sentAtMs: number }) => nowMs - sentAtMs >= this.options.retryMs;
-    if (this.session.type === 'open') {
-      const { session } = this.session;
-      for (const [sequence, call] of this.calls) if (isDue(call)) this.sendCopy(session, sequence, call);
-    } else if (this.calls.size > 0 && (this.session.type === 'none' || isDue(this.session))) this.open();
-    for (const query of this.queries.values()) if (isDue(query)) this.ask(query);
+  /**
+   * While answers come in order, the rest is only waiting its turn, and copies would lengthen the queue (as in RFC 8985). A
+   * copy at the last moment could not be refused in time, and would leave the outcome unknown.
+   */
+  private retry(waiting: readonly Sent[]): void {
+    const [nowMs, { retryMs }] = [this.now(), this.options];
+    const isSilent = nowMs - this.heardAtMs >= retryMs;
+    const isDue = ({ sentAtMs, deadlineMs }: Sent): boolean =>
+      nowMs - sentAtMs >= retryMs && (isSilent || sentAtMs < this.overtakenAtMs) && deadlineMs - nowMs > retryMs / 2;
+    if (!waiting.some(isDue)) return;
+    if (isSilent) this.turn();
+    this.sendAgain(isDue, isSilent ? PROBES_MAX : Number.POSITIVE_INFINITY);
   }
+
+  private sendAgain(isDue: (sent: Sent) => boolean = () => true, countMax = Number.POSITIVE_INFINITY): void {
+    const { session } = this;
+    const calls = [...this.calls].filter(([, call]) => isDue(call));
+    const queries = [...this.queries.values()].filter(isDue);
+    this.probedAtMs = Math.max(calls.length, queries.length) > countMax ? this.now() : null;
+    if (session.type === 'open') {
+      for (const [sequence, call] of calls.slice(0, countMax)) this.sendCopy(session.session, sequence, call);
+    } else if (this.calls.size > 0) this.open();
+    for (const [index, one] of queries.entries()) if (index < countMax || isStale(one.query)) this.ask(one);
+  }
+}
+
+function isStale(asked: Query | Question): boolean {
+  return asked.type === 'query' && asked.consistency === 'stale';
 }

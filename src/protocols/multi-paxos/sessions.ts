@@ -1,4 +1,4 @@
-import { afterPrefix, decode, encode, type Storage } from '../../kernel/index.ts';
+import { afterPrefix, decode, encode, hash, type Storage } from '../../kernel/index.ts';
 import type { Outcome } from '../state-machine.ts';
 import type { Limits } from './options.ts';
 
@@ -7,6 +7,9 @@ export type Execution =
   | { readonly type: 'executed'; readonly outcome: Outcome }
   | { readonly type: 'unfinished' }
   | { readonly type: 'refused'; readonly reason: 'sessionExpired' | 'acknowledged' };
+
+/** Secret sessions have numbers from here on. Those below are counted up, and are for the members' own gateways. */
+export const SECRET_SESSION_MIN: number = 2 ** 52;
 
 interface Session {
   activeAtMs: number;
@@ -25,7 +28,6 @@ interface Session {
 export class Sessions {
   next = 1;
   nextSweepMs = 0;
-  /** They are in the order in which they were opened. */
   sessions: Map<number, Session> = new Map();
   /** The outcomes kept in all of them take about so much. */
   bytes = 0;
@@ -38,10 +40,13 @@ export class Sessions {
     this.limits = limits;
   }
 
-  open(timeMs: number): number {
+  open(timeMs: number, secret: string | null = null): number {
     if (this.sessions.size >= this.limits.sessionsMax) this.endIdlest();
-    const id = this.next;
-    this.next += 1;
+    let id: number;
+    do {
+      id = secret === null ? this.next : secretSession(secret, this.next);
+      this.next += 1;
+    } while (this.sessions.has(id));
     this.sessions.set(id, { activeAtMs: timeMs, acknowledged: 0, outcomes: new Map() });
     this.unsaved.add(id);
     return id;
@@ -79,12 +84,12 @@ export class Sessions {
     }
   }
 
-  /** If two are silent for the same time, the older one goes. */
+  /** If two are silent for the same time, the lower number goes: their order in memory differs from replica to replica. */
   private endIdlest(): void {
     let idlest = 0;
     let sinceMs = Number.POSITIVE_INFINITY;
     for (const [id, { activeAtMs }] of this.sessions) {
-      if (activeAtMs < sinceMs) [idlest, sinceMs] = [id, activeAtMs];
+      if (activeAtMs < sinceMs || (activeAtMs === sinceMs && id < idlest)) [idlest, sinceMs] = [id, activeAtMs];
     }
     this.end(idlest);
   }
@@ -125,6 +130,12 @@ export class Sessions {
       for (const outcome of outcomes.values()) this.bytes += bytesOf(outcome);
     }
   }
+}
+
+/** The count enters, so that a late copy of an opening does not bring an expired session back, empty. */
+function secretSession(secret: string, count: number): number {
+  const { high, low } = hash([secret, count]);
+  return SECRET_SESSION_MIN + (high >>> 12) * 2 ** 32 + (low >>> 0);
 }
 
 /** Guesses what an outcome takes in memory. */

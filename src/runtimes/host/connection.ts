@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { NodeId } from '../../kernel/address.ts';
+import { PREFACE } from './channel.ts';
 import { type Frame, FrameReader, frameOf, sealFrame } from './frame.ts';
 import {
   type ClusterNames,
@@ -43,7 +44,7 @@ export interface ConnectionOptions {
   readonly door: string;
   /** Is called when the peer that was dialled refuses this node for good. */
   readonly onRefused: (refusal: Refusal) => void;
-  /** The other side is no peer, and speaks HTTP/2: its socket is given away as it came. */
+  /** The other side is a client: its socket is given away as it came. */
   readonly onClient?: (connection: Connection, socket: Socket) => void;
   /** Is called once, with the reason, or with null if the other side just closed. */
   readonly onClosed: (connection: Connection, reason: Error | null) => void;
@@ -54,8 +55,8 @@ const SILENCE_MS_MAX = 10_000;
 const PING_AFTER_MS = 2_000;
 /** Frames from this size on are not copied together with others, and let all smaller ones go first. */
 const LARGE_BYTES_MIN = 65_536;
-/** HTTP/2 begins so (RFC 9113, 3.4). As a frame's length it would be above half a gigabyte. */
-const HTTP2 = Buffer.from('PRI ');
+/** HTTP/2 (RFC 9113, 3.4) and a channel begin so. As a frame's length either would be above half a gigabyte. */
+const CLIENTS = ['PRI ', PREFACE.toString('latin1', 0, 4)];
 const PING = sealFrame([frameOf(new Uint8Array(0))]);
 
 /** Greets a peer over TCP, then carries frames; joins all that is sent within a tick into one write. */
@@ -146,7 +147,11 @@ export class Connection {
   }
 
   #receive(chunk: Buffer): void {
-    if (!this.#hasReceived && this.#options.onClient !== undefined && chunk.subarray(0, HTTP2.length).equals(HTTP2)) {
+    if (
+      !this.#hasReceived &&
+      this.#options.onClient !== undefined &&
+      CLIENTS.includes(chunk.toString('latin1', 0, 4))
+    ) {
       return this.#giveAway(chunk, this.#options.onClient);
     }
     this.#hasReceived = true;

@@ -40,6 +40,8 @@ export interface HostOptions extends PeerOptions {
   readonly onOutput: (process: string, output: unknown) => void;
   /** Takes the messages to nodes that are no peers; without it they are lost. */
   readonly onDeparture?: (to: Address, message: Message) => void;
+  /** Takes the messages to names on this node that are no process's: callers outside may be lent such an address. */
+  readonly onGuest?: (name: string, from: Address, message: Message) => void;
   /** A process threw or the disk failed: the node has stopped, and says so once. `close` is still to be called. */
   readonly onFatal: (error: Error) => void;
   /** Tells whether the process goes on for this node's timers alone, as for any timer of Node's. Default true. */
@@ -352,9 +354,9 @@ export class Host {
 
   #onMessage(to: string, from: Address, message: Message): void {
     const resident = this.#node.residents.get(to);
-    if (resident === undefined)
-      this.#options.onLog?.(`a message '${message.type}' from ${from} is for no process: "${to}"`);
-    else this.#enqueue(resident, { type: 'message', from, message });
+    if (resident !== undefined) this.#enqueue(resident, { type: 'message', from, message });
+    else if (this.#options.onGuest !== undefined) this.#options.onGuest(to, from, message);
+    else this.#options.onLog?.(`a message '${message.type}' from ${from} is for no process: "${to}"`);
   }
 
   #enqueue(resident: Resident<PendingTimer>, event: Event, armed: PendingTimer | null = null): void {

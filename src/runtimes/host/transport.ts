@@ -24,7 +24,7 @@ export interface PeerOptions {
   readonly onRefused?: (refusal: Refusal) => void;
   /** Is given lines for the operator: which peers come and go, and why. */
   readonly onLog?: (line: string) => void;
-  /** Takes the connections of clients that come to the port for peers, and speak HTTP/2; without it they are refused. */
+  /** Takes the connections of clients that come to the port for peers; without it they are refused. */
   readonly onClient?: (socket: Socket) => void;
   readonly frameBytesMax?: number;
 }

@@ -4,23 +4,27 @@ import { describe } from './bytes.ts';
 import { localClock } from './clock.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { GrpcEndpoint } from './grpc-endpoint.ts';
+import { NativeBackend } from './native.ts';
 import { positive } from './operations.ts';
 import { RemoteBackend } from './remote.ts';
 import type { Store } from './store.ts';
 
 export interface ConnectOptions {
   /**
-   * The most that a call may take in all, failover included. Default 7,000: members give up after 5,000, and say whether the
-   * call was executed; a write cut short before that ends as `unknownOutcome`.
+   * The most that a call may take in all, failover included. Default 7,000. A write that is still unanswered then ends as
+   * `unknownOutcome`, or as `unavailable` if it certainly was not executed.
    */
   readonly timeoutMs?: number;
+  /** False asks none but the endpoints that are given. By default the other members are asked too, where they can be reached. */
+  readonly discover?: boolean;
 }
 
 const TIMEOUT_MS = 7_000;
 
 /**
- * A store that is a cluster, named by where its members serve clients: any of them takes any request, and one is
- * enough. Connects when first used, so a cluster that can't be reached shows at the first call, as `unavailable`.
+ * A store that is a cluster, named by where its members serve clients: one is enough, as it tells of the others. With Coterie's
+ * members it speaks the native protocol, in which a write outlives a failover and is executed once; with etcd's, gRPC.
+ * Connects when first used, so a cluster that can't be reached shows at the first call, as `unavailable`.
  * It keeps the process going only while a call is under way.
  *
  * @example
@@ -31,14 +35,26 @@ const TIMEOUT_MS = 7_000;
  * await store.put('greeting', 'hello');
  * ```
  */
-export function connect(endpoints: string | readonly string[], { timeoutMs = TIMEOUT_MS }: ConnectOptions = {}): Store {
-  return new BackedStore(connectBackend(toEndpoints(endpoints).map(formatEndpoint), positive(timeoutMs, 'timeoutMs')));
+export function connect(endpoints: string | readonly string[], options: ConnectOptions = {}): Store {
+  return new BackedStore(connectNatively(endpoints, options));
+}
+
+/** Reaches the members at these endpoints by the native protocol if they speak it, and else over gRPC. */
+export function connectNatively(
+  endpoints: string | readonly string[],
+  { timeoutMs = TIMEOUT_MS, discover = true }: ConnectOptions,
+): NativeBackend {
+  const addresses = toEndpoints(endpoints).map(formatEndpoint);
+  return new NativeBackend(
+    { addresses, discover },
+    connectBackend(addresses, positive(timeoutMs, 'timeoutMs')),
+    timeoutMs,
+  );
 }
 
 /** Reaches the members at these addresses, over etcd's gRPC. */
 export function connectBackend(addresses: readonly string[], timeoutMs: number): RemoteBackend {
-  const endpoints = addresses.map((address) => new GrpcEndpoint(address));
-  return new RemoteBackend(endpoints, timeoutMs, localClock);
+  return new RemoteBackend(addresses, (address) => new GrpcEndpoint(address), timeoutMs, localClock);
 }
 
 /** Reads endpoints, given as a list, or as text with commas; `http://` may stand before each. */

@@ -52,27 +52,49 @@ const WRITE_ATTEMPT_MS_MIN = 2_500;
  */
 export class RemoteBackend implements Backend {
   readonly clock: Clock;
-  readonly #endpoints: readonly Endpoint[];
+  #endpoints: readonly Endpoint[];
+  readonly #reach: (address: string) => Endpoint;
   readonly #timeoutMs: number;
   #preferred = 0;
 
-  constructor(endpoints: readonly Endpoint[], timeoutMs: number, clock: Clock) {
-    this.#endpoints = endpoints;
+  constructor(addresses: readonly string[], reach: (address: string) => Endpoint, timeoutMs: number, clock: Clock) {
+    this.#endpoints = addresses.map(reach);
+    this.#reach = reach;
     this.#timeoutMs = timeoutMs;
     this.clock = clock;
+  }
+
+  /** Asks the members at these addresses from now on. */
+  setAddresses(addresses: readonly string[]): void {
+    const before = this.#endpoints;
+    const preferred = before[this.#preferred]?.address ?? '';
+    this.#endpoints = addresses.map((at) => before.find(({ address }) => address === at) ?? this.#reach(at));
+    this.#preferred = Math.max(0, addresses.indexOf(preferred));
+    for (const endpoint of before) if (!this.#endpoints.includes(endpoint)) endpoint.close();
   }
 
   async call<Request extends EtcdRequest>(
     request: Request,
     signal: AbortSignal | undefined,
+    deadline?: number,
   ): Promise<ResponseTo<Request> | StoreRefusal> {
     const patienceMs = request.type === 'leaseKeepAlive' ? KEEP_ALIVE_ATTEMPT_MS : READ_ATTEMPT_MS;
-    return this.#attempt(callOf(methodOf(request), request), isRepeatable(request) ? patienceMs : null, signal);
+    return this.#attempt(
+      callOf(methodOf(request), request),
+      isRepeatable(request) ? patienceMs : null,
+      signal,
+      deadline,
+    );
   }
 
   /** @param mayRepeat  asking several members does no harm */
-  request<Request, Reply>(method: Method<Request, Reply>, request: Request, mayRepeat: boolean): Promise<Reply> {
-    return this.#attempt(callOf(method, request), mayRepeat ? READ_ATTEMPT_MS : null, undefined);
+  request<Request, Reply>(
+    method: Method<Request, Reply>,
+    request: Request,
+    mayRepeat: boolean,
+    signal?: AbortSignal,
+  ): Promise<Reply> {
+    return this.#attempt(callOf(method, request), mayRepeat ? READ_ATTEMPT_MS : null, signal);
   }
 
   async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
@@ -111,8 +133,12 @@ export class RemoteBackend implements Backend {
   }
 
   /** @param patienceMs  the next member is asked when one has not answered for so long; null for a write, which is sent once */
-  async #attempt<Reply>(call: Call<Reply>, patienceMs: number | null, signal: AbortSignal | undefined): Promise<Reply> {
-    const deadline = this.clock.now() + this.#timeoutMs;
+  async #attempt<Reply>(
+    call: Call<Reply>,
+    patienceMs: number | null,
+    signal: AbortSignal | undefined,
+    deadline: number = this.clock.now() + this.#timeoutMs,
+  ): Promise<Reply> {
     const failures: string[] = [];
     await this.#reconnected(this.#timeoutMs);
     for (const [index, endpoint] of this.#inTurn()) {
@@ -148,7 +174,7 @@ export class RemoteBackend implements Backend {
           outcome satisfies never;
       }
     }
-    throw new UnavailableError(`not executed, no member could take the request: ${failures.join('; ')}`);
+    throw noMember(failures);
   }
 
   /**
@@ -170,6 +196,10 @@ export class RemoteBackend implements Backend {
       if (endpoint !== undefined) yield [index, endpoint];
     }
   }
+}
+
+export function noMember(failures: readonly string[]): UnavailableError {
+  return new UnavailableError(`not executed, no member could take the request: ${failures.join('; ')}`);
 }
 
 /** The change of the members makes no sense, or would do harm. */

@@ -1,8 +1,9 @@
-import type { MembershipChange } from '../../protocols/index.ts';
+import type { Address } from '../../kernel/index.ts';
+import type { MembershipChange, Outcome, PaxosMessage } from '../../protocols/index.ts';
 import type { StoreRefusal, StoreRequest, StoreResponse } from '../api/command_pb.ts';
+import type { Operation, OperationResponse } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
-import type { SessionPosition } from './session-relay.ts';
 
 /** A request gets such a response if it is not refused. */
 export type ResponseTo<Request extends StoreRequest> = Exclude<StoreResponse, StoreRefusal> & Pick<Request, 'type'>;
@@ -36,22 +37,14 @@ export interface Member {
     options?: CallOptions,
   ): Promise<ResponseTo<Request> | StoreRefusal>;
 
-  /**
-   * Opens a session for a client elsewhere: part of the replicated state, until the client is silent too long.
-   * @throws UnknownOutcomeError  no leader was reached in time
-   */
-  openSession(options?: Pick<CallOptions, 'timeoutMs'>): Promise<number>;
+  /** Lends a native client an address here, under which it speaks to the replica; null if this member takes none. */
+  admit(listener: GuestListener): Guest | null;
 
   /**
-   * Executes a request in such a session, unless one was executed at this position before: then gives the first answer.
-   * @throws SessionExpiredError  nobody knows any more whether it was executed
-   * @throws UnknownOutcomeError  ask again, at the same position, at any member
+   * Tells the long answer to a request that was executed with this outcome, from this member's copy of the store.
+   * @throws AnswerGoneError
    */
-  callInSession<Request extends StoreRequest>(
-    at: SessionPosition,
-    request: Request,
-    options?: Pick<CallOptions, 'timeoutMs'>,
-  ): Promise<ResponseTo<Request> | StoreRefusal>;
+  tell(request: Operation, outcome: Outcome, options?: CallOptions): Promise<OperationResponse | StoreRefusal>;
 
   /**
    * Has the members changed: one change at a time, and none that would leave too few who answer.
@@ -83,6 +76,22 @@ export interface Member {
 
   /** Hands over, and stops. */
   close(): Promise<void>;
+}
+
+/** A guest is a session client in another process. Replicas answer it through this member, whoever of them leads. */
+export interface Guest {
+  readonly address: Address;
+  /** Gives the replica a message, which has to be a valid one. */
+  send(message: PaxosMessage): void;
+  /** Tells whether the replica would hold up everything else, were it sent this as a read. */
+  isLongToRead(request: StoreRequest): boolean;
+  leave(): void;
+}
+
+export interface GuestListener {
+  onMessage(from: Address, message: PaxosMessage): void;
+  /** The leader or the members have changed. */
+  onChange(): void;
 }
 
 export interface MemberStatus {
@@ -163,8 +172,4 @@ export class UnknownOutcomeError extends Error {
     super(`the outcome is unknown: ${why}; ${meaning}`, options);
     this.why = why;
   }
-}
-
-export class SessionExpiredError extends Error {
-  readonly code = 'sessionExpired';
 }

@@ -1,19 +1,20 @@
+import { randomBytes } from 'node:crypto';
 import type { CallOutcome } from '../../protocols/index.ts';
-import type { Told, Unfinished } from '../machine/machine.ts';
+import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import { refuse } from '../machine/refusal.ts';
 import { OverloadedError, UnavailableError, UnknownOutcomeError } from './api.ts';
 
-interface Waiting {
-  readonly resolve: (response: Told | Unfinished) => void;
+interface Waiting<Answer> {
+  readonly resolve: (response: Answer | StoreRefusal) => void;
   readonly reject: (error: Error) => void;
   readonly forget: () => void;
   /** A query that was never answered had no effect. */
   readonly isQuery: boolean;
 }
 
-/** Holds the calls that wait for the gateway's answer, by id. */
-export class Calls {
-  readonly #waiting = new Map<number, Waiting>();
+/** Holds the calls that wait for a session client's answer, by id. */
+export class Calls<Answer> {
+  readonly #waiting = new Map<number, Waiting<Answer>>();
   #next = 1;
 
   get size(): number {
@@ -29,7 +30,7 @@ export class Calls {
     signal: AbortSignal | undefined,
     send: (id: number) => void,
     cancel: (id: number) => void,
-  ): Promise<Told | Unfinished> {
+  ): Promise<Answer | StoreRefusal> {
     const id = this.#next;
     this.#next += 1;
     return new Promise((resolve, reject) => {
@@ -48,16 +49,17 @@ export class Calls {
     });
   }
 
-  settle(outcome: CallOutcome): void {
+  /** @param why  says better than the outcome why the call was not executed */
+  settle(outcome: CallOutcome, why: UnavailableError | null = null): void {
     const waiting = this.#waiting.get(outcome.id);
     if (waiting === undefined) return;
     waiting.forget();
     switch (outcome.type) {
       case 'answered':
-        return waiting.resolve(outcome.reply as Told | Unfinished);
+        return waiting.resolve(outcome.reply as Answer);
       case 'unavailable':
         if (outcome.reason === 'noSpace') return waiting.resolve(refuse('noSpace'));
-        return waiting.reject(unavailable(outcome.reason));
+        return waiting.reject(why ?? unavailable(outcome.reason));
       case 'unknownOutcome':
         return waiting.reject(new UnknownOutcomeError('no leader answered in time'));
       default:
@@ -72,6 +74,12 @@ export class Calls {
       reject(isQuery ? new UnavailableError(why) : new UnknownOutcomeError(why));
     }
   }
+}
+
+/** The log holds a lease's id, so it is drawn before. It is above 0, as 0 stands for no lease. */
+export function withLeaseId<Request extends StoreRequest>(request: Request): Request {
+  if (request.type !== 'leaseGrant' || request.id !== 0n) return request;
+  return { ...request, id: (randomBytes(8).readBigUInt64BE() >> 1n) | 1n };
 }
 
 function unavailable(reason: 'noLeader' | 'overloaded'): UnavailableError {

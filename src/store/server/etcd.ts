@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
+import { PREFACE } from '../../runtimes/host/channel.ts';
 import { type Endpoint, formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import { ListenError } from '../../runtimes/host/listen-error.ts';
 import { clusterService, MemberListResponse } from '../api/cluster_pb.ts';
@@ -13,6 +14,7 @@ import { HealthService } from './health.ts';
 import { serveKeepAlive } from './keep-alive.ts';
 import { serveKv } from './kv.ts';
 import { serveMaintenance } from './maintenance.ts';
+import { NativeDoor } from './native.ts';
 import { serveRangeStream } from './range-stream.ts';
 import { Failure } from './status.ts';
 import { type FrontDoor, receiveOne } from './unary.ts';
@@ -37,10 +39,11 @@ export interface EtcdServer {
 /** A member answers each call within five seconds, if only to say that it can't. */
 const DRAIN_MS_MAX = 5_500;
 const FORCE_MS_AFTER = 500;
+const FIRST_BYTES_MS_MAX = 10_000;
 const LOOK_MS = 5;
 const STOPPED = 'etcdserver: server stopped, its outcome is unknown: the member was closed';
 
-/** Serves etcd's gRPC API for a member, on connections that somebody else accepts. */
+/** Serves etcd's gRPC API and the native protocol for a member, on connections that somebody else accepts. */
 export interface EtcdDoor {
   take(socket: Socket): void;
   /** Waits a while for calls under way, and then ends them. No connection comes from now on. */
@@ -59,7 +62,11 @@ export function etcdDoor(member: Member): EtcdDoor {
   const endWaits = serveCoordination(door);
   refuseOthers(door);
   const health = new HealthService(door);
-  return doorOf(door, () => {
+  const native = new NativeDoor(door);
+  const serve = (socket: Socket, first: Buffer): void =>
+    first[0] === PREFACE[0] ? native.serve(socket) : door.server.serve(socket);
+  return doorOf(door, serve, () => {
+    native.close();
     health.close();
     endWatches();
     endWaits();
@@ -77,10 +84,19 @@ function emptyDoor(): EtcdDoor {
       call.end();
     }),
   );
-  return doorOf({ server, open: new Set() }, () => {});
+  return doorOf(
+    { server, open: new Set() },
+    (socket) => server.serve(socket),
+    () => {},
+  );
 }
 
-function doorOf(door: Pick<FrontDoor, 'server' | 'open'>, end: () => void): EtcdDoor {
+/** @param serve  is given each connection when its first bytes have come, which are still to be read from it */
+function doorOf(
+  door: Pick<FrontDoor, 'server' | 'open'>,
+  serve: (socket: Socket, first: Buffer) => void,
+  end: () => void,
+): EtcdDoor {
   const sockets = new Map<Socket, Promise<void>>();
   let closed: Promise<void> | null = null;
   return {
@@ -95,7 +111,7 @@ function doorOf(door: Pick<FrontDoor, 'server' | 'open'>, end: () => void): Etcd
         sockets.delete(socket);
         resolve();
       });
-      door.server.serve(socket);
+      peek(socket, (first) => (closed === null ? serve(socket, first) : socket.destroy()));
     },
     close: () => {
       end();
@@ -103,6 +119,18 @@ function doorOf(door: Pick<FrontDoor, 'server' | 'open'>, end: () => void): Etcd
       return closed;
     },
   };
+}
+
+function peek(socket: Socket, then: (first: Buffer) => void): void {
+  const silent = setTimeout(() => socket.destroy(), FIRST_BYTES_MS_MAX).unref();
+  socket.on('error', () => socket.destroy());
+  socket.once('close', () => clearTimeout(silent));
+  socket.once('data', (first: Buffer) => {
+    clearTimeout(silent);
+    socket.pause().unshift(first);
+    then(first);
+  });
+  socket.resume();
 }
 
 /**

@@ -6,7 +6,6 @@ import { StoreMachine } from '../machine/machine.ts';
 import { isLeaseQuestion, isReadOnly, toCommand, validate } from '../machine/validate.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
 import type { CallOptions, Member, MemberStatus, ResponseTo } from './api.ts';
-import type { SessionPosition } from './session-relay.ts';
 import { Turns } from './turns.ts';
 
 /**
@@ -22,7 +21,6 @@ export class FakeMember implements Member {
   instead: ((request: StoreRequest, options: CallOptions) => Promise<StoreResponse>) | null = null;
 
   readonly #machine = new StoreMachine(new MemoryStorage());
-  readonly #replies = new Map<number, StoreResponse>();
   #slot = 0;
 
   async call<Request extends StoreRequest>(
@@ -45,20 +43,13 @@ export class FakeMember implements Member {
     return 'type' in command ? command : executeCommand(this.#machine, command);
   };
 
-  /** Its one session never expires. */
-  async openSession(): Promise<number> {
-    return 1;
+  /** It has no replica, so its clients speak gRPC. */
+  admit(): null {
+    return null;
   }
 
-  async callInSession<Request extends StoreRequest>(
-    { sequence }: SessionPosition,
-    request: Request,
-  ): Promise<ResponseTo<Request> | StoreRefusal> {
-    const known = this.#replies.get(sequence);
-    if (known !== undefined) return known as ResponseTo<Request>;
-    const reply = await this.call(request);
-    this.#replies.set(sequence, reply);
-    return reply;
+  tell(): never {
+    throw new Error('only native clients ask for this');
   }
 
   status(): MemberStatus {

@@ -1,10 +1,11 @@
-import { randomBytes, randomUUID } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { readdirSync, statSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import {
+  type Address,
   type AnyProcess,
   address,
   type Boot,
@@ -18,7 +19,6 @@ import {
   type Call,
   type CallOutcome,
   type Cancel,
-  type Command,
   DEFAULT_TIMING,
   isMember,
   isPeerMessage,
@@ -44,33 +44,34 @@ import {
   type Refusal,
 } from '../../runtimes/host/index.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
+import type { Operation, OperationResponse } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
 import { isDerived, StoreMachine, type Told, type Unfinished } from '../machine/machine.ts';
 import { GATEWAY, type GatewayMessage, messageOf, REPLICA, storeNode } from '../machine/node.ts';
 import type { Slices } from '../machine/past.ts';
 import { refuse, refuseDamaged } from '../machine/refusal.ts';
 import { EVERYTHING, range } from '../machine/requests.ts';
-import { isReadOnly, toCommand } from '../machine/validate.ts';
+import { isReadOnly } from '../machine/validate.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
 import {
   AnswerGoneError,
   type CallOptions,
+  type Guest,
+  type GuestListener,
   type Member,
   type MemberDescription,
   type MemberStatus,
   type ResponseTo,
   UnavailableError,
 } from './api.ts';
-import { Calls } from './calls.ts';
+import { Calls, withLeaseId } from './calls.ts';
 import { describeEvent } from './describe-event.ts';
 import { DiskRoom } from './disk-room.ts';
 import { type Answer, Operator } from './operator.ts';
-import { RelayedCalls, type SessionPosition, SessionRelay } from './session-relay.ts';
 import { Turns } from './turns.ts';
 
 const TIMEOUT_DEFAULT_MS = 5_000;
 const OPERATOR = 'operator';
-const RELAY = 'relay';
 /** The heir is elected in much less, if there is one. */
 const HANDOVER_MS_MAX = 1_000;
 /** Less of the log is executed again sooner than a flush is done. */
@@ -133,8 +134,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
     throw new RangeError(`the cluster has no member '${name}': it names ${voters.join(', ')}`);
   }
   let running: RunningMember | null = null;
-  const calls = new Calls();
-  const relayed = new RelayedCalls({ ...DEFAULT_TIMING, ...options.timing }.retryMs);
+  const calls = new Calls<Told | Unfinished>();
   const failure: { error: Error | null } = { error: null };
   const fail = (error: Error): void => {
     if (failure.error !== null) return;
@@ -160,10 +160,10 @@ export async function startMember(options: MemberOptions): Promise<Member> {
     peers: new Map([...(cluster ?? [])].filter(([node]) => node !== name)),
     onOutput: (process, output) => {
       if (process === GATEWAY) calls.settle(output as CallOutcome);
-      if (process === RELAY) relayed.settle(output as PaxosMessage);
       if (process === OPERATOR) operator.emit(String((output as Answer).id), output);
       if (process === REPLICA) running?.onReplica(output as ReplicaOutput);
     },
+    onGuest: (guest, from, message) => running?.onGuest(guest, from, message as PaxosMessage),
     onFatal: fail,
     ...(options.clientAddress === undefined ? {} : { door: options.clientAddress }),
     onRefused: (refusal) =>
@@ -189,7 +189,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
         }),
     ...(options.onClient === undefined ? {} : { onClient: options.onClient }),
   });
-  running = new RunningMember(options, host, { calls, relayed, operator }, fail, failure);
+  running = new RunningMember(options, host, { calls, operator }, fail, failure);
   running.meet();
   if (options.recording !== undefined) running.trim();
   try {
@@ -219,17 +219,16 @@ function definitionOf(
   const initial = hasBegun ? null : membershipOf(voters, null, addresses.set(name, to));
   const store = storeNode({ initial, timing, forceNewCluster, leavesLongAnswers: true });
   const operator = new Operator(address(name, REPLICA), { type: 'move', node: name, to });
-  const relay = new SessionRelay(address(name, REPLICA));
   return (boot: Boot): ReadonlyMap<string, AnyProcess> =>
-    new Map<string, AnyProcess>([...processesOf(store, boot), [OPERATOR, operator], [RELAY, relay]]);
+    new Map<string, AnyProcess>([...processesOf(store, boot), [OPERATOR, operator]]);
 }
 
 class RunningMember implements Member {
   readonly name: string;
   readonly #options: MemberOptions;
   readonly #host: Host;
-  readonly #calls: Calls;
-  readonly #relayed: RelayedCalls;
+  readonly #calls: Calls<Told | Unfinished>;
+  readonly #guests = new Map<string, GuestListener>();
   readonly #operator: EventEmitter;
   readonly #fail: (error: Error) => void;
   readonly #failure: { readonly error: Error | null };
@@ -244,11 +243,7 @@ class RunningMember implements Member {
   constructor(
     options: MemberOptions,
     host: Host,
-    {
-      calls,
-      relayed,
-      operator,
-    }: { readonly calls: Calls; readonly relayed: RelayedCalls; readonly operator: EventEmitter },
+    { calls, operator }: { readonly calls: Calls<Told | Unfinished>; readonly operator: EventEmitter },
     fail: (error: Error) => void,
     failure: { readonly error: Error | null },
   ) {
@@ -256,7 +251,6 @@ class RunningMember implements Member {
     this.#options = options;
     this.#host = host;
     this.#calls = calls;
-    this.#relayed = relayed;
     this.#operator = operator;
     this.#fail = fail;
     this.#failure = failure;
@@ -288,8 +282,14 @@ class RunningMember implements Member {
     const isItself = output.type === 'following' && output.leader === this.name; // which its election has said
     const isNews = voters.length + learners.length === 1 ? output.type === 'damaged' : !isItself;
     if (isNews) onLog?.(describeEvent(output, { ...DEFAULT_TIMING, ...timing }));
-    if (output.type === 'following') this.#host.deliver(OPERATOR, { type: 'leaderFound' });
+    if (output.type === 'following') this.#leaderFound(address(output.leader, REPLICA));
     if (output.type !== 'leading') this.meet();
+    for (const guest of this.#guests.values()) guest.onChange();
+  }
+
+  #leaderFound(leader: Address): void {
+    const { round } = this.#replica().acceptor.promised;
+    for (const process of [OPERATOR, GATEWAY]) this.#host.deliver(process, { type: 'leaderFound', leader, round });
   }
 
   /** A member of a cluster that was not told where to listen does so where the others look for it. */
@@ -338,7 +338,7 @@ class RunningMember implements Member {
   ): Promise<ResponseTo<Request> | StoreRefusal> {
     if (request.type === 'leaseGrant' && request.id === 0n) {
       const { encoded: _, ...others } = options;
-      return this.call({ ...request, id: drawLeaseId() }, { ...others, timeoutMs, ...(signal && { signal }) });
+      return this.call(withLeaseId(request), { ...others, timeoutMs, ...(signal && { signal }) });
     }
     this.#assertRunning();
     signal?.throwIfAborted();
@@ -397,6 +397,8 @@ class RunningMember implements Member {
     const [revision = 0] = outcome;
     const told = () => this.#turns.run(this.#whileRunning(machine.tell(request, outcome)), signal, ended);
     if (machine.versions.revision < revision) await this.#send(LINEARIZABLE_READ, timeoutMs, signal);
+    const isMadeUp = machine.versions.revision < revision || (outcome[1] ?? 0) > machine.versions.rows;
+    if (isMadeUp) return { type: 'answerGone', revision };
     try {
       return await told();
     } catch (error) {
@@ -419,32 +421,30 @@ class RunningMember implements Member {
     }
   }
 
-  async openSession({ timeoutMs = TIMEOUT_DEFAULT_MS }: Pick<CallOptions, 'timeoutMs'> = {}): Promise<number> {
+  tell(request: Operation, outcome: Outcome, options: CallOptions = {}): Promise<OperationResponse | StoreRefusal> {
     this.#assertRunning();
-    const command = { type: 'open', client: address(this.name, RELAY), nonce: randomUUID() } as const;
-    return (await this.#ask(command, timeoutMs)) as number;
+    return this.#finish(request, { type: 'unfinished', outcome }, options);
   }
 
-  async callInSession<Request extends StoreRequest>(
-    at: SessionPosition,
-    request: Request,
-    { timeoutMs = TIMEOUT_DEFAULT_MS }: Pick<CallOptions, 'timeoutMs'> = {},
-  ): Promise<ResponseTo<Request> | StoreRefusal> {
-    this.#assertRunning();
-    const body = toCommand(request);
-    if ('type' in body) return body;
-    const client = address(this.name, RELAY);
-    const answer = await this.#ask({ type: 'execute', client, ...at, principal: '', body }, timeoutMs);
-    return this.#finish(request, answer as Told | Unfinished, { timeoutMs });
+  admit(listener: GuestListener): Guest {
+    const name = randomBytes(6).toString('base64url'); // an answer may come for a guest of an earlier life
+    const from = address(this.name, name);
+    this.#guests.set(name, listener);
+    return {
+      address: from,
+      send: (message) => this.#host.deliver(REPLICA, message, from),
+      isLongToRead: (request) => this.#machine().isLongToRead(request),
+      leave: () => this.#guests.delete(name),
+    };
+  }
+
+  onGuest(name: string, from: Address, message: PaxosMessage): void {
+    this.#guests.get(name)?.onMessage(from, message);
   }
 
   #assertRunning(): void {
     if (this.#failure.error === null && this.#closing === null) return;
     throw new UnavailableError(`not executed: member ${this.name} is ${this.#closing ? 'closed' : 'stopped'}`);
-  }
-
-  #ask(command: Command, timeoutMs: number): Promise<unknown> {
-    return this.#relayed.ask(command, timeoutMs, (message) => this.#host.deliver(RELAY, message));
   }
 
   #toGateway(message: Call | Query | Question | Cancel): void {
@@ -557,11 +557,6 @@ class RunningMember implements Member {
     await this.#host.close();
     this.#calls.failAll(`member ${this.name} was closed`);
   }
-}
-
-/** The log holds the id, so it is drawn before. It is above 0, as 0 stands for no lease. */
-function drawLeaseId(): bigint {
-  return (randomBytes(8).readBigUInt64BE() >> 1n) | 1n;
 }
 
 function isMade(change: MembershipChange, { voters, learners }: Membership): boolean {

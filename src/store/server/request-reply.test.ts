@@ -99,52 +99,18 @@ describe('the store by request-reply', () => {
     await assert.rejects(store.put({ key: KEY }), UnknownCallError);
   });
 
-  test('exactly once, without a leader to open a session: not executed, and why', async (t) => {
-    const { member, store } = await serve(t);
-    member.openSession = () => Promise.reject(new UnknownOutcomeError('no answer'));
-    await assert.rejects(store.put({ key: KEY }, { ...EXACTLY, timeoutMs: 500 }), (error) => {
-      return error instanceof UnreachableError && /not executed: no leader was reached/.test(error.message);
+  test('exactly once is left to the native client, and who asks without it is told how', async (t) => {
+    const { store } = await serve(t);
+    await assert.rejects(store.put({ key: KEY }, EXACTLY), {
+      code: 'rejected',
+      message: /interceptor exactlyOnce\(\)/,
     });
-  });
-
-  test('exactly once: the caller asks until there is an answer, and the store filters', async (t) => {
-    const { member, store } = await serve(t);
-    assert.equal((await store.increment({ key: KEY, by: 1n }, EXACTLY)).value, 1n);
-    let failures = 0;
-    const { callInSession } = member;
-    member.callInSession = async (at, request) => {
-      const response = await callInSession.call(member, at, request);
-      failures += 1;
-      if (failures < 3) throw new UnknownOutcomeError('the answer was lost');
-      return response;
-    };
-    assert.equal((await store.increment({ key: KEY, by: 1n }, EXACTLY)).value, 2n);
-    assert.equal(failures, 3);
-    assert.deepEqual((await store.get({ key: KEY })).value, bytes('2'));
-  });
-
-  test('exactly once, where somebody wrote before the answer was asked for again', async (t) => {
-    const { member, store } = await serve(t);
-    await store.put({ key: KEY, value: bytes('20') });
-    const { callInSession } = member;
-    let copies = 0;
-    member.callInSession = async (at, request) => {
-      copies += 1;
-      const response = await callInSession.call(member, at, request);
-      if (copies > 1) return response;
-      await store.put({ key: KEY, value: bytes('no number') });
-      throw new UnknownOutcomeError('the answer was lost');
-    };
-    assert.equal((await store.increment({ key: KEY, by: 1n }, EXACTLY)).value, 21n);
-    assert.deepEqual([copies, (await store.get({ key: KEY })).value], [2, bytes('no number')], 'it was executed once');
   });
 
   test('increments of many callers at once are all executed', async (t) => {
     const { store } = await serve(t);
-    for (const semantics of ['atMostOnce', 'exactlyOnce'] as const) {
-      await Promise.all(Array.from({ length: 100 }, () => store.increment({ key: KEY, by: 1n }, { semantics })));
-    }
-    assert.deepEqual((await store.get({ key: KEY })).value, bytes('200'));
+    await Promise.all(Array.from({ length: 100 }, () => store.increment({ key: KEY, by: 1n })));
+    assert.deepEqual((await store.get({ key: KEY })).value, bytes('100'));
   });
 
   test('its naming service knows where it is, and no client can change that', async (t) => {

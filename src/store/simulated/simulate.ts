@@ -218,8 +218,8 @@ class World implements SimulatedCluster {
   }
 
   #storeOn(machine: Machine): Store {
-    const endpoints = this.#members.map((member) => new SimulatedEndpoint(member, machine));
-    return new BackedStore(new RemoteBackend(endpoints, TIMEOUT_MS, machine.clock));
+    const reach = (member: NodeId) => new SimulatedEndpoint(member, machine);
+    return new BackedStore(new RemoteBackend(this.#members, reach, TIMEOUT_MS, machine.clock));
   }
 
   #begin(name: NodeId, life: number): Machine {

@@ -1,7 +1,14 @@
 import { type Address, address, type NodeId, Process } from '../../../kernel/index.ts';
-import type { Call, CallOutcome, Query, ReplicaOutput } from '../../../protocols/index.ts';
+import type {
+  Ballot,
+  Call,
+  CallOutcome,
+  Query,
+  ReplicaOutput,
+  SessionClientMessage,
+} from '../../../protocols/index.ts';
 import { StoreRequest, type StoreResponse } from '../../../store/api/command_pb.ts';
-import { GATEWAY } from '../../../store/machine/node.ts';
+import { GATEWAY, REPLICA } from '../../../store/machine/node.ts';
 import { isReadOnly } from '../../../store/machine/validate.ts';
 import type { KeyValueInput } from '../../histories/index.ts';
 import type { Settled } from '../protocol.ts';
@@ -61,9 +68,16 @@ export interface ClientsOptions {
   readonly valueBytes: number;
   /** A client that is busy leaves out what it is to ask beyond so many questions. */
   readonly backlogMax: number;
+  /** Each of these members has a native client, which is asked in place of its gateway, and knows all of them. */
+  readonly native?: readonly NodeId[];
 }
 
-type ClientMessage = Ask | Replace | Call | Query | CallOutcome | ReplicaOutput;
+/** Names the machine of the native client that begins with this member. */
+export function nativeClientOf(member: NodeId): NodeId {
+  return `to-${member}`;
+}
+
+type ClientMessage = Ask | Replace | SessionClientMessage | CallOutcome | ReplicaOutput;
 
 /** A gateway may go down with its node: so much longer than a call may take, its outcome is waited for. */
 const GRACE_MS = 1_000;
@@ -114,9 +128,20 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, 
         return this.onOutcome(message);
       case 'leading':
         this.leaderships += 1;
-        return;
+        return this.announce(message.ballot);
       default:
         return;
+    }
+  }
+
+  /** On real machines the members' doors tell native clients who leads. */
+  private announce({ node, round }: Ballot): void {
+    for (const member of this.options.native ?? []) {
+      this.send(address(nativeClientOf(member), GATEWAY), {
+        type: 'leaderFound',
+        leader: address(node, REPLICA),
+        round,
+      });
     }
   }
 
@@ -171,7 +196,7 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, 
     const message: Call | Query = isReadOnly(request)
       ? { type: 'query', id, query: request, consistency: 'linearizable', timeoutMs }
       : { type: 'call', id, body: StoreRequest.encode(request), timeoutMs };
-    this.send(address(node, GATEWAY), message);
+    this.send(address(this.options.native === undefined ? node : nativeClientOf(node), GATEWAY), message);
   }
 
   private onOutcome(outcome: CallOutcome): void {

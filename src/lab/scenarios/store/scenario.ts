@@ -6,6 +6,7 @@ import {
   manyOf,
   number,
   object,
+  oneOf,
   otherwise,
   type Part,
   type Read,
@@ -54,6 +55,8 @@ export interface WorkloadField {
   readonly timeoutMs: number;
   /** Values are at least this long. */
   readonly valueBytes: readonly number[];
+  /** Clients ask the members' gateways, as through gRPC; or native clients, which run on machines of their own. */
+  readonly through: 'gateways' | 'native';
   readonly mix: Readonly<Record<Action, number>>;
 }
 
@@ -107,6 +110,7 @@ const WORKLOAD: Read<WorkloadField> = object({
   thinkMs: otherwise(choices({ min: 1 }), [100]),
   timeoutMs: otherwise(number({ min: 1 }), 3_000),
   valueBytes: otherwise(choices(ANY_WHOLE), [0]),
+  through: otherwise(oneOf(['gateways', 'native'] as const), 'gateways'),
   mix: otherwise(MIX, DEFAULT_MIX),
 });
 

@@ -1,16 +1,18 @@
 import { address, equal, type NodeDefinition, type NodeId, type Random } from '../../../kernel/index.ts';
 import {
   ChosenValues,
+  DEFAULT_LIMITS,
   DEFAULT_TIMING,
   type Limits,
   membershipOf,
   multiPaxosSpec,
   oneLeaseholder,
   Replica,
+  SessionClient,
   type Timing,
 } from '../../../protocols/index.ts';
 import type { FaultKind, SimulatedWorld } from '../../../runtimes/sim/index.ts';
-import { REPLICA, roomOf, type StoreNodeOptions, storeNode } from '../../../store/machine/node.ts';
+import { GATEWAY, REPLICA, roomOf, type StoreNodeOptions, storeNode } from '../../../store/machine/node.ts';
 import {
   checkLinearizability,
   describeLinearizability,
@@ -20,7 +22,7 @@ import {
 } from '../../histories/index.ts';
 import { CLIENTS, type Input, type Judge, type Output, type Protocol } from '../protocol.ts';
 import { type System, Trial } from '../trial.ts';
-import { type Ask, type Attempt, type ClientsOptions, StoreClients } from './clients.ts';
+import { type Ask, type Attempt, type ClientsOptions, nativeClientOf, StoreClients } from './clients.ts';
 import type { Happening, Property, StoreScenario } from './scenario.ts';
 import { drawAsks, drawChanges } from './workload.ts';
 
@@ -55,7 +57,8 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
       const spares = membership !== null && random.chance(membership.chance) ? membership.spares : [];
       const { accounts, timeoutMs } = workload;
       const valueBytes = random.pick(workload.valueBytes);
-      const clients = { nodes, accounts, timeoutMs, valueBytes, backlogMax: Number.MAX_SAFE_INTEGER };
+      const native = workload.through === 'native' ? { native: [...nodes, ...spares] } : {};
+      const clients = { nodes, accounts, timeoutMs, valueBytes, backlogMax: Number.MAX_SAFE_INTEGER, ...native };
       return { nodes, spares, timing, limits, clients, holds };
     },
     protocol: (group) => ({
@@ -80,7 +83,7 @@ export function storeProtocol(group: StoreGroup, node: StoreNodeFactory = storeN
   const joining = spares.map((name): [NodeId, NodeDefinition] => [name, node({ initial: null, timing, limits })]);
   return {
     name: STORE,
-    nodes: new Map([...voters, ...joining]),
+    nodes: new Map([...voters, ...joining, ...nativeClients(group)]),
     clients: () => new StoreClients(clients),
     spec: {
       invariants: only(holds, {
@@ -109,6 +112,17 @@ export function storeProtocol(group: StoreGroup, node: StoreNodeFactory = storeN
     checks: { checkEverySteps: 30 },
     scenario: null,
   };
+}
+
+function nativeClients({ clients: { native = [] }, timing, limits }: StoreGroup): [NodeId, NodeDefinition][] {
+  const { retryMs } = { ...DEFAULT_TIMING, ...timing };
+  const idleMsMax = { ...DEFAULT_LIMITS, ...limits }.sessionTtlMs / 2;
+  return native.map((first) => {
+    const replicas = [...new Set([first, ...native])].map((member) => address(member, REPLICA));
+    const definition: NodeDefinition = ({ node, life }) =>
+      new Map([[GATEWAY, new SessionClient({ node, life, replica: replicas, retryMs, idleMsMax, secret: node })]]);
+    return [nativeClientOf(first), definition];
+  });
 }
 
 function only<T>(names: readonly string[], all: Readonly<Record<string, T>>): Record<string, T> {

@@ -1,0 +1,138 @@
+/**
+ * One Node process asks three members through `connect()`: Coterie's, by the native protocol, and etcd's, by gRPC. Beside them
+ * stand what etcd answers to h2load, the store inside the process, and what disk and loopback allow a single put. All take turns.
+ *
+ *     node bench/native.ts [--rounds 3] [--seconds 2] [--json]
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { connect as dial } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { connect, open, type Store } from '../src/store/client/index.ts';
+import { Cluster, COTERIE, ETCD } from './etcd/cluster.ts';
+import { calibrate, drive, type LoadResult, workloads } from './etcd/load.ts';
+
+type Sample = Pick<LoadResult, 'perSecond' | 'p50Ms' | 'p99Ms'>;
+
+const { values: flags } = parseArgs({
+  options: {
+    rounds: { type: 'string', default: '3' },
+    seconds: { type: 'string', default: '2' },
+    json: { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
+  },
+});
+if (flags.help) {
+  console.log('usage: npm run -s example bench/native.ts -- [--rounds 3] [--seconds 2] [--json]');
+  process.exit(0);
+}
+const seconds = Number(flags.seconds);
+const VALUE = new Uint8Array(256);
+const ECHO = `net.createServer({ noDelay: true }, (s) => s.on('data', (d) => s.write(d)))
+  .listen(0, '127.0.0.1', function () { process.stdout.write(String(this.address().port)); })`;
+
+await using started = new AsyncDisposableStack();
+const directory = started.adopt(await mkdtemp(join(tmpdir(), 'coterie-bench-')), (at) => rm(at, { recursive: true }));
+const ours = started.adopt(await Cluster.start(COTERIE, directory), (cluster) => cluster.stop());
+const etcd = started.adopt(await Cluster.start(ETCD, directory), (cluster) => cluster.stop());
+const stores: Readonly<Record<string, Store>> = {
+  native: started.use(connect(await ours.leader())),
+  'etcd by connect()': started.use(connect(await etcd.leader())),
+  embedded: started.use(await open(join(directory, 'embedded'))),
+};
+
+const rows: (Sample & { readonly load: string; readonly of: string; readonly ratio: number })[] = [];
+for (const workload of await workloads(directory, VALUE.length)) {
+  for (const inFlight of [256, 1]) {
+    const ask = (store: Store) => (workload.name === 'put' ? store.put('bench/01', VALUE) : store.get('bench/01'));
+    const contenders = new Map(
+      Object.entries(stores).map(([name, store]) => [name, () => load(() => ask(store), inFlight)]),
+    );
+    contenders.set('etcd by h2load', async () => {
+      const [leader, concurrency] = [await etcd.leader(), { inFlight, connections: Math.min(4, inFlight) }];
+      return drive(
+        leader,
+        workload,
+        concurrency,
+        await calibrate(leader, workload, concurrency, { seconds, warmUpSeconds: 0.2 }),
+      );
+    });
+    if (workload.name === 'put' && inFlight === 1) contenders.set('fdatasync, 2 round trips', floor);
+    await compare(`${workload.name} ×${inFlight}`, contenders);
+  }
+}
+if (flags.json) console.log(JSON.stringify(rows, null, 2));
+else {
+  console.log(`${''.padEnd(34)}  a second    p50 ms    p99 ms  native's rate`);
+  for (const { load, of, perSecond, p50Ms, p99Ms, ratio } of rows) {
+    const cells = [perSecond.toFixed(0), p50Ms.toFixed(2), p99Ms.toFixed(2), `${ratio.toFixed(2)}×`];
+    console.log(`${load.padEnd(10)}${of.padEnd(24)}${cells.map((cell) => cell.padStart(10)).join('')}`);
+  }
+}
+
+/** Round 0 has the code compiled, and does not count. */
+async function compare(load: string, contenders: ReadonlyMap<string, () => Promise<Sample>>): Promise<void> {
+  const samples: (Sample & { readonly name: string })[] = [];
+  for (let round = 0; round <= Number(flags.rounds); round += 1) {
+    console.error(`${load}: round ${round} of ${flags.rounds}`);
+    for (const [name, measure] of round % 2 === 0 ? contenders : [...contenders].reverse()) {
+      const sample = await measure();
+      if (round > 0) samples.push({ ...sample, name });
+    }
+  }
+  const median = (of: string, field: keyof Sample) =>
+    quantile(
+      samples.filter(({ name }) => name === of).map((one) => one[field]),
+      0.5,
+    );
+  for (const of of contenders.keys()) {
+    const [perSecond, p50Ms, p99Ms] = [median(of, 'perSecond'), median(of, 'p50Ms'), median(of, 'p99Ms')];
+    rows.push({ load, of, perSecond, p50Ms, p99Ms, ratio: median('native', 'perSecond') / perSecond });
+  }
+}
+
+async function load(ask: () => Promise<unknown>, inFlight: number): Promise<Sample> {
+  const taken: number[] = [];
+  const beganMs = performance.now();
+  const caller = async (): Promise<void> => {
+    for (let atMs = beganMs; atMs < beganMs + 1_000 * seconds; ) {
+      await ask();
+      const nowMs = performance.now();
+      taken.push(nowMs - atMs);
+      atMs = nowMs;
+    }
+  };
+  await Promise.all(Array.from({ length: inFlight }, caller));
+  return {
+    perSecond: (1_000 * taken.length) / (performance.now() - beganMs),
+    p50Ms: quantile(taken, 0.5),
+    p99Ms: quantile(taken, 0.99),
+  };
+}
+
+/** A put can't do with less than a round trip to the leader, one to a follower, and a write to a file that has its size. */
+async function floor(): Promise<Sample> {
+  using opened = new DisposableStack();
+  const echo = opened.use(spawn(process.execPath, ['-e', ECHO]));
+  const [port] = await once(echo.stdout, 'data');
+  const socket = opened.adopt(dial({ host: '127.0.0.1', port: Number(String(port)), noDelay: true }), (one) =>
+    one.destroy(),
+  );
+  const file = opened.adopt(openSync(join(directory, 'floor'), 'w'), closeSync);
+  return await load(async () => {
+    for (let trip = 0; trip < 2; trip += 1) {
+      socket.write(VALUE);
+      await once(socket, 'data');
+    }
+    writeSync(file, VALUE, 0, VALUE.length, 0);
+    fdatasyncSync(file);
+  }, 1);
+}
+
+function quantile(values: readonly number[], share: number): number {
+  return Float64Array.from(values).sort()[Math.floor(share * values.length)] ?? Number.NaN;
+}

@@ -1,0 +1,99 @@
+import type { Socket } from 'node:net';
+import { decode } from '../../kernel/data/decode.ts';
+import { encodeParts } from '../../kernel/data/encode.ts';
+import { FRAME_HEAD_BYTES, FrameReader, sealFrame } from './frame.ts';
+
+/** Both sides begin with this. It is longer than HTTP/2's and ends like HTTP/1's head, so other servers object at once. */
+export const PREFACE: Buffer = Buffer.from('coterie native protocol 1\r\n\r\n');
+
+/** The other side has answered in another protocol. */
+export class OtherProtocolError extends Error {
+  readonly code = 'otherProtocol';
+}
+
+export interface ChannelOptions {
+  readonly frameBytesMax: number;
+  /** Is given the messages of a frame, which may be anything. What it throws closes the channel. */
+  readonly onMessages: (messages: readonly unknown[]) => void;
+  /** Is called once, with the reason, or with null if either side just closed. */
+  readonly onClosed: (reason: Error | null) => void;
+}
+
+/** A frame leaves before the turn ends when it has so much: the other side can then begin with it. */
+const FRAME_MESSAGES_MAX = 128;
+const FRAME_BYTES = 256 * 1024;
+
+/** Carries messages between a node and a caller that is no peer. Those of one turn of the event loop travel in one frame. */
+export class Channel<Sent extends readonly unknown[]> {
+  readonly #socket: Socket;
+  readonly #options: ChannelOptions;
+  readonly #reader = new FrameReader();
+  /** So much of the other side's preface has come. */
+  #prefaceBytes = 0;
+  #queue: Sent[] = [];
+  #queuedBytes = 0;
+  #isClosed = false;
+
+  constructor(socket: Socket, options: ChannelOptions) {
+    this.#socket = socket;
+    this.#options = options;
+    socket.on('data', (chunk: Buffer) => this.#receive(chunk));
+    socket.on('error', (error) => this.close(error));
+    socket.on('close', () => this.close(null));
+    socket.setNoDelay(true).resume().write(PREFACE);
+  }
+
+  /** Counts bytes that the operating system has not taken yet. */
+  get backlogBytes(): number {
+    return this.#socket.writableLength;
+  }
+
+  /** A message that may be large has its bytes last. */
+  send(message: Sent): void {
+    if (this.#queue.push(message) === 1) process.nextTick(() => this.flush());
+    const last = message[message.length - 1];
+    if (last instanceof Uint8Array) this.#queuedBytes += last.length;
+    if (this.#queue.length >= FRAME_MESSAGES_MAX || this.#queuedBytes >= FRAME_BYTES) this.flush();
+  }
+
+  flush(): void {
+    const messages = this.#queue;
+    this.#queue = [];
+    this.#queuedBytes = 0;
+    if (messages.length === 0 || this.#isClosed) return;
+    this.#socket.cork();
+    for (const part of sealFrame(encodeParts(messages, FRAME_HEAD_BYTES)).parts) this.#socket.write(part);
+    this.#socket.uncork();
+  }
+
+  close(reason: Error | null): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#socket.destroy();
+    this.#options.onClosed(reason);
+  }
+
+  #receive(chunk: Buffer): void {
+    try {
+      for (const payload of this.#reader.read(this.#behindPreface(chunk), () => this.#options.frameBytesMax)) {
+        if (this.#isClosed) return;
+        const messages = decode(payload);
+        if (!Array.isArray(messages) || messages.length > FRAME_MESSAGES_MAX) {
+          throw new Error(`a frame is no list of at most ${FRAME_MESSAGES_MAX} messages`);
+        }
+        this.#options.onMessages(messages);
+      }
+    } catch (error) {
+      this.close(error instanceof Error ? error : new Error(String(error)));
+    }
+  }
+
+  #behindPreface(chunk: Buffer): Buffer {
+    if (this.#prefaceBytes === PREFACE.length) return chunk;
+    const expected = PREFACE.subarray(this.#prefaceBytes, this.#prefaceBytes + chunk.length);
+    if (!expected.equals(chunk.subarray(0, expected.length)))
+      throw new OtherProtocolError('it speaks another protocol');
+    this.#prefaceBytes += expected.length;
+    return chunk.subarray(expected.length);
+  }
+}

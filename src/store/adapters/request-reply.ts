@@ -1,0 +1,78 @@
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import {
+  CallError,
+  type Caller,
+  type CallOptions,
+  CancelledError,
+  type ClientInterceptor,
+  createClient,
+  KeyValue,
+  UnknownOutcomeError,
+  UnreachableError,
+} from '../../rpc/index.ts';
+import { methodName } from '../../rpc/stub.ts';
+import { type ConnectOptions, connectNatively } from '../client/connect.ts';
+import { UnavailableError } from '../client/errors.ts';
+import type { NativeBackend } from '../client/native.ts';
+import { keyHandlers } from '../server/key-value-service.ts';
+
+const METHODS = new Map(KeyValue.methods.map((method) => [methodName(KeyValue, method), method]));
+
+/**
+ * Has the store's native client make the `exactlyOnce` calls of the service `KeyValue`: they are executed once, whichever
+ * members fail. Its connections keep no process going; dispose of it to end them sooner.
+ *
+ * @param endpoints  where members serve clients, each `host:port`; by default the server that is called is asked for them
+ */
+export function exactlyOnce(
+  endpoints?: readonly string[],
+  options: ConnectOptions = {},
+): ClientInterceptor & AsyncDisposable {
+  let backend: NativeBackend | null = null;
+  const intercept: ClientInterceptor = async (call, next) => {
+    const method = METHODS.get(call.method);
+    if (call.options.semantics !== 'exactlyOnce' || method === undefined) return next(call);
+    // What does not touch the keys may be asked any number of times.
+    const server: Caller = {
+      call: (method, body) => next({ method, body, options: { ...call.options, semantics: 'atLeastOnce' } }),
+    };
+    const handler = HANDLERS[method.localName];
+    if (handler === undefined) return server.call(call.method, call.body);
+    const deadlineMs = performance.now() + (call.options.timeoutMs ?? Number.POSITIVE_INFINITY);
+    if (backend === null) {
+      const found = endpoints ?? (await endpointsOf(server, call.method));
+      backend ??= connectNatively(found, options);
+    }
+    const answer = await handler(fromBinary(method.input, call.body), { ...call.options, backend, deadlineMs }).catch(
+      (error: unknown) => tell(error, call.method, call.options),
+    );
+    return toBinary(method.output, create(method.output, answer));
+  };
+  return Object.assign(intercept, { [Symbol.asyncDispose]: async () => backend?.close() });
+}
+
+type NativeCall = CallOptions & { readonly backend: NativeBackend; readonly deadlineMs: number };
+type Handler = (request: unknown, call: NativeCall) => Promise<Record<string, unknown>>;
+
+// The service's descriptor says which request goes to which handler.
+const HANDLERS = keyHandlers<NativeCall>((request, { backend, signal, deadlineMs }) =>
+  backend.callNatively(request, signal, deadlineMs),
+) as unknown as Readonly<Record<string, Handler>>;
+
+async function endpointsOf(server: Caller, method: string): Promise<readonly string[]> {
+  const { endpoints } = await createClient(KeyValue, server)
+    .status({})
+    .catch((cause: Error) => {
+      throw new UnreachableError(`${method} was not executed: ${cause.message}`, false, { cause });
+    });
+  if (endpoints.length > 0) return endpoints;
+  throw new UnreachableError(`${method} was not executed: no member says where it serves clients; name them`, false);
+}
+
+/** Says a failure of the store in the caller's terms. */
+function tell(cause: unknown, method: string, { signal }: CallOptions): never {
+  if (signal?.aborted) throw new CancelledError(`${method} was cancelled`, true, { cause: signal.reason });
+  if (cause instanceof CallError || !(cause instanceof Error)) throw cause;
+  if (cause instanceof UnavailableError) throw new UnreachableError(`${method} was ${cause.message}`, false, { cause });
+  throw new UnknownOutcomeError(`${method}: ${cause.message}`, true, { cause });
+}

@@ -1,0 +1,17 @@
+// Generated from proto/store/native.proto by scripts/generate-wire.ts (npm run wire). Do not edit.
+import { message, method, read, type Codec, type Method, write } from './codec.ts';
+import { Operation, OperationResponse } from './kv_pb.ts';
+
+export interface TellRequest {
+  readonly operation: Operation | null;
+  /** The leader has said that the operation did this: whole numbers, in the kernel's encoding. */
+  readonly outcome: Uint8Array;
+}
+export const TellRequest: Codec<TellRequest> = message(
+  () => ({ operation: read.one(1, Operation), outcome: read.bytes(2) }),
+  (m) => { write.bytes(2, m.outcome); write.one(1, Operation, m.operation); },
+);
+
+export const nativeService = {
+  tell: method('/coterie.Native/Tell', TellRequest, OperationResponse) as Method<TellRequest, OperationResponse>,
+};

@@ -1,0 +1,180 @@
+import { connect } from 'node:net';
+import { type Address, address } from '../../kernel/address.ts';
+import { Channel, OtherProtocolError } from '../../runtimes/host/channel.ts';
+import { parseEndpoint } from '../../runtimes/host/endpoint.ts';
+import { type ToClient, type ToMember, VIEW_MS, type View } from '../server/native-messages.ts';
+import type { Clock } from './clock.ts';
+
+const REDIAL_MS_MIN = 25;
+const REDIAL_MS_MAX = 1_000;
+/** A server of another protocol is seldom replaced, and may note each attempt in its log. */
+const REDIAL_OTHER_MS = 60_000;
+/** A member shows its view between any two looks. Looks are counted, not time, as this process may be the one that stood still. */
+const SILENT_LOOKS_MAX = 3;
+/** More is not sent to a member that does not read. */
+const BACKLOG_BYTES_MAX = 32 * 1024 * 1024;
+/** The keys of a lease come in one answer, however many they are. */
+const FRAME_BYTES_MAX = 2 ** 30;
+
+interface Link {
+  readonly at: string;
+  channel: Channel<ToMember> | null;
+  /** The member there is called so; null until it has said that, and while there is no connection. */
+  member: Address | null;
+  /** A member of this cluster was met there. */
+  isProven: boolean;
+  failures: number;
+  silentLooks: number;
+  stopWaiting: () => void;
+}
+
+export interface LinksOptions {
+  readonly addresses: readonly string[];
+  /** Tells whether addresses that members tell of are dialled too. */
+  readonly discover: boolean;
+}
+
+export interface LinksListener {
+  onMessage(from: Address, message: ToClient): void;
+  /** Other members are reachable than before, or it has turned out which protocol they speak. */
+  onChange(): void;
+  /** Another cluster has taken the place of the one that was there. */
+  onReplaced(): void;
+}
+
+/** Keeps a connection to each member of a cluster: to those that the caller has named, and to those that they tell of. */
+export class Links {
+  /** It is `grpc` from when no given address has answered in the native protocol, until one does. */
+  protocol: 'unknown' | 'native' | 'grpc' = 'unknown';
+  readonly #given: readonly string[];
+  readonly #discovers: boolean;
+  readonly #clock: Clock;
+  readonly #listener: LinksListener;
+  /** The given ones come first. */
+  readonly #links = new Map<string, Link>();
+  #reachable = new Map<Address, Link>();
+  #clusterId = 0n;
+
+  constructor({ addresses, discover }: LinksOptions, clock: Clock, listener: LinksListener) {
+    this.#given = addresses;
+    this.#discovers = discover;
+    this.#clock = clock;
+    this.#listener = listener;
+  }
+
+  get reachable(): Address[] {
+    return [...this.#reachable.keys()];
+  }
+
+  /** Lists the given addresses, and those at which members of the same cluster were met. */
+  get addresses(): string[] {
+    return [...this.#links.values()]
+      .filter(({ at, isProven }) => isProven || this.#given.includes(at))
+      .map(({ at }) => at);
+  }
+
+  open(): void {
+    if (this.#links.size === 0) for (const at of this.#given) this.#add(at);
+  }
+
+  send(to: Address, message: ToMember): void {
+    const channel = this.#reachable.get(to)?.channel;
+    if (channel && channel.backlogBytes < BACKLOG_BYTES_MAX) channel.send(message);
+  }
+
+  close(): void {
+    for (const link of this.#links.values()) this.#remove(link);
+  }
+
+  #add(at: string): void {
+    if (this.#links.has(at)) return;
+    const link = {
+      at,
+      channel: null,
+      member: null,
+      isProven: false,
+      failures: 0,
+      silentLooks: 0,
+      stopWaiting: () => {},
+    };
+    this.#links.set(at, link);
+    this.#dial(link);
+  }
+
+  #remove(link: Link): void {
+    this.#links.delete(link.at);
+    link.stopWaiting();
+    link.channel?.close(null);
+  }
+
+  #dial(link: Link): void {
+    const endpoint = parseEndpoint(link.at);
+    if (endpoint === null) return; // the member has not said yet where it serves
+    link.channel = new Channel(connect(endpoint).unref(), {
+      frameBytesMax: FRAME_BYTES_MAX,
+      onMessages: (messages) => this.#onMessages(link, messages as ToClient[]),
+      onClosed: (reason) => this.#onClosed(link, reason),
+    });
+    link.silentLooks = 0;
+    this.#look(link);
+  }
+
+  #look(link: Link): void {
+    if (link.silentLooks >= SILENT_LOOKS_MAX) return link.channel?.close(null);
+    link.silentLooks += 1;
+    link.stopWaiting = this.#clock.after(VIEW_MS, () => this.#look(link));
+  }
+
+  #onMessages(link: Link, messages: readonly ToClient[]): void {
+    link.silentLooks = 0;
+    for (const message of messages) {
+      if (message[0] === 'view') this.#onView(link, message[1]);
+      if (link.member !== null) this.#listener.onMessage(link.member, message);
+    }
+  }
+
+  #onView(link: Link, view: View): void {
+    if (view.clusterId !== this.#clusterId && !this.#adopt(link, view.clusterId)) return;
+    if (link.member === null) {
+      Object.assign(link, { member: address(view.name), isProven: true, failures: 0 });
+      this.protocol = 'native';
+      this.#changed();
+    }
+    if (!this.#discovers) return;
+    for (const [name, at] of view.members) if (!this.#reachable.has(address(name))) this.#add(at);
+    if (view.leader === null) return; // a member that is cut off knows the members of the past
+    const wanted = [...this.#given, ...view.members.values()];
+    for (const other of this.#links.values())
+      if (other.member === null && !wanted.includes(other.at)) this.#remove(other);
+  }
+
+  /** An address that a member tells of may lead elsewhere from here, as `127.0.0.1` does: only the caller says which cluster is meant. */
+  #adopt(link: Link, clusterId: bigint): boolean {
+    link.isProven = false;
+    const isReplaced = this.#clusterId !== 0n;
+    if (!this.#given.includes(link.at) || (isReplaced && (clusterId === 0n || this.#reachable.size > 0))) return false;
+    this.#clusterId = clusterId;
+    if (isReplaced) this.#listener.onReplaced();
+    return true;
+  }
+
+  #onClosed(link: Link, reason: Error | null): void {
+    link.stopWaiting();
+    Object.assign(link, { channel: null, member: null, failures: link.failures + 1 });
+    if (this.#links.get(link.at) !== link) return;
+    const isOther = reason instanceof OtherProtocolError;
+    const haveAllFailed = [...this.#links.values()].every(({ failures }) => failures > 0);
+    if (this.protocol === 'unknown' ? isOther || haveAllFailed : isOther && haveAllFailed) this.protocol = 'grpc';
+    const waitMs = Math.min(isOther ? REDIAL_OTHER_MS : REDIAL_MS_MAX, REDIAL_MS_MIN * 2 ** link.failures);
+    link.stopWaiting = this.#clock.after(waitMs * (0.5 + this.#clock.random() / 2), () => this.#dial(link));
+    this.#changed();
+  }
+
+  #changed(): void {
+    this.#reachable = new Map();
+    for (const link of this.#links.values()) {
+      if (link.member !== null && !this.#reachable.has(link.member)) this.#reachable.set(link.member, link);
+    }
+    this.#listener.onChange();
+  }
+}

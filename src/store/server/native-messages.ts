@@ -1,0 +1,55 @@
+/**
+ * The native protocol: what a session client and a replica say to each other, without the client's address and name, which
+ * the door knows better. Messages are lists, as the names of fields would take longer to write and read than all else.
+ */
+import type { Outcome, PaxosMessage } from '../../protocols/index.ts';
+
+/** A request is an encoded `StoreRequest`. */
+export type ToMember =
+  | readonly [type: 'open', nonce: string]
+  | readonly [type: 'execute', session: number, sequence: number, acknowledged: number, request: Uint8Array]
+  | readonly [type: 'read', id: number, request: Uint8Array];
+
+/** An answer is an encoded `StoreResponse`; or the outcome from which a long one is told over gRPC; or, if it is gone, the revision. */
+export type Answer = Uint8Array | Outcome | number;
+
+export type ToClient =
+  | readonly [type: 'view', view: View]
+  | readonly [type: 'reply', session: number, sequence: number, answer: Answer]
+  | readonly [type: 'readReply', id: number, answer: Answer]
+  | readonly [type: 'other', message: Extract<PaxosMessage, { type: 'opened' | 'refused' }>];
+
+/** A member says this first, then whenever it changes, and every `VIEW_MS` as a sign of life. */
+export interface View {
+  /** It is 0 until the cluster has had its first leader. */
+  readonly clusterId: bigint;
+  readonly name: string;
+  readonly leader: string | null;
+  readonly round: number;
+  /** Finds where a member serves clients, by its name. */
+  readonly members: ReadonlyMap<string, string>;
+}
+
+export const VIEW_MS = 1_000;
+/** A frame has room for the largest request or value, and for the messages before it. */
+export const FRAME_BYTES_MAX: number = 2 * 1024 * 1024;
+
+const NONCE_LENGTH_MAX = 64;
+
+export function isToMember(message: unknown): message is ToMember {
+  if (!Array.isArray(message)) return false;
+  switch (message[0]) {
+    case 'open':
+      return typeof message[1] === 'string' && message[1].length <= NONCE_LENGTH_MAX;
+    case 'execute':
+      return isCount(message[1]) && isCount(message[2]) && isCount(message[3]) && message[4] instanceof Uint8Array;
+    case 'read':
+      return isCount(message[1]) && message[2] instanceof Uint8Array;
+    default:
+      return false;
+  }
+}
+
+export function isCount(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
+}

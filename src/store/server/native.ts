@@ -1,0 +1,187 @@
+import type { Socket } from 'node:net';
+import { type Address, decode, nodeOf } from '../../kernel/index.ts';
+import { type PaxosMessage, SECRET_SESSION_MIN } from '../../protocols/index.ts';
+import { Channel } from '../../runtimes/host/channel.ts';
+import { StoreRequest, StoreResponse } from '../api/command_pb.ts';
+import { OperationResponse } from '../api/kv_pb.ts';
+import { nativeService } from '../api/native_pb.ts';
+import type { Told, Unfinished } from '../machine/machine.ts';
+import { messageOf } from '../machine/node.ts';
+import { isRefused, refuse } from '../machine/refusal.ts';
+import { REQUEST_BYTES_MAX, validate } from '../machine/validate.ts';
+import type { Guest, Member } from './api.ts';
+import { encodeInSlices, lengthOf, Pieces } from './encode-slices.ts';
+import {
+  type Answer,
+  FRAME_BYTES_MAX,
+  isCount,
+  isToMember,
+  type ToClient,
+  type ToMember,
+  VIEW_MS,
+  type View,
+} from './native-messages.ts';
+import { refusalFailure } from './status.ts';
+import { Turns } from './turns.ts';
+import { type FrontDoor, registerUnary } from './unary.ts';
+
+/** A client that has so much still to receive is sent nothing more: it asks again, as for any message that is lost. */
+const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
+
+/**
+ * Serves the native protocol. The door keeps nothing of a call: it checks what a client sends, gives it to the replica under
+ * the address that the client was lent, and passes on what any replica sends there.
+ */
+export class NativeDoor {
+  readonly #member: Member;
+  readonly #visits = new Set<Visit>();
+  readonly #views: NodeJS.Timeout;
+
+  constructor(door: FrontDoor) {
+    this.#member = door.member;
+    this.#views = setInterval(() => this.#showView(), VIEW_MS).unref();
+    serveLongAnswers(door);
+  }
+
+  serve(socket: Socket): void {
+    const member = this.#member;
+    const guest = member.admit({
+      onMessage: (from, message) => visit.onReplica(message, from),
+      onChange: () => visit.send(['view', viewOf(member)]),
+    });
+    if (guest === null) return void socket.destroy();
+    const visit = new Visit(socket, guest, () => this.#visits.delete(visit));
+    this.#visits.add(visit);
+    visit.send(['view', viewOf(member)]);
+  }
+
+  /** Nothing under way is waited for: its client sends it to another member, and its session has it executed once. */
+  close(): void {
+    clearInterval(this.#views);
+    for (const visit of this.#visits) visit.close();
+  }
+
+  #showView(): void {
+    if (this.#visits.size === 0) return;
+    const view = viewOf(this.#member);
+    for (const visit of this.#visits) visit.send(['view', view]);
+  }
+}
+
+/** A visit is one connection of one client. */
+class Visit {
+  readonly #channel: Channel<ToClient>;
+  readonly #guest: Guest;
+
+  constructor(socket: Socket, guest: Guest, onClosed: () => void) {
+    this.#guest = guest;
+    this.#channel = new Channel(socket, {
+      frameBytesMax: FRAME_BYTES_MAX,
+      onMessages: (messages) => {
+        if (!messages.every(isToMember)) throw new Error('a message is none of the native protocol');
+        for (const message of messages) this.#onClient(message);
+      },
+      onClosed: () => {
+        guest.leave();
+        onClosed();
+      },
+    });
+  }
+
+  #onClient(message: ToMember): void {
+    const client = this.#guest.address;
+    switch (message[0]) {
+      case 'open':
+        return this.#guest.send({
+          type: 'request',
+          command: { type: 'open', client, nonce: message[1], isSecret: true },
+        });
+      case 'execute':
+        return this.#onExecute(message[1], message[2], message[3], message[4]);
+      case 'read':
+        return this.#onRead(message[1], StoreRequest.decode(message[2]));
+      default:
+        return message satisfies never;
+    }
+  }
+
+  #onExecute(session: number, sequence: number, acknowledged: number, body: Uint8Array): void {
+    if (session < SECRET_SESSION_MIN) throw new Error("a client has named the session of a member's gateway");
+    const request = StoreRequest.decode(body);
+    if (request.type === 'leaseGrant' && request.id === 0n)
+      throw new Error('a client has not drawn the id of its lease');
+    const refusal = body.length > REQUEST_BYTES_MAX ? refuse('requestTooLarge') : validate(request);
+    if (refusal !== null) return this.send(['reply', session, sequence, answerOf(refusal)]);
+    const client = this.#guest.address;
+    this.#guest.send({
+      type: 'request',
+      command: { type: 'execute', client, session, sequence, acknowledged, principal: '', body },
+    });
+  }
+
+  #onRead(id: number, request: StoreRequest): void {
+    const asked = messageOf(request, { isLong: this.#guest.isLongToRead(request) });
+    switch (asked.type) {
+      case 'query':
+        return this.#guest.send({ type: 'read', id, query: asked.query, consistency: asked.consistency });
+      case 'question':
+        return this.#guest.send({ type: 'consult', client: this.#guest.address, id, question: asked.question });
+      case 'call':
+        return this.send(['readReply', id, []]); // it takes long, so the client asks over gRPC
+      case 'refused':
+        return this.send(['readReply', id, answerOf(asked)]);
+      default:
+        return asked satisfies never;
+    }
+  }
+
+  onReplica(message: PaxosMessage, from: Address): void {
+    switch (message.type) {
+      case 'reply':
+        return this.send(['reply', message.session, message.sequence, answerOf(message.reply as Told | Unfinished)]);
+      case 'readReply':
+        return this.send(['readReply', message.id, answerOf(message.reply as Told | Unfinished)]);
+      case 'opened':
+        return this.send(['other', message]);
+      case 'refused': {
+        // Between members a message may be repeated, so only the replica here can say that no copy is left.
+        const definite = message.definite && nodeOf(from) === nodeOf(this.#guest.address);
+        return this.send(['other', { ...message, definite }]);
+      }
+      default:
+        return; // between replicas
+    }
+  }
+
+  send(message: ToClient): void {
+    if (this.#channel.backlogBytes < BACKLOG_BYTES_MAX) this.#channel.send(message);
+  }
+
+  close(): void {
+    this.#channel.flush();
+    this.#channel.close(null);
+  }
+}
+
+function answerOf(told: Told | Unfinished): Answer {
+  if (told.type === 'unfinished') return told.outcome;
+  return told.type === 'answerGone' ? told.revision : StoreResponse.encode(told);
+}
+
+function viewOf(member: Member): View {
+  const { clusterId, name, leader, round, members } = member.status();
+  return { clusterId, name, leader, round, members: new Map(members.map((one) => [one.name, one.clientAddress])) };
+}
+
+function serveLongAnswers(door: FrontDoor): void {
+  const turns = new Turns();
+  registerUnary(door, nativeService.tell, async ({ operation, outcome: encoded }, { signal, ended }) => {
+    const outcome = decode(encoded);
+    const isOutcome = Array.isArray(outcome) && outcome.every(isCount);
+    if (operation === null || !isOutcome) return refusalFailure(refuse('malformedRequest'));
+    const response = validate(operation) ?? (await door.member.tell(operation, outcome, { signal, ended }));
+    if (isRefused(response)) return refusalFailure(response);
+    const pieces = await turns.run(encodeInSlices(response), signal);
+    return new Pieces([OperationResponse.encodeHead(response.type, lengthOf(pieces)), ...pieces]);
+  });
+}

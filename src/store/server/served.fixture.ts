@@ -1,0 +1,27 @@
+import { freePorts } from '../../../test/e2e/ports.ts';
+import type { Member } from './api.ts';
+import { serveEtcd } from './etcd.ts';
+import { type MemberOptions, startMember } from './member.ts';
+
+/** A real member in the test's process, in memory, with its doors on a port. */
+export interface Served extends AsyncDisposable {
+  readonly member: Member;
+  readonly address: string;
+  readonly port: number;
+}
+
+const host = '127.0.0.1';
+
+export async function serveMember(options: Partial<MemberOptions> = {}, at = 0): Promise<Served> {
+  const member = await startMember({ name: 'a', directory: null, cluster: null, ...options });
+  const { address, port, close } = await serveEtcd({ member, host, port: at });
+  return { member, address, port, [Symbol.asyncDispose]: () => close().then(() => member.close()) };
+}
+
+export async function serveMembers(names: readonly string[]): Promise<Served[]> {
+  const ports = await freePorts(2 * names.length);
+  const cluster = new Map(names.map((name) => [name, { host, port: ports.pop() ?? 0 }]));
+  return Promise.all(
+    names.map((name, at) => serveMember({ name, cluster, clientAddress: `${host}:${ports[at]}` }, ports[at])),
+  );
+}
