@@ -16,10 +16,8 @@ import { StoreMachine } from '../store/machine/machine.ts';
 import { REPLICA } from '../store/machine/node.ts';
 import { describeEvent } from '../store/server/describe-event.ts';
 import { UsageError } from './command.ts';
+import { RECORDING } from './files.ts';
 import { tracedProtocol } from './trials.ts';
-
-/** A member records below its data directory under this name, unless it is told where. */
-export const RECORDING = 'recording';
 
 /** Steps that a member recorded, and what the whole recording tells. */
 export interface RecordedRun {

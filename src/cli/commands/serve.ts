@@ -10,13 +10,13 @@ import type { Arguments } from '../arguments.ts';
 import { checkPort } from '../check-port.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../command.ts';
 import { diagnose } from '../diagnosis.ts';
+import { RECORDING } from '../files.ts';
 import { parseCluster, parseHostPort } from '../host-port.ts';
 import { Journal } from '../journal.ts';
 import { toJsonLine } from '../json.ts';
 import { nextSteps } from '../next-steps.ts';
 import { addressTowards, freeClientPort } from '../own-place.ts';
 import { programName } from '../program-name.ts';
-import { RECORDING } from '../recorded-run.ts';
 import {
   ADVERTISE_FLAG,
   advertisedHost,

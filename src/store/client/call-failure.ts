@@ -1,5 +1,6 @@
-import { type ServiceError, status } from '@grpc/grpc-js';
+import type { ServiceError } from '@grpc/grpc-js';
 import { StoreErrorCode, type StoreRefusal } from '../api/command_pb.ts';
+import { status } from '../api/status-codes.ts';
 import { MESSAGES, refuse } from '../machine/refusal.ts';
 
 /** Says what became of a call that got no response. */

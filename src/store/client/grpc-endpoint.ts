@@ -1,21 +1,23 @@
-import { Client, connectivityState, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
+import type { Client, ServiceError } from '@grpc/grpc-js';
 import { type WatchCreate, WatchRequest, type WatchResponse, watchService } from '../api/watch_pb.ts';
 import { toCallFailure } from './call-failure.ts';
 import type { Call, CallOutcome, Endpoint } from './endpoint.ts';
 
-const NO_METADATA = new Metadata();
-/** Has a member that is cut off from the others end the stream, instead of keeping silent. */
-const NEEDS_LEADER = new Metadata();
-NEEDS_LEADER.set('hasleader', 'true');
+/** The library is loaded for the first connection: members and most native clients never make one. */
+let grpc: typeof import('@grpc/grpc-js');
 
 /** One connection, made when it is first needed and again when lost. */
 export class GrpcEndpoint implements Endpoint {
   readonly address: string;
-  readonly #client: Client;
+  #made: Client | null = null;
+  #isClosed = false;
 
   constructor(address: string) {
     this.address = address;
-    this.#client = new Client(address, credentials.createInsecure(), {
+  }
+
+  get #client(): Client {
+    this.#made ??= new grpc.Client(this.address, grpc.credentials.createInsecure(), {
       'grpc.enable_retries': 0,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.min_reconnect_backoff_ms': 50,
@@ -28,27 +30,33 @@ export class GrpcEndpoint implements Endpoint {
       // Endpoints that share connections would share their failures.
       'grpc.use_local_subchannel_pool': 1,
     });
+    return this.#made;
   }
 
   isBackingOff(): boolean {
-    return this.#client.getChannel().getConnectivityState(true) === connectivityState.TRANSIENT_FAILURE;
+    return (
+      this.#made !== null &&
+      this.#made.getChannel().getConnectivityState(true) === grpc.connectivityState.TRANSIENT_FAILURE
+    );
   }
 
   backedOff(waitMs: number): Promise<void> {
     const deadline = Date.now() + waitMs;
     return new Promise((resolve) => {
       const channel = this.#client.getChannel();
-      channel.watchConnectivityState(connectivityState.TRANSIENT_FAILURE, deadline, () => resolve());
+      channel.watchConnectivityState(grpc.connectivityState.TRANSIENT_FAILURE, deadline, () => resolve());
     });
   }
 
   async connected(waitMs: number): Promise<boolean> {
+    grpc ??= await import('@grpc/grpc-js');
+    if (this.#isClosed) return false;
     const deadline = Date.now() + waitMs;
     const channel = this.#client.getChannel();
     for (;;) {
       const state = channel.getConnectivityState(true);
-      if (state === connectivityState.READY) return true;
-      if (state === connectivityState.TRANSIENT_FAILURE || state === connectivityState.SHUTDOWN) return false;
+      if (state === grpc.connectivityState.READY) return true;
+      if (state === grpc.connectivityState.TRANSIENT_FAILURE || state === grpc.connectivityState.SHUTDOWN) return false;
       const changed = await new Promise<boolean>((resolve) => {
         channel.watchConnectivityState(state, deadline, (error) => resolve(error === undefined));
       });
@@ -83,7 +91,10 @@ export class GrpcEndpoint implements Endpoint {
 
   async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
     const { path, response } = watchService.watch;
-    const call = this.#client.makeBidiStreamRequest(path, same, response.decode, NEEDS_LEADER, {});
+    // A member that is cut off from the others ends such a stream, instead of keeping silent.
+    const needsLeader = new grpc.Metadata();
+    needsLeader.set('hasleader', 'true');
+    const call = this.#client.makeBidiStreamRequest(path, same, response.decode, needsLeader, {});
     const cancel = (): void => call.cancel();
     signal.addEventListener('abort', cancel, { once: true });
     const { buffer, byteOffset, length } = WatchRequest.encode(request);
@@ -101,9 +112,9 @@ export class GrpcEndpoint implements Endpoint {
     answered: (error: ServiceError | null, reply?: Reply) => void,
   ): { cancel(): void } {
     if (streams === 'none') {
-      return this.#client.makeUnaryRequest(path, same, decode, body, NO_METADATA, {}, answered);
+      return this.#client.makeUnaryRequest(path, same, decode, body, answered);
     }
-    const stream = this.#client.makeBidiStreamRequest(path, same, decode, NO_METADATA);
+    const stream = this.#client.makeBidiStreamRequest(path, same, decode);
     stream.once('data', (reply: Reply) => answered(null, reply));
     stream.once('end', () => answered(null));
     stream.on('error', (error: ServiceError) => answered(error));
@@ -112,7 +123,8 @@ export class GrpcEndpoint implements Endpoint {
   }
 
   close(): void {
-    this.#client.close();
+    this.#isClosed = true;
+    this.#made?.close();
   }
 }
 

@@ -1,7 +1,7 @@
-import { status } from '@grpc/grpc-js';
 import type { MembershipChange } from '../../protocols/index.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../runtimes/host/endpoint.ts';
 import { clusterService, type Member as ListedMember, type MemberListResponse } from '../api/cluster_pb.ts';
+import { status } from '../api/status-codes.ts';
 import { range } from '../machine/requests.ts';
 import type { MemberDescription, MemberStatus } from './api.ts';
 import { identity } from './header.ts';

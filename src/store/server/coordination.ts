@@ -1,10 +1,10 @@
-import { status } from '@grpc/grpc-js';
 import type { Method } from '../api/codec.ts';
 import { electionService, LeaderResponse } from '../api/election_pb.ts';
 import type { ResponseHeader } from '../api/header_pb.ts';
 import { DeleteRequest, PutRequest, TxnRequest } from '../api/kv_pb.ts';
 import { LeaseGrantRequest } from '../api/lease_pb.ts';
 import { lockService } from '../api/lock_pb.ts';
+import { status } from '../api/status-codes.ts';
 import { WatchCreate } from '../api/watch_pb.ts';
 import { NO_BYTES } from '../api/wire.ts';
 import { isRefused } from '../machine/refusal.ts';

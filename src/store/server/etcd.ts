@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { status } from '@grpc/grpc-js';
 import { PREFACE } from '../../runtimes/host/channel.ts';
 import { type Endpoint, formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import { ListenError } from '../../runtimes/host/listen-error.ts';
 import { clusterService, MemberListResponse } from '../api/cluster_pb.ts';
+import { status } from '../api/status-codes.ts';
 import type { Member } from './api.ts';
 import { serveCluster } from './cluster.ts';
 import { serveCoordination } from './coordination.ts';

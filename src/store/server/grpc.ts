@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { gunzipSync, inflateSync } from 'node:zlib';
-import { status } from '@grpc/grpc-js';
 import { WRAP_BYTES } from '../api/codec.ts';
+import { status } from '../api/status-codes.ts';
 import { type Account, Accounts } from './http2/accounts.ts';
 import { Connection } from './http2/connection.ts';
 import { encodeHeaders, type Headers } from './http2/headers.ts';

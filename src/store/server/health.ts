@@ -1,5 +1,5 @@
-import { status } from '@grpc/grpc-js';
 import { HealthResponse, healthService, type ServingStatus } from '../api/health_pb.ts';
+import { status } from '../api/status-codes.ts';
 import { WireError } from '../api/wire.ts';
 import type { Member } from './api.ts';
 import type { Call } from './grpc.ts';

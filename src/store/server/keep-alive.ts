@@ -1,5 +1,5 @@
-import { status } from '@grpc/grpc-js';
 import { type LeaseKeepAliveRequest, leaseService } from '../api/lease_pb.ts';
+import { status } from '../api/status-codes.ts';
 import { WireError } from '../api/wire.ts';
 import { isRefused } from '../machine/refusal.ts';
 import { Signature } from './header.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
-import { status as grpcStatus } from '@grpc/grpc-js';
 import { RangeRequest, RangeResponse } from '../api/kv_pb.ts';
 import { maintenanceService, StatusResponse } from '../api/maintenance_pb.ts';
+import { status as grpcStatus } from '../api/status-codes.ts';
 import { isRefused } from '../machine/refusal.ts';
 import { EVERYTHING } from '../machine/requests.ts';
 import type { MemberStatus } from './api.ts';

@@ -1,5 +1,5 @@
-import { status } from '@grpc/grpc-js';
 import { kvService, RangePart, type RangeRequest, type RangeResponse } from '../api/kv_pb.ts';
+import { status } from '../api/status-codes.ts';
 import { isFiltered } from '../machine/range.ts';
 import { isRefused } from '../machine/refusal.ts';
 import { Signature } from './header.ts';

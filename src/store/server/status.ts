@@ -1,5 +1,5 @@
-import { status } from '@grpc/grpc-js';
 import type { StoreErrorCode, StoreRefusal } from '../api/command_pb.ts';
+import { status } from '../api/status-codes.ts';
 import { WireError } from '../api/wire.ts';
 import { AnswerGoneError, OverloadedError, UnavailableError, UnknownOutcomeError } from './api.ts';
 

@@ -1,5 +1,5 @@
-import { status } from '@grpc/grpc-js';
 import type { Codec, Method } from '../api/codec.ts';
+import { status } from '../api/status-codes.ts';
 import { WireError } from '../api/wire.ts';
 import type { Member } from './api.ts';
 import { Pieces } from './encode-slices.ts';

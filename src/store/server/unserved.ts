@@ -1,4 +1,3 @@
-import { status } from '@grpc/grpc-js';
 import { authService } from '../api/auth_pb.ts';
 import { clusterService } from '../api/cluster_pb.ts';
 import { electionService } from '../api/election_pb.ts';
@@ -6,6 +5,7 @@ import { kvService } from '../api/kv_pb.ts';
 import { leaseService } from '../api/lease_pb.ts';
 import { lockService } from '../api/lock_pb.ts';
 import { maintenanceService } from '../api/maintenance_pb.ts';
+import { status } from '../api/status-codes.ts';
 import { identity } from './header.ts';
 import { Failure } from './status.ts';
 import { type FrontDoor, registerUnary } from './unary.ts';

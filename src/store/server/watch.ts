@@ -1,4 +1,4 @@
-import { status } from '@grpc/grpc-js';
+import { status } from '../api/status-codes.ts';
 import { type Event, type WatchCreate, type WatchRequest, WatchResponse, watchService } from '../api/watch_pb.ts';
 import { WireError } from '../api/wire.ts';
 import { toByteString } from '../machine/byte-string.ts';
