@@ -19,14 +19,14 @@ describe('the log of a member says', () => {
     const followers = cluster.nodes.filter((node) => node !== first);
     await Promise.any(
       followers.map((node) =>
-        node.complaint(new RegExp(` has heard nothing of "${first.name}", which led, for 1000 ms`)),
+        node.complaint(new RegExp(` has heard nothing of "${first.name}", which led, for 250 ms`)),
       ),
     );
     first.resume();
     await first.complaint(/ the event loop was held up for \d+ ms: /);
     await first.complaint(new RegExp(` follows "${second.name}"$`));
     for (const node of cluster.nodes) if (node !== second) await node.kill();
-    await second.complaint(/ leads no more: for 2000 ms fewer members answered than a quorum/);
+    await second.complaint(/ leads no more: fewer members answer than a quorum/);
   });
 
   it('that it lags, and when it has caught up', async (t) => {

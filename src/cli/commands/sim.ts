@@ -51,7 +51,7 @@ export const sim: Command = {
     all: { help: 'show every step of a failing run, not only those that led to its end' },
   },
   notes: `
-SCENARIO is a scenario file; or one that is shipped: everything, leader-crash, one-way-partition, slow-disk, large-values, clock-drift,
+SCENARIO is a scenario file; or one that is shipped: everything, leader-crash, failover, one-way-partition, slow-disk, large-values, clock-drift,
 rolling-restart, bit-rot, data-centres, native-clients, year-of-a-cluster; or a module (.ts, .js) that exports the nodes of a protocol and what must
 hold of it. docs/simulation.md tells how to write your own. Each seed draws its own faults. The run that fails is made
 smaller (fewer faults, fewer operations, fewer steps) and told step by step, with the line that repeats it. Exit codes:

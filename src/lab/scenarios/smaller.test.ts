@@ -16,12 +16,12 @@ const SCENARIO = `{
   "nodes": 3,
   "network": { "loss": 0.3 },
   "faults": [
-    { "type": "crash", "atMs": 2000, "everyMs": 1500, "forMs": 800, "nodes": ["leader"] },
-    { "type": "pause", "atMs": 2500, "everyMs": 700, "forMs": 20, "nodes": ["*"] }
+    { "type": "crash", "atMs": 1000, "everyMs": 1500, "forMs": 800, "nodes": ["leader"] },
+    { "type": "pause", "atMs": 1500, "everyMs": 700, "forMs": 20, "nodes": ["*"] }
   ],
   "workload": { "clients": 4, "keys": 2, "thinkMs": 40 },
-  "durationMs": 4000,
-  "healsWithinMs": 20000
+  "durationMs": 2400,
+  "healsWithinMs": 1000
 }`;
 
 class Ignorant extends Election {
@@ -36,10 +36,10 @@ function failing(): { trial: Trial<StoreGroup>; found: FailingPlan<StoreGroup> }
   const trial = storeTrial(scenario, {
     node: (options) => storeNode({ ...options, replica: replicaWith({ election: Ignorant }) }),
   });
-  for (let seed = 1; seed <= 20; seed += 1) {
+  for (let seed = 1; seed <= 60; seed += 1) {
     const plan = trial.plan(seed);
     const found = failingPlan(plan, trial.run(plan));
-    if (found !== null) return { trial, found };
+    if (found?.failure.property === 'noProcessThrows') return { trial, found };
   }
   throw new Error('no seed caught a candidate that ignores the votes reported to it');
 }

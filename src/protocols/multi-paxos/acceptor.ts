@@ -1,16 +1,15 @@
-import { type Address, equal, type NodeId } from '../../kernel/index.ts';
+import { type Address, equal } from '../../kernel/index.ts';
 import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
 import { Log, NO_SLOT, sizeOf, slotAfter, type Vote } from './log.ts';
 import type { Accept, Heartbeat, Prepare, PreVote, ReplicaRecord } from './messages.ts';
+import { LEASE_MS_MAX } from './options.ts';
 import type { Replica } from './replica.ts';
 import { Role } from './role.ts';
 
-/** The acceptor has granted a lease: until then, by its clock, it promises nothing to another node. */
+/** All leases that the acceptor has granted are of this ballot or below, and are over at this time of its clock. */
 export interface Grant {
   readonly ballot: Ballot;
   readonly untilMs: number;
-  /** Is null after a crash, which forgot the holder: then the lease binds against everybody. */
-  readonly holder: NodeId | null;
 }
 
 /**
@@ -31,20 +30,21 @@ export class Acceptor extends Role {
   bytesRecorded = 0;
 
   /** Tells whether this acceptor would promise, and changes nothing. */
-  onPreVote(from: Address, { ballot, chosen }: PreVote): void {
+  onPreVote(from: Address, { ballot, chosen }: PreVote, replica: Replica): void {
     if (compareBallots(ballot, this.promised) <= 0) return this.reject(from);
-    if (this.isLeasedToOther(ballot.node, null)) return;
+    if (replica.election.hearsOtherThan(ballot.node, replica)) return;
     if (chosen < this.log.base) return;
     this.send(from, { type: 'preVoteGranted', ballot });
   }
 
-  /** Phase 1b: promise, and report every vote from the first slot that the candidate does not know. */
-  onPrepare(from: Address, { ballot, from: first, released }: Prepare, { limits }: Replica): void {
-    if (this.isStale(from, ballot) || this.isLeasedToOther(ballot.node, released)) return;
+  /** Phase 1b: promise, and report every vote from the first slot that the candidate does not know, and the lease. */
+  onPrepare(from: Address, { ballot, from: first, released, waits }: Prepare, { limits }: Replica): void {
+    const leaseLeftMs = this.leaseLeftMs(released);
+    if (this.isStale(from, ballot) || (leaseLeftMs > 0 && !waits)) return;
     if (first <= this.log.base) return; // the votes are gone into a snapshot: the candidate has to catch up first
     this.promise(ballot);
     const { votes, complete } = this.log.from(first, limits.pageBytesMax);
-    this.send(from, { type: 'promised', ballot, from: first, votes, complete });
+    this.send(from, { type: 'promised', ballot, from: first, votes, complete, leaseLeftMs });
   }
 
   /** Phase 2b: vote, unless a higher ballot was promised. Returns whether it did. */
@@ -56,10 +56,11 @@ export class Acceptor extends Role {
   }
 
   /** Grants the lease anew, unless a higher ballot was promised. The grant is kept in memory only; see `recoverGrant`. */
-  onHeartbeat(from: Address, { ballot }: Heartbeat, { timing }: Replica): boolean {
+  onHeartbeat(from: Address, { ballot, leaseMs = LEASE_MS_MAX }: Heartbeat): boolean {
     if (this.isStale(from, ballot)) return false;
     this.promise(ballot);
-    this.grant = { ballot, untilMs: this.now() + timing.leaseMs, holder: ballot.node };
+    const untilMs = this.now() + leaseMs;
+    this.grant = { ballot, untilMs: Math.max(untilMs, this.grant?.untilMs ?? untilMs) };
     return true;
   }
 
@@ -106,22 +107,20 @@ export class Acceptor extends Role {
     ]);
   }
 
-  /**
-   * A crash forgot whom this acceptor had granted a lease. The highest ballot promised does not tell: it may be one that
-   * was learned of from a candidate. So for a whole lease nobody is promised anything, unless its holder lets go.
-   */
-  recoverGrant({ timing }: Replica): void {
+  /** A crash forgot what this acceptor had granted: it may have been the longest lease, a moment ago. */
+  recoverGrant(): void {
     if (isSameBallot(this.promised, NO_BALLOT)) return;
-    this.grant = { ballot: this.promised, untilMs: this.now() + timing.leaseMs, holder: null };
+    this.grant = { ballot: this.promised, untilMs: this.now() + LEASE_MS_MAX };
   }
 
-  protected isLeasedToOther(candidate: NodeId, released: Ballot | null): boolean {
-    return (
-      this.grant !== null &&
-      this.now() < this.grant.untilMs &&
-      this.grant.holder !== candidate &&
-      !(released !== null && isSameBallot(released, this.grant.ballot))
-    );
+  /**
+   * The grant counts against its last holder, too, as it may cover an earlier leader's lease. A leader that has handed over
+   * had waited out all before it.
+   */
+  leaseLeftMs(released: Ballot | null): number {
+    const { grant } = this;
+    if (grant === null || (released !== null && compareBallots(grant.ballot, released) <= 0)) return 0;
+    return Math.max(0, Math.ceil(grant.untilMs - this.now()));
   }
 
   private isStale(from: Address, ballot: Ballot): boolean {

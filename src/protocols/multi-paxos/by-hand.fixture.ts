@@ -56,9 +56,13 @@ export class HandGroup {
   readonly #names: readonly string[];
   readonly #limits: Limits;
   readonly #nodes = new Map<string, HandNode>();
+  readonly #replica: typeof Replica;
+  /** The wait of each new leader ends then. */
+  readonly #waits = new Map<string, number>();
   #due: Due[] = [];
 
-  constructor(names: string, limits: Partial<Limits> = {}) {
+  constructor(names: string, limits: Partial<Limits> = {}, replica: typeof Replica = Replica) {
+    this.#replica = replica;
     this.#names = [...names];
     this.#limits = { ...DEFAULT_LIMITS, ...limits };
     for (const name of names) {
@@ -103,7 +107,7 @@ export class HandGroup {
       const options = { timing: DEFAULT_TIMING, limits: this.#limits, initial: membershipOf(this.#names), storage };
       const { retryMs } = DEFAULT_TIMING;
       return new Map<string, AnyProcess>([
-        ['replica', new Replica({ node, life, ...options, forceNewCluster, machine: new Journal(storage) })],
+        ['replica', new this.#replica({ node, life, ...options, forceNewCluster, machine: new Journal(storage) })],
         ['gateway', new SessionClient({ node, life, replica: address(node, 'replica'), retryMs })],
       ]);
     };
@@ -125,6 +129,7 @@ export class HandGroup {
       },
       arm: ({ name: process }, key, { timer, minMs }) => {
         if (minMs === 0) this.#due.push({ node: name, process, timer: key });
+        if (timer === 'wait') this.#waits.set(name, this.nowMs + minMs);
         return { key, timer };
       },
       disarm: () => {},
@@ -189,9 +194,21 @@ export class HandGroup {
     return taken;
   }
 
+  /** Lets time pass. No timer fires by that but the one that ends a new leader's wait. */
+  pass(ms: number): void {
+    this.nowMs += ms;
+    for (const [name, untilMs] of this.#waits) if (untilMs <= this.nowMs) this.fire(name, 'wait');
+  }
+
+  /** Has a replica give up on its leader, and ask for pre-votes. */
+  suspect(name: string): void {
+    this.fire(name, 'election');
+    if (this.replica(name).election.listensAgain) this.fire(name, 'election');
+  }
+
   elect(name: string, among: string): void {
     this.nowMs += LEASES_ARE_OVER_MS;
-    this.fire(name, 'election');
+    this.suspect(name);
     this.settle(among);
     if (!this.replica(name).isLeader) throw new Error(`${name} does not lead`);
   }
@@ -206,7 +223,7 @@ export class HandGroup {
   }
 
   heartbeat(name: string, among: string): void {
-    this.nowMs += HEARTBEAT_MS;
+    this.pass(HEARTBEAT_MS);
     this.fire(name, 'heartbeat');
     this.settle(among);
   }

@@ -22,14 +22,14 @@ describe('a run that nobody would draw', () => {
     group.heartbeat('b', 'bde');
     assert.deepEqual(group.journal('d'), ['kept']);
     group.flush('d'); // and d drops its log
-    group.fire('c', 'election');
+    group.suspect('c');
     group.settle('cd'); // c, which has missed all that, gets d's snapshot
     group.finishFlush('c');
     assert.deepEqual(group.journal('c'), ['kept']);
     group.crash('a');
     group.boot('a');
     group.nowMs += 5_000;
-    group.fire('a', 'election');
+    group.suspect('a');
     group.settle('ac'); // c tells a what is chosen
     assert.notDeepEqual(group.journal('a'), ['lost']);
   });
@@ -38,7 +38,7 @@ describe('a run that nobody would draw', () => {
   test('lets no leader tell under its own ballot what a later one chose', () => {
     const group = new HandGroup('abcde');
     group.nowMs += 5_000;
-    group.fire('a', 'election');
+    group.suspect('a');
     group.settle('abcde', is('preVote', 'd'));
     const [slow] = group.take(is('preVote'));
     assert.ok(slow !== undefined);
@@ -113,10 +113,10 @@ describe('a run that nobody would draw', () => {
     group.settle('ac'); // chosen, and b misses it
     group.heartbeat('a', 'ac');
     group.nowMs += 1_500; // longer than the lease
-    group.fire('c', 'election');
+    group.suspect('c');
     group.settle('bc', is('prepare', 'b')); // b would promise, but does not hear the question
     group.take(is('prepare'));
-    group.fire('b', 'election');
+    group.suspect('b');
     group.settle('bc', is('learn')); // b asks as well; that c tells it what is chosen is slow
     const [slow] = group.take(is('learn'));
     assert.ok(slow !== undefined);
@@ -124,14 +124,14 @@ describe('a run that nobody would draw', () => {
     group.fire('a', 'heartbeat'); // a is back, and b grants it the lease
     group.settle('ab', is('fetch'));
     group.take(is('fetch'));
-    group.nowMs += 250;
+    group.nowMs += 100;
     group.fire('b', 'fetch');
     assert.ok(group.replica('a').holdsLease(group.nowMs));
     group.deliver(slow); // b learns slot 2 from c, at c's ballot
     group.settle('bc');
     group.crash('b');
     group.boot('b');
-    group.nowMs += 300;
+    group.nowMs += 100;
     group.fire('c', 'retry');
     group.settle('bc');
     group.give('c', run(2, 'second'));
@@ -180,7 +180,7 @@ describe('a run that nobody would draw', () => {
     group.crash('a');
     group.network = [];
     group.nowMs += 5_000;
-    group.fire('b', 'election'); // b finds it, and proposes behind it before it is chosen
+    group.suspect('b'); // b finds it, and proposes behind it before it is chosen
     group.settle('bc', is('accepted'));
     group.give('b', run(2, 'y'));
     group.settle('bc', is('accepted'));
@@ -205,7 +205,7 @@ describe('a run that nobody would draw', () => {
     group.crash('a');
     group.network = [];
     group.nowMs += 5_000;
-    group.fire('c', 'election');
+    group.suspect('c');
     group.settle('bc', ({ message }) => message.type === 'accepted' || message.type === 'learn');
     group.take(is('learn'));
     assert.ok(group.replica('c').isLeader);

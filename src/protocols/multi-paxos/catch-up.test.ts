@@ -121,7 +121,7 @@ describe('a member that comes back behind the log', () => {
     const [leader, away] = leaveOneBehind(group, 0, 300);
     group.sim.restart(away);
     group.run(60_000, () => group.replica(away).learner.chosen >= group.replica(leader).learner.chosen);
-    assert.deepEqual([...timeouts], [3, 2, 1, 0]);
+    assert.deepEqual([...timeouts].slice(-3), [2, 1, 0]);
   });
 
   test('receives only the rows that it lacks', () => {

@@ -2,9 +2,12 @@ import { type Address, type NodeId, nodeOf } from '../../kernel/index.ts';
 import { type Ballot, compareBallots, isSameBallot } from './ballot.ts';
 import { type Slot, slotAfter, type Vote } from './log.ts';
 import { isPrepareQuorum, isVoter, type Membership } from './membership.ts';
-import type { LeaderLoss, PreVoteGranted, Promised, Rejected } from './messages.ts';
+import type { Disconnected, LeaderLoss, PreVoteGranted, Promised, Rejected } from './messages.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
+
+/** Timeouts are drawn up to so many times the shortest, so that two replicas seldom stand at once. */
+const SPREAD = 1.5;
 
 export interface PreCandidate {
   readonly type: 'preCandidate';
@@ -39,9 +42,30 @@ export class Election extends Role {
   candidacy: PreCandidate | Candidate | null = null;
   /** The highest round seen in a rejection: the next candidacy goes above it. */
   roundSeen = 0;
+  /**
+   * All leases that were reported here are over then. It outlasts a candidacy, since acceptors of earlier versions report
+   * nothing to the node whose heartbeat they heard last.
+   */
+  leasedUntilMs: number = Number.NEGATIVE_INFINITY;
+  /** The timeout came late, and this replica listens once more before it believes it. */
+  listensAgain = false;
 
-  awaitLeader({ timing: { electionMs } }: Replica): void {
-    this.setTimer('election', electionMs, 2 * electionMs);
+  awaitLeader({ detector: { timeoutMs } }: Replica): void {
+    this.listensAgain = false;
+    this.setTimer('election', timeoutMs, SPREAD * timeoutMs);
+  }
+
+  /** A replica that leads, or has heard a leader of late, grants nobody else a pre-vote. */
+  hearsOtherThan(candidate: NodeId, { detector, isLeader }: Replica): boolean {
+    if (this.leader === null || this.leader === candidate) return false;
+    return isLeader || this.now() - detector.heardAtMs < detector.timeoutMs;
+  }
+
+  /** The leader's process has probably ended. If it has not, those who still hear it refuse their pre-votes. */
+  onDisconnected({ node }: Disconnected, { timing }: Replica): void {
+    if (node !== this.leader) return;
+    this.loseLeader('disconnected');
+    this.setTimer('election', 0, timing.heartbeatMs);
   }
 
   setLeader(leader: NodeId, { reader }: Replica): void {
@@ -60,11 +84,21 @@ export class Election extends Role {
   /** No leader was heard from, so this replica asks whether the others would promise. */
   onElectionTimer(replica: Replica): void {
     if (replica.isLeader) return;
+    if (this.wasHeldUp(replica)) {
+      this.listensAgain = true;
+      return this.setTimer('election', 2 * replica.timing.heartbeatMs);
+    }
+    replica.detector.onTimeout(replica.acceptor.promised, replica.timing);
     this.loseLeader('silence');
     this.awaitLeader(replica);
     if (!isVoter(replica.learner.membership, replica.node)) return;
     this.candidacy = { type: 'preCandidate', ballot: this.nextBallot(replica), promises: new Set() };
     this.onRetryTimer(replica);
+  }
+
+  /** A timer that comes late shows that this node stood still: heartbeats may be waiting to be read. */
+  private wasHeldUp({ detector }: Replica): boolean {
+    return this.leader !== null && !this.listensAgain && this.now() - detector.heardAtMs > SPREAD * detector.timeoutMs;
   }
 
   onPreVoteGranted(from: Address, { ballot }: PreVoteGranted, replica: Replica): void {
@@ -79,6 +113,7 @@ export class Election extends Role {
     if (replica.catchUp.receiving !== null) return this.awaitLeader(replica); // it has no state to go on from
     const ballot = this.nextBallot(replica);
     replica.acceptor.promise(ballot);
+    this.noteLease(replica.acceptor.leaseLeftMs(released)); // it covers what a crash has made this node forget
     this.candidacy = {
       type: 'candidate',
       ballot,
@@ -110,13 +145,13 @@ export class Election extends Role {
   }
 
   private prepare(voter: NodeId, { ballot, from, pages, released }: Candidate): void {
-    this.send(this.peer(voter), { type: 'prepare', ballot, from: pages.get(voter) ?? from, released });
+    this.send(this.peer(voter), { type: 'prepare', ballot, from: pages.get(voter) ?? from, released, waits: true });
   }
 
   /** Returns the candidate if it is elected now. */
   onPromised(
     from: Address,
-    { ballot, from: first, votes, complete }: Promised,
+    { ballot, from: first, votes, complete, leaseLeftMs = 0 }: Promised,
     { learner: { membership } }: Replica,
   ): Candidate | null {
     const { candidacy } = this;
@@ -124,6 +159,7 @@ export class Election extends Role {
     const { pages, promises } = candidacy;
     const voter = nodeOf(from);
     if (first !== (pages.get(voter) ?? candidacy.from) || promises.has(voter)) return null;
+    this.noteLease(leaseLeftMs);
     for (const vote of votes) keepHighest(candidacy.votes, vote);
     const end = votes.at(-1);
     if (complete || end === undefined) promises.add(voter);
@@ -135,6 +171,11 @@ export class Election extends Role {
     const isAsked = (node: NodeId) => promises.has(node) || pages.has(node) || isVoter(membership, node);
     for (const elector of electors(candidacy, membership)) if (!isAsked(elector)) this.prepare(elector, candidacy);
     return null;
+  }
+
+  /** A lease is counted from the receipt of its report, which may have been made a moment ago. */
+  protected noteLease(leftMs: number): void {
+    if (leftMs > 0) this.leasedUntilMs = Math.max(this.leasedUntilMs, this.now() + leftMs);
   }
 
   protected isElected(candidate: Candidate, membership: Membership): boolean {

@@ -3,7 +3,8 @@ import { type Ballot, isSameBallot } from './ballot.ts';
 import type { Candidate } from './election.ts';
 import { commandBytes, NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
 import { everyone, isAcceptQuorum, type Membership } from './membership.ts';
-import type { Accept, Accepted, Command, Heartbeat, HeartbeatAck, Request, Value } from './messages.ts';
+import type { Abdicate, Accept, Accepted, Command, Heartbeat, HeartbeatAck, Request, Value } from './messages.ts';
+import { LEASE_MS_MAX } from './options.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 
@@ -14,6 +15,10 @@ const ID_DIGITS = 15;
 const DOUBLINGS_MAX = 4;
 /** Long enough for whoever writes one after the other to propose again. */
 const TELL_MS = 1;
+/** A member counts as silent after so many election timeouts. Followers replace a lost leader sooner by themselves. */
+const SILENT_TIMEOUTS = 4;
+/** A lease that was widened shrinks to this share with each heartbeat. */
+const LEASE_NARROWING = 0.99;
 
 /** A value proposed and not yet chosen. */
 export interface Proposal {
@@ -30,6 +35,7 @@ export interface Progress {
   readonly beat: number;
   /** The acknowledged heartbeat left then, by the leader's clock. */
   readonly sentAtMs: number;
+  readonly leaseMs: number;
   readonly chosen: Slot;
   /** Its disk has little room left. */
   readonly isShort: boolean;
@@ -41,6 +47,12 @@ export interface Term {
   /** Phase 1 found these votes: they are proposed again, and all must be chosen before a read is served. */
   readonly found: Map<Slot, Vote>;
   readonly foundThrough: Slot;
+  /** An earlier leader may still read by its lease, so this one takes nothing for chosen, and answers nothing. */
+  isWaiting: boolean;
+  /** This handover was asked for during the wait, and follows it. */
+  abdication: Abdicate | null;
+  /** Heartbeats ask for a lease of this length. */
+  leaseMs: number;
   next: Slot;
   readonly proposals: Map<Slot, Proposal>;
   queue: Command[];
@@ -55,6 +67,10 @@ export interface Term {
   readonly progress: Map<NodeId, Progress>;
   /** The leader was elected then, by its own clock. */
   readonly sinceMs: number;
+  /** The heartbeat timer last came then. */
+  beatAtMs: number;
+  /** The leader has run without being held up since then, so the others had heartbeats to answer. */
+  awakeSinceMs: number;
   /** The log had reached this replicated time then. */
   readonly reachedMs: number;
 }
@@ -63,9 +79,13 @@ export interface Term {
  * The leader runs phase 2, many slots at a time, each a batch of all that arrived meanwhile. It speaks to its own
  * acceptor in the same messages as to the others', so that its own vote counts only when it is on its disk.
  *
- * Leases (section 5.2 of "Paxos Made Live"): acceptors that acknowledged a heartbeat promise nobody else anything
- * for `leaseMs` of their clocks. While a phase-2 quorum of such acceptors is bound, no other leader can be elected,
- * so nothing can be chosen that this leader does not know, and it reads without asking.
+ * Leases (section 5.2 of "Paxos Made Live"): an acceptor that acknowledges a heartbeat grants a lease, and tells later
+ * candidates how much of it is left. These are elected and replicate at once, but reveal nothing until it is over. So while
+ * the grants of a phase-2 quorum run, nobody sees a write that this leader does not know, and it reads without asking.
+ *
+ *     old leader   heartbeat ───────── reads by its lease ─────────┤
+ *     acceptor         grants 250 ms      promises, "150 ms left"    │
+ *     new leader                     prepare    elected, proposes ··· waits ┤ executes, answers
  */
 export class Leader extends Role {
   /** Is null while this replica does not lead. */
@@ -79,10 +99,15 @@ export class Leader extends Role {
       if (slot > foundThrough) foundThrough = slot;
       if ('timeMs' in value) reachedMs = Math.max(reachedMs, value.timeMs);
     }
+    const waitMs = replica.election.leasedUntilMs - this.now();
+    if (waitMs > 0) this.setTimer('wait', waitMs);
     this.term = {
       ballot,
       found: votes,
       foundThrough,
+      isWaiting: waitMs > 0,
+      abdication: null,
+      leaseMs: 0,
       next: slotAfter(chosen),
       proposals: new Map(),
       queue: [],
@@ -93,6 +118,8 @@ export class Leader extends Role {
       beat: 0,
       progress: new Map(),
       sinceMs: this.now(),
+      beatAtMs: this.now(),
+      awakeSinceMs: this.now(),
       reachedMs,
     };
     replica.learner.machine.lead();
@@ -101,12 +128,23 @@ export class Leader extends Role {
     this.propose(replica);
   }
 
+  /** No earlier leader holds a lease any more. */
+  onWaitTimer(replica: Replica): void {
+    const { term } = this;
+    if (term === null) return;
+    term.isWaiting = false;
+    if (term.abdication !== null) this.send(this.self, term.abdication, EARLY);
+    this.setTimer('execute', 0);
+    replica.reader.answerConfirmed(replica);
+  }
+
   /** Commands that were proposed may still be chosen; those that waited will not be, by this node. */
   stepDown(): void {
     const { term } = this;
     if (term === null) return;
     this.term = null;
     this.cancelTimer('heartbeat');
+    if (term.isWaiting) this.cancelTimer('wait');
     for (const { value } of term.proposals.values()) {
       if (value.type === 'commands') for (const command of value.commands) this.refuse(command, 'noLeader', false);
     }
@@ -205,7 +243,7 @@ export class Leader extends Role {
   executeChosen(replica: Replica): void {
     const { term } = this;
     const { acceptor, learner } = replica;
-    while (term !== null && learner.executed === null) {
+    while (term !== null && !term.isWaiting && learner.executed === null) {
       const next = slotAfter(learner.chosen);
       const proposal = term.proposals.get(next);
       if (proposal === undefined || !this.isChosen(proposal, learner.membership)) return;
@@ -238,8 +276,11 @@ export class Leader extends Role {
     const { term } = this;
     if (term === null) return;
     const { learner, timing } = replica;
+    if (this.now() - term.beatAtMs > timing.electionMs) term.awakeSinceMs = this.now();
+    term.beatAtMs = this.now();
     if (!this.isHeard(replica)) return replica.resign('noQuorum');
     if (replica.isShort && this.hasHeirWithRoom(term, replica)) return this.handOver(replica);
+    term.leaseMs = this.nextLeaseMs(term, replica);
     this.beat(everyone(learner.membership), replica);
     for (const [slot, proposal] of term.proposals) {
       if (this.now() - proposal.sentAtMs < timing.retryMs * 2 ** Math.min(proposal.copies - 1, DOUBLINGS_MAX)) continue;
@@ -251,6 +292,13 @@ export class Leader extends Role {
     if (term.due.length === 0 && replica.holdsLease(this.now())) term.due = learner.machine.due(this.now());
     if (term.due.length > 0) this.propose(replica);
     this.setTimer('heartbeat', timing.heartbeatMs);
+  }
+
+  /** A lease that ran out before it was renewed is too short for these links or event loops. */
+  private nextLeaseMs({ leaseMs, isWaiting }: Term, replica: Replica): number {
+    const wasGranted = !isWaiting && this.isAcknowledged(replica.learner.membership, () => true);
+    const factor = wasGranted && !replica.holdsLease(this.now()) ? 2 : LEASE_NARROWING;
+    return Math.floor(Math.min(LEASE_MS_MAX, Math.max(replica.timing.leaseMs, factor * leaseMs)));
   }
 
   /** The next proposal tells the others what is chosen. If none comes, a heartbeat does: clients watch at followers, too. */
@@ -266,44 +314,54 @@ export class Leader extends Role {
     const { term } = this;
     if (term === null) return;
     term.beat += 1;
-    const { ballot, beat } = term;
+    const { ballot, beat, leaseMs } = term;
     const { chosen, membership } = replica.learner;
     const isFull = !isAcceptQuorum(membership, { has: (voter) => !this.isShort(voter, replica) });
-    const heartbeat: Heartbeat = { type: 'heartbeat', ballot, beat, sentAtMs: this.now(), chosen, isFull };
+    const heartbeat: Heartbeat = { type: 'heartbeat', ballot, beat, sentAtMs: this.now(), leaseMs, chosen, isFull };
     for (const node of nodes) this.send(this.peer(node), heartbeat, EARLY);
   }
 
-  onHeartbeatAck(from: Address, { ballot, beat, sentAtMs, chosen, isShort }: HeartbeatAck): void {
+  onHeartbeatAck(
+    from: Address,
+    { ballot, beat, sentAtMs, leaseMs = LEASE_MS_MAX, chosen, isShort }: HeartbeatAck,
+  ): void {
     const { term } = this;
     if (term === null || !isSameBallot(term.ballot, ballot)) return;
     const known = term.progress.get(nodeOf(from));
-    if (known === undefined || known.beat < beat) term.progress.set(nodeOf(from), { beat, sentAtMs, chosen, isShort });
+    if (known === undefined || known.beat < beat)
+      term.progress.set(nodeOf(from), { beat, sentAtMs, leaseMs, chosen, isShort });
   }
 
   /**
    * Tells whether this replica may read without asking, at `nowMs` of its own clock: a phase-2 quorum acknowledged
    * heartbeats that left less than a lease ago, where its clock may run slow and theirs fast.
    */
-  holdsLease(nowMs: number, { learner: { membership }, timing: { leaseMs, driftMax } }: Replica): boolean {
-    const heldMs = (leaseMs * (1 - driftMax)) / (1 + driftMax);
-    return this.isAcknowledged(membership, ({ sentAtMs }) => nowMs < sentAtMs + heldMs);
+  holdsLease(nowMs: number, { learner: { membership }, timing: { driftMax } }: Replica): boolean {
+    if (this.term === null || this.term.isWaiting) return false;
+    const share = (1 - driftMax) / (1 + driftMax);
+    return this.isAcknowledged(membership, ({ sentAtMs, leaseMs }) => nowMs < sentAtMs + share * leaseMs);
   }
 
   /** A leader whom no quorum answers goes, or those who hear its heartbeats and are not heard would wait for ever. */
   private isHeard(replica: Replica): boolean {
-    const afterMs = this.now() - 2 * replica.timing.electionMs;
+    const afterMs = this.lately(replica);
     return this.isNew(replica) || this.isAcknowledged(replica.learner.membership, ({ sentAtMs }) => sentAtMs > afterMs);
   }
 
   /** Tells whether members may not have had the time to answer. */
-  isNew({ timing }: Replica): boolean {
-    return this.term !== null && this.term.sinceMs > this.now() - 2 * timing.electionMs;
+  isNew(replica: Replica): boolean {
+    return this.term !== null && this.term.awakeSinceMs > this.lately(replica);
   }
 
   /** Tells whether a member has acknowledged a heartbeat of late. */
-  isAlive(node: NodeId, { timing }: Replica): boolean {
+  isAlive(node: NodeId, replica: Replica): boolean {
     const sentAtMs = this.term?.progress.get(node)?.sentAtMs;
-    return sentAtMs !== undefined && sentAtMs > this.now() - 2 * timing.electionMs;
+    return sentAtMs !== undefined && sentAtMs > this.lately(replica);
+  }
+
+  /** Returns the time since which a member that runs has surely answered. */
+  private lately({ detector }: Replica): number {
+    return this.now() - SILENT_TIMEOUTS * Math.max(detector.timeoutMs, this.term?.leaseMs ?? 0);
   }
 
   /** Tells whether a phase-2 quorum has acknowledged a heartbeat that counts. */
@@ -323,19 +381,23 @@ export class Leader extends Role {
   }
 
   /** A leader that has just been elected is left some time, as nobody else may be able to lead. */
-  private hasHeirWithRoom({ sinceMs, progress }: Term, replica: Replica): boolean {
-    const hasSettled = this.now() - sinceMs > 2 * replica.timing.electionMs;
+  private hasHeirWithRoom({ isWaiting, progress }: Term, replica: Replica): boolean {
+    const hasSettled = !isWaiting && !this.isNew(replica);
     const { voters } = replica.learner.membership;
     return hasSettled && voters.some((voter) => progress.has(voter) && !this.isShort(voter, replica));
   }
 
   /**
    * Leaves the leadership to another voter, which need not wait for the lease to run out. If none is named, it is the one that has
-   * executed most, of those whose disks have room.
+   * executed most, of those whose disks have room. The heir waits for nobody, so this leader finishes its own wait first.
    */
   handOver(replica: Replica, named?: NodeId): void {
     const { term } = this;
     if (term === null) return;
+    if (term.isWaiting) {
+      term.abdication = { type: 'abdicate', ...(named === undefined ? {} : { heir: named }) };
+      return;
+    }
     const isAsked = (voter: NodeId) => voter !== replica.node && (named === undefined || voter === named);
     const others = replica.learner.membership.voters.filter(isAsked);
     const executed = (voter: NodeId) => term.progress.get(voter)?.chosen ?? NO_SLOT;

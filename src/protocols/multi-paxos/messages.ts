@@ -48,6 +48,8 @@ export type Prepare = {
   readonly from: Slot;
   /** Its leadership was handed over to this candidate: its lease binds the acceptor no longer. */
   readonly released: Ballot | null;
+  /** The candidate waits out the leases that are reported to it. Any other is promised nothing while one runs. */
+  readonly waits?: boolean;
 };
 export type Promised = {
   readonly type: 'promised'; //                                                                                   1b
@@ -55,6 +57,8 @@ export type Promised = {
   readonly from: Slot;
   readonly votes: readonly Vote[];
   readonly complete: boolean;
+  /** So much is left of the leases that the acceptor has granted; nothing by default. */
+  readonly leaseLeftMs?: number;
 };
 
 // Phase 2, once per slot.
@@ -76,8 +80,10 @@ export type Heartbeat = {
   readonly type: 'heartbeat';
   readonly ballot: Ballot;
   readonly beat: number;
-  /** It is a time of the leader's clock, echoed: from then on the acceptor votes for nobody else for the length of a lease. */
+  /** It is a time of the leader's clock, echoed: the leader counts its lease from then. */
   readonly sentAtMs: number;
+  /** The leader asks for a lease of this length; `LEASE_MS_MAX` by default. */
+  readonly leaseMs?: number;
   readonly chosen: Slot;
   /** No quorum of the members has room on its disk: only what frees some should be asked for. */
   readonly isFull: boolean;
@@ -87,6 +93,8 @@ export type HeartbeatAck = {
   readonly ballot: Ballot;
   readonly beat: number;
   readonly sentAtMs: number;
+  /** The acceptor has granted a lease of this length; `LEASE_MS_MAX` by default. */
+  readonly leaseMs?: number;
   readonly chosen: Slot;
   /** The acceptor's disk has little room left. */
   readonly isShort: boolean;
@@ -218,6 +226,9 @@ export type Room = {
 /** Somebody on this replica's node has read its storage, and found this row damaged. */
 export type Damaged = { readonly type: 'damaged'; readonly row: string };
 
+/** The connection to a node has closed. It is a hint only: the node may be well. */
+export type Disconnected = { readonly type: 'disconnected'; readonly node: NodeId };
+
 /** The storage holds everything up to `chosen`, durably. */
 export type Flushed = { readonly type: 'flushed'; readonly chosen: Slot };
 
@@ -254,11 +265,13 @@ export type PaxosMessage =
   | Trim
   | Room
   | Damaged
+  | Disconnected
   | Flushed;
 
 export type ReplicaTimer =
   | 'election' // no leader was heard from
   | 'retry' // a candidate asks again
+  | 'wait' // the leases of earlier leaders are over
   | 'heartbeat'
   | 'tell' // no proposal tells the others what is chosen
   | 'execute' // an entry takes several steps, or what a snapshot brought
@@ -288,6 +301,7 @@ export type ReplicaRecord =
 /** Says why a replica knows of no leader any more. */
 export type LeaderLoss =
   | 'silence' // it heard nothing of the leader for the length of an election timeout
+  | 'disconnected' // its connection to the leader closed
   | 'noQuorum' // it led, and no quorum answered
   | 'outvoted' // it led or stood, and others have promised a higher ballot
   | 'handedOver'

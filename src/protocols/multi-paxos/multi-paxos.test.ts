@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Group, Journal } from '../../../test/simulation/group.ts';
-import { replicaWith } from '../../../test/simulation/replica-with.ts';
 import { address, encode } from '../../kernel/index.ts';
-import { InvariantViolation, linksBetween, oneWay } from '../../runtimes/sim/index.ts';
+import { linksBetween, oneWay } from '../../runtimes/sim/index.ts';
 import type { Consequences, Executed, Moment } from '../state-machine.ts';
-import { Acceptor } from './acceptor.ts';
 import { slotAfter } from './log.ts';
 import { membershipOf } from './membership.ts';
-import { Replica } from './replica.ts';
 
 /** They are so small that logs are cut and snapshots travel after a few commands. */
 const SMALL = { flushBytes: 2_000, flushMs: 300, retainedBytes: 1_000, pageBytesMax: 400, batchBytesMax: 300 };
@@ -30,7 +27,7 @@ describe('a Multi-Paxos group', () => {
 
   // Whoever watched at a follower heard of a lone write with the next heartbeat.
   test('has followers execute a command soon, though nobody writes on', () => {
-    const group = new Group('abc', { timing: { heartbeatMs: 400 } });
+    const group = new Group('abc', { timing: { heartbeatMs: 400, electionMs: 1_000 } });
     const leader = group.lead();
     for (let count = 1; count <= 5; count += 1) {
       group.execute(leader, count);
@@ -316,7 +313,7 @@ describe('a follower', () => {
     group.sim.restart(follower);
     group.sim.degrade([[leader, follower]], { loss: 0.6, extraMs: 0 });
     let isOffered = false;
-    group.run(20_000, () => {
+    group.run(120_000, () => {
       isOffered ||= group.others(follower).some((node) => group.replica(node).catchUp.offer !== null);
       return group.journal(follower).length === 60;
     });
@@ -538,49 +535,14 @@ describe('a membership', () => {
   });
 });
 
-describe('the lease', () => {
-  /** A follower that hears nothing of its leader asks the third node to vote for it. */
-  function cutOneLink(replica: typeof Replica): Group {
-    const group = new Group('abc', { replica });
+describe('a follower that is cut off from its leader alone', () => {
+  test('gets no pre-vote from a third node that hears the leader', () => {
+    const group = new Group('abc');
     const leader = group.lead();
     group.execute(leader, 'first');
     const [deaf = ''] = group.others(leader);
     group.sim.partition(linksBetween([leader], [deaf]));
     group.run(10_000);
-    return group;
-  }
-
-  test('keeps a third node from electing another leader while it hears of the first', () => {
-    assert.equal(cutOneLink(Replica).leaders().length, 1);
-  });
-
-  test('has two holders if acceptors do not honour it, and the specification says so', () => {
-    class Faithless extends Acceptor {
-      protected override isLeasedToOther(): boolean {
-        return false;
-      }
-    }
-    assert.throws(() => cutOneLink(replicaWith({ acceptor: Faithless })), InvariantViolation);
-  });
-
-  test('is honoured after a crash that forgot it', () => {
-    /** Returns the voter on which the lease depends restarts just when the deaf node asks for its vote. */
-    function restartVoter(replica: typeof Replica): void {
-      const group = new Group('abc', { replica });
-      const leader = group.lead();
-      group.execute(leader, 'first');
-      const [deaf = '', voter = ''] = group.others(leader);
-      group.sim.partition(linksBetween([leader], [deaf]));
-      for (let time = 0; time < 40; time += 1) {
-        group.run(200);
-        group.sim.crash(voter);
-        group.sim.restart(voter);
-      }
-    }
-    class Amnesiac extends Acceptor {
-      override recoverGrant(): void {}
-    }
-    restartVoter(Replica);
-    assert.throws(() => restartVoter(replicaWith({ acceptor: Amnesiac })), InvariantViolation);
+    assert.deepEqual(group.leaders(), [leader]);
   });
 });

@@ -1,9 +1,9 @@
 /** All durations are in milliseconds of the node's own clock. */
 export interface Timing {
   readonly heartbeatMs: number;
-  /** An acceptor that acknowledged a heartbeat promises nobody else anything for so long. */
+  /** A leader asks for a lease of this length, or longer while answers are slow; never for more than 1,000. */
   readonly leaseMs: number;
-  /** A follower that hears no leader for between this and twice this asks to lead. At least `leaseMs`. */
+  /** A follower that hears no leader for this long, and up to half as long again, asks to lead. It widens by itself. */
   readonly electionMs: number;
   /** Unanswered questions are asked again after this. */
   readonly retryMs: number;
@@ -33,10 +33,16 @@ export interface Limits {
   readonly outcomeBytesMax: number;
 }
 
+/**
+ * No lease is longer, however a member is or was configured, so an acceptor need not remember over a crash what it granted.
+ * A message that names no length means this one. It must never be lowered.
+ */
+export const LEASE_MS_MAX = 1_000;
+
 export const DEFAULT_TIMING: Timing = {
-  heartbeatMs: 100,
-  leaseMs: 1_000,
-  electionMs: 1_000,
+  heartbeatMs: 50,
+  leaseMs: 250,
+  electionMs: 250,
   retryMs: 250,
   driftMax: 0.01,
 };

@@ -63,7 +63,7 @@ export class Reader extends Role {
   /** More is chosen, or a heartbeat acknowledged: answers what no longer has to wait. */
   answerConfirmed(replica: Replica): void {
     const { term } = replica.leader;
-    if (term === null || this.unconfirmed.length === 0) return;
+    if (term === null || term.isWaiting || this.unconfirmed.length === 0) return;
     const { chosen, membership } = replica.learner;
     const holdsLease = replica.holdsLease(this.now());
     this.unconfirmed = this.unconfirmed.filter(({ index, beat, reading }) => {

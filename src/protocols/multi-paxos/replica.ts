@@ -13,6 +13,7 @@ import { Acceptor } from './acceptor.ts';
 import { type Ballot, compareBallots, isSameBallot } from './ballot.ts';
 import { CatchUp } from './catch-up.ts';
 import { Election } from './election.ts';
+import { FailureDetector } from './failure-detector.ts';
 import { Leader } from './leader.ts';
 import { Learner } from './learner.ts';
 import type { Slot } from './log.ts';
@@ -35,7 +36,7 @@ import type {
   Room,
   TakeOver,
 } from './messages.ts';
-import type { Limits, Timing } from './options.ts';
+import { LEASE_MS_MAX, type Limits, type Timing } from './options.ts';
 import { Reader } from './reader.ts';
 import { Reconfiguration } from './reconfiguration.ts';
 import { EARLY } from './role.ts';
@@ -71,6 +72,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   readonly leader: Leader = new Leader();
   readonly reconfiguration: Reconfiguration = new Reconfiguration();
   readonly reader: Reader;
+  readonly detector: FailureDetector;
 
   readonly forcesNewCluster: boolean;
   /** This node's disk has little room left. */
@@ -86,6 +88,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.forcesNewCluster = options.forceNewCluster ?? false;
     this.learner = new Learner(options);
     this.reader = new Reader(options);
+    this.detector = new FailureDetector(options.timing);
   }
 
   override onMessage(from: Address, message: PaxosMessage): void {
@@ -100,6 +103,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
 
   private dispatch(from: Address, message: PaxosMessage): void {
     switch (message.type) {
+      case 'disconnected':
+        return this.election.onDisconnected(message, this);
       case 'preVote':
         return this.onPreVote(from, message);
       case 'preVoteGranted':
@@ -188,6 +193,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
         return this.election.onRetryTimer(this);
       case 'heartbeat':
         return this.leader.onHeartbeatTimer(this);
+      case 'wait':
+        return this.leader.onWaitTimer(this);
       case 'tell':
         return this.leader.onTellTimer(this);
       case 'execute':
@@ -238,15 +245,16 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   }
 
   private start(): void {
-    this.acceptor.recoverGrant(this);
+    this.acceptor.recoverGrant();
     this.catchUp.recover(this);
     this.learner.recover(this);
     if (this.forcesNewCluster) this.reconfiguration.forceNewCluster(this);
     const { membership } = this.learner;
     const { electionMs } = this.timing;
+    this.detector.failed = this.acceptor.promised;
     if (membership.voters.length === 1 && isVoter(membership, this.node)) this.election.stand(null, this);
     else if (this.acceptor.promised.round > 0) this.election.awaitLeader(this);
-    else this.setTimer('election', electionMs / 4, electionMs); // no lease can be running
+    else this.setTimer('election', electionMs / 4, electionMs); // nobody has led yet
   }
 
   // --------------------------------------------------------------------------------------- phase 1: who leads
@@ -254,13 +262,18 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   private onPreVote(from: Address, preVote: PreVote): void {
     // With no leader there is nobody else to tell it, and of those who know, none may be a voter any more.
     if (preVote.chosen < this.learner.chosen) this.catchUp.tellChosen(from, preVote.chosen, this);
-    this.acceptor.onPreVote(from, preVote);
+    this.acceptor.onPreVote(from, preVote, this);
   }
 
-  /** Having promised another a higher ballot, this node neither leads nor stands any more. */
+  /** Having promised another a higher ballot, this node neither leads nor stands any more, and leaves the other time. */
   private onPrepare(from: Address, prepare: Prepare): void {
-    this.acceptor.onPrepare(from, prepare, this);
-    this.yieldTo(this.acceptor.promised);
+    const { acceptor, election } = this;
+    const before = acceptor.promised;
+    acceptor.onPrepare(from, prepare, this);
+    this.yieldTo(acceptor.promised);
+    if (acceptor.promised === before) return;
+    election.withdraw();
+    election.awaitLeader(this);
   }
 
   private onPromised(from: Address, promised: Promised): void {
@@ -303,15 +316,24 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   }
 
   private onHeartbeat(from: Address, heartbeat: Heartbeat): void {
-    if (!this.acceptor.onHeartbeat(from, heartbeat, this)) return;
-    const { ballot, beat, sentAtMs, chosen } = heartbeat;
+    if (!this.acceptor.onHeartbeat(from, heartbeat)) return;
+    const { ballot, beat, sentAtMs, leaseMs = LEASE_MS_MAX, chosen } = heartbeat;
+    this.detector.onHeartbeat(heartbeat, ballot.node === this.node, this.now(), this.timing);
     this.isFull = heartbeat.isFull;
     this.follow(nodeOf(from));
     if (this.election.leader === nodeOf(from) && !this.isLeader) this.election.awaitLeader(this);
     this.learnThrough(ballot, chosen, nodeOf(from));
     const isKept = isSameBallot(this.acceptor.kept, ballot);
     const { isShort, learner } = this;
-    const ack: HeartbeatAck = { type: 'heartbeatAck', ballot, beat, sentAtMs, chosen: learner.chosen, isShort };
+    const ack: HeartbeatAck = {
+      type: 'heartbeatAck',
+      ballot,
+      beat,
+      sentAtMs,
+      leaseMs,
+      chosen: learner.chosen,
+      isShort,
+    };
     this.send(from, ack, { early: isKept });
     if (!isKept) this.send(this.self, { type: 'promiseKept', ballot });
   }

@@ -6,7 +6,18 @@ import type { Command, PaxosMessage, Value } from './messages.ts';
 /** Only its own node gives a replica, or gets from it, one of these. */
 type InnerMessage = Extract<
   PaxosMessage,
-  { readonly type: 'abdicate' | 'damaged' | 'settle' | 'trim' | 'flushed' | 'promiseKept' | 'room' | 'read' }
+  {
+    readonly type:
+      | 'abdicate'
+      | 'damaged'
+      | 'disconnected'
+      | 'settle'
+      | 'trim'
+      | 'flushed'
+      | 'promiseKept'
+      | 'room'
+      | 'read';
+  }
 >;
 type PeerMessage = Exclude<PaxosMessage, InnerMessage>;
 
@@ -32,6 +43,8 @@ const maybe =
   (check: Check): Check =>
   (value) =>
     value === null || check(value);
+/** Members of earlier versions leave such a field out. */
+const optional = (check: Check): Check => either((value) => value === undefined, check);
 const list =
   (check: Check): Check =>
   (value) =>
@@ -82,7 +95,7 @@ const membership = shape<Membership>({
   removed: list(text),
 });
 const change = union<MembershipChange>({
-  addLearner: { node: text, to: either((value) => value === undefined, addresses) },
+  addLearner: { node: text, to: optional(addresses) },
   join: { node: text, to: addresses, replaces: maybe(text) },
   promote: { node: text },
   remove: { node: text },
@@ -104,13 +117,13 @@ const vote = shape<Vote>({ slot: count, ballot, value });
 const message = union<PeerMessage>({
   preVote: { ballot, chosen: count },
   preVoteGranted: { ballot },
-  prepare: { ballot, from: count, released: maybe(ballot) },
-  promised: { ballot, from: count, votes: list(vote), complete: flag },
+  prepare: { ballot, from: count, released: maybe(ballot), waits: optional(flag) },
+  promised: { ballot, from: count, votes: list(vote), complete: flag, leaseLeftMs: optional(count) },
   accept: { ballot, slot: count, value, chosen: count },
   accepted: { ballot, slot: count },
   rejected: { promised: ballot },
-  heartbeat: { ballot, beat: count, sentAtMs: time, chosen: count, isFull: flag },
-  heartbeatAck: { ballot, beat: count, sentAtMs: time, chosen: count, isShort: flag },
+  heartbeat: { ballot, beat: count, sentAtMs: time, leaseMs: optional(count), chosen: count, isFull: flag },
+  heartbeatAck: { ballot, beat: count, sentAtMs: time, leaseMs: optional(count), chosen: count, isShort: flag },
   takeOver: { released: ballot },
   fetch: { from: count, needsSnapshot: flag },
   learn: { ballot, from: count, values: list(value), chosen: count },

@@ -19,6 +19,7 @@ import type { Replica } from './replica.ts';
 export class TimelessAcceptor extends Acceptor {
   /** The specification has to find what is wrong, not the replica itself. */
   protected override assertSame(): void {}
+  override recoverGrant(): void {}
 }
 
 export class TimelessLearner extends Learner {

@@ -22,6 +22,8 @@ export interface PeerOptions {
   readonly door?: string;
   /** A peer refuses this node for good. */
   readonly onRefused?: (refusal: Refusal) => void;
+  /** The connection to a peer has closed, as it does at once when the peer's process ends. */
+  readonly onDisconnected?: (peer: NodeId) => void;
   /** Is given lines for the operator: which peers come and go, and why. */
   readonly onLog?: (line: string) => void;
   /** Takes the connections of clients that come to the port for peers; without it they are refused. */
@@ -320,7 +322,10 @@ export class Transport {
     }
     for (const peer of this.#peers.values()) {
       if (peer.connection !== connection && peer.dialling !== connection) continue;
-      if (peer.connection === connection) peer.connection = null;
+      if (peer.connection === connection) {
+        peer.connection = null;
+        this.#options.onDisconnected?.(peer.node);
+      }
       if (peer.dialling === connection) peer.dialling = null;
       this.#onLost(peer, reason?.message ?? 'the other side closed the connection');
     }

@@ -127,11 +127,11 @@ async function settled(member: Member, here: Endpoint, size: number, onWaiting: 
   const at = formatEndpoint(here);
   const waiting = new Waiting(onWaiting);
   for (;;) {
-    const { leader, members } = member.status();
+    const { leader, members, clusterId } = member.status();
     const voters = members.filter(({ learner }) => !learner);
     const isAlone = members.every(({ name, peerAddress }) => peerAddress !== at || name === member.name);
     const votes = voters.some(({ name }) => name === member.name);
-    if (leader !== null && votes && isAlone && 2 * voters.length > size) return;
+    if (leader !== null && clusterId !== 0n && votes && isAlone && 2 * voters.length > size) return;
     const names = members.map(({ name }) => name).join(', ');
     waiting.for(
       leader === null ? `there is no leader: more than half of ${names} must run` : 'it learns what the others have',

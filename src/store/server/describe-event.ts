@@ -47,8 +47,10 @@ function describeLoss(
   switch (why) {
     case 'silence':
       return `has heard nothing of "${before}", which led, for ${electionMs} ms or more, and asks whether to lead`;
+    case 'disconnected':
+      return `has lost its connection to "${before}", which led, and asks whether to lead`;
     case 'noQuorum':
-      return `leads no more: for ${2 * electionMs} ms fewer members answered than a quorum. No writes until enough do`;
+      return 'leads no more: fewer members answer than a quorum. No writes until enough do';
     case 'outvoted':
       return 'leads no more: others have promised to follow another';
     case 'handedOver':

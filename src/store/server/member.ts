@@ -72,8 +72,8 @@ import { Turns } from './turns.ts';
 
 const TIMEOUT_DEFAULT_MS = 5_000;
 const OPERATOR = 'operator';
-/** The heir is elected in much less, if there is one. */
-const HANDOVER_MS_MAX = 1_000;
+/** The heir is elected in much less, if there is one; but a new leader first waits out a lease, of a second at most. */
+const HANDOVER_MS_MAX = 1_500;
 /** Less of the log is executed again sooner than a flush is done. */
 const SETTLED_BYTES_MIN = 256 * 1024;
 /** A disk that takes longer is waited for no more: the log has everything. */
@@ -165,6 +165,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
     },
     onGuest: (guest, from, message) => running?.onGuest(guest, from, message as PaxosMessage),
     onFatal: fail,
+    onDisconnected: (peer) => running?.onDisconnected(peer),
     ...(options.clientAddress === undefined ? {} : { door: options.clientAddress }),
     onRefused: (refusal) =>
       fail(refusal.verdict === 'removed' ? new RemovedError(name) : new LostDataError(name, refusal)),
@@ -273,6 +274,10 @@ class RunningMember implements Member {
   /** Has the replica keep little in memory, so that its state is soon written down. */
   trim(): void {
     this.#host.deliver(REPLICA, { type: 'trim' });
+  }
+
+  onDisconnected(node: NodeId): void {
+    this.#host.deliver(REPLICA, { type: 'disconnected', node });
   }
 
   onReplica(output: ReplicaOutput): void {
@@ -534,8 +539,9 @@ class RunningMember implements Member {
     if (this.#failure.error !== null || !this.#replica().isLeader || !hasHeir()) return;
     this.#host.deliver(REPLICA, { type: 'abdicate', ...(heir === undefined ? {} : { heir }) });
     const untilMs = performance.now() + HANDOVER_MS_MAX;
+    const isUnderWay = () => [null, this.name].includes(this.#replica().election.leader);
     do await setTimeout(LOOK_MS);
-    while (this.#failure.error === null && this.#replica().election.leader === null && performance.now() < untilMs);
+    while (this.#failure.error === null && isUnderWay() && performance.now() < untilMs);
   }
 
   /** Makes what is executed durable where the next start takes it up, and need not execute it again. */
