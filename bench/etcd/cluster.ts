@@ -8,6 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Client, credentials } from '@grpc/grpc-js';
 import { maintenanceService, type StatusResponse } from '../../src/store/api/maintenance_pb.ts';
+import type { Network } from './network.ts';
 
 const MAIN = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
@@ -28,6 +29,8 @@ interface MemberPlan {
   readonly directory: string;
   readonly client: string;
   readonly peer: string;
+  /** The others reach it here. */
+  advertised: string;
 }
 
 export const COTERIE: System = {
@@ -37,7 +40,7 @@ export const COTERIE: System = {
     MAIN,
     'serve',
     ...['--name', name, '--data', directory, '--client', client, '--peer', peer],
-    ...['--cluster', members.map((member) => `${member.name}=${member.peer}`).join(',')],
+    ...['--cluster', members.map((member) => `${member.name}=${member.advertised}`).join(',')],
   ],
 };
 
@@ -49,13 +52,13 @@ export const RECORDED: System = {
 
 export const ETCD: System = {
   name: 'etcd',
-  command: ({ name, directory, client, peer }, members) => [
+  command: ({ name, directory, client, peer, advertised }, members) => [
     'etcd',
     ...['--name', name, '--data-dir', directory, '--log-level', 'error', '--logger', 'zap'],
     ...['--quota-backend-bytes', `${ETCD_BYTES_MAX}`],
     ...['--listen-client-urls', `http://${client}`, '--advertise-client-urls', `http://${client}`],
-    ...['--listen-peer-urls', `http://${peer}`, '--initial-advertise-peer-urls', `http://${peer}`],
-    ...['--initial-cluster', members.map((member) => `${member.name}=http://${member.peer}`).join(',')],
+    ...['--listen-peer-urls', `http://${peer}`, '--initial-advertise-peer-urls', `http://${advertised}`],
+    ...['--initial-cluster', members.map((member) => `${member.name}=http://${member.advertised}`).join(',')],
   ],
 };
 
@@ -76,14 +79,21 @@ export class Cluster {
   }
 
   /** Starts members, on the data that they have left in the directory if any, and waits until all of them know one leader. */
-  static async start({ name, command }: System, directory: string, size = 3): Promise<Cluster> {
+  static async start(
+    { name, command }: System,
+    directory: string,
+    size = 3,
+    network: Network | null = null,
+  ): Promise<Cluster> {
     const ports = await freePorts(2 * size);
     const plans = NAMES.slice(0, size).map((member, index) => ({
       name: member,
       directory: join(directory, name, member),
       client: `127.0.0.1:${ports[index]}`,
       peer: `127.0.0.1:${ports[size + index]}`,
+      advertised: '',
     }));
+    for (const plan of plans) plan.advertised = (await network?.relay(plan.peer)) ?? plan.peer;
     await mkdir(join(directory, name), { recursive: true });
     const cluster = new Cluster(
       name,
@@ -102,6 +112,11 @@ export class Cluster {
   async leader(): Promise<string> {
     const { member } = await this.#leader();
     return member.address;
+  }
+
+  async roles(): Promise<{ readonly leader: Member; readonly others: readonly Member[] }> {
+    const { member: leader } = await this.#leader();
+    return { leader, others: this.#members.filter((member) => member !== leader) };
   }
 
   /** Asks the leader. */
@@ -160,14 +175,16 @@ export class Cluster {
 
 export class Member {
   readonly address: string;
+  readonly peer: string;
   readonly #command: readonly string[];
   readonly #client: Client;
   #child: ChildProcess;
   #ended: Promise<unknown>;
   complaints = '';
 
-  constructor({ client }: MemberPlan, command: readonly string[]) {
+  constructor({ client, peer }: MemberPlan, command: readonly string[]) {
     this.address = client;
+    this.peer = peer;
     this.#command = command;
     this.#child = this.#spawn();
     this.#ended = once(this.#child, 'exit');
@@ -181,6 +198,14 @@ export class Member {
       this.complaints = `${this.complaints}${chunk}`.slice(-4_000);
     });
     return child;
+  }
+
+  get pid(): number {
+    return this.#child.pid ?? 0;
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#child.kill(signal);
   }
 
   async kill(): Promise<void> {

@@ -1,0 +1,125 @@
+/**
+ * The time from a leader's failure until a put that began after it is acknowledged, on three members of Coterie and on three of
+ * Debian's etcd, in turns. Two clients of `connect()` write all the while: one was given the leader first, one only the others.
+ */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { connect } from '../src/store/client/index.ts';
+import { Cluster, COTERIE, ETCD, etcdVersion, type Member } from './etcd/cluster.ts';
+import { Network } from './etcd/network.ts';
+
+/** Each client begins a put so often, whether the earlier ones are answered or not. */
+const PUT_EVERY_MS = 5;
+const CALM_MS = 1_000;
+const PATIENCE_MS = 3_000;
+const VALUE = new Uint8Array(256);
+const CLIENTS = ['leader', 'others'] as const;
+
+/** A fault begins, and returns what ends it. */
+type Fault = (leader: Member, network: Network) => () => unknown;
+const FAULTS: Readonly<Record<string, Fault>> = {
+  killed: (leader) => {
+    const ended = leader.kill();
+    return () => ended.then(() => leader.restart());
+  },
+  frozen: (leader) => {
+    leader.signal('SIGSTOP');
+    return () => leader.signal('SIGCONT');
+  },
+  'cut off': (leader, network) => network.isolate(leader),
+};
+
+const { values: flags } = parseArgs({
+  options: {
+    rounds: { type: 'string', default: '30' },
+    only: { type: 'string', default: '' },
+    json: { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
+  },
+});
+if (flags.help) console.log("node bench/failover.ts [--rounds 30] [--only 'coterie killed'] [--json]");
+else await main();
+
+async function main(): Promise<void> {
+  const directory = await mkdtemp(join(tmpdir(), 'coterie-bench-'));
+  const interrupted = new AbortController();
+  process.once('SIGINT', () => interrupted.abort());
+  try {
+    for (const [name, fault] of Object.entries(FAULTS)) {
+      for (const system of etcdVersion() === null ? [COTERIE] : [COTERIE, ETCD]) {
+        const what = `${system.name} ${name}`;
+        if (!what.includes(flags.only) || interrupted.signal.aborted) continue;
+        using network = new Network();
+        const cluster = await Cluster.start(system, join(directory, name), 3, name === 'cut off' ? network : null);
+        report(
+          what,
+          await rounds(cluster, (leader) => fault(leader, network), interrupted.signal).finally(() => cluster.stop()),
+        );
+      }
+    }
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+/** Returns for each round how long each client went without a write. */
+async function rounds(
+  cluster: Cluster,
+  fail: (leader: Member) => () => unknown,
+  signal: AbortSignal,
+): Promise<number[][]> {
+  const times: number[][] = [];
+  while (times.length < Number(flags.rounds) && !signal.aborted) {
+    const { leader, others } = await cluster.roles();
+    const clients = await Promise.all([[leader, ...others], others].map(write));
+    await delay(CALM_MS + 100 * Math.random()); // at any moment between two heartbeats
+    if ((await cluster.leader()) === leader.address) {
+      const heal = fail(leader);
+      times.push(await Promise.all(clients.map(({ nextWriteMs }) => nextWriteMs())));
+      await heal();
+      console.error(`${times.length}/${flags.rounds} ${cluster.name}: ${times.at(-1)?.map(format).join(', ')}`);
+    } else console.error(`${cluster.name} changed its leader without a fault`);
+    await Promise.all(clients.map(({ stop }) => stop()));
+  }
+  return times;
+}
+
+async function write(
+  members: readonly Member[],
+): Promise<{ nextWriteMs: () => Promise<number>; stop: () => Promise<void> }> {
+  const store = connect(members.map(({ address }) => address));
+  const ignore = (): void => undefined;
+  let onWritten = ignore;
+  const put = () => store.put('key', VALUE).then(onWritten, ignore);
+  await put();
+  const puts = setInterval(put, PUT_EVERY_MS);
+  return {
+    nextWriteMs: () =>
+      new Promise((resolve) => {
+        const fromMs = performance.now();
+        onWritten = () => resolve(Math.round(performance.now() - fromMs));
+        setTimeout(resolve, PATIENCE_MS, Number.POSITIVE_INFINITY).unref();
+      }),
+    stop: () => {
+      clearInterval(puts);
+      return store.close();
+    },
+  };
+}
+
+function report(what: string, times: readonly number[][]): void {
+  for (const [index, at] of CLIENTS.entries()) {
+    const sorted = times.flatMap((round) => round[index] ?? []).sort((a, b) => a - b);
+    const [medianMs, worstMs] = [sorted[sorted.length >> 1], sorted.at(-1)];
+    if (medianMs === undefined || worstMs === undefined) return;
+    const line = `${what.padEnd(16)} client at the ${at}   median ${format(medianMs).padEnd(12)} worst ${format(worstMs)}`;
+    console.log(flags.json ? JSON.stringify({ what, at, rounds: sorted.length, medianMs, worstMs }) : line);
+  }
+}
+
+function format(ms: number): string {
+  return Number.isFinite(ms) ? `${ms} ms` : `over ${PATIENCE_MS / 1_000} s`;
+}
