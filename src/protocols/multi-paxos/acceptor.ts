@@ -56,9 +56,11 @@ export class Acceptor extends Role {
   }
 
   /** Grants the lease anew, unless a higher ballot was promised. The grant is kept in memory only; see `recoverGrant`. */
-  onHeartbeat(from: Address, { ballot, leaseMs = LEASE_MS_MAX }: Heartbeat): boolean {
+  onHeartbeat(from: Address, { ballot, leaseMs = LEASE_MS_MAX, hasWaited }: Heartbeat): boolean {
     if (this.isStale(from, ballot)) return false;
     this.promise(ballot);
+    // So a leader that crashed and is back does not hold up the next failover with the longest lease.
+    if (hasWaited && this.grant !== null && compareBallots(this.grant.ballot, ballot) < 0) this.grant = null;
     const untilMs = this.now() + leaseMs;
     this.grant = { ballot, untilMs: Math.max(untilMs, this.grant?.untilMs ?? untilMs) };
     return true;

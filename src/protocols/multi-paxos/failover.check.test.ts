@@ -144,10 +144,13 @@ function* lead(state: State, term: Term, mistake: Mistake): Generator<State> {
 
 function heartbeat(state: State, term: Term, group: readonly Acceptor[], mistake: Mistake): State {
   const lease = term.ballot === 1 ? LONG : SHORT;
-  return at(within(state, term, { lease }), group, ({ promised, left }) => ({
+  return at(within(state, term, { lease }), group, ({ promised, granted, left }) => ({
     promised: Math.max(promised, term.ballot),
     granted: term.ballot,
-    left: mistake === '5: a shorter grant replaces a longer one' ? lease : Math.max(left, lease),
+    left:
+      (term.wait === 0 && granted < term.ballot) || mistake === '5: a shorter grant replaces a longer one'
+        ? lease
+        : Math.max(left, lease),
   }));
 }
 
@@ -210,7 +213,7 @@ function failover(mistake: Mistake): Model<State, State> {
 
 test('no read is stale in any run of three leaders that are elected at once and wait out the old lease', () => {
   const { verdict, states, goals } = explore(failover(null));
-  assert.deepEqual([verdict, states], ['holds', 72_187]);
+  assert.deepEqual([verdict, states], ['holds', 62_828]);
   for (const [goal, witness] of Object.entries(goals)) assert.ok(witness !== null, `never: ${goal}`);
 });
 

@@ -18,8 +18,8 @@ import { Replica } from './replica.ts';
 function leased(replica: typeof Replica = Replica): HandGroup {
   const group = new HandGroup('abc', {}, replica);
   group.begin('a');
-  for (let late = 0; late < 3; late += 1) {
-    group.pass(600);
+  for (let late = 0; late < 8; late += 1) {
+    group.pass(LEASE_MS_MAX);
     group.heartbeat('a', 'ab');
   }
   assert.ok(group.replica('a').holdsLease(group.nowMs + 900));
@@ -256,6 +256,18 @@ describe('a leader that waits', () => {
     for (let beat = 0; beat < 10; beat += 1) group.heartbeat('c', 'bc');
     assert.ok(group.replica('b').holdsLease(group.nowMs));
   });
+});
+
+test('a restarted acceptor reports the longest lease only until a later leader has waited it out', () => {
+  const group = leased();
+  const leftMs = (node: string) => (group.replica(node).acceptor.grant?.untilMs ?? 0) - group.nowMs;
+  group.elect('c', 'bc');
+  for (const node of 'ab') {
+    group.crash(node);
+    group.boot(node);
+  }
+  group.heartbeat('c', 'abc');
+  assert.deepEqual([leftMs('a'), leftMs('b')], [250, 900]); // b may have granted c itself a long one
 });
 
 test('members that know of no wait are granted a second, and are promised nothing during it', () => {

@@ -17,7 +17,8 @@ const DOUBLINGS_MAX = 4;
 const TELL_MS = 1;
 /** A member counts as silent after so many election timeouts. Followers replace a lost leader sooner by themselves. */
 const SILENT_TIMEOUTS = 4;
-/** A lease that was widened shrinks to this share with each heartbeat. */
+/** With each heartbeat a lease that has run out grows by the first factor, and any other shrinks by the second. */
+const LEASE_WIDENING = 1.25;
 const LEASE_NARROWING = 0.99;
 
 /** A value proposed and not yet chosen. */
@@ -297,7 +298,7 @@ export class Leader extends Role {
   /** A lease that ran out before it was renewed is too short for these links or event loops. */
   private nextLeaseMs({ leaseMs, isWaiting }: Term, replica: Replica): number {
     const wasGranted = !isWaiting && this.isAcknowledged(replica.learner.membership, () => true);
-    const factor = wasGranted && !replica.holdsLease(this.now()) ? 2 : LEASE_NARROWING;
+    const factor = wasGranted && !replica.holdsLease(this.now()) ? LEASE_WIDENING : LEASE_NARROWING;
     return Math.floor(Math.min(LEASE_MS_MAX, Math.max(replica.timing.leaseMs, factor * leaseMs)));
   }
 
@@ -317,7 +318,16 @@ export class Leader extends Role {
     const { ballot, beat, leaseMs } = term;
     const { chosen, membership } = replica.learner;
     const isFull = !isAcceptQuorum(membership, { has: (voter) => !this.isShort(voter, replica) });
-    const heartbeat: Heartbeat = { type: 'heartbeat', ballot, beat, sentAtMs: this.now(), leaseMs, chosen, isFull };
+    const heartbeat: Heartbeat = {
+      type: 'heartbeat',
+      ballot,
+      beat,
+      sentAtMs: this.now(),
+      leaseMs,
+      hasWaited: !term.isWaiting,
+      chosen,
+      isFull,
+    };
     for (const node of nodes) this.send(this.peer(node), heartbeat, EARLY);
   }
 

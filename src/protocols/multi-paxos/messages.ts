@@ -84,6 +84,8 @@ export type Heartbeat = {
   readonly sentAtMs: number;
   /** The leader asks for a lease of this length; `LEASE_MS_MAX` by default. */
   readonly leaseMs?: number;
+  /** The leader has waited out all leases of lower ballots. */
+  readonly hasWaited?: boolean;
   readonly chosen: Slot;
   /** No quorum of the members has room on its disk: only what frees some should be asked for. */
   readonly isFull: boolean;
