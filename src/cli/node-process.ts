@@ -41,7 +41,7 @@ const LOOK_EVERY_MS = 50;
 /** Protocols that send nothing twice count on it that the others are there. */
 const CONNECT_MS_MAX = 5_000;
 
-const tell = (report: Report): void => void process.send?.(report);
+const toParent = (report: Report): void => void process.send?.(report);
 
 async function run({ subject, node, directory, places }: Extract<Order, { type: 'run' }>): Promise<Host> {
   const { nodes } = await protocolNamed(subject);
@@ -56,7 +56,7 @@ async function run({ subject, node, directory, places }: Extract<Order, { type: 
       processes = processesOf(definition, boot);
       return processes;
     },
-    onOutput: (_process, output) => tell({ type: 'output', output }),
+    onOutput: (_process, output) => toParent({ type: 'output', output }),
     onFatal: fail,
   });
   let seen = new Map<string, AnyProcess>();
@@ -69,13 +69,13 @@ async function run({ subject, node, directory, places }: Extract<Order, { type: 
     });
     if (changes.length === 0) return;
     seen = new Map([...processes].map(([name, state]) => [name, clone(state)]));
-    tell({ type: 'changed', changes, fields: seen });
+    toParent({ type: 'changed', changes, fields: seen });
   }, LOOK_EVERY_MS);
   return host;
 }
 
 function fail({ message }: Error): void {
-  tell({ type: 'failed', why: message });
+  toParent({ type: 'failed', why: message });
   process.exitCode = 1;
   process.disconnect();
 }
@@ -89,4 +89,4 @@ process.on('message', (order: Order) => {
 });
 process.on('disconnect', () => process.exit());
 flushCompileCache(); // else it is written at the end, and most nodes are killed
-tell({ type: 'ready' });
+toParent({ type: 'ready' });

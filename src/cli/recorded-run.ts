@@ -149,16 +149,16 @@ class MemberStory {
 
   /** @param number  counts all steps */
   end(number: number, atMs: number): readonly RecordedEvent[] {
-    this.#tellProgress(number, atMs);
+    this.#printProgress(number, atMs);
     return this.#events;
   }
 
   #tell(step: number, atMs: number, what: string): void {
-    this.#tellProgress(step - 1, atMs);
+    this.#printProgress(step - 1, atMs);
     this.#events.push({ step, atMs, what });
   }
 
-  #tellProgress(step: number, atMs: number): void {
+  #printProgress(step: number, atMs: number): void {
     const [{ slot: from, revision: before }, { slot, revision }] = [this.#told, this.#now];
     this.#told = this.#now;
     if (slot <= from) return;

@@ -5,7 +5,7 @@ import type { Storage, View } from './storage.ts';
 /**
  * A storage in memory that loses in a crash exactly what a real one would: for the simulator, the checker and tests.
  *
- * What is flushed lies at the bottom, under a layer of writes for each flush under way and one for the writes since. So
+ * Flushed rows lie at the bottom, under a layer of writes for each flush under way and one for the writes since. So
  * a crash only drops layers, whatever the size of the content. A pin keeps what flushes change after it. All of it is
  * plain data, and nothing is allocated before it is needed, so that an unused storage costs a checker almost nothing.
  *

@@ -18,7 +18,7 @@ export interface SentInStep {
 }
 
 /**
- * What a running node writes down of a step: all that went into it, and of its effects no more than shows whether they
+ * A running node records this of a step: all that went into it, and of its effects no more than shows whether they
  * are the same again. So it costs little, and to repeat it gives the whole step.
  */
 export interface RecordedStep extends Omit<ProcessStep, 'event' | 'effects'> {

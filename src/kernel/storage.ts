@@ -26,7 +26,7 @@ export interface Storage extends View {
   unpin(name: string): void;
 }
 
-/** What the disk gives for a row is not what was written there: whoever reads it gets this, and never wrong bytes. */
+/** The disk gave other bytes for a row than were written: whoever reads it gets this, and never wrong bytes. */
 export class DamagedRowError extends Error {
   override readonly name = 'DamagedRowError';
   readonly code = 'damagedRow';

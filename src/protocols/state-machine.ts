@@ -33,7 +33,7 @@ export interface Executed extends Consequences {
  * Executes a replicated log. It is deterministic: replicas that execute the same entries have the same state and give
  * the same answers. It keeps its state in a kernel `Storage`, which the replica makes durable from time to time.
  *
- * What may become much of it are *rows*: each is written once, under a key above those of all rows before it, and may be
+ * The bulk of the state is in *rows*: each is written once, under a key above those of all rows before it, and may be
  * removed later. So a replica that lags is sent the rows that it lacks. All else is sent whole, and has to be small.
  */
 export interface StateMachine {

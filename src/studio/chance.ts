@@ -1,7 +1,7 @@
 import { keyOf, type NodeId, type Random, type TraceStep } from '../kernel/index.ts';
 import type { Action } from '../runtimes/check/index.ts';
 
-/** What happens is drawn to take so long, on average, as in the simulator. */
+/** Messages and disks take so long, on average, as in the simulator. */
 const MESSAGE_MS = { min: 0.2, mean: 1 };
 const DISK_MS = { min: 0.1, mean: 0.5 };
 /** A node that is down, or a network that is cut, is whole again after about this time. */

@@ -48,12 +48,12 @@ interface Place {
 
 /**
  * Says so when somebody has come by his own choices to where something breaks, or where nothing is left that could happen.
- * What goes on for ever nobody can bring about: it is enough to have seen it.
+ * Nobody can play a run that goes on for ever: it is enough to have seen it.
  */
 export function successAt({ at, branch, moment, choices }: Place): string | null {
   const { parent, trace, violations } = branch;
   const { reason } = trace.header;
-  // What the checker found has its reason with it.
+  // A run that the checker found carries its reason.
   if (parent === null && reason !== undefined) {
     return reason.endsWith(FOR_EVER) && at === trace.steps.length ? `You have seen it: ${FOR_EVER}.` : null;
   }

@@ -97,7 +97,7 @@ export function messageOf({ steps }: Trace, { flights }: Timeline, flight: numbe
   if (step === undefined || !('process' in step)) return null;
   const sent = step.effects[flights.effect[flight] ?? -1];
   if (sent?.type === 'send') return { from: step.process, to: sent.to, message: sent.message };
-  // What was put out was told to the system's clients.
+  // Outputs go to the system's clients.
   const end = steps[flights.endedIn[flight] ?? -1];
   if (end === undefined || !('process' in end) || end.event.type !== 'message') return null;
   return { from: step.process, to: end.process, message: end.event.message };

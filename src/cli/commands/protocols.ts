@@ -50,7 +50,7 @@ export interface Entry {
 }
 
 interface EntryModule {
-  /** What is no entry has none: it is there for others to build on. */
+  /** A module that is no entry has none: it is there for others to build on. */
   readonly about?: About;
   readonly faults?: readonly string[];
   readonly mistake?: string;

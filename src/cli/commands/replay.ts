@@ -54,7 +54,7 @@ who led, what was executed, and the last steps. Exit codes: 0 the same, 1 it is 
     const to = given.number('to', number) ?? Number.MAX_SAFE_INTEGER;
     if (to < from) throw new UsageError(`--to is not before --from: got --from ${from} --to ${to}`);
     if (recording !== null)
-      return tellRecording(
+      return printRecording(
         given,
         terminal,
         await repeatRecording(recording, { from: given.number('from', number), to: given.number('to', number) }),
@@ -74,7 +74,7 @@ who led, what was executed, and the last steps. Exit codes: 0 the same, 1 it is 
   },
 };
 
-async function tellRecording(given: Arguments, terminal: Terminal, run: RecordedRun): Promise<ExitCode> {
+async function printRecording(given: Arguments, terminal: Terminal, run: RecordedRun): Promise<ExitCode> {
   const { trace, ahead, count, beganAtMs, events, divergence } = run;
   const { header } = trace;
   const file = given.text('save');

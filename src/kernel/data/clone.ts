@@ -3,7 +3,7 @@ import { DEPTH_MAX, explain, kindOf, NOT_PLAIN } from './plain.ts';
 /**
  * A deep copy of plain data that shares nothing with the original, with every object's prototype kept.
  *
- * What is referred to twice within the value is copied twice. A value that contains itself is refused, with the path
+ * An object that is referred to twice within the value is copied twice. A value that contains itself is refused, with the path
  * to where it does. Throws `PlainDataError`.
  */
 export function clone<T>(value: T): T {

@@ -34,7 +34,7 @@ const PART_BYTES_MIN = 4096;
 let pool: Uint8Array = new Uint8Array(POOL_BYTES);
 let start = 0;
 let at = 0;
-/** What is written goes here in parts; null if it is to be one piece. */
+/** The output goes here in parts; null if it is to be one piece. */
 let parts: Uint8Array[] | null = null;
 
 /**

@@ -42,7 +42,7 @@ export class Miner extends Process<Message, 'try'> {
   override onTimer(): void {
     this.tries -= 1;
     if (this.tries >= 0 && this.choose(this.luck)) this.mine();
-    this.tellAll(this.head);
+    this.sendToAll(this.head);
     if (this.tries > 0) this.setTimer('try', TRY_EVERY_MS);
   }
 
@@ -88,7 +88,7 @@ export class Miner extends Process<Message, 'try'> {
     for (const child of children) this.take(from, child);
   }
 
-  private tellAll(block: Block): void {
+  private sendToAll(block: Block): void {
     for (const each of this.others) this.send(each, { type: 'block', block });
   }
 }

@@ -75,5 +75,5 @@ export const larger: Larger = {
   ]),
 };
 
-/** What is being stored or fetched when the service itself crashes has to be asked for again. */
+/** A file that is being stored or fetched when the service itself crashes has to be asked for again. */
 export const faults: readonly string[] = ALL_BUT_CRASHES;

@@ -119,7 +119,7 @@ export class Relay extends Hop {
 
 /**
  * "End-to-End Arguments in System Design" (Saltzer, Reed and Clark, 1984): only the two ends can know whether the file is whole.
- * What the hops do to that end makes it faster, and never certain.
+ * Checks at each hop make the transfer faster, but never certain.
  */
 export class Target extends Process<Message> {
   expected = 1;

@@ -34,16 +34,16 @@ export class Member extends Contender<Message> {
   }
 
   protected ask(): void {
-    this.tellAll('request');
+    this.sendToAll('request');
     this.line.set(this.self, this.clock);
   }
 
   protected leave(): void {
     this.line.delete(this.self);
-    this.tellAll('release');
+    this.sendToAll('release');
   }
 
-  private tellAll(type: Message['type']): void {
+  private sendToAll(type: Message['type']): void {
     this.clock += 1;
     for (const other of this.heard.keys()) this.send(other, { type, time: this.clock });
   }

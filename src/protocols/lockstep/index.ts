@@ -11,7 +11,7 @@ export const about: About = {
 
 export const spec: Spec = {
   invariants: {
-    /** What the world was told is true of the machine that goes on. */
+    /** Every answer that the world got is true of the machine that goes on. */
     nobodyNotices: (world) => {
       const told = world.all(Player)[0]?.[1].sums ?? [];
       const alone = world.all(Machine).find(([, { isAlone }]) => isAlone);

@@ -12,7 +12,7 @@ type Message =
   | { readonly type: 'fetch'; readonly map: number; readonly part: number }
   | { readonly type: 'part'; readonly map: number; readonly part: number; readonly counts: Counts | null }
   | { readonly type: 'reduced'; readonly task: number; readonly counts: Counts }
-  /** What a map task made is gone with the worker that had it. */
+  /** The output of a map task is gone with the worker that had it. */
   | { readonly type: 'lost'; readonly map: number };
 
 /** Each word goes to one of the parts, whoever maps it. */

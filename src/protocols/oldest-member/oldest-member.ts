@@ -43,7 +43,7 @@ export class Member extends Process<Message, Timer> {
   }
 
   private comeBack(): void {
-    this.tellAll({ type: 'who is there?' });
+    this.sendToAll({ type: 'who is there?' });
     this.setTimer('join', ANSWER_MS_MAX);
   }
 
@@ -91,7 +91,7 @@ export class Member extends Process<Message, Timer> {
   }
 
   private rejoin(since: number): void {
-    this.tellAll({ type: 'here', since });
+    this.sendToAll({ type: 'here', since });
     this.join(since);
   }
 
@@ -108,10 +108,10 @@ export class Member extends Process<Message, Timer> {
     const since = this.since.get(who);
     if (since === undefined) return;
     this.since.delete(who);
-    this.tellAll({ type: 'gone', who, since });
+    this.sendToAll({ type: 'gone', who, since });
   }
 
-  private tellAll(message: Message): void {
+  private sendToAll(message: Message): void {
     for (const each of this.others) this.send(each, message);
   }
 }

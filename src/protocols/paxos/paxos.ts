@@ -88,7 +88,7 @@ export class Proposer extends Process<Message, 'again', number> {
     }
   }
 
-  /** What may have been chosen in an earlier ballot is the value of the latest vote that a quorum knows of. */
+  /** Only the value of the latest vote that a quorum knows of may have been chosen in an earlier ballot. */
   protected valueFrom(votes: readonly (Vote | null)[]): string {
     let latest: Vote | null = null;
     for (const vote of votes) if (vote !== null && vote.ballot > (latest?.ballot ?? 0)) latest = vote;

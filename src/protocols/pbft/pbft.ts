@@ -105,13 +105,13 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
   /** Any message may be lost: says again what it has said of this view, and of places that are not executed. */
   private repeat(): void {
     const { view } = this;
-    if (this.isChanging) this.tellAll(this.ownChange());
-    else if (this.isPrimary && this.proof.length > 0) this.tellAll({ type: 'new-view', view, changes: this.proof });
+    if (this.isChanging) this.sendToAll(this.ownChange());
+    else if (this.isPrimary && this.proof.length > 0) this.sendToAll({ type: 'new-view', view, changes: this.proof });
     for (const order of this.orders.values()) {
       if (order.place <= this.executed.length) continue;
-      if (this.isPrimary) this.tellAll({ type: 'pre-prepare', ...order });
-      this.tellAll({ type: 'prepare', ...order });
-      if (this.prepared.get(order.place)?.view === view) this.tellAll({ type: 'commit', ...order });
+      if (this.isPrimary) this.sendToAll({ type: 'pre-prepare', ...order });
+      this.sendToAll({ type: 'prepare', ...order });
+      if (this.prepared.get(order.place)?.view === view) this.sendToAll({ type: 'commit', ...order });
     }
     this.setTimer('again', AGAIN_MS);
   }
@@ -127,11 +127,11 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
   private changeTo(view: number): void {
     this.isChanging = true;
     this.view = view;
-    this.tellAll(this.ownChange());
+    this.sendToAll(this.ownChange());
     this.setTimer('impatient', PATIENCE_MS * 2 ** Math.min(view, 3));
   }
 
-  private tellAll(message: Message): void {
+  private sendToAll(message: Message): void {
     for (const each of this.replicas) this.send(each, message);
   }
 
@@ -163,7 +163,7 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
     const place = Math.max(0, ...this.orders.keys()) + 1;
     if (isOrdered) return;
     this.accept({ view: this.view, place, request });
-    this.tellAll({ type: 'pre-prepare', view: this.view, place, request });
+    this.sendToAll({ type: 'pre-prepare', view: this.view, place, request });
   }
 
   private accept({ view, place, request }: Order): void {
@@ -172,7 +172,7 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
     if (view !== this.view || this.isChanging || this.orders.has(place)) return;
     this.orders.set(place, order);
     if (request !== NOTHING) this.expect(request);
-    this.tellAll({ type: 'prepare', ...order });
+    this.sendToAll({ type: 'prepare', ...order });
   }
 
   /** Counts who has said the same, and goes on when there are enough. */
@@ -185,7 +185,7 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
     if (sayers.size + 1 !== this.quorum) return;
     if (type === 'prepare') {
       this.prepared.set(place, { view, place, request });
-      this.tellAll({ type: 'commit', view, place, request });
+      this.sendToAll({ type: 'commit', view, place, request });
     } else {
       this.committed.set(place, request);
       this.execute();
@@ -212,7 +212,7 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
     return this.committed.get(this.executed.length + 1);
   }
 
-  /** What a request does is that it is put behind those before it. */
+  /** The result of a request is the list of all requests up to it. */
   private resultOf(text: string): string {
     return this.executed.slice(0, this.executed.indexOf(text) + 1).join(', ');
   }
@@ -227,10 +227,10 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
     const same = [...this.changes.values()].filter((change) => change.view === view);
     if (this.primaryOf(view) !== this.self || same.length !== this.quorum || view < this.view) return;
     this.proof = same;
-    this.tellAll({ type: 'new-view', view, changes: same });
+    this.sendToAll({ type: 'new-view', view, changes: same });
   }
 
-  /** Whatever may be committed is prepared by one of these, and keeps its place. */
+  /** Any request that may be committed is prepared by one of these, and keeps its place. */
   private enter(view: number, changes: readonly ViewChange[]): void {
     const isProven = new Set(changes.map(({ from }) => from)).size >= this.quorum;
     if (view < this.view || (view === this.view && !this.isChanging) || !isProven) return;

@@ -44,7 +44,7 @@ export const check: Checked = {
 
 export const larger: Larger = { nodes };
 
-/** What a server knows is in its memory only. */
+/** A server keeps its state in memory only. */
 export const faults: readonly string[] = [
   'pauses',
   'drops',

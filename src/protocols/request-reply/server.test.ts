@@ -173,7 +173,7 @@ describe('an orphan is told so', () => {
   });
 });
 
-/** Whatever may come, drawn at random. Copies of a call are alike: what it is goes by its sequence number. */
+/** Draws any input at random. Copies of a call are alike: what it is goes by its sequence number. */
 function drawEvent(driven: Driven, random: Random): void {
   const life = 1 + Math.floor(driven.nowMs / 20_000);
   const id = { client: random.pick(['a', 'b', 'c', 'd']), life, sequence: 1 + random.integer(12) };

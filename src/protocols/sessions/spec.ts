@@ -1,7 +1,7 @@
 import type { Spec, World } from '../../kernel/index.ts';
 import { covers, type Done, Session } from './sessions.ts';
 
-/** Whatever of one kind a session does sees all that it did before of another kind. */
+/** A session's operations of one kind see all its earlier ones of another kind. */
 function sees(later: Done['type'], earlier: Done['type']): (world: World) => string | null {
   return (world) => {
     for (const [at, { done }] of world.all(Session)) {

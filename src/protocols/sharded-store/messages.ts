@@ -32,7 +32,7 @@ export type Message =
   | { readonly type: 'prepare'; readonly transaction: Transaction }
   | { readonly type: 'state'; readonly id: string; readonly state: 'prepared' | Outcome }
   | { readonly type: 'finish'; readonly id: string; readonly outcome: Outcome }
-  /** What do you know of it? Who does not know it refuses it from then on. */
+  /** This asks for a transaction's state. A shard that does not know it refuses it from then on. */
   | { readonly type: 'state?'; readonly id: string }
   | { readonly type: 'move'; readonly partition: number; readonly to: Address }
   | { readonly type: 'give'; readonly partition: number; readonly to: Address; readonly epoch: number }

@@ -24,7 +24,7 @@ export const spec: Spec = {
       const twice = owned.find((partition, at) => owned.indexOf(partition) !== at);
       return twice === undefined ? null : `partition ${twice} is at two shards`;
     },
-    /** What is taken from one key is put to another; while all are up and nothing is in doubt or on its way, that shows. */
+    /** An amount taken from one key is added to another; while all are up and nothing is in doubt or on its way, that shows. */
     nothingIsLost: (world) => {
       const shards = world.all(Shard).map(([, shard]) => shard);
       const isStill = shards.every(({ prepared, leaving }) => prepared.size === 0 && leaving === null);

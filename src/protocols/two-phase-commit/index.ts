@@ -23,7 +23,7 @@ export function participants(
 
 export const nodes: Nodes = participants(['a', 'b'], 1);
 
-/** Whatever was sent may come again, or never. */
+/** Any message may come again, or never. */
 export const check: Checked = { network: 'set', budgets: { crashes: 1 } };
 
 export const larger: Larger = { nodes: participants(['a', 'b', 'c', 'd'], 20) };

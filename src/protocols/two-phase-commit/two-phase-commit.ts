@@ -112,7 +112,7 @@ export class Participant extends Process<Message, 'ask', Entry> {
       this.send(this.coordinator, { type: 'vote', number, isYes });
       this.setTimer('ask', ASK_EVERY_MS);
     }
-    // What it has not prepared it can not commit.
+    // A participant can commit only if it has prepared.
     if (type === 'outcome') this.note(state === 'prepared' ? message.outcome : (state ?? 'aborted'), number);
   }
 

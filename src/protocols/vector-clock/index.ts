@@ -32,5 +32,5 @@ export const check: Checked = {};
 
 export const larger: Larger = { nodes: peers(['a', 'b', 'c', 'd'], (others) => new Clock(others, 5)) };
 
-/** What a node forgets in a crash, it would count again. */
+/** A node that forgot its clock in a crash would use the same counts again. */
 export const faults: readonly string[] = ALL_BUT_CRASHES;

@@ -11,7 +11,7 @@ export const about: About = {
 
 export const spec: Spec = {
   invariants: {
-    /** What a client was told is written is there, until somebody who has read it writes something else. */
+    /** An acknowledged write stays until somebody who has read it writes something else. */
     nothingIsLost: (world) => {
       const clients = world.all(Client);
       const there = world.all(Replica).flatMap(([, { siblings }]) => siblings.map(({ value }) => value));

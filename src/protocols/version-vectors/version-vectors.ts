@@ -74,7 +74,7 @@ export class Replica extends Process<Message, 'sync'> {
     this.siblings = [...beside, { value, replica: this.self, number }];
   }
 
-  /** What only one of two replicas has is new to the other, or was replaced there. */
+  /** A sibling that only one of two replicas has is new to the other, or was replaced there. */
   private merge(siblings: readonly Sibling[], known: Vector): void {
     const isHere = (each: Sibling): boolean => this.siblings.some((own) => isSame(own, each));
     const isThere = (own: Sibling): boolean => siblings.some((each) => isSame(own, each));

@@ -36,7 +36,7 @@ export class Alarm implements Time {
     return now;
   }
 
-  /** What is due at once waits for everything that has arrived by now, sockets included. */
+  /** A timer that is due at once waits for everything that has arrived by now, sockets included. */
   at(atMs: number, armed: PendingTimer): void {
     this.#looks.push(atMs, armed);
     if (atMs <= this.now()) this.#immediate ??= setImmediate(() => this.#wake());

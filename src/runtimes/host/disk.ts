@@ -111,7 +111,7 @@ export function isMissing(error: unknown): boolean {
   return isError(error, 'ENOENT');
 }
 
-/** Whatever finds the disk full tries again after this. */
+/** A write that finds the disk full tries again after this. */
 export const FULL_RETRY_MS = 1_000;
 
 /** The disk has no room, or its quota is used up. */

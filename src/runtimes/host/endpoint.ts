@@ -38,7 +38,7 @@ export function isForOthers(host: string): boolean {
   return isIP(host) === 0 ? isHostName(host) : !isWildcard(host) && !host.includes('%');
 }
 
-/** What ends in a number is meant to be an IPv4 address, and is none. */
+/** A name that ends in a number is meant to be an IPv4 address, and is none. */
 function isHostName(host: string): boolean {
   return host.length <= HOST_CHARACTERS_MAX && /^[\w-]{1,63}(\.[\w-]{1,63})*$/.test(host) && !/(^|\.)\d+$/.test(host);
 }

@@ -116,7 +116,7 @@ test('a recording repeats every step of two lives, on a storage that was filled 
   await before.close();
   const outputs = [...(await run(directory, 1 << 20, 300)), ...(await run(directory, 1 << 20, 300))];
   const steps = await stepsIn(join(directory, 'recording'));
-  // What is put out waits for the disk, and what still waited when a life ended was not.
+  // Outputs wait for the disk, and those that still waited when a life ended were never put out.
   const repeated = outputsIn(steps);
   assert.ok(repeated.length >= outputs.length);
   assert.deepEqual(repeated.slice(0, 300), outputs.slice(0, 300));

@@ -46,7 +46,7 @@ export interface HostOptions extends PeerOptions {
   readonly onFatal: (error: Error) => void;
   /** Tells whether the process goes on for this node's timers alone, as for any timer of Node's. Default true. */
   readonly keepProcess?: boolean;
-  /** What the processes are given is written down, so that it can be repeated. */
+  /** The processes' inputs are recorded, so that the run can be repeated. */
   readonly recording?: RecordingOptions;
   readonly segmentBytes?: number;
   readonly disk?: Disk;

@@ -69,7 +69,7 @@ export class LmdbWriter {
     await outcome.promise;
   }
 
-  /** What does not fit on the disk is not waited for any more. */
+  /** A flush that does not fit on the disk is not waited for any more. */
   prepareToClose(): void {
     this.#isClosing = true;
   }

@@ -10,7 +10,7 @@ import { openHost, temporaryDirectory } from './test-host.fixture.ts';
 /** The node crashes after so many milliseconds, in different runs, or as soon as it has output something. */
 const CRASHES = [0, 1, 2, 4, 8, 16, 32, 'output'] as const;
 const DISK_MS = 3;
-/** Whatever a scenario has going on when its outcome is complete is over by then. */
+/** Any work that a scenario has going on when its outcome is complete is over by then. */
 const QUIET_MS = 50;
 const OUTCOME_MS_MAX = 10_000;
 

@@ -14,7 +14,7 @@
  * operating system at once, which keeps it when the process is killed, and to the disk when the log falls idle. What
  * remains undecidable is damage to the very last batch after a power failure in the tenth of a second before that.
  *
- * What a torn write leaves behind the cut needs no clearing: it holds no valid head but perhaps its own, which is the
+ * The rest of a torn write behind the cut needs no clearing: it holds no valid head but perhaps its own, which is the
  * first thing that the next write replaces. For the same reason the file of a superseded segment can become a new one
  * as it is, with a new salt.
  *

@@ -200,7 +200,7 @@ export class Wal {
     this.#pending.push(record);
     this.#appended += 1;
     if (this.#running === null && this.#state !== 'failed') {
-      // What else is appended before the caller yields goes with it.
+      // Records that are appended before the caller yields go into the same write.
       this.#running = Promise.resolve().then(() => this.#run(() => this.#writePending()));
     }
     return this.#appended;

@@ -227,9 +227,9 @@ export class Machine implements Runtime<PendingTimer> {
   }
 
   flush(resident: Resident<PendingTimer>, done: Message): void {
-    const tell = (): void => this.send(resident, resident.address, done);
+    const notify = (): void => this.send(resident, resident.address, done);
     this.disk.flush(resident.name, () => {
-      if (resident.isAlive) this.whenRunning(tell);
+      if (resident.isAlive) this.whenRunning(notify);
     });
   }
 

@@ -39,7 +39,7 @@ export type RunEnd = 'condition' | 'time' | 'steps' | 'idle';
 
 /**
  * A set of nodes in virtual time, on one thread, from one seed: the same seed and the same calls give the same run.
- * Whatever can go wrong with nodes, networks, disks and clocks can be made to go wrong by the methods here, or by a
+ * Every fault of nodes, networks, disks and clocks can be brought about by the methods here, or by a
  * schedule of faults.
  */
 export class Simulation extends World implements SimulatedWorld {

@@ -45,11 +45,11 @@ export class CoterieSessions extends SessionStore {
       const kv = await this.#store.get(this.#prefix + id);
       return kv === null ? null : rowOf(kv.valueText).session;
     };
-    tell(read(), done);
+    callBack(read(), done);
   }
 
   set(id: string, session: SessionData, done?: (error?: unknown) => void): void {
-    tell(this.#write(id, session, null), done);
+    callBack(this.#write(id, session, null), done);
   }
 
   override touch(id: string, session: SessionData, done?: (error?: unknown) => void): void {
@@ -61,19 +61,19 @@ export class CoterieSessions extends SessionStore {
       if (endMs - row.endMs < (endMs - Date.now()) * TOUCH_SHARE) return;
       await this.#write(id, { ...row.session, cookie: session.cookie }, kv.modRevision);
     };
-    tell(prolong(), done);
+    callBack(prolong(), done);
   }
 
   destroy(id: string, done?: (error?: unknown) => void): void {
-    tell(this.#store.delete(this.#prefix + id), done);
+    callBack(this.#store.delete(this.#prefix + id), done);
   }
 
   override clear(done?: (error?: unknown) => void): void {
-    tell(this.#store.delete({ prefix: this.#prefix }), done);
+    callBack(this.#store.delete({ prefix: this.#prefix }), done);
   }
 
   override length(done: (error: unknown, length?: number) => void): void {
-    tell(this.#store.count({ prefix: this.#prefix }), done);
+    callBack(this.#store.count({ prefix: this.#prefix }), done);
   }
 
   override all(done: (error: unknown, sessions?: Record<string, SessionData>) => void): void {
@@ -84,7 +84,7 @@ export class CoterieSessions extends SessionStore {
       }
       return sessions;
     };
-    tell(read(), done);
+    callBack(read(), done);
   }
 
   /** @param over  writes only if this is still the session's last revision */
@@ -109,7 +109,7 @@ function rowOf(text: string): Row {
   return JSON.parse(text);
 }
 
-function tell<T>(work: Promise<T>, done?: (error: unknown, result?: T) => void): void {
+function callBack<T>(work: Promise<T>, done?: (error: unknown, result?: T) => void): void {
   work.then(
     (result) => done?.(null, result),
     (error: unknown) => done?.(error),

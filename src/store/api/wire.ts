@@ -27,7 +27,7 @@ const HIGH_UNIT = 4_294_967_296; // 2^32
 /** Messages are written one before the other into a shared pool: a buffer for each would cost more than writing it. */
 const POOL_BYTES = 32 * 1024;
 let shared = new Uint8Array(POOL_BYTES);
-/** What lies from here on in the shared pool is in use. */
+/** The shared pool is in use from here on. */
 let used = POOL_BYTES;
 /** The message under way is written here: into the shared pool, or, if it is too large for it, into memory of its own. */
 let pool = shared;
@@ -179,7 +179,7 @@ export function readTag(): number {
   return only;
 }
 
-// What is rare has functions of its own: so the others are small enough for the engine to put them where they are called.
+// Rare cases have functions of its own: so the others are small enough for the engine to put them where they are called.
 
 function readLongTag(): number {
   readVarint();

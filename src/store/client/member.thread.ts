@@ -17,12 +17,12 @@ interface Watching {
 
 const watches = new Map<number, Watching>();
 
-const tell = (answer: Answer): void => parentPort?.postMessage(answer);
+const post = (answer: Answer): void => parentPort?.postMessage(answer);
 const options: Omit<InstanceOptions, 'onWaiting' | 'onFailed'> = workerData;
 const instance = startInstance({
   ...options,
-  onWaiting: (why) => tell({ type: 'waiting', why }),
-  onFailed: (error) => tell({ type: 'stopped', failure: toFailure(error) }),
+  onWaiting: (why) => post({ type: 'waiting', why }),
+  onFailed: (error) => post({ type: 'stopped', failure: toFailure(error) }),
 });
 instance.catch(() => {}); // 'start', which may not have come yet, is answered with the reason
 
@@ -30,8 +30,8 @@ const own = (message: Uint8Array): Uint8Array => message.slice(); // the codec's
 
 parentPort?.on('message', (ask: Ask) => {
   answer(ask).then(
-    (value) => tell({ type: 'answer', id: ask.id, value }),
-    (error) => tell({ type: 'failure', id: ask.id, failure: toFailure(error) }),
+    (value) => post({ type: 'answer', id: ask.id, value }),
+    (error) => post({ type: 'failure', id: ask.id, failure: toFailure(error) }),
   );
 });
 

@@ -200,7 +200,7 @@ export class Versions {
     this.noteChange();
   }
 
-  /** What is saved of the index is not said of the rows as they are now. */
+  /** Notes that the saved index no longer describes the rows. */
   noteChange(): void {
     if (!this.isSaved) return;
     this.storage.delete(INDEX);

@@ -198,7 +198,7 @@ function advance(watch: Watch, through: number, events: Event[]): WatchPart {
   return { type: 'events', events, through: watch.next - 1 };
 }
 
-/** What a key held before is left out if that is compacted. */
+/** A key's previous value is left out if it is compacted. */
 function eventsOf(changes: readonly Change[], { request }: Watch, versions: Versions, compaction: Compaction): Event[] {
   return changes.map(({ type, kv }) => {
     const before = kv.modRevision - 1;

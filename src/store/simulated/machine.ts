@@ -65,7 +65,7 @@ export class Machine {
   readonly clock: Clock;
   readonly #simulation: Simulation;
   readonly #life: number;
-  /** What has happened is told to these, by the number of what was wanted. */
+  /** Each listener waits for the results of the request with its number. */
   readonly #listeners = new Map<number, (happened: Happened) => void>();
   #next: number;
 
@@ -142,7 +142,7 @@ export class Machine {
   }
 }
 
-/** What one life asks is never taken for something that another asks. */
+/** Each life has so many numbers for its requests, so that none is taken for another life's. */
 const NUMBERS_A_LIFE = 1e9;
 
 type WithoutId<Message> = Message extends unknown ? Omit<Message, 'id'> : never;

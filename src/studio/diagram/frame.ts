@@ -106,7 +106,7 @@ export interface Window {
   readonly to: number;
 }
 
-/** What is still under way at the end of a run has so many pixels behind the last step, where there are many. */
+/** A message still under way at the end of a run has so many pixels behind the last step, where there are many. */
 const ROOM_AFTER = 76;
 const ROOM_BEFORE = 20;
 

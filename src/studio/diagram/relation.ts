@@ -13,7 +13,7 @@ export const Relation = {
 /** Relates all rows to one, as Lamport's happened-before does, and by the one cause that the timeline gives to each. */
 export function relationsTo(row: number, { nodes, count, lane, cause, kind }: Timeline): Uint8Array {
   const relations = new Uint8Array(count);
-  // What is of no node, such as a note, has to do with all.
+  // A step of no node, such as a note, has to do with all.
   if ((lane[row] ?? -1) < 0) {
     relations.fill(Relation.possible);
     for (let before = row; before >= 0; before = cause[before] ?? -1) relations[before] = Relation.chain;

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import type { Session } from './session.ts';
 import { type Sign, sign } from './signs.ts';
 
-/** Whatever can be done has a key, a button that names it, and a line in the list of keys. */
+/** Every command has a key, a button that names it, and a line in the list of keys. */
 export interface Command {
   /** Names the key as `KeyboardEvent.key` does, after `Shift+` if that is held. */
   readonly key: string;

@@ -2,7 +2,7 @@ import { html, render } from 'htm/preact';
 
 let leave: (() => void) | null = null;
 
-/** What follows the `#` of the address says what is seen: a run, or else the first page, which needs no engines. */
+/** The fragment of the address says what is seen: a run, or else the first page, which needs no engines. */
 async function show(): Promise<void> {
   if (!/[#&](?:run|trace)=/.test(location.hash)) {
     leave?.();
@@ -19,7 +19,7 @@ async function show(): Promise<void> {
   }
 }
 
-function tell(error: unknown): void {
+function showError(error: unknown): void {
   const text = error instanceof Error ? error.message : String(error);
   render(html`<p class="failed" role="alert">${text}<br /><a href="./">All protocols</a></p>`, document.body);
 }
@@ -35,7 +35,7 @@ addEventListener('dragover', (event) => event.preventDefault());
 addEventListener('drop', (event) => {
   event.preventDefault();
   const [file] = event.dataTransfer?.files ?? [];
-  if (file !== undefined) open(file).catch(tell);
+  if (file !== undefined) open(file).catch(showError);
 });
-addEventListener('hashchange', () => show().catch(tell));
-show().catch(tell);
+addEventListener('hashchange', () => show().catch(showError));
+show().catch(showError);

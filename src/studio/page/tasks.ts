@@ -7,9 +7,9 @@ export async function check(session: Session): Promise<void> {
   const { run } = session;
   const { branch, at } = run;
   const work = searchFromHere(run, (states) =>
-    tell(session, work, `Searching all that can follow: ${count(states)} states …`),
+    showProgress(session, work, `Searching all that can follow: ${count(states)} states …`),
   );
-  tell(session, work, 'Searching all that can follow …');
+  showProgress(session, work, 'Searching all that can follow …');
   const result = await work.answer;
   const states = count(result.states);
   if (result.type === 'nothing') {
@@ -33,7 +33,7 @@ export async function findCause(session: Session): Promise<void> {
   const work = findOdds(session.run, ({ at, wrong, runs }) => {
     session.odds.value = [...session.odds.value, { at, share: wrong / runs }].sort((a, b) => a.at - b.at);
   });
-  tell(session, work, 'Going back to one moment after another, and running on from each by chance …');
+  showProgress(session, work, 'Going back to one moment after another, and running on from each by chance …');
   const odds = await work.answer;
   const known = new Map(odds.map((each) => [each.at, each]));
   const jump = jumpIn(known);
@@ -50,7 +50,7 @@ export async function findCause(session: Session): Promise<void> {
   };
 }
 
-function tell(session: Session, { stop }: Work<unknown>, text: string): void {
+function showProgress(session: Session, { stop }: Work<unknown>, text: string): void {
   session.notice.value = { text, stop };
 }
 

@@ -28,12 +28,12 @@ export type Answer =
 const LIBRARY = libraryAt(new URL('../../../', import.meta.url).href);
 
 addEventListener('message', ({ data }: MessageEvent<Question>) => {
-  work(data).then(tell, (error) =>
-    tell({ type: 'failed', why: error instanceof Error ? error.message : String(error) }),
+  work(data).then(post, (error) =>
+    post({ type: 'failed', why: error instanceof Error ? error.message : String(error) }),
   );
 });
 
-function tell(answer: Answer): void {
+function post(answer: Answer): void {
   postMessage(answer);
 }
 
@@ -41,7 +41,7 @@ async function work(question: Question): Promise<Answer> {
   if (question.type === 'simulate') {
     const steps = tracedSeed(await trialOf(question.name, LIBRARY), question.seed);
     let next = steps.next();
-    for (; !next.done; next = steps.next(true)) tell({ type: 'progress', done: next.value });
+    for (; !next.done; next = steps.next(true)) post({ type: 'progress', done: next.value });
     return { type: 'simulated', trace: next.value };
   }
   if (question.type === 'mistake') {
@@ -54,11 +54,11 @@ async function work(question: Question): Promise<Answer> {
   const run = await openTrace(question.trace, LIBRARY);
   run.goTo(question.at);
   if (question.type === 'odds') {
-    for (const odds of oddsUpTo(run, question.at)) tell({ type: 'odds', odds });
+    for (const odds of oddsUpTo(run, question.at)) post({ type: 'odds', odds });
     return { type: 'done' };
   }
   const search = searchOn(run);
   let next = search.next();
-  for (; !next.done; next = search.next()) tell({ type: 'states', states: next.value });
+  for (; !next.done; next = search.next()) post({ type: 'states', states: next.value });
   return { type: 'searched', result: next.value };
 }

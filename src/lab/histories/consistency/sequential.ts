@@ -12,7 +12,7 @@ import { type ConsistencyResult, contradiction, thinAir } from './result.ts';
  * programs", 1979): is there one order of all operations, which keeps those of each client in theirs, that the object
  * could have executed? Unlike linearizability it does not respect time between clients, and keys are not independent.
  *
- * What is linearizable is, so that is tried first. Reads and writes of distinct values are then decided by what
+ * Linearizability implies it, so that is tried first. Reads and writes of distinct values are then decided by what
  * follows from them, and anything else by trying interleavings.
  */
 export function checkSequentialConsistency<S, I, O>(
@@ -47,7 +47,7 @@ function decide(accesses: Accesses, { shouldStop }: ConsistencyLimits): Consiste
   const result = findSerialOrder(known, accesses, {
     preference,
     shouldStop,
-    tell: (cycle) => contradiction(model, 'no order of all operations explains them', known, accesses, cycle),
+    describe: (cycle) => contradiction(model, 'no order of all operations explains them', known, accesses, cycle),
   });
   switch (result.type) {
     case 'found':

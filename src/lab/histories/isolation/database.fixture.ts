@@ -19,7 +19,7 @@ interface Running {
   readonly invokeAt: number;
   readonly planned: readonly MicroOperation[];
   readonly done: MicroOperation[];
-  /** What it reads, before its own writes. */
+  /** The transaction reads these values until it writes its own. */
   readonly base: ReadonlyMap<string, unknown>;
   readonly wrote: Set<string>;
 }

@@ -119,7 +119,7 @@ class Registers {
       const id = identify(read.version);
       next.set(id, [...(next.get(id) ?? []), write]);
     }
-    // Whatever replaced nothing that is known replaced, at some point, what was there in the beginning.
+    // A write with no known predecessor comes, at some point, after the initial value.
     const isFirst = ({ value, outcome, isFinal }: Write): boolean =>
       outcome !== 'aborted' && isFinal && !replaced.has(identify(value));
     next.set(

@@ -49,7 +49,7 @@ export function contradictOrder(
   const result = findSerialOrder(known, facts, {
     preference: events.times(),
     shouldStop,
-    tell: (cycle) => describeCycle(cycle, known, names),
+    describe: (cycle) => describeCycle(cycle, known, names),
   });
   switch (result.type) {
     case 'found':

@@ -19,13 +19,13 @@ export function findSerialOrder<T>(
   facts: Facts,
   {
     preference,
-    tell,
+    describe,
     shouldStop,
   }: {
     /** Gives each event a number: if two may come next, the one with the lower number is tried first. */
     readonly preference: readonly number[];
     /** Called with a contradiction while everything that led to it is still known. */
-    readonly tell: (cycle: readonly Edge[]) => T;
+    readonly describe: (cycle: readonly Edge[]) => T;
     readonly shouldStop?: (() => boolean) | undefined;
   },
 ): SerialOrder<T> {
@@ -44,7 +44,7 @@ export function findSerialOrder<T>(
       known.add(blocked, version, { type: 'assumed' });
       continue;
     }
-    first ??= { story: tell(known.cycle() ?? []) };
+    first ??= { story: describe(known.cycle() ?? []) };
     const other = untried.pop();
     if (other === undefined) return { type: 'none', story: first.story };
     known.forgetFrom(other.round);

@@ -27,12 +27,12 @@ export interface Names {
 
 /** Tells why the edges of a cycle hold: each conclusion is told after what it is drawn from, and once. */
 export function describeCycle(cycle: readonly Edge[], known: Precedence, names: Names): Story {
-  const teller = new Teller(known, names);
-  for (const edge of cycle) teller.conclude(edge);
-  return teller.close(cycle);
+  const proof = new Proof(known, names);
+  for (const edge of cycle) proof.conclude(edge);
+  return proof.close(cycle);
 }
 
-class Teller {
+class Proof {
   readonly #known: Precedence;
   readonly #names: Names;
   readonly #told = new Set<Edge>();

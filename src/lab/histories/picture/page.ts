@@ -59,7 +59,7 @@ function overview(bars: readonly Bar[], proof: Proof): string {
   return `${strip(lanes, axis)}\n${drawBars(lanes, axis, { isRoomy: false, over })}`;
 }
 
-/** What is in question stands in its full height, as it would not be seen among the rest. */
+/** The operations in question stand in full height, as they would not be seen among the rest. */
 function strip(lanes: readonly Lane[], axis: TimeAxis): string {
   const rows = lanes.flatMap((lane) => lane.rows);
   const strokes = rows.map((row, index) =>

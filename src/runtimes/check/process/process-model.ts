@@ -90,7 +90,7 @@ class ModelOfProcesses<H> {
   constructor(options: ProcessModelOptions<H>) {
     this.#options = options;
     const seesEnds = options.eventually !== undefined || options.outcomes !== undefined;
-    // What is useless still keeps timers from firing, where they wait for messages.
+    // A useless message still keeps timers from firing, where they wait for messages.
     this.#skipsUseless = options.reduce !== false && !seesEnds && options.network !== 'fifo' && !options.timely;
     this.#cache = new TransitionCache(options, this.#skipsUseless);
     this.#nodes = this.#cache.nodes.length;
@@ -431,7 +431,7 @@ class ModelOfProcesses<H> {
       if (left === 0) return value;
       left -= 1;
       for (const [moved = state, movedBefore = moved] of symmetry.exchanged([state, before])) {
-        if (essence(property(moved, movedBefore)) !== essence(value)) throw tellsApart(name);
+        if (essence(property(moved, movedBefore)) !== essence(value)) throw asymmetryError(name);
       }
       return value;
     };
@@ -462,7 +462,7 @@ type Property<T> = (state: WorldState, before?: WorldState) => T;
 /** In so many states each property is compared with itself after an exchange of nodes. */
 const COMPARED_STATES = 1_000;
 
-function tellsApart(name: string): DeclarationError {
+function asymmetryError(name: string): DeclarationError {
   return new DeclarationError(
     `'${name}' tells apart nodes that are declared interchangeable: leave them out of 'symmetric', or have it ask the same of each`,
   );

@@ -102,7 +102,7 @@ export class QueueWorker<T> implements Worker {
       await handler(job);
       if (!job.isOver) await this.#shift?.finish(job);
     } catch (error) {
-      // What can't be written comes back when the lease ends; what was lost is somebody else's.
+      // If this can't be written, the job comes back when the lease ends; a lost job is somebody else's.
       if (!job.isOver) await job.failed(error).catch(() => {});
     }
   }
