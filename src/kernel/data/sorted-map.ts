@@ -52,7 +52,7 @@ export class SortedMap<V> {
       this.root = { keys: [key], values: [value] };
       return this;
     }
-    insert(this.root, key, value);
+    insert(this.root, key, value, isAboveAll(this.root, key));
     if (isFull(this.root)) {
       const left = this.root;
       const { separator, right } = split(left);
@@ -218,9 +218,21 @@ class Path<V> {
   }
 }
 
+/** Rows and logs grow at their end, where one comparison finds the place. False also if the last leaf is empty. */
+function isAboveAll<V>(root: Node<V>, key: string): boolean {
+  let node = root;
+  while (!isLeaf(node)) node = node.children[node.keys.length] as Node<V>;
+  return (node.keys.at(-1) ?? key) < key;
+}
+
 /** Tells whether the key is new. It may leave the node one over full, which is its parent's to mend. */
-function insert<V>(node: Node<V>, key: string, value: V): boolean {
+function insert<V>(node: Node<V>, key: string, value: V, isLast: boolean): boolean {
   if (isLeaf(node)) {
+    if (isLast) {
+      node.keys.push(key);
+      node.values.push(value);
+      return true;
+    }
     const at = lowerBound(node.keys, key);
     if (node.keys[at] === key) {
       node.values[at] = value;
@@ -230,9 +242,9 @@ function insert<V>(node: Node<V>, key: string, value: V): boolean {
     node.values.splice(at, 0, value);
     return true;
   }
-  const index = upperBound(node.keys, key);
+  const index = isLast ? node.keys.length : upperBound(node.keys, key);
   const child = node.children[index] as Node<V>;
-  const added = insert(child, key, value);
+  const added = insert(child, key, value, isLast);
   if (added) node.size += 1;
   if (isFull(child)) {
     const { separator, right } = split(child);

@@ -2,12 +2,12 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Database } from 'lmdb';
 import { openEnvironment, storageDatabaseName } from './lmdb-environment.ts';
-import { sealValue, unpackWrites, type WriterInput, type WriterOutput } from './lmdb-writes.ts';
+import { unpackWrites, type WriterInput, type WriterOutput } from './lmdb-writes.ts';
 
 if (parentPort === null || typeof workerData !== 'string') throw new Error('this file is for a thread of LmdbWriter');
 const port = parentPort;
 const root = openEnvironment(workerData);
-const databases = new Map<string, Database<Buffer, Buffer>>();
+const databases = new Map<string, Database<Uint8Array, Uint8Array>>();
 const gathered = new Map<string, Uint8Array[]>();
 
 port.on('message', (input: WriterInput) => {
@@ -37,10 +37,7 @@ function commit(storage: string): void {
   const database = databaseOf(storage);
   root.transactionSync(() => {
     for (const slice of slicesOf(storage)) {
-      for (const { key, value } of unpackWrites(slice)) {
-        if (value === null) database.removeSync(key);
-        else database.putSync(key, sealValue(key, value));
-      }
+      unpackWrites(slice, (key, value) => (value === null ? database.removeSync(key) : database.putSync(key, value)));
     }
   });
   gathered.delete(storage);
@@ -55,10 +52,10 @@ function answerTo(work: () => void): WriterOutput {
   }
 }
 
-function databaseOf(storage: string): Database<Buffer, Buffer> {
+function databaseOf(storage: string): Database<Uint8Array, Uint8Array> {
   let database = databases.get(storage);
   if (database === undefined) {
-    database = root.openDB<Buffer, Buffer>({
+    database = root.openDB<Uint8Array, Uint8Array>({
       name: storageDatabaseName(storage),
       encoding: 'binary',
       keyEncoding: 'binary',

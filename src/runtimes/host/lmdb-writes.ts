@@ -34,30 +34,27 @@ export function* packWrites(writes: Iterable<Write>): Generator<Uint8Array, void
     }
     slice.writeUInt16LE(key.length, end);
     slice.writeUInt32LE(value === null ? DELETED : value.length + CHECKSUM_BYTES, end + 2);
-    slice.write(key, end + HEAD_BYTES, 'latin1');
+    for (let at = 0; at < key.length; at += 1) slice[end + HEAD_BYTES + at] = key.charCodeAt(at);
     if (value !== null) slice.set(value, end + HEAD_BYTES + key.length);
     end += bytes;
   }
   if (end > 0) yield slice.subarray(0, end);
 }
 
-export function* unpackWrites(bytes: Uint8Array): Generator<{ key: Buffer; value: Buffer | null }, void, undefined> {
-  const slice = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let at = 0; at < slice.length; ) {
-    const valueAt = at + HEAD_BYTES + slice.readUInt16LE(at);
-    const valueBytes = slice.readUInt32LE(at + 2);
-    const end = valueAt + (valueBytes === DELETED ? 0 : valueBytes);
-    const key = slice.subarray(at + HEAD_BYTES, valueAt);
-    yield { key, value: valueBytes === DELETED ? null : slice.subarray(valueAt, end) };
-    at = end;
+/** Gives each write of a slice, a value with the checksum of its key and itself behind it. */
+export function unpackWrites(slice: Uint8Array, write: (key: Uint8Array, sealed: Uint8Array | null) => void): void {
+  const { buffer, byteOffset, length } = slice;
+  const numbers = new DataView(buffer, byteOffset, length);
+  const part = (from: number, to: number): Uint8Array => new Uint8Array(buffer, byteOffset + from, to - from);
+  for (let at = 0; at < length; ) {
+    const keyAt = at + HEAD_BYTES;
+    const valueAt = keyAt + numbers.getUint16(at, true);
+    const valueBytes = numbers.getUint32(at + 2, true);
+    const isDeleted = valueBytes === DELETED;
+    at = isDeleted ? valueAt : valueAt + valueBytes;
+    if (!isDeleted) numbers.setUint32(at - CHECKSUM_BYTES, crc32(part(keyAt, at - CHECKSUM_BYTES)), true);
+    write(part(keyAt, valueAt), isDeleted ? null : part(valueAt, at));
   }
-}
-
-/** Puts the checksum of a key and its value into the room behind the value. */
-export function sealValue(key: Buffer, value: Buffer): Buffer {
-  const end = value.length - CHECKSUM_BYTES;
-  value.writeUInt32LE(crc32(value.subarray(0, end), crc32(key)), end);
-  return value;
 }
 
 /** Returns the value without its checksum; null if that is not the one of this key and this value. */

@@ -92,11 +92,18 @@ export function writeVarint(low: number, high: number): void {
 }
 
 export function writeWhole(value: number): void {
+  if ((value & 0x7f) !== value || first === 0) return writeLongWhole(value);
+  first -= 1;
+  pool[first] = value;
+}
+
+function writeLongWhole(value: number): void {
   if (!Number.isSafeInteger(value)) throw new WireError(`cannot write ${value}: it is no whole number up to 2^53`);
   writeVarint(value >>> 0, Math.floor(value / HIGH_UNIT) >>> 0);
 }
 
 export function writeBigInt(value: bigint, isSigned: boolean): void {
+  if (value === 0n) return writeWhole(0);
   if ((isSigned ? BigInt.asIntN(64, value) : BigInt.asUintN(64, value)) !== value) {
     throw new WireError(`cannot write ${value}: it is no ${isSigned ? 'signed' : 'unsigned'} number of 64 bits`);
   }
@@ -112,6 +119,14 @@ export function writeRaw(bytes: Uint8Array): void {
   else pool.set(bytes, first);
 }
 
+/** Writes each character from a place on as one byte. */
+export function writeByteString(string: string, from: number): void {
+  const length = string.length - from;
+  reserve(length);
+  first -= length;
+  for (let at = 0; at < length; at += 1) pool[first + at] = string.charCodeAt(from + at);
+}
+
 export function writeString(text: string): void {
   const bytes = new Uint8Array(text.length * BYTES_PER_UNIT_MAX);
   writeRaw(bytes.subarray(0, writeText(text, bytes, 0)));
@@ -125,7 +140,10 @@ const IN_FRONT_BYTES = 1024;
 
 /** Sees to it that so many more bytes fit in front, moving what is written of this message if need be. */
 function reserve(count: number): void {
-  if (first >= count) return;
+  if (first < count) moveToNewPool(count);
+}
+
+function moveToNewPool(count: number): void {
   const before = pool.subarray(first, last);
   const bytes = 2 * before.length + count + IN_FRONT_BYTES;
   takePool(new Uint8Array(Math.max(POOL_BYTES, bytes)));

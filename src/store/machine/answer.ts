@@ -73,11 +73,11 @@ export class Answer {
 
   private *delete(request: DeleteRequest): Slices<DeleteResponse> {
     const deleted = this.take();
-    const previous: KeyValue[] = [];
+    let previous: KeyValue[] = [];
     if (request.previous && deleted > 0) {
       this.stand();
       const found = yield* this.past.find(spanOf(request), false, LATEST, () => true);
-      for (const version of found) previous.push(yield* this.past.read(version));
+      previous = yield* this.past.read(found);
     }
     this.written += deleted;
     return { type: 'delete', revision: this.current, deleted, previous };

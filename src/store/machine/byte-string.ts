@@ -4,7 +4,11 @@
  */
 export function toByteString(bytes: Uint8Array): string {
   const { length } = bytes;
-  if (length <= CHUNK_BYTES) return Reflect.apply(String.fromCharCode, null, bytes);
+  if (length < CODES.length) {
+    const codes = CODES[length] as number[];
+    for (let at = 0; at < length; at += 1) codes[at] = bytes[at] as number;
+    return Reflect.apply(String.fromCharCode, null, codes);
+  }
   let string = '';
   for (let from = 0; from < length; from += CHUNK_BYTES) {
     string += Reflect.apply(String.fromCharCode, null, bytes.subarray(from, from + CHUNK_BYTES));
@@ -27,6 +31,9 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   }
   return a.length - b.length;
 }
+
+/** Each short length has a list to fill: engines make arguments of a plain array much faster than of bytes. */
+const CODES = Array.from({ length: 65 }, (_, length) => [...new Uint8Array(length)]);
 
 /** Engines take more arguments than this in one call, which is the fastest way to a string. */
 const CHUNK_BYTES = 4096;

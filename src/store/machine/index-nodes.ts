@@ -1,6 +1,6 @@
 import { afterPrefix, DamagedRowError, type Storage } from '../../kernel/storage.ts';
 import * as wire from '../api/wire.ts';
-import { fromByteString, toByteString } from './byte-string.ts';
+import { toByteString } from './byte-string.ts';
 import { commonBytes, NodeKeys } from './node-keys.ts';
 
 /** Reads the latest state, and also sees what the transaction under way has written. */
@@ -51,12 +51,12 @@ export interface Inner extends Items<Child> {
 }
 export type Node = Leaf | Inner;
 
-export function leafOf(items: Version[]): Leaf {
-  return { type: 'leaf', items, keys: new NodeKeys(items), isChanged: true, usedIn: 0 };
+export function leafOf(items: Version[], keys: NodeKeys = new NodeKeys(items)): Leaf {
+  return { type: 'leaf', items, keys, isChanged: true, usedIn: 0 };
 }
 
-export function innerOf(items: Child[]): Inner {
-  return { type: 'inner', items, keys: new NodeKeys(items), isChanged: true, usedIn: 0 };
+export function innerOf(items: Child[], keys: NodeKeys = new NodeKeys(items)): Inner {
+  return { type: 'inner', items, keys, isChanged: true, usedIn: 0 };
 }
 
 /** The storage says this beside the nodes. */
@@ -214,8 +214,8 @@ function encodeNode({ type, items }: Node): Uint8Array {
       wire.writeWhole(sub);
     }
     wire.writeWhole(item.modRevision - BEGINNING.modRevision);
-    const common = commonBytes(items[at - 1]?.key ?? '', item.key);
-    wire.writeRaw(fromByteString(item.key.slice(common)));
+    const common = at === 0 ? 0 : commonBytes((items[at - 1] as Position).key, item.key);
+    wire.writeByteString(item.key, common);
     wire.writeWhole(item.key.length - common);
     wire.writeWhole(common);
   }
@@ -225,7 +225,9 @@ function encodeNode({ type, items }: Node): Uint8Array {
 
 function decodeNode(row: Uint8Array): Node {
   wire.beginReading(row);
-  return { ...(wire.readBool() ? leafOf(readItems(readVersion)) : innerOf(readItems(readChild))), isChanged: false };
+  const node = wire.readBool() ? leafOf(readItems(readVersion)) : innerOf(readItems(readChild));
+  node.isChanged = false;
+  return node;
 }
 
 function readItems<Item>(readItem: (key: string, modRevision: number) => Item): Item[] {

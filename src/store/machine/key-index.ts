@@ -67,8 +67,8 @@ export class KeyIndex {
     const at = after(node, key, revision);
     way[depth] = at;
     this.wayTo = revision === LATEST ? key : null;
-    const version = node.items[at - 1];
-    return version === undefined || version.version === 0 || version.key !== key ? undefined : version;
+    const version = node.keys.before(at, key, node.items);
+    return version?.version === 0 ? undefined : version;
   }
 
   oldest(key: string): Version | undefined {
@@ -124,10 +124,9 @@ export class KeyIndex {
     const { root } = nodes;
     const node = nodes.get(root);
     root.live -= this.remove(node, version);
-    const [only, second] = node.items;
-    if (node.type === 'leaf' || second !== undefined) return;
+    if (node.type === 'leaf' || node.items.length > 1) return;
     nodes.remove(root);
-    nodes.root = only as Child;
+    nodes.root = node.items[0] as Child;
   }
 
   private findFirst({ from, to }: Span, revision: number, found: Version[]): Span | null {
@@ -208,9 +207,9 @@ export class KeyIndex {
       }
       return grown;
     }
-    const newest = node.items[at - 1];
+    const newest = node.keys.before(at, version.key, node.items);
     node.keys.insert(at, version, node.items);
-    if (newest?.key !== version.key) return liveIn(version);
+    if (newest === undefined) return liveIn(version);
     const before = liveIn(newest);
     newest.replacedAt = version.modRevision;
     return liveIn(version) - before;
@@ -219,8 +218,10 @@ export class KeyIndex {
   /** Moves the upper half of a child's node to a new one on its right. */
   private split(left: Child, node: Node): Child {
     const middle = middleOf(node.items);
-    const right = node.type === 'leaf' ? leafOf(node.items.splice(middle)) : innerOf(node.items.splice(middle));
-    node.keys = new NodeKeys(node.items);
+    const keys = node.keys.slice(middle, node.items.slice(middle));
+    const right =
+      node.type === 'leaf' ? leafOf(node.items.splice(middle), keys) : innerOf(node.items.splice(middle), keys);
+    node.keys = node.keys.slice(0, node.items);
     const live = liveBelow(right);
     left.live -= live;
     return this.nodes.add(right, live);
@@ -230,7 +231,7 @@ export class KeyIndex {
   private remove(node: Node, version: Version): number {
     node.isChanged = true;
     if (node.type === 'leaf') {
-      const at = after(node, version.key, version.modRevision - 1);
+      const at = after(node, version.key, -1);
       return liveIn(node.keys.remove(at, node.items));
     }
     const at = childFor(node, version.key, version.modRevision);
@@ -248,7 +249,8 @@ export class KeyIndex {
     if (left === undefined || right === undefined) return false;
     const into = this.nodes.get(left);
     const from = this.nodes.get(right);
-    if (weigh(into.items) + weigh(from.items) > (ITEMS_MAX * 3) / 4) return false;
+    if (into.items.length + from.items.length > MERGED_MAX) return false; // to weigh them is to read every key
+    if (weigh(into.items) + weigh(from.items) > MERGED_MAX) return false;
     into.isChanged = true;
     (into.items as Position[]).push(...from.items);
     into.keys = new NodeKeys(into.items);
@@ -269,16 +271,20 @@ interface Place {
 
 /** A node has no more items than this; a long key counts as several. */
 const ITEMS_MAX = 64;
+const MERGED_MAX = (ITEMS_MAX * 3) / 4;
 const LONG_KEY_BITS = 8;
 /** However long the keys are, a node has some, so that the tree stays low. */
 const ITEMS_MIN = 8;
 
 /** Returns the index of the first item behind all versions of the key up to the revision. */
 function after({ keys, items }: Node, key: string, revision: number): number {
+  if (revision < 0) return keys.countBelow(key, items);
   let count = keys.countThrough(key, items);
   if (revision === LATEST) return count;
-  for (let last = items[count - 1]; last?.key === key && last.modRevision > revision; last = items[count - 1])
-    count -= 1;
+  for (; count > 0; count -= 1) {
+    const last = items[count - 1] as Position;
+    if (last.modRevision <= revision || last.key !== key) break;
+  }
   return count;
 }
 

@@ -49,14 +49,18 @@ export class Past {
 
   /** Reads what a key held, if it was there. */
   *get(key: string): Slices<KeyValue | null> {
-    const [version] = yield* this.find({ single: true, from: key, to: justAfter(key) }, false, 1, () => true);
-    return version === undefined ? null : yield* this.read(version);
+    const found = yield* this.find({ single: true, from: key, to: justAfter(key) }, false, 1, () => true);
+    return (yield* this.read(found))[0] ?? null;
   }
 
-  *read(version: Version): Slices<KeyValue> {
-    const kv = this.versions.read(version);
-    if (this.isSliceOver(kv.key.length + kv.value.length)) yield* this.pause();
-    return kv;
+  *read(found: readonly Version[]): Slices<KeyValue[]> {
+    const kvs: KeyValue[] = [];
+    for (const version of found) {
+      const kv = this.versions.read(version);
+      kvs.push(kv);
+      if (this.isSliceOver(kv.key.length + kv.value.length)) yield* this.pause();
+    }
+    return kvs;
   }
 
   /** Finds the keys of a span that pass, in order or from the last to the first, and no more than so many. */
@@ -66,7 +70,8 @@ export class Past {
     for (let rest: Span | null = span; rest !== null && found.length < keysMax; ) {
       const some: Version[] = [];
       rest = this.versions.index.findSome(rest, this.revision, backward, some);
-      for (const version of some) if (!written.has(version.key) && passes(version)) found.push(version);
+      for (const version of some)
+        if ((written.size === 0 || !written.has(version.key)) && passes(version)) found.push(version);
       if (rest !== null && this.isSliceOver(0, LEAF_ROWS)) yield* this.pause();
     }
     if (found.length > keysMax) found.length = keysMax;

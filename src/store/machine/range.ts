@@ -1,4 +1,4 @@
-import type { KeyValue, RangeRequest, RangeResponse, SortTarget } from '../api/kv_pb.ts';
+import type { RangeRequest, RangeResponse, SortTarget } from '../api/kv_pb.ts';
 import { compareBytes } from './byte-string.ts';
 import type { Version } from './index-nodes.ts';
 import type { Past, Slices } from './past.ts';
@@ -21,8 +21,7 @@ export function* readRange(request: RangeRequest, past: Past, revision: number):
   const sorted = yield* sort(found, request, past);
   const more = limit > 0 && sorted.length > limit;
   if (more) sorted.length = limit;
-  const kvs: KeyValue[] = [];
-  for (const version of sorted) kvs.push(keysOnly ? withoutValue(version) : yield* past.read(version));
+  const kvs = keysOnly ? sorted.map(withoutValue) : yield* past.read(sorted);
   const isWhole = found.length < keysFetched && !isFiltered(request);
   return { type: 'range', revision, kvs, more, count: count ?? (isWhole ? found.length : 0) };
 }
@@ -55,8 +54,7 @@ function* sort(found: Version[], { order, sortBy }: RangeRequest, past: Past): S
   if (sortBy === 'key') return found; // fetched so
   const direction = order === 'descend' ? -1 : 1;
   if (sortBy === 'value') {
-    const valued: { readonly one: Version; readonly value: Uint8Array }[] = [];
-    for (const one of found) valued.push({ one, value: (yield* past.read(one)).value });
+    const valued = (yield* past.read(found)).map(({ value }, at) => ({ one: found[at] as Version, value }));
     const sorted = yield* past.sort(valued, (a, b) => direction * compareBytes(a.value, b.value));
     return sorted.map(({ one }) => one);
   }

@@ -134,7 +134,8 @@ export class Versions {
     for (const [at, row] of page) {
       const kv = KeyValue.decode(row);
       const key = toByteString(kv.key);
-      this.note(key, kv, rowPosition(at).sub, row, this.index.find(key, LATEST));
+      const before = this.index.find(key, LATEST);
+      this.note(before?.key ?? key, kv, rowPosition(at).sub, row, before);
     }
     const last = page.at(-1);
     if (last === undefined || page.length < PAGE_ROWS) return null;
@@ -157,12 +158,13 @@ export class Versions {
    * order.
    */
   compactAt(at: string, row: Uint8Array, keepsRevision: boolean): void {
-    const key = toByteString(KeyValue.decode(row).key);
+    const kv = KeyValue.decode(row);
+    const key = toByteString(kv.key);
     const { revision, sub } = rowPosition(at);
     const replaced = this.index.oldest(key);
     if (replaced !== undefined && (replaced.modRevision < revision || (replaced.sub < sub && !keepsRevision)))
       this.forget(replaced);
-    if (keepsRevision) return;
+    if (keepsRevision || kv.version !== 0) return;
     const oldest = this.index.oldest(key);
     if (oldest?.version === 0) this.forget(oldest);
   }
