@@ -33,6 +33,15 @@ test('no flip of a bit gives a wrong payload', () => {
   }
 });
 
+test('a chunk that is one frame is checked, and not copied', () => {
+  const chunk = Buffer.from(Uint8Array.from(frameOf(Buffer.from('whole'))).buffer);
+  const read = (bytesMax: number): Buffer[] => [...new FrameReader().read(chunk, () => bytesMax)];
+  assert.equal(read(1000)[0]?.buffer, chunk.buffer);
+  assert.throws(() => read(4), /announces 5 bytes/);
+  chunk.write('x', FRAME_HEAD_BYTES);
+  assert.throws(() => read(1000), /checksum/);
+});
+
 test('a frame above the limit is refused before it is received', () => {
   const frame = frameOf(Buffer.alloc(1001));
   assert.throws(

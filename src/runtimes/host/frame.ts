@@ -19,16 +19,17 @@ export interface Frame {
 
 /** Fills the head of a frame whose payload is there. */
 export function sealFrame(parts: readonly Uint8Array[]): Frame {
-  const [first = new Uint8Array(FRAME_HEAD_BYTES), ...rest] = parts;
-  const head = Buffer.from(first.buffer, first.byteOffset, first.length);
-  let length = head.length;
-  let checksum = crc32(head.subarray(FRAME_HEAD_BYTES));
-  for (const part of rest) {
+  const [head = new Uint8Array(FRAME_HEAD_BYTES)] = parts;
+  let length = 0;
+  let checksum = 0;
+  for (const part of parts) {
+    checksum = crc32(length === 0 ? part.subarray(FRAME_HEAD_BYTES) : part, checksum);
     length += part.length;
-    checksum = crc32(part, checksum);
   }
-  head.writeUInt32LE(length - FRAME_HEAD_BYTES, 0);
-  head.writeUInt32LE(checksum, 4);
+  for (let byte = 0; byte < 4; byte += 1) {
+    head[byte] = (length - FRAME_HEAD_BYTES) >>> (8 * byte);
+    head[4 + byte] = checksum >>> (8 * byte);
+  }
   return { parts, length };
 }
 
@@ -53,6 +54,10 @@ export class FrameReader {
    * @throws CorruptFrameError
    */
   *read(chunk: Buffer, payloadBytesMax: () => number): Generator<Buffer, void, undefined> {
+    if (this.#headBytes === 0 && isOneFrame(chunk) && chunk.length <= payloadBytesMax()) {
+      yield checked(chunk, chunk.subarray(FRAME_HEAD_BYTES));
+      return;
+    }
     for (let at = 0; at < chunk.length; ) {
       if (this.#payload === null) {
         const copied = chunk.copy(this.#head, this.#headBytes, at);
@@ -79,9 +84,19 @@ export class FrameReader {
     this.#headBytes = 0;
     this.#payload = null;
     this.#payloadBytes = 0;
-    const expected = this.#head.readUInt32LE(4);
-    const found = crc32(payload);
-    if (found === expected) return payload;
-    throw new CorruptFrameError(`a frame's checksum is ${found.toString(16)}, expected ${expected.toString(16)}`);
+    return checked(this.#head, payload);
   }
+}
+
+/** Mostly a chunk is one frame in memory of its own, and needs no copy. */
+function isOneFrame(chunk: Buffer): boolean {
+  const length = chunk.length - FRAME_HEAD_BYTES;
+  return length >= 0 && chunk.readUInt32LE(0) === length && chunk.buffer.byteLength === chunk.length;
+}
+
+function checked(head: Buffer, payload: Buffer): Buffer {
+  const expected = head.readUInt32LE(4);
+  const found = crc32(payload);
+  if (found === expected) return payload;
+  throw new CorruptFrameError(`a frame's checksum is ${found.toString(16)}, expected ${expected.toString(16)}`);
 }

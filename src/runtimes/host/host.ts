@@ -86,8 +86,11 @@ interface Kept {
 
 /** Sockets and timers are looked at after so long at the latest, while there are events to handle. */
 const SLICE_MS_MAX = 5;
+const TIME_ORIGIN_MS = performance.timeOrigin;
 const LOOK_EVERY_MS = 10;
 const EVENTS_PER_CLOCK_READ = 32;
+/** It queues a microtask, without the async resource that `queueMicrotask` makes for each. */
+const SETTLED = Promise.resolve();
 /** It sends what comes from outside the protocol. */
 const OUTSIDE = 'outside';
 
@@ -368,7 +371,7 @@ export class Host {
   #schedule(): void {
     if (this.#isScheduled || this.#state !== 'running') return;
     this.#isScheduled = true;
-    queueMicrotask(() => this.#drain());
+    void SETTLED.then(() => this.#drain());
   }
 
   /** Handles what is queued, including what that adds. */
@@ -383,7 +386,9 @@ export class Host {
         this.#handle(pending);
         hasTimer ||= pending.armed !== null;
       }
-      if (hasTimer) this.#transport.flush(); // a timer that gathered a batch has waited long enough
+      // A timer that gathered a batch has waited long enough.
+      if (hasTimer) this.#transport.flush();
+      else this.#scheduleTransmission();
     } catch (error) {
       this.#fail(error instanceof Error ? error : new Error(String(error)));
     }
@@ -425,12 +430,11 @@ export class Host {
       if (!(error instanceof MessageTooLargeError)) throw error;
       this.#options.onLog?.(`a message from ${from} to ${to} is lost: ${error.message}`);
     }
-    this.#scheduleTransmission();
   }
 
   /** One write a peer for all that is sent while the event loop goes through what has arrived: worth 10 times the speed. */
   #scheduleTransmission(): void {
-    if (this.#isTransmitting) return;
+    if (this.#isTransmitting || this.#transport.isFlushed) return;
     this.#isTransmitting = true;
     setImmediate(() => {
       this.#isTransmitting = false;
@@ -480,7 +484,7 @@ export class Host {
 
 /** Never going back, and the same for all processes of this machine's runs: close to the time of day. */
 function now(): number {
-  return performance.timeOrigin + performance.now();
+  return TIME_ORIGIN_MS + performance.now();
 }
 
 /** The storage is gone with its node. */

@@ -195,9 +195,13 @@ export class Transport {
     this.metrics.sentBytes += frame.length;
   }
 
+  get isFlushed(): boolean {
+    return this.#unflushed.size === 0;
+  }
+
   /** Writes what was sent since the last time: one write a peer. */
   flush(): void {
-    if (this.#unflushed.size === 0) return;
+    if (this.isFlushed) return;
     for (const connection of this.#unflushed) connection.flush();
     this.#unflushed.clear();
     this.#lastMessage = null;
