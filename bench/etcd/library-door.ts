@@ -1,0 +1,57 @@
+/**
+ * Loaded before a member, this puts a library in the place of its own HTTP/2, for unary calls alone: `?grpc-js` or `?http2`.
+ * The codec and all behind it stay.
+ */
+import { createServer } from 'node:http2';
+import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
+import { WRAP_BYTES } from '../../src/store/api/codec.ts';
+import { type Call, GrpcServer } from '../../src/store/server/grpc.ts';
+
+const ROOM = Buffer.alloc(WRAP_BYTES);
+const methods = new Map<string, (call: Call) => void>();
+const grpc = new Server();
+const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure());
+const http2 = createServer().on('stream', (stream, headers) => {
+  const parts: Buffer[] = [ROOM];
+  const respond = (response: Buffer): void => {
+    const head = Buffer.alloc(5);
+    head.writeUInt32BE(response.length, 1);
+    if (stream.destroyed) return;
+    stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
+    stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
+    stream.end(Buffer.concat([head, response]));
+  };
+  stream.on('data', (part: Buffer) => parts.push(part));
+  stream.on('end', () => execute(headers[':path'] ?? '', Buffer.concat(parts).subarray(WRAP_BYTES + 5), respond));
+});
+
+GrpcServer.prototype.register = (path, method) => {
+  if (methods.has(path)) return;
+  methods.set(path, method);
+  const handle = ({ request }: { request: Buffer }, done: sendUnaryData<Buffer>): void =>
+    execute(path, request, (response) => done(null, response));
+  const withRoom = (bytes: Buffer): Buffer => Buffer.concat([ROOM, bytes]).subarray(WRAP_BYTES);
+  grpc.register(path, handle, (bytes: Buffer) => bytes, withRoom, 'unary');
+};
+
+GrpcServer.prototype.serve = (socket) => {
+  if (import.meta.url.endsWith('?grpc-js')) injector.injectConnection(socket);
+  else http2.emit('connection', socket);
+};
+
+/** A failure is answered with nothing, which the benchmark notices. */
+function execute(path: string, request: Buffer, respond: (response: Buffer) => void): void {
+  const parts: Uint8Array[] = [];
+  const call: Partial<Call> = {
+    deadline: Number.POSITIVE_INFINITY,
+    sendHeaders: () => undefined,
+    write: (...more) => parts.push(...more),
+    end: () => {
+      respond(Buffer.concat(parts));
+      call.onOver?.();
+    },
+  };
+  methods.get(path)?.(call as Call);
+  call.onMessage?.(request);
+  call.onEnd?.();
+}
