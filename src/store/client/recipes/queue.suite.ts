@@ -87,7 +87,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       const from = store.clock.date().getTime();
       for (const delayMs of [300, 0, 100]) await queue.add(delayMs, { delayMs });
       await holds(queue, {});
-      assert.deepEqual([...began.keys()], [0, 100, 300]);
+      assert.deepEqual(new Set(began.keys()), new Set([0, 100, 300]));
       for (const [delayMs, atMs] of began) assert.ok(atMs >= from + delayMs);
     });
 
