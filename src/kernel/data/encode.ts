@@ -130,8 +130,9 @@ function writeByte(byte: number): void {
 function writeVarint(value: number): void {
   let rest = value;
   while (rest > 0x7fffffff) {
-    pool[at++] = (rest % 128) | 0x80;
-    rest = Math.floor(rest / 128);
+    const above = Math.floor(rest / 128);
+    pool[at++] = (rest - above * 128) | 0x80; // `%` of such a number is a call into the C library
+    rest = above;
   }
   while (rest > 0x7f) {
     pool[at++] = (rest & 0x7f) | 0x80;

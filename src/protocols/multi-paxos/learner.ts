@@ -216,7 +216,7 @@ export class Learner extends Role {
       }
       const { client, session, sequence, principal } = command;
       const result = this.sessions.execute(command, at.timeMs, () => {
-        const executed = this.machine.apply(command.body, { ...at, principal });
+        const executed = this.machine.apply(command.body, principal === at.principal ? at : { ...at, principal });
         if (executed === null) return null;
         this.sendFor(executed, isLeader);
         return executed.outcome;

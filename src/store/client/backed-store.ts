@@ -241,13 +241,12 @@ export class BackedStore implements Store {
       this.#letProcessEnd ??= this.clock.keepProcess();
       this.#underway.add(giveUp);
       signal?.addEventListener('abort', abort, { once: true });
-      call()
-        .then(resolve, reject)
-        .finally(() => {
-          this.#underway.delete(giveUp);
-          if (this.#underway.size === 0 && this.#closed === null) this.#mayEnd();
-          signal?.removeEventListener('abort', abort);
-        });
+      const end = (): void => {
+        this.#underway.delete(giveUp);
+        if (this.#underway.size === 0 && this.#closed === null) this.#mayEnd();
+        signal?.removeEventListener('abort', abort);
+      };
+      call().then(resolve, reject).then(end); // `finally` would make three promises more
     });
   }
 

@@ -9,11 +9,25 @@ const decoder = new TextDecoder();
 /** Returns the bytes of a key or value; `what` names it in the error that anything else gets. */
 export function toBytes(bytes: Bytes, what: string): Uint8Array {
   if (typeof bytes === 'string') {
-    if (bytes.isWellFormed()) return encoder.encode(bytes);
+    if (bytes.isWellFormed()) return shortAscii(bytes) ?? encoder.encode(bytes);
     throw new InvalidArgumentError(`${what} as a string is Unicode: got half a surrogate pair; give its bytes instead`);
   }
   if (bytes instanceof Uint8Array) return bytes;
   throw new InvalidArgumentError(`${what} is a string or a Uint8Array: got ${describe(bytes)}`);
+}
+
+/** V8 keeps so few bytes on its heap, where the encoder allocates outside of it: most keys are spared that. */
+const SHORT_BYTES_MAX = 64;
+
+function shortAscii(text: string): Uint8Array | null {
+  if (text.length > SHORT_BYTES_MAX) return null;
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at += 1) {
+    const unit = text.charCodeAt(at);
+    if (unit >= 0x80) return null;
+    bytes[at] = unit;
+  }
+  return bytes;
 }
 
 /** Returns a key, which is never empty. */

@@ -54,17 +54,13 @@ export class NativeBackend implements Backend {
     this.#session = this.#begin();
   }
 
-  async call<Request extends StoreRequest>(
-    request: Request,
-    signal: AbortSignal | undefined,
-  ): Promise<ResponseTo<Request> | StoreRefusal> {
+  call<Request extends StoreRequest>(request: Request, signal: AbortSignal | undefined): Promise<ResponseTo<Request> | StoreRefusal> {
     const deadlineMs = this.clock.now() + this.#timeoutMs;
-    if (this.#links.protocol === 'unknown') await this.#findProtocol();
-    const asked =
+    const ask = () =>
       this.#links.protocol === 'grpc'
-        ? this.#overGrpc(request, signal, deadlineMs)
+        ? (this.#overGrpc(request, signal, deadlineMs) as Promise<ResponseTo<Request>>)
         : this.callNatively(request, signal, deadlineMs);
-    return (await asked) as ResponseTo<Request>;
+    return this.#links.protocol === 'unknown' ? this.#findProtocol().then(ask) : ask();
   }
 
   /** Asks by the native protocol alone, and waits for a member that speaks it until `deadlineMs` of the clock. */
