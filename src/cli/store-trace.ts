@@ -1,4 +1,5 @@
 import type { Effect, Event, Trace, TraceStep } from '../kernel/index.ts';
+import { batchOf, commandsOf, type Value } from '../protocols/index.ts';
 import { StoreRequest } from '../store/api/command_pb.ts';
 import { KeyValue } from '../store/api/kv_pb.ts';
 import { ROWS } from '../store/machine/row.ts';
@@ -15,6 +16,7 @@ function blank(data: unknown): unknown {
   if (typeof data !== 'object' || data === null || data instanceof Uint8Array || data instanceof Set) return data;
   if (data instanceof Map) return new Map(Array.from(data, ([key, item]) => [key, blank(item)]));
   if (Array.isArray(data)) return isRow(data) ? [data[0], blankRow(data[1])] : data.map(blank);
+  if (isPacked(data)) return batchOf(blank(commandsOf(data)) as ReturnType<typeof commandsOf>, data.timeMs);
   if ('storage' in data && 'key' in data && 'value' in data) {
     const [, value] = blank([data.key, data.value]) as readonly unknown[]; // it was found in a storage
     return { ...data, value };
@@ -26,6 +28,10 @@ function blank(data: unknown): unknown {
       return [name, name === 'body' ? blankRequest(part) : part];
     }),
   );
+}
+
+function isPacked(data: object): data is Extract<Value, { type: 'packed' }> {
+  return 'type' in data && data.type === 'packed';
 }
 
 function dashes(value: Uint8Array): Uint8Array {
@@ -61,6 +67,7 @@ function readable(data: unknown): unknown {
   if (typeof data !== 'object' || data === null || data instanceof Uint8Array || data instanceof Set) return data;
   if (data instanceof Map) return new Map(Array.from(data, ([key, item]) => [key, readable(item)]));
   if (Array.isArray(data)) return data.map(readable);
+  if (isPacked(data)) return readable({ type: 'commands', timeMs: data.timeMs, commands: commandsOf(data) });
   const told = Object.entries(data).filter(([, part]) => !SAYS_NOTHING.has(part) && !isEmptyBytes(part));
   return Object.fromEntries(
     told.map(([name, part]) => [

@@ -3,6 +3,7 @@
  * of the protocol has a file with its state and its handlers. `SessionClient` is the client's half of exactly-once.
  */
 export { type Ballot, compareBallots, formatBallot, NO_BALLOT } from './ballot.ts';
+export { batchOf, commandsOf } from './batch.ts';
 export { Log, NO_SLOT, type Slot, slotAfter, type Vote } from './log.ts';
 export {
   changed,

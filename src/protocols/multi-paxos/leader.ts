@@ -1,5 +1,6 @@
 import { type Address, type NodeId, nodeOf } from '../../kernel/index.ts';
 import { type Ballot, isSameBallot } from './ballot.ts';
+import { batchOf, CommandSet, commandsOf } from './batch.ts';
 import type { Candidate } from './election.ts';
 import { commandBytes, NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
 import { everyone, isAcceptQuorum, type Membership } from './membership.ts';
@@ -61,7 +62,7 @@ export interface Term {
   /** Commands of the state machine's own that wait. */
   due: readonly Uint8Array[];
   /** Commands queued or proposed: a client that waits for long sends copies of them. */
-  readonly underWay: Set<string>;
+  readonly underWay: CommandSet;
   /** Proposed and not yet chosen. */
   proposedBytes: number;
   beat: number;
@@ -114,7 +115,7 @@ export class Leader extends Role {
       queue: [],
       queueBytes: 0,
       due: [],
-      underWay: new Set(),
+      underWay: new CommandSet(),
       proposedBytes: 0,
       beat: 0,
       progress: new Map(),
@@ -147,7 +148,7 @@ export class Leader extends Role {
     this.cancelTimer('heartbeat');
     if (term.isWaiting) this.cancelTimer('wait');
     for (const { value } of term.proposals.values()) {
-      if (value.type === 'commands') for (const command of value.commands) this.refuse(command, 'noLeader', false);
+      for (const command of commandsOf(value)) this.refuse(command, 'noLeader', false);
     }
     for (const command of term.queue) this.refuse(command, 'noLeader', true);
   }
@@ -161,10 +162,9 @@ export class Leader extends Role {
       if (leader === null || leader === node) return this.refuse(command, 'noLeader', true);
       return this.send(this.peer(leader), { type: 'request', command });
     }
-    const name = nameOf(command);
-    if (term.underWay.has(name)) return;
+    if (term.underWay.has(command)) return;
     if (term.queueBytes >= limits.queueBytesMax) return this.refuse(command, 'overloaded', true);
-    term.underWay.add(name);
+    term.underWay.add(command);
     term.queue.push(command);
     term.queueBytes += commandBytes(command);
     if (term.queue.length === 1) this.setTimer('propose', 0);
@@ -219,7 +219,7 @@ export class Leader extends Role {
       term.due = [];
       return { type: 'due', timeMs, commands };
     }
-    if (term.queue.length > 0) return { type: 'commands', timeMs, commands: takeBatch(term, limits.batchBytesMax) };
+    if (term.queue.length > 0) return batchOf(takeBatch(term, limits.batchBytesMax), timeMs);
     const waitMs = learner.machine.wakeAtMs() - timeMs;
     if (waitMs <= 0) return term.proposals.size === 0 ? { type: 'tick', timeMs } : null;
     if (waitMs < Number.POSITIVE_INFINITY) this.setTimer('propose', waitMs);
@@ -266,7 +266,7 @@ export class Leader extends Role {
       if (slot > chosen) continue;
       term.proposals.delete(slot);
       term.proposedBytes -= bytes;
-      if (value.type === 'commands') for (const command of value.commands) term.underWay.delete(nameOf(command));
+      for (const command of commandsOf(value)) term.underWay.delete(command);
     }
     if (term.next <= chosen) term.next = slotAfter(chosen);
   }
@@ -417,11 +417,6 @@ export class Leader extends Role {
     replica.resign('handedOver');
     this.send(this.peer(heir), { type: 'takeOver', released: term.ballot });
   }
-}
-
-/** Gives the same name to every copy of a command. */
-function nameOf(command: Command): string {
-  return command.type === 'open' ? `${command.client} ${command.nonce}` : `${command.session}.${command.sequence}`;
 }
 
 function takeBatch(term: Term, bytesMax: number): readonly Command[] {

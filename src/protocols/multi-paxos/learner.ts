@@ -1,6 +1,7 @@
 import { decode, encode, type Storage } from '../../kernel/index.ts';
 import type { Consequences, Moment, StateMachine } from '../state-machine.ts';
 import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
+import { commandsOf } from './batch.ts';
 import { NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
 import { isSound, type Membership, membershipOf } from './membership.ts';
 import type { Command, Flushed, PaxosMessage } from './messages.ts';
@@ -158,6 +159,7 @@ export class Learner extends Role {
         break;
       case 'tick':
       case 'due':
+      case 'packed':
       case 'commands': {
         if (this.executed === null) this.advanceTime(slot, value.timeMs, replica);
         if (value.type === 'tick') break;
@@ -165,7 +167,7 @@ export class Learner extends Role {
         this.executed =
           value.type === 'due'
             ? this.executeOwn(at, value.commands, replica.isLeader)
-            : this.executeCommands(at, value.commands, replica.isLeader);
+            : this.executeCommands(at, commandsOf(value), replica.isLeader);
         if (this.executed === null) break;
         return this.setTimer('execute', 0);
       }

@@ -91,6 +91,7 @@ export class Log {
 /** A value takes about so many bytes on the wire. */
 export function sizeOf(value: Value): number {
   let bytes = 64;
+  if (value.type === 'packed') bytes += value.bytes.length;
   if (value.type === 'due') for (const command of value.commands) bytes += command.length;
   if (value.type !== 'commands') return bytes;
   for (const command of value.commands) bytes += commandBytes(command);

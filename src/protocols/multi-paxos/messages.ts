@@ -11,6 +11,8 @@ export type Value =
   /** Commands of the state machine's own: of no client, and of this slot only. */
   | { readonly type: 'due'; readonly timeMs: number; readonly commands: readonly Uint8Array[] }
   | { readonly type: 'commands'; readonly timeMs: number; readonly commands: readonly Command[] }
+  /** These are many small commands, as `batch.ts` packs them. */
+  | { readonly type: 'packed'; readonly timeMs: number; readonly bytes: Uint8Array }
   | { readonly type: 'membership'; readonly membership: Membership };
 
 export type Command = OpenSession | Execute;

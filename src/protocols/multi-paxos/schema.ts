@@ -110,6 +110,7 @@ const value = union<Value>({
   tick: { timeMs: time },
   due: { timeMs: time, commands: list(bytes) },
   commands: { timeMs: time, commands: list(command) },
+  packed: { timeMs: time, bytes },
   membership: { membership },
 });
 const vote = shape<Vote>({ slot: count, ballot, value });

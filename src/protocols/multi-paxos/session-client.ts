@@ -1,3 +1,4 @@
+import { renewed } from '../../kernel/data/renewed.ts';
 import { type Address, type Boot, type NodeId, nodeOf, Process } from '../../kernel/index.ts';
 import type { Opened, PaxosMessage, ReadReply, Refused, Reply } from './messages.ts';
 import { DEFAULT_LIMITS } from './options.ts';
@@ -159,7 +160,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     const sequence = this.nextSequence;
     this.nextSequence += 1;
     const outstanding = { call, deadlineMs: this.now() + call.timeoutMs, sentAtMs: this.now(), copies: 0 };
-    this.calls.set(sequence, outstanding);
+    this.calls = renewed(this.calls, sequence).set(sequence, outstanding);
     if (this.session.type === 'open') this.sendCopy(this.session.session, sequence, outstanding);
     else if (this.session.type === 'none') this.open();
   }
@@ -233,7 +234,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   private onQuery(query: Query | Question): void {
     this.awaken(query.timeoutMs);
     const outstanding = { query, deadlineMs: this.now() + query.timeoutMs, sentAtMs: this.now(), copies: 0 };
-    this.queries.set(query.id, outstanding);
+    this.queries = renewed(this.queries, query.id).set(query.id, outstanding);
     this.ask(outstanding);
   }
 

@@ -1,3 +1,4 @@
+import { renewed } from '../../kernel/data/renewed.ts';
 import { afterPrefix, decode, encode, hash, type Storage } from '../../kernel/index.ts';
 import type { Outcome } from '../state-machine.ts';
 import type { Limits } from './options.ts';
@@ -67,7 +68,7 @@ export class Sessions {
     this.acknowledge(session, command.acknowledged);
     const outcome = run();
     if (outcome === null) return { type: 'unfinished' };
-    session.outcomes.set(command.sequence, outcome);
+    session.outcomes = renewed(session.outcomes, command.sequence).set(command.sequence, outcome);
     this.bytes += bytesOf(outcome);
     while (this.bytes > this.limits.outcomeBytesMax) this.endIdlest();
     return { type: 'executed', outcome };

@@ -1,3 +1,4 @@
+import { renewed } from '../../kernel/data/renewed.ts';
 import type { Operation, RangeRequest } from '../api/kv_pb.ts';
 import { LeaseGrantRequest, LeaseKeepAliveRequest, LeaseRevokeRequest } from '../api/lease_pb.ts';
 import { compareBytes } from '../machine/byte-string.ts';
@@ -42,7 +43,8 @@ export class BackedStore implements Store {
   readonly clock: Clock;
   readonly #backend: Backend;
   /** Each of these ends a call under way before its time. */
-  readonly #underway = new Set<() => void>();
+  #underway = new Map<number, () => void>();
+  #calls = 0;
   /** Lets the process end, when nothing is under way any more; null while nothing is. */
   #letProcessEnd: (() => void) | null = null;
   #closed: Promise<void> | null = null;
@@ -204,7 +206,7 @@ export class BackedStore implements Store {
   }
 
   async #close(): Promise<void> {
-    for (const giveUp of this.#underway) giveUp();
+    for (const giveUp of this.#underway.values()) giveUp();
     this.#letProcessEnd ??= this.clock.keepProcess();
     await this.#backend.close().finally(() => this.#mayEnd());
   }
@@ -239,10 +241,12 @@ export class BackedStore implements Store {
       const abort = (): void => reject(signal?.reason);
       const giveUp = (): void => reject(closedUnderway(read));
       this.#letProcessEnd ??= this.clock.keepProcess();
-      this.#underway.add(giveUp);
+      this.#calls += 1;
+      const id = this.#calls;
+      this.#underway = renewed(this.#underway, id).set(id, giveUp);
       signal?.addEventListener('abort', abort, { once: true });
       const end = (): void => {
-        this.#underway.delete(giveUp);
+        this.#underway.delete(id);
         if (this.#underway.size === 0 && this.#closed === null) this.#mayEnd();
         signal?.removeEventListener('abort', abort);
       };

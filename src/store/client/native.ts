@@ -54,7 +54,10 @@ export class NativeBackend implements Backend {
     this.#session = this.#begin();
   }
 
-  call<Request extends StoreRequest>(request: Request, signal: AbortSignal | undefined): Promise<ResponseTo<Request> | StoreRefusal> {
+  call<Request extends StoreRequest>(
+    request: Request,
+    signal: AbortSignal | undefined,
+  ): Promise<ResponseTo<Request> | StoreRefusal> {
     const deadlineMs = this.clock.now() + this.#timeoutMs;
     const ask = () =>
       this.#links.protocol === 'grpc'

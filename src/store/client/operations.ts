@@ -67,7 +67,12 @@ function leaseId(lease: bigint | Pick<Lease, 'id'>): bigint {
 export function rangeRequest(range: KeyRange, shape: ReadShape, countOnly: boolean): RangeRequest {
   const { sortBy = 'key', order = sortBy === 'key' ? 'none' : 'ascend', keysOnly = false } = shape;
   return RangeRequest.of({
-    key: range.key, end: range.end, order, sortBy, keysOnly, countOnly,
+    key: range.key,
+    end: range.end,
+    order,
+    sortBy,
+    keysOnly,
+    countOnly,
     revision: wholeNumber(shape.revision, 'revision'),
     limit: wholeNumber(shape.limit, 'limit'),
     minModRevision: wholeNumber(shape.minModRevision, 'minModRevision'),

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { renewed } from '../../kernel/data/renewed.ts';
 import type { CallOutcome } from '../../protocols/index.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import { refuse } from '../machine/refusal.ts';
@@ -14,7 +15,7 @@ interface Waiting<Answer> {
 
 /** Holds the calls that wait for a session client's answer, by id. */
 export class Calls<Answer> {
-  readonly #waiting = new Map<number, Waiting<Answer>>();
+  #waiting = new Map<number, Waiting<Answer>>();
   #next = 1;
 
   get size(): number {
@@ -44,7 +45,7 @@ export class Calls<Answer> {
         signal?.removeEventListener('abort', abort);
       };
       signal?.addEventListener('abort', abort, { once: true });
-      this.#waiting.set(id, { resolve, reject, forget, isQuery });
+      this.#waiting = renewed(this.#waiting, id).set(id, { resolve, reject, forget, isQuery });
       send(id);
     });
   }
