@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { gunzipSync, inflateSync } from 'node:zlib';
+import { countRefusal } from '../../runtimes/host/refusals.ts';
 import { WRAP_BYTES } from '../api/codec.ts';
 import { status } from '../api/status-codes.ts';
 import { type Account, Accounts } from './http2/accounts.ts';
@@ -75,7 +76,10 @@ export class GrpcServer {
 
   serve(socket: Duplex): void {
     const { all } = this.#accounts;
-    if (all.size >= this.#connectionsMax) return void socket.destroy();
+    if (all.size >= this.#connectionsMax) {
+      countRefusal('grpc', 'tooManyConnections');
+      return void socket.destroy();
+    }
     const connection = new Connection(socket, (stream, headers) => this.#accept(stream, headers, account));
     const account = this.#accounts.open(connection);
     socket.once('close', () => all.delete(account));
