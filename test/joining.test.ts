@@ -27,6 +27,7 @@ test('who joins a cluster that has just begun belongs to it', async (t) => {
     await rm(directory, { recursive: true });
   });
   const joined = await join({
+    access: {},
     ...{ through: [server.address], directory, name: 'd', peer: { host: '127.0.0.1', port: 1 } },
     ...{ replaces: null, isReserved: true, onLost: () => {} },
   });

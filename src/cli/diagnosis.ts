@@ -1,25 +1,35 @@
 import { connect as dial } from 'node:net';
 import { toEndpoints } from '../store/client/connect.ts';
-import { connect, type StoreStatus, UnavailableError, UnknownOutcomeError } from '../store/client/index.ts';
+import {
+  type ConnectOptions,
+  connect,
+  type StoreStatus,
+  UnavailableError,
+  UnknownOutcomeError,
+} from '../store/client/index.ts';
 import { RejectedError } from '../store/client/remote.ts';
 import { programName } from './program-name.ts';
 
 const PROBE_MS = 3_000;
 
 /** Turns "unavailable" into what is the matter with the cluster, as far as asking its members tells; else as it is. */
-export async function diagnose(error: unknown, endpoints: readonly string[]): Promise<unknown> {
+export async function diagnose(
+  error: unknown,
+  endpoints: readonly string[],
+  options: ConnectOptions,
+): Promise<unknown> {
   if (error instanceof UnavailableError) {
-    const answers = await probe(endpoints);
+    const answers = await probe(endpoints, options);
     if (answers.size === 0) return new UnavailableError(await nobodyAnswers(endpoints), { cause: error });
-    const lack = await lackOfQuorum(answers);
+    const lack = await lackOfQuorum(answers, options);
     return lack === null ? error : new UnavailableError(`${lack}; nothing was changed`, { cause: error });
   }
   if (error instanceof UnknownOutcomeError) {
-    const lack = await lackOfQuorum(await probe(endpoints));
+    const lack = await lackOfQuorum(await probe(endpoints, options), options);
     return lack === null ? error : new UnknownOutcomeError(lack, { cause: error });
   }
   if (error instanceof RejectedError) {
-    const lack = await lackOfQuorum(await probe(endpoints));
+    const lack = await lackOfQuorum(await probe(endpoints, options), options);
     const remedy = `if most are lost for good: '${programName()} member force-new-cluster --help'`;
     return lack === null ? error : new RejectedError(`${lack}; ${remedy}`, { cause: error });
   }
@@ -27,12 +37,15 @@ export async function diagnose(error: unknown, endpoints: readonly string[]): Pr
 }
 
 /** Says who of the cluster does not answer, if they are too many; null if enough do, or nobody can be asked. */
-async function lackOfQuorum(answers: ReadonlyMap<string, StoreStatus>): Promise<string | null> {
+async function lackOfQuorum(
+  answers: ReadonlyMap<string, StoreStatus>,
+  options: ConnectOptions,
+): Promise<string | null> {
   const [answer] = answers.values();
   if (answer === undefined) return null;
   const members = answer.members.filter(({ learner }) => !learner);
   const others = members.map(({ clientAddress }) => clientAddress).filter((at) => at !== '' && !answers.has(at));
-  const up = new Set([...answers.values(), ...(await probe(others)).values()].map(({ name }) => name));
+  const up = new Set([...answers.values(), ...(await probe(others, options)).values()].map(({ name }) => name));
   const quorum = Math.floor(members.length / 2) + 1;
   if (up.size >= quorum) return null;
   const down = members.map(({ name }) => name).filter((name) => !up.has(name));
@@ -41,13 +54,13 @@ async function lackOfQuorum(answers: ReadonlyMap<string, StoreStatus>): Promise<
 }
 
 /** Asks each address what it says of itself, and leaves out those that do not answer in time. */
-export async function probe(endpoints: readonly string[]): Promise<Map<string, StoreStatus>> {
-  const answers = await Promise.all(endpoints.map(async (at) => [at, await ask(at)] as const));
+export async function probe(endpoints: readonly string[], options: ConnectOptions): Promise<Map<string, StoreStatus>> {
+  const answers = await Promise.all(endpoints.map(async (at) => [at, await ask(at, options)] as const));
   return new Map(answers.filter((answer): answer is [string, StoreStatus] => answer[1] !== null));
 }
 
-async function ask(endpoint: string): Promise<StoreStatus | null> {
-  await using store = connect(endpoint, { timeoutMs: PROBE_MS });
+async function ask(endpoint: string, options: ConnectOptions): Promise<StoreStatus | null> {
+  await using store = connect(endpoint, { ...options, timeoutMs: PROBE_MS });
   return await store.status().catch(() => null);
 }
 

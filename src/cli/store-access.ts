@@ -1,4 +1,4 @@
-import { type Bytes, connect, type Selection, type Store } from '../store/client/index.ts';
+import { type Bytes, type ConnectOptions, connect, type Selection, type Store } from '../store/client/index.ts';
 import type { Arguments } from './arguments.ts';
 import { type Flag, UsageError } from './command.ts';
 import { diagnose } from './diagnosis.ts';
@@ -29,18 +29,27 @@ export function endpointsOf(given: Arguments, env: Terminal['env']): string[] {
   return text.split(',').map((endpoint) => endpoint.trim());
 }
 
+/** Reads how members are to be asked. Every command that dials one passes this on. */
+export function connectOptionsOf(_given: Arguments, _env: Terminal['env']): ConnectOptions {
+  return {};
+}
+
 /** Does something with the store that the flags name. */
 export function withStore<T>(given: Arguments, terminal: Terminal, use: (store: Store) => Promise<T>): Promise<T> {
-  return useStore(endpointsOf(given, terminal.env), use);
+  return useStore(endpointsOf(given, terminal.env), connectOptionsOf(given, terminal.env), use);
 }
 
 /** Does something with a store. An error that only a look at the cluster can explain is explained. */
-export async function useStore<T>(endpoints: readonly string[], use: (store: Store) => Promise<T>): Promise<T> {
-  await using store = connect(endpoints);
+export async function useStore<T>(
+  endpoints: readonly string[],
+  options: ConnectOptions,
+  use: (store: Store) => Promise<T>,
+): Promise<T> {
+  await using store = connect(endpoints, options);
   try {
     return await use(store);
   } catch (error) {
-    throw await diagnose(error, endpoints);
+    throw await diagnose(error, endpoints, options);
   }
 }
 

@@ -26,7 +26,7 @@ export class Instances {
     );
     const cluster = new Map(places);
     const start = ([name, listen]: (typeof places)[number]): Promise<Backend> =>
-      ThreadedBackend.start({ directory: join(directory, name), name, cluster, listen }, undefined);
+      ThreadedBackend.start({ access: {}, directory: join(directory, name), name, cluster, listen }, undefined);
     const backends = await Promise.all(places.map(start));
     return new Instances(
       places.map(([, { host, port }]) => `${host}:${port}`),

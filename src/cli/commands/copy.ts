@@ -1,7 +1,7 @@
 import type { KeyValue, Store, StoreStatus } from '../../store/client/index.ts';
 import { type Command, UsageError } from '../command.ts';
 import { answer } from '../json.ts';
-import { ENDPOINT_FLAGS, useStore, withStore } from '../store-access.ts';
+import { connectOptionsOf, ENDPOINT_FLAGS, useStore, withStore } from '../store-access.ts';
 
 const WRITES_AT_ONCE = 64;
 
@@ -19,7 +19,7 @@ that are only here stay. Interrupted, it can be run again. Example, with the sto
   async run(given, terminal) {
     const from = given.at(0).split(',');
     const copied = await withStore(given, terminal, (to) =>
-      useStore(from, async (source) => {
+      useStore(from, connectOptionsOf(given, terminal.env), async (source) => {
         if (await isSameStore(source, to)) {
           const what = `FROM, ${from.join()}, is of the store that the keys are to be copied into`;
           throw new UsageError(`${what}: name that one with --endpoints`);

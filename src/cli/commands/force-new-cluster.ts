@@ -1,8 +1,10 @@
 import { ownerOf } from '../../runtimes/host/directory.ts';
+import type { ConnectOptions } from '../../store/client/index.ts';
 import { Members } from '../../store/client/members.ts';
 import type { MemberStatus } from '../../store/server/api.ts';
 import { type Command, CommandFailure } from '../command.ts';
 import { answer } from '../json.ts';
+import { connectOptionsOf } from '../store-access.ts';
 
 /** Whoever is there says so much sooner. */
 const ASK_MS_MAX = 2_000;
@@ -32,7 +34,7 @@ It is refused while another of them answers. Example:
     const old = before.status();
     await before.close();
     if (old.members.length === 1) throw new CommandFailure(`"${owner.node}" is the only member already: start it`);
-    await assertOthersGone(old);
+    await assertOthersGone(old, connectOptionsOf(given, terminal.env));
 
     const member = await startMember({ ...options, forceNewCluster: true });
     const { name, clusterId, revision } = member.status();
@@ -46,10 +48,10 @@ It is refused while another of them answers. Example:
 };
 
 /** Who still runs may have what this member lacks, and would go on as the old cluster beside the new one. */
-async function assertOthersGone({ name, clusterId, members }: MemberStatus): Promise<void> {
+async function assertOthersGone({ name, clusterId, members }: MemberStatus, options: ConnectOptions): Promise<void> {
   const others = members.filter((one) => one.name !== name && one.clientAddress !== '');
   const answers = others.map(async ({ name: other, clientAddress }) => {
-    await using asked = new Members([clientAddress], ASK_MS_MAX);
+    await using asked = new Members([clientAddress], { ...options, timeoutMs: ASK_MS_MAX });
     const listed = await asked.list().catch(() => null);
     if (listed?.clusterId !== clusterId) return;
     const remedy = 'If a quorum is left, start this one and replace who is lost; if not, stop whoever else runs first';

@@ -17,10 +17,8 @@ import { type Arguments, wholeNumber } from '../arguments.ts';
 import { type Command, CommandFailure, EXIT } from '../command.ts';
 import { diagnose } from '../diagnosis.ts';
 import { answer } from '../json.ts';
-import { ENDPOINT_FLAGS, endpointsOf, leaseOf } from '../store-access.ts';
+import { connectOptionsOf, ENDPOINT_FLAGS, endpointsOf, leaseOf } from '../store-access.ts';
 import type { Terminal } from '../terminal.ts';
-
-const TIMEOUT_MS = 7_000;
 
 const grant: Command = {
   name: 'lease grant',
@@ -130,13 +128,14 @@ async function ask<Request extends EtcdRequest>(
   request: Request,
 ): Promise<ResponseTo<Request>> {
   const endpoints = endpointsOf(given, terminal.env);
-  const backend = connectBackend(endpoints, TIMEOUT_MS);
+  const options = connectOptionsOf(given, terminal.env);
+  const backend = connectBackend(endpoints, options);
   try {
     const response = await backend.call(request, undefined);
     if (isRefused(response)) throw new RefusedError(response.code, response.message);
     return response;
   } catch (error) {
-    throw await diagnose(error, endpoints);
+    throw await diagnose(error, endpoints, options);
   } finally {
     await backend.close();
   }

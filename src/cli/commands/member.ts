@@ -7,7 +7,7 @@ import { diagnose } from '../diagnosis.ts';
 import { parseHostPort } from '../host-port.ts';
 import { answer, toJsonLine } from '../json.ts';
 import { programName } from '../program-name.ts';
-import { ENDPOINT_FLAGS, endpointsOf } from '../store-access.ts';
+import { connectOptionsOf, ENDPOINT_FLAGS, endpointsOf } from '../store-access.ts';
 import type { Terminal } from '../terminal.ts';
 import { forceNewCluster } from './force-new-cluster.ts';
 
@@ -104,11 +104,12 @@ export const member: readonly Command[] = [list, add, replace, remove, promote, 
 
 async function withMembers<T>(given: Arguments, terminal: Terminal, use: (members: Members) => Promise<T>): Promise<T> {
   const endpoints = endpointsOf(given, terminal.env);
-  await using members = new Members(endpoints);
+  const options = connectOptionsOf(given, terminal.env);
+  await using members = new Members(endpoints, options);
   try {
     return await use(members);
   } catch (error) {
-    throw await diagnose(error, endpoints);
+    throw await diagnose(error, endpoints, options);
   }
 }
 

@@ -3,6 +3,7 @@ import { join as joinPath } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { ownerOf } from '../../runtimes/host/directory.ts';
 import { type Endpoint, formatEndpoint, isWildcard } from '../../runtimes/host/endpoint.ts';
+import type { ConnectOptions } from '../../store/client/index.ts';
 import { join } from '../../store/client/join.ts';
 import { advertisedHosts } from '../../store/server/advertised-hosts.ts';
 import type { MemberOptions } from '../../store/server/index.ts';
@@ -26,7 +27,7 @@ import {
   SERVE_FLAGS,
 } from '../request-reply-flags.ts';
 import { shellWord } from '../shell-word.ts';
-import { DEFAULT_ENDPOINT } from '../store-access.ts';
+import { connectOptionsOf, DEFAULT_ENDPOINT } from '../store-access.ts';
 import type { Terminal } from '../terminal.ts';
 
 /**
@@ -75,7 +76,7 @@ With --record it can be said afterwards what happened, also after a crash: '$0 r
 A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > FILE'.
 `,
   async run(given, terminal) {
-    const { options, client, requestReply } = await optionsOf(given);
+    const { options, client, requestReply } = await optionsOf(given, connectOptionsOf(given, terminal.env));
     if (process.version.startsWith('v24.')) setFlagsFromString(MEMORY_FLAG);
     // Loaded only here, so that the other commands need no storage engine.
     const { startMember } = await import('../../store/server/index.ts');
@@ -130,12 +131,12 @@ interface Closeable {
   close(): Promise<void>;
 }
 
-async function optionsOf(given: Arguments): Promise<ServeOptions> {
+async function optionsOf(given: Arguments, access: ConnectOptions): Promise<ServeOptions> {
   const typed = given.text('name');
   if (typed !== undefined && !/^[\w.-]+$/.test(typed)) {
     throw new UsageError(`--name is made of letters, digits, '.', '_' and '-': got '${typed}'`);
   }
-  if (given.has('join')) return joiningOptionsOf(given, typed ?? '');
+  if (given.has('join')) return joiningOptionsOf(given, typed ?? '', access);
   if (given.has('replace')) throw new UsageError('--replace goes with --join HOST:PORT, where a member serves clients');
   const data = given.text('data');
   const name = typed ?? (data === undefined ? null : await ownerOf(data))?.node ?? 'a';
@@ -166,7 +167,7 @@ function reachableFrom({ host, port }: Endpoint, advertised: string | undefined)
 }
 
 /** Asks the cluster to take this machine in, which is all that it needs. */
-async function joiningOptionsOf(given: Arguments, typedName: string): Promise<ServeOptions> {
+async function joiningOptionsOf(given: Arguments, typedName: string, access: ConnectOptions): Promise<ServeOptions> {
   if (given.has('cluster')) throw new UsageError('--join asks the cluster who its members are: leave out --cluster');
   const through = parseHostPort(given.text('join') ?? '', '--join');
   const directory = given.text('data') ?? `./coterie-data/${typedName || 'joined'}`;
@@ -189,9 +190,9 @@ async function joiningOptionsOf(given: Arguments, typedName: string): Promise<Se
   };
   const joined = await join({
     ...{ through: [formatEndpoint(through)], directory, name: typedName, peer: peerAddress },
-    ...{ replaces, isReserved: true, onLost },
+    ...{ access, replaces, isReserved: true, onLost },
   }).catch(async (error) => {
-    throw await diagnose(error, [formatEndpoint(through)]);
+    throw await diagnose(error, [formatEndpoint(through)], access);
   });
   const clientAddress = formatEndpoint({
     ...client,

@@ -1,10 +1,10 @@
-import type { StoreStatus } from '../../store/client/index.ts';
+import type { ConnectOptions, StoreStatus } from '../../store/client/index.ts';
 import { UnavailableError } from '../../store/client/index.ts';
 import { columns } from '../columns.ts';
 import { type Command, CommandFailure, EXIT } from '../command.ts';
 import { diagnose, probe } from '../diagnosis.ts';
 import { toJsonLine } from '../json.ts';
-import { ENDPOINT_FLAGS, endpointsOf } from '../store-access.ts';
+import { connectOptionsOf, ENDPOINT_FLAGS, endpointsOf } from '../store-access.ts';
 
 export const status: Command = {
   name: 'status',
@@ -17,7 +17,7 @@ Asks the endpoints, and through them every member that they know of. Fails if a 
   $0 status
 `,
   async run(given, terminal) {
-    const members = await membersAt(endpointsOf(given, terminal.env));
+    const members = await membersAt(endpointsOf(given, terminal.env), connectOptionsOf(given, terminal.env));
     await terminal.write(given.has('json') ? toJsonLine({ members: members.map(toJson) }) : table(members));
     return members.every(({ status }) => status !== null) ? EXIT.ok : EXIT.failed;
   },
@@ -29,11 +29,11 @@ interface MemberReport {
   readonly status: StoreStatus | null;
 }
 
-async function membersAt(endpoints: readonly string[]): Promise<MemberReport[]> {
-  const answers = await probe(endpoints);
+async function membersAt(endpoints: readonly string[], options: ConnectOptions): Promise<MemberReport[]> {
+  const answers = await probe(endpoints, options);
   const [known] = answers.values();
   if (known === undefined) {
-    const why = await diagnose(new UnavailableError('nothing answers'), endpoints);
+    const why = await diagnose(new UnavailableError('nothing answers'), endpoints, options);
     throw why instanceof Error ? why : new CommandFailure('nothing answers');
   }
   const byName = new Map([...answers].map(([address, status]) => [status.name, { address, status }]));
@@ -42,7 +42,11 @@ async function membersAt(endpoints: readonly string[]): Promise<MemberReport[]> 
       const answered = byName.get(name);
       if (answered !== undefined) return { name, ...answered };
       if (clientAddress === '') return { name, address: clientAddress, status: null };
-      return { name, address: clientAddress, status: (await probe([clientAddress])).get(clientAddress) ?? null };
+      return {
+        name,
+        address: clientAddress,
+        status: (await probe([clientAddress], options)).get(clientAddress) ?? null,
+      };
     }),
   );
 }

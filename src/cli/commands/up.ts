@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import type { ConnectOptions } from '../../store/client/index.ts';
 import type { Arguments } from '../arguments.ts';
 import { checkPort } from '../check-port.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../command.ts';
@@ -19,6 +20,7 @@ import { nextSteps } from '../next-steps.ts';
 import { programName } from '../program-name.ts';
 import { ADVERTISE_FLAG, advertisedHost, callFlags, requestReplyOf, SERVE_FLAGS } from '../request-reply-flags.ts';
 import { shellWord } from '../shell-word.ts';
+import { connectOptionsOf } from '../store-access.ts';
 import type { Terminal } from '../terminal.ts';
 
 const READY_MS_MAX = 30_000;
@@ -60,7 +62,7 @@ data, the cluster goes on. A member that ends by itself is reported, and not sta
       again: `${programName()} up ${given.retyped({ json: null })}`.trimEnd(),
       callFlags: called === null ? null : callFlags(given, called),
     };
-    return new LocalCluster(nodes, terminal, reporting).run();
+    return new LocalCluster(nodes, terminal, reporting, connectOptionsOf(given, terminal.env)).run();
   },
 };
 
@@ -113,12 +115,14 @@ class LocalCluster {
   readonly #nodes: readonly LocalNode[];
   readonly #terminal: Terminal;
   readonly #reporting: Reporting;
+  readonly #access: ConnectOptions;
   readonly #processes: LocalNodeProcess[] = [];
   /** Members say that they do not reach each other yet; that waits here until there is a leader, and then it is null. */
   #early: string[] | null = [];
   #stopping = false;
 
-  constructor(nodes: readonly LocalNode[], terminal: Terminal, reporting: Reporting) {
+  constructor(nodes: readonly LocalNode[], terminal: Terminal, reporting: Reporting, access: ConnectOptions) {
+    this.#access = access;
     this.#nodes = nodes;
     this.#terminal = terminal;
     this.#reporting = reporting;
@@ -178,7 +182,10 @@ class LocalCluster {
   async #leader(): Promise<string> {
     const deadline = Date.now() + READY_MS_MAX;
     while (Date.now() < deadline && !this.#stopping) {
-      const answers = await probe(this.#nodes.map(({ client }) => client));
+      const answers = await probe(
+        this.#nodes.map(({ client }) => client),
+        this.#access,
+      );
       for (const { leader } of answers.values()) if (leader !== null) return leader;
       await setTimeout(PROBE_EVERY_MS);
     }

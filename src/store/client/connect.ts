@@ -40,20 +40,15 @@ export function connect(endpoints: string | readonly string[], options: ConnectO
 }
 
 /** Reaches the members at these endpoints by the native protocol if they speak it, and else over gRPC. */
-export function connectNatively(
-  endpoints: string | readonly string[],
-  { timeoutMs = TIMEOUT_MS, discover = true }: ConnectOptions,
-): NativeBackend {
+export function connectNatively(endpoints: string | readonly string[], options: ConnectOptions): NativeBackend {
+  const { timeoutMs = TIMEOUT_MS, discover = true } = options;
   const addresses = toEndpoints(endpoints).map(formatEndpoint);
-  return new NativeBackend(
-    { addresses, discover },
-    connectBackend(addresses, positive(timeoutMs, 'timeoutMs')),
-    timeoutMs,
-  );
+  return new NativeBackend({ addresses, discover }, connectBackend(addresses, options), timeoutMs);
 }
 
 /** Reaches the members at these addresses, over etcd's gRPC. */
-export function connectBackend(addresses: readonly string[], timeoutMs: number): RemoteBackend {
+export function connectBackend(addresses: readonly string[], options: ConnectOptions): RemoteBackend {
+  const timeoutMs = positive(options.timeoutMs ?? TIMEOUT_MS, 'timeoutMs');
   return new RemoteBackend(addresses, (address) => new GrpcEndpoint(address), timeoutMs, localClock);
 }
 

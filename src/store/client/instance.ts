@@ -3,6 +3,7 @@ import type { Member } from '../server/api.ts';
 import { type EtcdDoor, etcdDoor, serveNobody } from '../server/etcd.ts';
 import { type MemberOptions, startMember } from '../server/member.ts';
 import { localClock } from './clock.ts';
+import type { ConnectOptions } from './connect.ts';
 import { MemberError } from './errors.ts';
 import { join } from './join.ts';
 import { Members } from './members.ts';
@@ -15,6 +16,8 @@ export interface InstanceOptions {
   readonly cluster: ReadonlyMap<string, Endpoint>;
   /** Says where this one listens, if that is not its address in the cluster. */
   readonly listen: Endpoint;
+  /** The other instances are asked with these options. */
+  readonly access: ConnectOptions;
   /** Is told why it takes long. */
   readonly onWaiting: (why: string) => void;
   readonly onFailed: (error: Error) => void;
@@ -98,7 +101,7 @@ async function findPlace(options: InstanceOptions, here: Endpoint, others: Other
       if (through.length > 0) {
         try {
           const keep = { directory, name, peer: here, replaces: null, isReserved: false, onLost: () => {} };
-          const { clusterId: joins, ...joined } = await join({ ...keep, through });
+          const { clusterId: joins, ...joined } = await join({ ...keep, through, access: options.access });
           return { ...joined, joins };
         } catch (error) {
           waiting.for(`the cluster can't take it in now: ${error instanceof Error ? error.message : error}`);
@@ -164,9 +167,10 @@ type Found = readonly [name: string, cluster: bigint | null];
 class Others implements AsyncDisposable {
   readonly #each: ReadonlyMap<string, Members>;
 
-  constructor({ name, cluster }: InstanceOptions) {
+  constructor({ name, cluster, access }: InstanceOptions) {
+    const options = { ...access, timeoutMs: ASK_MS_MAX };
     const others = [...cluster].filter(([other]) => other !== name);
-    this.#each = new Map(others.map(([other, at]) => [other, new Members([formatEndpoint(at)], ASK_MS_MAX)]));
+    this.#each = new Map(others.map(([other, at]) => [other, new Members([formatEndpoint(at)], options)]));
   }
 
   clusters(): Promise<Found[]> {

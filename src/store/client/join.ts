@@ -2,12 +2,15 @@ import { ownerOf } from '../../runtimes/host/directory.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../runtimes/host/endpoint.ts';
 import type { MemberListResponse } from '../api/cluster_pb.ts';
 import { localClock } from './clock.ts';
+import type { ConnectOptions } from './connect.ts';
 import { isCalled, Members } from './members.ts';
 import { describeMember, RejectedError } from './remote.ts';
 
 export interface JoinOptions {
   /** Members serve clients there. */
   readonly through: readonly string[];
+  /** They are asked with these options. */
+  readonly access: ConnectOptions;
   readonly directory: string;
   /** Empty for one that the cluster gives. If it is, or was, another member's, a number is added. */
   readonly name: string;
@@ -31,7 +34,7 @@ export interface Joined {
 export async function join(options: JoinOptions): Promise<Joined> {
   const { through, directory, peer } = options;
   const owner = await ownerOf(directory);
-  await using members = new Members(through);
+  await using members = new Members(through, options.access);
   try {
     const known = await listenersOf(members, through);
     const own = owner?.node ?? (await placeFor(options, members, known));

@@ -7,17 +7,15 @@ import {
   MemberListRequest,
   type MemberListResponse,
 } from '../api/cluster_pb.ts';
-import { connectBackend } from './connect.ts';
+import { type ConnectOptions, connectBackend } from './connect.ts';
 import { RejectedError, type RemoteBackend } from './remote.ts';
-
-const TIMEOUT_MS = 7_000;
 
 /** Asks a cluster about its members, and to change them. */
 export class Members implements AsyncDisposable {
   readonly #backend: RemoteBackend;
 
-  constructor(endpoints: readonly string[], timeoutMs: number = TIMEOUT_MS) {
-    this.#backend = connectBackend(endpoints, timeoutMs);
+  constructor(endpoints: readonly string[], options: ConnectOptions = {}) {
+    this.#backend = connectBackend(endpoints, options);
   }
 
   list(): Promise<MemberListResponse> {

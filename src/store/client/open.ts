@@ -2,13 +2,13 @@ import { ownerOf } from '../../runtimes/host/directory.ts';
 import { formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import { BackedStore } from './backed-store.ts';
 import { describe } from './bytes.ts';
-import { connect, toEndpoint } from './connect.ts';
+import { type ConnectOptions, connect, toEndpoint } from './connect.ts';
 import { EmbeddedBackend } from './embedded.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { CallOptions, Store } from './store.ts';
 import { ThreadedBackend } from './threaded.ts';
 
-export interface OpenOptions extends CallOptions {
+export interface OpenOptions extends CallOptions, Omit<ConnectOptions, 'timeoutMs' | 'discover'> {
   /** The name of the store's one member, fixed when the directory is made. Default `a`, as of `coterie serve`. With a cluster: which of its members this instance is. */
   readonly name?: string | undefined;
   /**
@@ -47,7 +47,7 @@ const MEMORY = ':memory:';
  * ```
  */
 export async function open(directory: string, options: OpenOptions = {}): Promise<Store> {
-  const { name = 'a', cluster, listen, signal } = options;
+  const { name = 'a', cluster, listen, signal, ...access } = options;
   if (typeof directory !== 'string' || directory === '') {
     throw new InvalidArgumentError(`a store is opened by the path of its directory: got ${describe(directory)}`);
   }
@@ -59,7 +59,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   const own = options.name === undefined ? undefined : members.get(options.name);
   if (own === undefined) {
     const owner = await ownerOf(directory);
-    if (owner === null) return connect([...members.values()].map(formatEndpoint));
+    if (owner === null) return connect([...members.values()].map(formatEndpoint), access);
     const which = options.name === undefined ? 'it has no name' : `the cluster names ${[...members.keys()].join(', ')}`;
     const remedy = `name the member that it is, or give a client another directory`;
     throw new InvalidArgumentError(`"${directory}" has a member's data, and ${which}: ${remedy}`);
@@ -67,6 +67,6 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   if (directory === MEMORY) {
     throw new InvalidArgumentError('a member of a cluster keeps what it has promised: give it a directory');
   }
-  const place = { directory, name, cluster: members, listen: listen === undefined ? own : toEndpoint(listen) };
+  const place = { directory, name, access, cluster: members, listen: listen === undefined ? own : toEndpoint(listen) };
   return new BackedStore(await ThreadedBackend.start(place, signal));
 }
