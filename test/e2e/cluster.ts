@@ -26,6 +26,8 @@ export class TestNode {
   /** It serves request-reply here. */
   readonly calls: Endpoint;
   readonly directory: string;
+  /** It starts as this program, which may be of another version. */
+  program: string = MAIN;
   readonly #flags: readonly string[];
   #child: ChildProcess | null = null;
   #exited: Promise<number | null> = Promise.resolve(null);
@@ -69,7 +71,7 @@ export class TestNode {
   /** Resolves when the member serves clients; rejects with what it complained of, if it ends before. */
   async start(): Promise<void> {
     assert(this.#child === null, `${this.name} does not run yet`);
-    const child = fork(MAIN, this.#flags, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
+    const child = fork(this.program, this.#flags, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
     this.#child = child;
     this.#complaints = '';
     alive.add(child);
@@ -129,7 +131,7 @@ export class TestCluster {
   }
 
   /** Starts a cluster, and waits for a leader. */
-  static async start(count = 3, more: readonly string[] = []): Promise<TestCluster> {
+  static async start(count = 3, more: readonly string[] = [], program: string = MAIN): Promise<TestCluster> {
     const directory = await mkdtemp(join(tmpdir(), 'coterie-e2e-'));
     const ports = await freePorts(3 * count);
     const places = Array.from({ length: count }, (_, index) => ({
@@ -144,6 +146,7 @@ export class TestCluster {
       const flags = count === 1 ? [] : ['--peer', `127.0.0.1:${peerPort}`, '--cluster', links.clusterAsSeenBy(name)];
       return new TestNode(place, join(directory, name), [...flags, ...more]);
     });
+    for (const node of nodes) node.program = program;
     const cluster = new TestCluster(nodes, directory, links);
     try {
       await cluster.startAll();

@@ -54,7 +54,7 @@ export class Load {
 
   /** Every acknowledged write is there, none was executed twice, and nothing is there that nobody wrote. */
   async verify(endpoints: readonly string[]): Promise<void> {
-    await using store = connect(endpoints);
+    await using store = connect(endpoints, { discover: false });
     const versions = new Map<string, number>();
     for await (const { keyText, version } of store.range({ prefix: `${this.prefix}w` }, { keysOnly: true })) {
       versions.set(keyText, version);

@@ -7,6 +7,7 @@ export { batchOf, commandsOf } from './batch.ts';
 export { Log, NO_SLOT, type Slot, slotAfter, type Vote } from './log.ts';
 export {
   changed,
+  everyone,
   isMember,
   isSound,
   type Membership,

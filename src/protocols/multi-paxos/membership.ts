@@ -19,6 +19,8 @@ export interface Membership {
   readonly joining: ReadonlyMap<NodeId, NodeId | null>;
   /** They are told so when they come back. */
   readonly removed: readonly NodeId[];
+  /** Every member reads values of this format, by the count of whoever runs them. It only goes up. */
+  readonly format?: number;
 }
 
 /** Other members and clients find a node here; null and empty while that is unknown. */
@@ -38,6 +40,8 @@ export type MembershipChange =
   | { readonly type: 'join'; readonly node: NodeId; readonly to: NodeAddresses; readonly replaces: NodeId | null }
   | { readonly type: 'promote'; readonly node: NodeId }
   | { readonly type: 'remove'; readonly node: NodeId }
+  /** This node has found that all members read the format. */
+  | { readonly type: 'upgrade'; readonly node: NodeId; readonly format: number }
   | { readonly type: 'move'; readonly node: NodeId; readonly to: NodeAddresses };
 
 /** Makes the membership with which a cluster begins. */
@@ -53,7 +57,7 @@ export function membershipOf(
 export function aloneIn(before: Membership, node: NodeId, cluster: string): Membership {
   const addresses = new Map([...before.addresses].filter(([one]) => one === node));
   const others = everyone(before).filter((one) => one !== node);
-  return { ...membershipOf([node], null, addresses), cluster, removed: [...before.removed, ...others] };
+  return { ...before, ...membershipOf([node], null, addresses), cluster, removed: [...before.removed, ...others] };
 }
 
 export function quorumSizes({ voters, quorums }: Membership): QuorumSizes {
@@ -134,6 +138,8 @@ export function changed(membership: Membership, change: MembershipChange): Membe
         removed: [...membership.removed, node],
       });
     }
+    case 'upgrade':
+      return change.format > (membership.format ?? 0) ? { ...membership, format: change.format } : membership;
     case 'move': {
       if (!isMember(membership, node)) return `${node} is not a member`;
       const known = addresses.get(node);

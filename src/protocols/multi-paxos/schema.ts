@@ -93,12 +93,14 @@ const membership = shape<Membership>({
   addresses: map(text, addresses),
   joining: map(text, maybe(text)),
   removed: list(text),
+  format: optional(count),
 });
 const change = union<MembershipChange>({
   addLearner: { node: text, to: optional(addresses) },
   join: { node: text, to: addresses, replaces: maybe(text) },
   promote: { node: text },
   remove: { node: text },
+  upgrade: { node: text, format: count },
   move: { node: text, to: addresses },
 });
 const command = union<Command>({

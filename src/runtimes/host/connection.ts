@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { NodeId } from '../../kernel/address.ts';
 import { PREFACE } from './channel.ts';
+import { FORMAT, FORMAT_BEFORE } from './format.ts';
 import { type Frame, FrameReader, frameOf, sealFrame } from './frame.ts';
 import {
   type ClusterNames,
@@ -61,6 +62,8 @@ const PING = sealFrame([frameOf(new Uint8Array(0))]);
 
 /** Greets a peer over TCP, then carries frames; joins all that is sent within a tick into one write. */
 export class Connection {
+  /** The peer reads messages up to this format. */
+  format: number = FORMAT_BEFORE;
   readonly #socket: Socket;
   readonly #options: ConnectionOptions;
   readonly #reader = new FrameReader();
@@ -195,6 +198,7 @@ export class Connection {
       return;
     }
     this.#peer = greeting.from;
+    this.format = greeting.format ?? FORMAT_BEFORE;
     knownPeers?.met(greeting.from, greeting.lineage);
     if (dialled === null) this.#greet(greeting.from);
     this.#options.onReady(this, greeting.from);
@@ -203,7 +207,7 @@ export class Connection {
   #greet(to: NodeId): void {
     const { node, names, lineage, knownPeers } = this.#options;
     const met = knownPeers?.sightingOf(to) ?? null;
-    this.#write({ type: 'hello', protocol: PROTOCOL, ...names, from: node, to, lineage, met });
+    this.#write({ type: 'hello', protocol: PROTOCOL, format: FORMAT, ...names, from: node, to, lineage, met });
   }
 
   #write(greeting: Greeting): void {

@@ -2,6 +2,7 @@ import { access, constants, readdir, readFile, rm, writeFile } from 'node:fs/pro
 import { join, resolve } from 'node:path';
 import type { NodeId } from '../../kernel/address.ts';
 import { isMissing, localDisk, makeDirectory, replaceDurably } from './disk.ts';
+import { FORMAT, FORMAT_BEFORE } from './format.ts';
 import { isLineage, type Lineage, NO_LINEAGE, withAnotherLife } from './lineage.ts';
 import { DirectoryLock } from './lock.ts';
 
@@ -31,11 +32,10 @@ type Asked = Omit<Identity, 'clusterId'> & Partial<Identity>;
 
 /** The directory says this of itself. */
 interface Card extends Identity {
+  readonly format: number;
   readonly lineage: Lineage;
 }
 
-/** In format 3 the cluster has an id, and log and storage hold it; in 4, a life says how far the log had come; in 5, the store's rows come last. */
-const FORMAT = 5;
 const IDENTITY_FILE = 'identity.json';
 /** Takes the room that a start needs, so that a node can start, and say what it has, when the disk is full. */
 const RESERVE_FILE = 'reserve';
@@ -102,6 +102,11 @@ export class DataDirectory {
     await this.#write({ ...this.#card, clusterId });
   }
 
+  /** The data may hold what the last release can't read, so that it refuses them from now on. */
+  async upgrade(): Promise<void> {
+    if (this.#card.format < FORMAT) await this.#write({ ...this.#card, format: FORMAT });
+  }
+
   async #write(card: Card): Promise<void> {
     await writeCard(this.path, card);
     this.#card = card;
@@ -151,7 +156,7 @@ async function cardFor(path: string, asked: Asked): Promise<Card> {
   const found = await readCard(path);
   if (found === null) {
     await mustBeEmpty(path);
-    const card = { clusterId: '', ...asked, lineage: NO_LINEAGE };
+    const card = { clusterId: '', ...asked, format: FORMAT, lineage: NO_LINEAGE };
     await writeCard(path, card);
     return card;
   }
@@ -184,14 +189,16 @@ async function readCard(path: string): Promise<Card | null> {
     throw error;
   }
   const found = parse(text);
-  if (found?.['format'] === FORMAT) {
+  const format = found?.['format'];
+  const isKnown = format === FORMAT || format === FORMAT_BEFORE;
+  if (found !== null && isKnown) {
     const { node, cluster, clusterId, lineage } = found;
     if (typeof node === 'string' && typeof cluster === 'string' && typeof clusterId === 'string' && isLineage(lineage))
-      return { node, cluster, clusterId, lineage };
+      return { format, node, cluster, clusterId, lineage };
   }
   const message =
-    typeof found?.['format'] === 'number' && found['format'] !== FORMAT
-      ? describeOtherVersion(path, { ...found, format: found['format'] })
+    typeof format === 'number' && !isKnown
+      ? describeOtherVersion(path, { ...found, format })
       : `cannot tell whose data is in "${path}": ${file} is damaged. Restore that file from a backup`;
   throw new DirectoryError('directoryFormat', message);
 }
@@ -214,9 +221,9 @@ function describeOtherVersion(
   return `${what}. To carry the keys over, start that version with ${serve}, ${carried}`;
 }
 
-function writeCard(path: string, { node, cluster, clusterId, lineage }: Card): Promise<void> {
+function writeCard(path: string, { format, node, cluster, clusterId, lineage }: Card): Promise<void> {
   const { starts, lives } = lineage;
-  const card = { format: FORMAT, node, cluster, clusterId, lineage: { starts, lives } };
+  const card = { format, node, cluster, clusterId, lineage: { starts, lives } };
   return replaceDurably(join(path, IDENTITY_FILE), `${JSON.stringify(card, null, 2)}\n`);
 }
 

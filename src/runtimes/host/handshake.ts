@@ -24,6 +24,8 @@ export type Greeting = ClusterNames &
     | {
         readonly type: 'hello';
         readonly protocol: number;
+        /** The sender reads data and messages up to this format. */
+        readonly format?: number;
         readonly from: NodeId;
         readonly to: NodeId;
         readonly lineage: Lineage;
@@ -57,10 +59,9 @@ export function encodeGreeting(greeting: Greeting): Uint8Array {
 export function decodeGreeting(payload: Uint8Array): Greeting {
   const value = decode(payload);
   if (typeof value !== 'object' || value === null) throw new Error('the peer does not greet as a node does');
-  const { type, protocol, cluster, clusterId, from, to, lineage, met, reason, verdict, door } = { ...value } as Record<
-    string,
-    unknown
-  >;
+  const { type, protocol, format, cluster, clusterId, from, to, lineage, met, reason, verdict, door } = {
+    ...value,
+  } as Record<string, unknown>;
   const names = { cluster: String(cluster), clusterId: String(clusterId) };
   if (type === 'refused') {
     const final = verdict === 'removed' || verdict === 'lostData' ? verdict : null;
@@ -70,6 +71,7 @@ export function decodeGreeting(payload: Uint8Array): Greeting {
   return {
     type,
     protocol,
+    ...(typeof format === 'number' && { format }),
     ...names,
     from: String(from),
     to: String(to),

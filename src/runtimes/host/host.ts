@@ -270,6 +270,21 @@ export class Host {
       .catch((error) => this.#fail(new Error(`cannot note the id of the cluster: ${String(error)}`, { cause: error })));
   }
 
+  /** Says up to which format a peer reads; 0 while it is not connected. */
+  formatOf(node: NodeId): number {
+    return this.#transport.formatOf(node);
+  }
+
+  /** The cluster has taken on this version's format: earlier versions are refused as peers, and refuse these data. */
+  upgrade(): void {
+    this.#transport.upgrade();
+    this.#identified = this.#identified
+      .then(() => this.#kept?.directory.upgrade())
+      .catch((error) =>
+        this.#fail(new Error(`cannot note the format of the data: ${String(error)}`, { cause: error })),
+      );
+  }
+
   /** Gives the room that is free within the files of the storages back to the disk. Flushes wait meanwhile. */
   reclaim(): Promise<void> {
     return this.#storage.reclaim();

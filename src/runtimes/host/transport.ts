@@ -3,6 +3,7 @@ import { type Address, type NodeId, nodeOf, processOf } from '../../kernel/addre
 import type { Message } from '../../kernel/process.ts';
 import { Connection, type Refusal } from './connection.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
+import { FORMAT } from './format.ts';
 import { CorruptFrameError, type Frame } from './frame.ts';
 import type { ClusterNames } from './handshake.ts';
 import type { KnownPeers } from './known-peers.ts';
@@ -72,6 +73,12 @@ export class MessageTooLargeError extends Error {
   }
 }
 
+function outdated(node: NodeId): Error {
+  return new Error(
+    `node "${node}" runs an earlier version than the cluster has been upgraded to: start it with this one`,
+  );
+}
+
 const FRAME_BYTES_MAX_DEFAULT = 64 * 1024 * 1024;
 const QUEUE_BYTES_MAX_DEFAULT = 64 * 1024 * 1024;
 const RETRY_MS_MIN = 50;
@@ -115,6 +122,7 @@ export class Transport {
   readonly #checks: NodeJS.Timeout;
   #server: Server | null = null;
   #isClosed = false;
+  #isUpgraded = false;
   #lastRefusal = '';
   // A message to several peers is encoded once.
   #lastMessage: Message | null = null;
@@ -171,6 +179,18 @@ export class Transport {
 
   isConnected(node: NodeId): boolean {
     return (this.#peers.get(node)?.connection ?? null) !== null;
+  }
+
+  formatOf(node: NodeId): number {
+    return this.#peers.get(node)?.connection?.format ?? 0;
+  }
+
+  /** Talks to none from now on who could not read all that this version says. */
+  upgrade(): void {
+    this.#isUpgraded = true;
+    for (const { node, connection } of this.#peers.values()) {
+      if (connection !== null && connection.format < FORMAT) connection.close(outdated(node));
+    }
   }
 
   /**
@@ -280,6 +300,7 @@ export class Transport {
   }
 
   #onReady(connection: Connection, node: NodeId): void {
+    if (this.#isUpgraded && connection.format < FORMAT) return connection.close(outdated(node));
     this.#accepted.delete(connection);
     const peer = this.#peers.get(node) ?? this.#meet(node);
     const before = peer.connection;

@@ -1,10 +1,9 @@
 /**
  * Every version of every key is one row of the storage: a `KeyValue`, under the revision that wrote it and its place
  * within that transaction; a deletion's has version 0. So rows lie in the order of their writing, appending is cheap, and
- * keys are short however long the user's are. No other prefix comes behind: LMDB fills its pages where keys are added at the
- * end, and else leaves them half empty.
+ * keys are short however long the user's are.
  */
-export const ROWS = 'z';
+export const ROWS = 'k';
 
 const ROWS_CODE = ROWS.charCodeAt(0);
 

@@ -8,13 +8,16 @@ import { identity } from './header.ts';
 import { Failure } from './status.ts';
 import { type FrontDoor, registerUnary } from './unary.ts';
 
+/** Operators ask for these; a cluster upgrades by itself. */
+type Change = Exclude<MembershipChange, { type: 'upgrade' }>;
+
 const NOT_FOUND = new Failure(status.NOT_FOUND, 'etcdserver: member not found');
 const BAD_URLS = new Failure(status.INVALID_ARGUMENT, 'etcdserver: given member URLs are invalid');
 const URLS_TAKEN = new Failure(status.FAILED_PRECONDITION, 'etcdserver: Peer URLs already exists');
 const NO_LEARNER = new Failure(status.FAILED_PRECONDITION, 'etcdserver: can only promote a learner member');
 
 /** etcd's texts for what can't be done now. */
-const REFUSED: { readonly [Type in MembershipChange['type']]: string } = {
+const REFUSED: { readonly [Type in Change['type']]: string } = {
   addLearner: 'unhealthy cluster',
   join: 'unhealthy cluster',
   remove: 're-configuration failed due to not enough started members',
@@ -26,7 +29,7 @@ const REFUSED: { readonly [Type in MembershipChange['type']]: string } = {
 export function serveCluster(door: FrontDoor): void {
   const { member } = door;
   const find = (id: bigint): MemberDescription | undefined => member.status().members.find((one) => one.id === id);
-  const change = async (what: MembershipChange): Promise<MemberListResponse | Failure> => {
+  const change = async (what: Change): Promise<MemberListResponse | Failure> => {
     const refused = await member.changeMembers(what);
     if (refused === null) return listResponse(member.status());
     const text = `etcdserver: ${REFUSED[what.type]}`;

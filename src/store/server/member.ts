@@ -34,6 +34,7 @@ import {
   type Room,
   type Timing,
 } from '../../protocols/index.ts';
+import { FORMAT } from '../../runtimes/host/format.ts';
 import {
   type ClusterNames,
   describeCluster,
@@ -69,6 +70,7 @@ import { describeEvent } from './describe-event.ts';
 import { DiskRoom } from './disk-room.ts';
 import { type Answer, Operator } from './operator.ts';
 import { Turns } from './turns.ts';
+import { assertKnownToAll, isUpgraded, upgradeWhenAllCan } from './upgrade.ts';
 
 const TIMEOUT_DEFAULT_MS = 5_000;
 const OPERATOR = 'operator';
@@ -217,7 +219,7 @@ function definitionOf(
 ): NodeDefinition {
   const to = { peer: peerAddress ?? cluster?.get(name) ?? listen ?? null, client };
   const addresses = new Map(voters.map((node) => [node, { peer: cluster?.get(node) ?? null, client: '' }]));
-  const initial = hasBegun ? null : membershipOf(voters, null, addresses.set(name, to));
+  const initial = hasBegun ? null : { ...membershipOf(voters, null, addresses.set(name, to)), format: FORMAT };
   const store = storeNode({ initial, timing, forceNewCluster, leavesLongAnswers: true });
   const operator = new Operator(address(name, REPLICA), { type: 'move', node: name, to });
   return (boot: Boot): ReadonlyMap<string, AnyProcess> =>
@@ -236,6 +238,7 @@ class RunningMember implements Member {
   /** The others are here, or were: who has left may still have to hear of it. */
   readonly #peers = new Map<NodeId, readonly Endpoint[]>();
   readonly #room: DiskRoom | null;
+  readonly #stopUpgrade: () => void;
   #nextChange = 1;
   readonly #turns: Turns;
   readonly #watchTurns: Turns = new Turns();
@@ -255,6 +258,9 @@ class RunningMember implements Member {
     this.#operator = operator;
     this.#fail = fail;
     this.#failure = failure;
+    this.#stopUpgrade = upgradeWhenAllCan(host, this.#replica(), (change) =>
+      host.deliver(REPLICA, { type: 'changeMembership', client: address(this.name, REPLICA), id: 0, change }),
+    );
     this.#turns = new Turns({ bytesMax: ANSWER_BYTES_MAX, patienceMs: ROOM_PATIENCE_MS });
     const { directory, onLog = () => undefined } = options;
     const tell = (room: Room): void => host.deliver(REPLICA, room);
@@ -311,6 +317,7 @@ class RunningMember implements Member {
     const { membership } = this.#replica().learner;
     const { cluster, addresses, removed } = membership;
     if (cluster !== '') this.#host.identify(cluster);
+    if (cluster !== '' && isUpgraded(membership)) this.#host.upgrade();
     for (const [node, { peer }] of addresses) if (peer !== null) this.#peers.set(node, [peer]);
     for (const [node, peer] of this.#options.cluster ?? []) {
       const [known] = this.#peers.get(node) ?? [];
@@ -349,6 +356,7 @@ class RunningMember implements Member {
     signal?.throwIfAborted();
     const message = messageOf(request, { ...options, isLong: this.#machine().isLongToRead(request) });
     if (message.type === 'refused') return message;
+    if (message.type === 'call') assertKnownToAll(request, this.#replica().learner.membership);
     const answer = await this.#send(message, timeoutMs, signal);
     return this.#finish(request, answer, { ...options, timeoutMs, ...(signal === undefined ? {} : { signal }) });
   }
@@ -431,13 +439,16 @@ class RunningMember implements Member {
     return this.#finish(request, { type: 'unfinished', outcome }, options);
   }
 
-  admit(listener: GuestListener): Guest {
+  admit(listener: GuestListener): Guest | null {
+    const { learner } = this.#replica();
+    if (!isUpgraded(learner.membership)) return null;
     const name = randomBytes(6).toString('base64url'); // an answer may come for a guest of an earlier life
     const from = address(this.name, name);
     this.#guests.set(name, listener);
     return {
       address: from,
-      send: (message) => this.#host.deliver(REPLICA, message, from),
+      // A member of the last release may have been the one to begin the cluster since.
+      send: (message) => isUpgraded(learner.membership) && this.#host.deliver(REPLICA, message, from),
       isLongToRead: (request) => this.#machine().isLongToRead(request),
       leave: () => this.#guests.delete(name),
     };
@@ -557,6 +568,7 @@ class RunningMember implements Member {
 
   /** A leader hands over first, so that the others need not wait for its lease to run out. */
   async #close(): Promise<void> {
+    this.#stopUpgrade();
     this.#room?.close();
     await this.handOver();
     await this.#settle();

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdtemp, readFile, rm, symlink } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { connect } from '../../src/store/client/index.ts';
+import { MAIN, TestCluster, type TestNode } from './cluster.ts';
+import { Load } from './load.ts';
+import { until } from './until.ts';
+
+/** A member that stops after so much has it in its storage, and no longer in its log. */
+const LARGE = new Uint8Array(300_000).fill(7);
+
+async function formatOf({ directory }: TestNode): Promise<number> {
+  return JSON.parse(await readFile(join(directory, 'identity.json'), 'utf8')).format;
+}
+
+test('a cluster of the last release is upgraded under load, member by member, and may go back until the last one', async (t) => {
+  const release = await mkdtemp(join(tmpdir(), 'coterie-release-'));
+  t.after(() => rm(release, { recursive: true }));
+  execFileSync('tar', ['-xzf', join(import.meta.dirname, 'last-release.tgz'), '-C', release]);
+  await symlink(join(import.meta.dirname, '../../node_modules'), join(release, 'node_modules'));
+  const before = join(release, 'src/cli/main.ts');
+  const cluster = await TestCluster.start(3, [], before);
+  t.after(() => cluster.close());
+  const [a, b, c] = [cluster.node('a'), cluster.node('b'), cluster.node('c')];
+  const formatBefore = await formatOf(a);
+  await using store = connect(cluster.endpoints, { timeoutMs: 60_000 });
+  const lease = await store.lease(3_600, { keepAlive: false });
+  await a.stop();
+  const { revision } = await store.put('kept', LARGE, { lease });
+  await store.put('kept', 'later', { lease });
+  await store.compact(revision);
+  for (const step of ['stop', 'start'] as const) await Promise.all([b[step](), c[step]()]);
+
+  const load = new Load(cluster.endpoints, 4);
+  t.after(() => load.stop());
+  const restart = async (node: TestNode, program: string, how: 'stop' | 'kill' = 'stop'): Promise<void> => {
+    await node[how]();
+    node.program = program;
+    await node.start();
+    await cluster.leader();
+    await load.progress(20);
+  };
+  await restart(a, MAIN); // it lacks what the others have in their storage alone
+  await restart(b, MAIN, 'kill');
+  await restart(a, before);
+  await restart(c, MAIN);
+  assert.deepEqual(await Promise.all(cluster.nodes.map(formatOf)), Array(3).fill(formatBefore));
+  await restart(a, MAIN);
+  for (const node of cluster.nodes) {
+    await until(
+      async () => (await formatOf(node)) > formatBefore || undefined,
+      () => `${node.name} keeps the old format`,
+    );
+  }
+  await load.stop();
+
+  for (const { client } of cluster.nodes) {
+    await load.verify([client]);
+    await using own = connect(client, { discover: false });
+    assert.deepEqual((await own.get('kept', { revision }))?.value, LARGE);
+  }
+  await lease[Symbol.asyncDispose]();
+  assert.equal(await store.get('kept'), null);
+  await assert.rejects(restart(a, before), /a later version of coterie wrote/);
+});
