@@ -8,7 +8,7 @@ import { openUdpLink } from '../runtimes/host/udp-link.ts';
  * Takes a port and gives it back.
  * @throws ListenError  if it can't be had
  */
-export async function checkPort(at: Endpoint, who: 'clients' | 'peers' | 'request-reply'): Promise<void> {
+export async function checkPort(at: Endpoint, who: 'clients' | 'peers' | 'metrics' | 'request-reply'): Promise<void> {
   const [take, kind] = who === 'request-reply' ? [takeUdp, 'UDP '] : [takeTcp, ''];
   await take(at).catch((error: unknown) => {
     const cause = error instanceof ListenError ? error.cause : error;

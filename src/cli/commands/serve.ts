@@ -51,6 +51,7 @@ export const serve: Command = {
     data: { value: 'DIR', help: 'where it keeps its data; made if it is not there (default ./coterie-data/NAME)' },
     client: { value: 'HOST:PORT', help: `where it serves clients (default ${DEFAULT_ENDPOINT})` },
     peer: { value: 'HOST:PORT', help: 'where it listens for other members (default: as in --cluster, or as before)' },
+    metrics: { value: 'HOST:PORT', help: 'serve /metrics and the probes there too, without TLS, and nothing else' },
     ...SERVE_FLAGS,
     ...ADVERTISE_FLAG,
     cluster: { value: 'NAME=HOST:PORT,…', help: 'the first members, this one too (default: a store of one)' },
@@ -80,9 +81,11 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
     if (process.version.startsWith('v24.')) setFlagsFromString(MEMORY_FLAG);
     // Loaded only here, so that the other commands need no storage engine.
     const { startMember } = await import('../../store/server/index.ts');
-    const { serveEtcd } = await import('../../store/server/etcd.ts');
+    const { serveEtcd, serveMetrics } = await import('../../store/server/etcd.ts');
     const interrupted = terminal.interrupted();
     await checkPorts(options.listen, client, requestReply);
+    const metrics = given.has('metrics') ? parseHostPort(given.text('metrics') ?? '', '--metrics') : null;
+    if (metrics !== null) await checkPort(metrics, 'metrics');
     const failed = Promise.withResolvers<Error>();
     const journal = new Journal((line) => terminal.warn(`${options.name}: ${line}`));
     const onLog = (line: string): void => journal.note(line);
@@ -91,6 +94,7 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
     const open: Closeable[] = [member];
     try {
       open.unshift(await serveEtcd({ member, ...client }));
+      if (metrics !== null) open.unshift(await serveMetrics(member, metrics));
       if (requestReply !== null) {
         const { serveRequestReply } = await import('../../store/server/request-reply.ts');
         const { directory } = options;

@@ -56,8 +56,8 @@ const SILENCE_MS_MAX = 10_000;
 const PING_AFTER_MS = 2_000;
 /** Frames from this size on are not copied together with others, and let all smaller ones go first. */
 const LARGE_BYTES_MIN = 65_536;
-/** HTTP/2 (RFC 9113, 3.4) and a channel begin so. As a frame's length either would be above half a gigabyte. */
-const CLIENTS = ['PRI ', PREFACE.toString('latin1', 0, 4)];
+/** HTTP/2 (RFC 9113, 3.4), HTTP/1 and a channel begin so. As a frame's length each would be above half a gigabyte. */
+const CLIENTS = ['PRI ', 'GET ', 'HEAD', 'POST', PREFACE.toString('latin1', 0, 4)];
 const PING = sealFrame([frameOf(new Uint8Array(0))]);
 
 /** Greets a peer over TCP, then carries frames; joins all that is sent within a tick into one write. */

@@ -11,9 +11,11 @@ import { serveCluster } from './cluster.ts';
 import { serveCoordination } from './coordination.ts';
 import { GrpcServer } from './grpc.ts';
 import { HealthService } from './health.ts';
+import { HttpServer, isHttp1, type Site } from './http.ts';
 import { serveKeepAlive } from './keep-alive.ts';
 import { serveKv } from './kv.ts';
 import { serveMaintenance } from './maintenance.ts';
+import { publicSite } from './monitoring/site.ts';
 import { NativeDoor } from './native.ts';
 import { serveRangeStream } from './range-stream.ts';
 import { Failure } from './status.ts';
@@ -63,8 +65,9 @@ export function etcdDoor(member: Member): EtcdDoor {
   refuseOthers(door);
   const health = new HealthService(door);
   const native = new NativeDoor(door);
+  const serveHttp = withSite(door.server, publicSite(member));
   const serve = (socket: Socket, first: Buffer): void =>
-    first[0] === PREFACE[0] ? native.serve(socket) : door.server.serve(socket);
+    first[0] === PREFACE[0] ? native.serve(socket) : serveHttp(socket, first);
   return doorOf(door, serve, () => {
     native.close();
     health.close();
@@ -84,11 +87,14 @@ function emptyDoor(): EtcdDoor {
       call.end();
     }),
   );
-  return doorOf(
-    { server, open: new Set() },
-    (socket) => server.serve(socket),
-    () => {},
-  );
+  return doorOf({ server, open: new Set() }, withSite(server, publicSite(null)), () => {});
+}
+
+/** Serves gRPC and a site, over the version of HTTP that a connection begins with. */
+function withSite(server: GrpcServer, site: Site): (socket: Socket, first: Buffer) => void {
+  const http = new HttpServer(site);
+  server.http = http;
+  return (socket, first) => (isHttp1(first) ? http.serve(socket) : server.serve(socket));
 }
 
 /** @param serve  is given each connection when its first bytes have come, which are still to be read from it */
@@ -147,6 +153,21 @@ export function serveEtcd({ member, ...at }: EtcdServerOptions): Promise<EtcdSer
  */
 export function serveNobody(at: Endpoint): Promise<EtcdServer> {
   return listen(emptyDoor(), at);
+}
+
+/**
+ * Serves probes and metrics alone, in plain HTTP/1, for those who have no certificate.
+ * @throws ListenError
+ */
+export function serveMetrics(member: Member, at: Endpoint): Promise<EtcdServer> {
+  const http = new HttpServer(publicSite(member));
+  const noCalls = { server: new GrpcServer(), open: new Set<never>() };
+  const door = doorOf(
+    noCalls,
+    (socket) => http.serve(socket),
+    () => {},
+  );
+  return listen(door, at);
 }
 
 async function listen(door: EtcdDoor, { host, port }: Endpoint): Promise<EtcdServer> {

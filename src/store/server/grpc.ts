@@ -3,6 +3,7 @@ import { gunzipSync, inflateSync } from 'node:zlib';
 import { countRefusal } from '../../runtimes/host/refusals.ts';
 import { WRAP_BYTES } from '../api/codec.ts';
 import { status } from '../api/status-codes.ts';
+import type { HttpServer } from './http.ts';
 import { type Account, Accounts } from './http2/accounts.ts';
 import { Connection } from './http2/connection.ts';
 import { encodeHeaders, type Headers } from './http2/headers.ts';
@@ -60,6 +61,8 @@ export interface GrpcLimits {
  * stays the client's.
  */
 export class GrpcServer {
+  /** Takes the requests that are no calls. */
+  http: HttpServer | null = null;
   readonly #methods = new Map<string, Method>();
   readonly #accounts: Accounts;
   readonly #connectionsMax: number;
@@ -80,7 +83,11 @@ export class GrpcServer {
       countRefusal('grpc', 'tooManyConnections');
       return void socket.destroy();
     }
-    const connection = new Connection(socket, (stream, headers) => this.#accept(stream, headers, account));
+    const connection = new Connection(socket, (stream, headers) => {
+      if (this.http === null || headers.get('content-type')?.startsWith('application/grpc'))
+        this.#accept(stream, headers, account);
+      else void this.http.serveStream(stream, headers, account, socket);
+    });
     const account = this.#accounts.open(connection);
     socket.once('close', () => all.delete(account));
   }

@@ -15,7 +15,7 @@ import { type FrontDoor, registerUnary } from './unary.ts';
  * The version of etcd's API that is served: clients parse it as a semantic version, and some ask for features by it.
  * Our own is in the header `coterie-version` of a Status response.
  */
-const ETCD_API_VERSION = '3.4.0';
+export const ETCD_API_VERSION = '3.4.0';
 
 const ALARMS_ARE_OURS = new Failure(
   grpcStatus.UNIMPLEMENTED,
@@ -86,7 +86,7 @@ function statusResponse(status: MemberStatus): StatusResponse {
   });
 }
 
-function packageVersion(): string {
+export function packageVersion(): string {
   const text = readFileSync(new URL('../../../package.json', import.meta.url), 'utf8');
   const { version }: { readonly version: string } = JSON.parse(text);
   return version;

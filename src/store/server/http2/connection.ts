@@ -68,7 +68,7 @@ const CREDIT_PER_DATA = 4;
 /** A window that lets less of an answer through is waste. */
 const DRIBBLE_BYTES = 128;
 /** After so many frames everybody else has a turn, heartbeats first of all: Node would read 2 MiB of a socket in one. */
-const FRAMES_PER_TURN = 512;
+export const FRAMES_PER_TURN = 512;
 /** The greeting, a frame, or a block of headers may take so long to arrive. */
 const ARRIVAL_SECONDS_MAX = 30;
 /** A whole answer waits so long for its caller to take more of it. */
@@ -448,7 +448,8 @@ export class Connection implements Carrier {
   /** Ends a stream of which all data are sent, if it is to end. A caller that has not said everything need not go on. */
   #finish(stream: Stream): void {
     if (stream.trailers === null) return;
-    this.writeHeaders(stream.id, stream.trailers, true);
+    if (stream.trailers.length === 0) this.#write(frameHead(DATA, END_STREAM, stream.id, 0));
+    else this.writeHeaders(stream.id, stream.trailers, true);
     if (!stream.isHeard) this.#write(numberFrame(RST_STREAM, stream.id, NO_ERROR));
     this.#forget(stream);
   }

@@ -77,7 +77,7 @@ export class Stream {
     this.#connection.send(this);
   }
 
-  /** Ends the stream, with last headers, behind all that was written. */
+  /** Ends the stream, with last headers if there are any, behind all that was written. */
   end(trailers: Buffer): void {
     if (!this.isOpen) return;
     this.trailers = trailers;

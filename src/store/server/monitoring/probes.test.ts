@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { after, test } from 'node:test';
+import { serveEtcd, serveMetrics, serveNobody } from '../etcd.ts';
+import { FakeMember } from '../fake-member.fixture.ts';
+
+const at = { host: '127.0.0.1', port: 0 };
+const member = new FakeMember();
+const door = await serveEtcd({ member, ...at });
+after(() => door.close());
+
+async function get(path: string, { address } = door): Promise<string> {
+  const response = await fetch(`http://${address}${path}`);
+  return `${response.status} ${await response.text()}`;
+}
+
+test("a member that is well answers probes in etcd's words", async () => {
+  assert.equal(await get('/health'), '200 {"health":"true","reason":""}');
+  assert.equal(await get('/readyz'), '200 ok\n');
+  assert.equal(await get('/livez?verbose'), '200 [+]serializable_read ok\nok\n');
+  assert.equal(await get('/readyz/non_learner?verbose'), '200 [+]non_learner ok\nok\n');
+  assert.match(await get('/version'), /^200 {"etcdserver":"3\.\d+\.0","etcdcluster":"3\.\d+\.0","coterie":"\d/);
+  for (const path of ['/readyz/constructor', '/v2/keys', '//'])
+    assert.equal(await get(path), '404 404 page not found\n');
+  assert.equal((await fetch(`http://${door.address}/health`, { method: 'POST' })).status, 405);
+});
+
+test('without a leader a member is alive and not ready, and a full one is ready and not healthy', async () => {
+  member.standing = { leader: null };
+  assert.equal(await get('/livez'), '200 ok\n');
+  assert.match(await get('/readyz'), /^503 .*\[-\]linearizable_read failed: etcdserver: no leader\n/s);
+  assert.equal(await get('/readyz?exclude=linearizable_read'), '200 ok\n');
+  assert.equal(await get('/health'), '503 {"health":"false","reason":"RAFT NO LEADER"}');
+  assert.match(await get('/health?serializable=true'), /^200/);
+  member.standing = { isFull: true };
+  assert.equal(await get('/health'), '503 {"health":"false","reason":"ALARM NOSPACE"}');
+  assert.match(await get('/health?exclude=NOSPACE'), /^200/);
+  assert.equal(await get('/readyz'), '200 ok\n');
+  member.standing = {};
+  member.instead = () => Promise.reject(new Error('stopped'));
+  assert.match(await get('/livez'), /^503/);
+  member.instead = null;
+});
+
+test('an instance that looks for its cluster is alive and not ready', async (t) => {
+  const nobody = await serveNobody(at);
+  t.after(() => nobody.close());
+  assert.equal(await get('/livez', nobody), '200 ok\n');
+  assert.match(await get('/readyz', nobody), /^503/);
+});
+
+test('HTTP/2 gets the same answers', async () => {
+  const session = connectHttp2(`http://${door.address}`);
+  assert.equal(await text(session.request({ ':path': '/livez' })), 'ok\n');
+  assert.equal(await text(session.request({ ':path': '/livez', ':method': 'HEAD' })), '');
+  session.close();
+});
+
+test('the port for metrics answers probes, and neither shows the page nor speaks gRPC', async (t) => {
+  const plain = await serveMetrics(member, at);
+  t.after(() => plain.close());
+  assert.equal(await get('/readyz', plain), '200 ok\n');
+  assert.match(await get('/', plain), /^404/);
+  const socket = connect(plain.port, at.host).resume();
+  socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+  await once(socket, 'close');
+  assert.equal(socket.bytesRead, 0);
+});

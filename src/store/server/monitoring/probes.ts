@@ -1,0 +1,76 @@
+import { EVERYTHING, range } from '../../machine/requests.ts';
+import type { Member } from '../api.ts';
+import type { HttpResponse } from '../http.ts';
+import { ETCD_API_VERSION, packageVersion } from '../maintenance.ts';
+
+/** Says what is wrong; null if nothing is. There is no member while an instance still looks for its cluster. */
+type Check = (member: Member | null) => Promise<string | null> | string | null;
+
+const READ_MS_MAX = 2_000;
+const NO_LEADER = 'etcdserver: no leader';
+const JSON_TYPE = { 'content-type': 'application/json' };
+
+const PROBES = new Map<string, Readonly<Record<string, Check>>>([
+  ['livez', { serializable_read: isAlive }],
+  [
+    'readyz',
+    {
+      serializable_read: (member) => read(member, true),
+      linearizable_read: (member) => read(member, false),
+      non_learner: (member) => {
+        const learns = member?.status().members.some(({ name, learner }) => learner && name === member.name);
+        return learns ? 'not supported for learner' : null;
+      },
+    },
+  ],
+]);
+
+/** Answers `/livez`, `/readyz`, `/health` and `/version` in etcd's words, and null to all else. */
+export async function probe(member: Member | null, { pathname, searchParams }: URL): Promise<HttpResponse | null> {
+  if (pathname === '/version') return version();
+  if (pathname === '/health') return health(member, searchParams);
+  const [, name = '', only] = /^\/(\w+)(?:\/(\w+))?$/.exec(pathname) ?? [];
+  const checks = Object.entries(PROBES.get(name) ?? {}).filter(([check]) => check === (only ?? check));
+  if (checks.length === 0) return null;
+  const wanted = checks.filter(([check]) => !searchParams.has('exclude', check));
+  const found = await Promise.all(wanted.map(async ([check, run]) => ({ check, wrong: await run(member) })));
+  const lines = found.map(({ check, wrong }) =>
+    wrong === null ? `[+]${check} ok\n` : `[-]${check} failed: ${wrong}\n`,
+  );
+  if (found.some(({ wrong }) => wrong !== null)) return { status: 503, body: `${lines.join('')}\n` };
+  return { status: 200, body: `${searchParams.has('verbose') ? lines.join('') : ''}ok\n` };
+}
+
+function version(): HttpResponse {
+  const versions = { etcdserver: ETCD_API_VERSION, etcdcluster: ETCD_API_VERSION, coterie: packageVersion() };
+  return { status: 200, body: JSON.stringify(versions), headers: JSON_TYPE };
+}
+
+async function health(member: Member | null, query: URLSearchParams): Promise<HttpResponse> {
+  const reason = await illness(member, query);
+  const body = JSON.stringify({ health: String(reason === ''), reason });
+  return { status: reason === '' ? 200 : 503, body, headers: JSON_TYPE };
+}
+
+async function illness(member: Member | null, query: URLSearchParams): Promise<string> {
+  if (member?.status().isFull && !query.has('exclude', 'NOSPACE')) return 'ALARM NOSPACE';
+  const wrong = await (query.has('serializable', 'true') ? isAlive(member) : read(member, false));
+  if (wrong === null) return '';
+  return wrong === NO_LEADER ? 'RAFT NO LEADER' : `RANGE ERROR:${wrong}`;
+}
+
+/** Whoever fails this is restarted, which would not help one that waits for its data. */
+function isAlive(member: Member | null): Promise<string | null> | null {
+  return member === null ? null : read(member, true);
+}
+
+/** A refusal, as for want of a permission, is an answer too. */
+async function read(member: Member | null, stale: boolean): Promise<string | null> {
+  if (member === null || (!stale && member.status().leader === null)) return NO_LEADER;
+  try {
+    await member.call(range(EVERYTHING.key, { stale, keysOnly: true }), { timeoutMs: READ_MS_MAX });
+    return null;
+  } catch {
+    return 'etcdserver: request timed out';
+  }
+}
