@@ -16,6 +16,7 @@ const BUDGET_MS = 8;
 const PAGE = `<!doctype html>
 <link rel="stylesheet" href="/colours.css">
 <canvas style="display: block; height: 600px; width: 1400px"></canvas>
+<p style="font: 13px system-ui">The studio's first screen has had the browser load its <b>fonts</b> before a run opens.</p>
 <script type="module">
 import { address, Process } from '/src/kernel/index.js';
 import { Simulation } from '/src/runtimes/sim/index.js';

@@ -47,7 +47,7 @@ export function chartOf(timeline: Timeline, order: Order): Chart {
     const end = flights.endedIn[flight] ?? -1;
     if (end >= 0) flightOf[end] = flight;
   }
-  const places = order === 'time' ? timeline.atMs : Float64Array.from({ length: count }, (_, row) => row + 1);
+  const places = order === 'time' ? timeline.atMs : timeline.atMs.map((_, row) => row + 1);
   const found = { rows: rowsOf(timeline), outages: outagesOf(timeline), isolations: isolationsOf(timeline) };
   return { timeline, order, places, ...found, beginsIn, endsIn, earliest, latest, flightOf, rank: ranksOf(timeline) };
 }

@@ -35,7 +35,7 @@ export function drawWork(
     work[lane * columns + column] = (work[lane * columns + column] ?? 0) + 1;
   }
   const usual = (last - first) / work.length;
-  const shades = Uint8Array.from(work, (count) => (count === 0 ? 0 : depthOf(count, usual) + 1));
+  const shades = new Uint8Array(work.map((count) => (count === 0 ? 0 : depthOf(count, usual) + 1)));
   const inks = DEPTHS.map((depth) => faded(ink, depth));
   return { type: 'cells', shades, inks, left, column: COLUMN, rows };
 }

@@ -151,7 +151,17 @@ function drawMargin(chart: Chart, frame: Frame, { watched = [] }: Remarks, { hei
   });
   const fields = watched.map(({ name }, index): Shape => {
     const y = frame.watchedY[index] ?? 0;
-    return { type: 'text', ink: theme.quiet, text: name, x: frame.left - 14, y, size: 11, align: 'right' };
+    // A name that is too long for the margin stands above its line.
+    const x = Math.max(frame.left - 14, widthOf(name, 11) + 4);
+    return {
+      type: 'text',
+      ink: theme.quiet,
+      text: name,
+      x,
+      y: x > frame.left - 6 ? y - WATCHED / 2 - 4 : y,
+      size: 11,
+      align: 'right',
+    };
   });
   const ground: Shape = { type: 'rectangles', ink: theme.paper, at: [0, 0, frame.left - 6, height] };
   if (frame.stripTop === null) return [ground, ...names, ...fields];

@@ -7,6 +7,8 @@ import { faded, type Shape } from './shapes.ts';
 import { inkOf } from './theme.ts';
 
 const RADIUS = 5;
+/** More steps than these are plain dots: nobody reads so many signs, and each takes several circles to paint. */
+const SIGNS_MAX = 300;
 /** The opacity depends on the relation to the current step. */
 const OPACITY = [0.35, 0.75, 1];
 
@@ -48,7 +50,8 @@ export function drawSteps(
 ): readonly Shape[] {
   const { places, rank, timeline } = chart;
   const { kind, type } = timeline;
-  const isClose = (last - first) / timeline.nodes.length > (frame.right - frame.left) / (2.5 * RADIUS);
+  const isClose =
+    last - first > SIGNS_MAX || (last - first) / timeline.nodes.length > (frame.right - frame.left) / (2.5 * RADIUS);
   const radius = isClose ? 2.2 : RADIUS;
   const layer = new Batches();
   const above = new Batches();

@@ -6,6 +6,7 @@ import {
   moved,
   type Remarks,
   revealing,
+  STRIP,
   type View,
   type Window,
   wholeOf,
@@ -182,7 +183,18 @@ export class Diagram {
     }
     canvas.setTransform(density, 0, 0, density, 0, 0);
     canvas.clearRect(0, 0, view.width, view.height);
-    canvas.drawImage(this.#groundOf(this.#chart, view, width, height), 0, 0, view.width, view.height);
+    const ground = this.#groundOf(this.#chart, view, width, height);
+    canvas.drawImage(
+      ground,
+      0,
+      height - STRIP * density,
+      width,
+      STRIP * density,
+      0,
+      view.height - STRIP,
+      view.width,
+      STRIP,
+    );
     paint(canvas, draw(this.#chart, this.#remarks, this.#relations, view));
   }
 

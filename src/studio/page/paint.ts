@@ -82,7 +82,8 @@ function paintCells(canvas: Canvas, { shades, inks, left, column, rows }: Cells)
   for (const [index, ink] of inks.entries()) bytes.setUint32(4 * (index + 1), Number.parseInt(ink.slice(1), 16));
   const colours = new Uint32Array(bytes.buffer);
   const image = new ImageData(columns, rows.length);
-  new Uint32Array(image.data.buffer).set(Uint32Array.from(shades, (shade) => colours[shade] ?? 0));
+  const points = new Uint32Array(image.data.buffer);
+  for (let at = 0; at < points.length; at += 1) points[at] = colours[shades[at] ?? 0] ?? 0;
   const picture = new OffscreenCanvas(columns, rows.length);
   picture.getContext('2d')?.putImageData(image, 0, 0);
   canvas.imageSmoothingEnabled = false;
