@@ -1,55 +1,72 @@
-import type { KeyValue, Store, StoreStatus } from '../../store/client/index.ts';
+import { resolve } from 'node:path';
+import type { Backend, StoreStatus } from '../../store/client/backend.ts';
+import { type ConnectOptions, connectNatively } from '../../store/client/connect.ts';
+import { copyStore } from '../../store/client/copy.ts';
+import { EmbeddedBackend } from '../../store/client/embedded.ts';
 import { type Command, UsageError } from '../command.ts';
+import { diagnose } from '../diagnosis.ts';
 import { answer } from '../json.ts';
-import { connectOptionsOf, ENDPOINT_FLAGS, useStore, withStore } from '../store-access.ts';
-
-const WRITES_AT_ONCE = 64;
+import { withLoneMember } from '../lone-member.ts';
+import { connectOptionsOf, ENDPOINT_FLAGS, endpointsOf } from '../store-access.ts';
 
 export const copy: Command = {
   name: 'copy',
-  summary: 'Copy every key of another store, or of an etcd, into this one',
+  summary: 'Copy all keys and leases between a directory, a cluster and an etcd',
   arguments: ['FROM'],
+  more: 'TO',
   flags: ENDPOINT_FLAGS,
   notes: `
-FROM is where the other one serves clients, HOST:PORT,…. Copies what each key holds now, without history and leases; keys
-that are only here stay. Interrupted, it can be run again. Example, with the store of 'serve --client 127.0.0.1:2399':
+FROM and TO are each where a cluster or an etcd serves clients, HOST:PORT,…, or the directory of a store that nobody has open;
+TO's is made if it is not there. Without TO it is the store of --endpoints. Copies the keys as they are at one moment, and the
+leases under their ids, each with its full time; neither history, revisions nor users. Keys that only TO has stay. Interrupted,
+it can be run again. Example:
 
-  $0 copy 127.0.0.1:2399
+  $0 copy 127.0.0.1:2379 ./copied
 `,
   async run(given, terminal) {
-    const from = given.at(0).split(',');
-    const copied = await withStore(given, terminal, (to) =>
-      useStore(from, connectOptionsOf(given, terminal.env), async (source) => {
-        if (await isSameStore(source, to)) {
-          const what = `FROM, ${from.join()}, is of the store that the keys are to be copied into`;
-          throw new UsageError(`${what}: name that one with --endpoints`);
-        }
-        return copyAll(source, to);
+    const from = given.at(0);
+    const [named, ...others] = given.from(1);
+    if (others.length > 0) throw new UsageError('copy takes FROM and TO: put commas between the members of a cluster');
+    const to = named ?? endpointsOf(given, terminal.env).join();
+    const remedy = named === undefined ? 'name that one with --endpoints' : 'name another as TO';
+    const same = new UsageError(`FROM, ${from}, is of the store that the keys are to be copied into: ${remedy}`);
+    if (resolve(from) === resolve(to)) throw same;
+    const access = connectOptionsOf(given, terminal.env);
+    const done = await withSide(from, { access, mayBeNew: false }, (source, one) =>
+      withSide(to, { access, mayBeNew: true }, (target, other) => {
+        if (isSameStore(one, other)) throw same;
+        return copyStore(source, target);
       }),
     );
-    return answer(given, terminal, { copied }, `copied ${copied} ${copied === 1 ? 'key' : 'keys'}\n`);
+    const leases = done.leases === 0 ? '' : ` and ${counted(done.leases, 'lease')}`;
+    return answer(given, terminal, done, `copied ${counted(done.copied, 'key')}${leases}\n`);
   },
 };
 
-/** Two clusters of etcd may have one id, if they began with the same names: where their members are tells them apart. */
-async function isSameStore(one: Store, other: Store): Promise<boolean> {
-  const [a, b] = await Promise.all([one.status(), other.status()]);
-  const addresses = ({ members }: StoreStatus): string => members.map(({ clientAddress }) => clientAddress).join();
-  return a.clusterId === b.clusterId && addresses(a) === addresses(b);
+async function withSide<T>(
+  typed: string,
+  { access, mayBeNew }: { readonly access: ConnectOptions; readonly mayBeNew: boolean },
+  use: (store: Backend, status: StoreStatus) => Promise<T>,
+): Promise<T> {
+  const isServer = /^https?:\/\/|^[^/\\]*:\d/.test(typed);
+  if (!isServer) return withLoneMember(typed, { mayBeNew }, (one) => use(new EmbeddedBackend(one), one.status()));
+  const store = connectNatively(typed, access);
+  try {
+    const status = await store.status(undefined).catch(async (error) => {
+      throw await diagnose(error, typed.split(','), access);
+    });
+    return await use(store, status);
+  } finally {
+    await store.close();
+  }
 }
 
-async function copyAll(from: Store, to: Store): Promise<number> {
-  let copied = 0;
-  let read: KeyValue[] = [];
-  const write = async (): Promise<void> => {
-    await Promise.all(read.map(({ key, value }) => to.put(key, value)));
-    copied += read.length;
-    read = [];
-  };
-  for await (const kv of from.range({ prefix: '' })) {
-    read.push(kv);
-    if (read.length === WRITES_AT_ONCE) await write();
-  }
-  await write();
-  return copied;
+/** Two clusters of etcd may have one id, if they began with the same names: where their members are tells them apart. */
+function isSameStore(one: StoreStatus, other: StoreStatus): boolean {
+  const addresses = ({ members }: StoreStatus): string => members.map(({ clientAddress }) => clientAddress).join();
+  return one.clusterId !== 0n && one.clusterId === other.clusterId && addresses(one) === addresses(other);
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

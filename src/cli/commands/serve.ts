@@ -29,6 +29,7 @@ import {
 import { shellWord } from '../shell-word.ts';
 import { connectOptionsOf, DEFAULT_ENDPOINT } from '../store-access.ts';
 import type { Terminal } from '../terminal.ts';
+import { UPKEEP_FLAGS, upkeepOf } from '../upkeep-flags.ts';
 
 /**
  * Large values lie outside of V8's heap. Node 24 counts them apart from it, and collects the whole heap for every 64 MB of them;
@@ -56,6 +57,7 @@ export const serve: Command = {
     ...ADVERTISE_FLAG,
     cluster: { value: 'NAME=HOST:PORT,…', help: 'the first members, this one too (default: a store of one)' },
     join: { value: 'HOST:PORT', help: 'become a member of the cluster whose member serves clients there' },
+    ...UPKEEP_FLAGS,
     record: { help: 'record what it is given, to repeat it step by step after an incident (see below)' },
     'record-to': { value: 'DIR', help: 'with --record: where (default: recording, below its data)' },
     'record-bytes': { value: 'BYTES', help: 'with --record: how much it keeps at most, the newest (default 256MiB)' },
@@ -77,6 +79,7 @@ With --record it can be said afterwards what happened, also after a crash: '$0 r
 A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > FILE'.
 `,
   async run(given, terminal) {
+    const upkeep = upkeepOf(given);
     const { options, client, requestReply } = await optionsOf(given, connectOptionsOf(given, terminal.env));
     if (process.version.startsWith('v24.')) setFlagsFromString(MEMORY_FLAG);
     // Loaded only here, so that the other commands need no storage engine.
@@ -90,7 +93,7 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
     const journal = new Journal((line) => terminal.warn(`${options.name}: ${line}`));
     const onLog = (line: string): void => journal.note(line);
     const recording = recordingOf(given, options.directory);
-    const member = await startMember({ ...options, ...recording, onLog, onFailed: failed.resolve });
+    const member = await startMember({ ...options, ...recording, ...upkeep, onLog, onFailed: failed.resolve });
     const open: Closeable[] = [member];
     try {
       open.unshift(await serveEtcd({ member, ...client }));

@@ -22,6 +22,7 @@ import { ADVERTISE_FLAG, advertisedHost, callFlags, requestReplyOf, SERVE_FLAGS 
 import { shellWord } from '../shell-word.ts';
 import { connectOptionsOf } from '../store-access.ts';
 import type { Terminal } from '../terminal.ts';
+import { UPKEEP_FLAGS, upkeepOf } from '../upkeep-flags.ts';
 
 const READY_MS_MAX = 30_000;
 const PROBE_EVERY_MS = 50;
@@ -37,6 +38,7 @@ export const up: Command = {
     'client-port': { value: 'PORT', help: 'where the first serves clients (default 2379)' },
     ...SERVE_FLAGS,
     ...ADVERTISE_FLAG,
+    ...UPKEEP_FLAGS,
   },
   notes: `
 More than half of the members must run: 3 survive the failure of one, 5 of two, 1 and 2 of none.
@@ -75,7 +77,8 @@ function checkHighest(count: number, first: number, firstNeeded: number, flag: s
 /** Reads the options of members, so that wrong ones are refused here, and passes them on as they were typed. */
 async function servingOf(given: Arguments): Promise<LocalServing> {
   const read = await requestReplyOf(given, LOCAL_HOST, advertisedHost(given));
-  const flags = Object.keys({ ...SERVE_FLAGS, ...ADVERTISE_FLAG }).flatMap((flag) => {
+  upkeepOf(given);
+  const flags = Object.keys({ ...SERVE_FLAGS, ...UPKEEP_FLAGS, ...ADVERTISE_FLAG }).flatMap((flag) => {
     const value = flag === 'request-reply' ? undefined : given.text(flag);
     return value === undefined ? [] : [`--${flag}`, value];
   });

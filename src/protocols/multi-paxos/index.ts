@@ -4,6 +4,7 @@
  */
 export { type Ballot, compareBallots, formatBallot, NO_BALLOT } from './ballot.ts';
 export { batchOf, commandsOf } from './batch.ts';
+export { foundOn } from './learner.ts';
 export { Log, NO_SLOT, type Slot, slotAfter, type Vote } from './log.ts';
 export {
   changed,

@@ -304,6 +304,14 @@ export class Learner extends Role {
 
 type Applied = [chosen: Slot, timeMs: number, membership: Membership, ballot: Ballot];
 
+/**
+ * Has a new cluster begin with the machine's state that a storage holds. It counts as the state after the first slot, which no
+ * log has: so whoever joins is sent all of it.
+ */
+export function foundOn(storage: Storage, membership: Membership, timeMs: number): void {
+  storage.set(APPLIED_ROW, encode([slotAfter(NO_SLOT), timeMs, membership, NO_BALLOT] satisfies Applied));
+}
+
 /** Returns the slot up to which the storage goes that is pinned under a name; null if nothing is. */
 export function pinnedThrough(storage: Storage, name: string): Slot | null {
   const row = storage.pinned(name)?.get(APPLIED_ROW);

@@ -135,6 +135,11 @@ export async function ownerOf(path: string): Promise<Identity | null> {
   }
 }
 
+/** Says whose the data are that were put into a directory, on which no node has started yet. */
+export function claimData(path: string, identity: Identity): Promise<void> {
+  return writeCard(path, { ...identity, format: FORMAT, lineage: NO_LINEAGE });
+}
+
 async function ensureWritable(path: string): Promise<void> {
   try {
     await makeDirectory(path);

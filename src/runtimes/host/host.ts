@@ -247,6 +247,11 @@ export class Host {
     return this.#resident(process).process;
   }
 
+  /** Lets those outside read a flushed state of a process's storage. Neither the process nor a recording knows of it. */
+  pinsOf(process: string): Pick<DurableStorage, 'pin' | 'pinned' | 'unpin'> {
+    return this.#storage.storage(process);
+  }
+
   /** Has the recording begin a file, with the state that the processes have after the next step, or the one under way. */
   record(): void {
     this.#recordsAnew = true;

@@ -12,23 +12,24 @@ import {
 
 export type StoreRequest =
   RangeRequest | PutRequest | DeleteRequest | TxnRequest | CompactRequest | IncrementRequest | LeaseGrantRequest |
-  LeaseRevokeRequest | LeaseKeepAliveRequest | LeaseTimeToLiveRequest | LeasesRequest;
+  LeaseRevokeRequest | LeaseKeepAliveRequest | LeaseTimeToLiveRequest | LeasesRequest | SetAlarmRequest;
 export const StoreRequest: UnionCodec<StoreRequest> = union('StoreRequest', () => ({
   range: [1, RangeRequest], put: [2, PutRequest], delete: [3, DeleteRequest], txn: [4, TxnRequest],
   compact: [5, CompactRequest], increment: [6, IncrementRequest], leaseGrant: [7, LeaseGrantRequest],
   leaseRevoke: [8, LeaseRevokeRequest], leaseKeepAlive: [9, LeaseKeepAliveRequest],
-  leaseTimeToLive: [10, LeaseTimeToLiveRequest], leases: [11, LeasesRequest]
+  leaseTimeToLive: [10, LeaseTimeToLiveRequest], leases: [11, LeasesRequest], setAlarm: [15, SetAlarmRequest]
 }));
 
 export type StoreResponse =
   RangeResponse | PutResponse | DeleteResponse | TxnResponse | CompactResponse | IncrementResponse | StoreRefusal |
-  LeaseGrantResponse | LeaseRevokeResponse | LeaseKeepAliveResponse | LeaseTimeToLiveResponse | LeasesResponse;
+  LeaseGrantResponse | LeaseRevokeResponse | LeaseKeepAliveResponse | LeaseTimeToLiveResponse | LeasesResponse |
+  SetAlarmResponse;
 export const StoreResponse: UnionCodec<StoreResponse> = union('StoreResponse', () => ({
   range: [1, RangeResponse], put: [2, PutResponse], delete: [3, DeleteResponse], txn: [4, TxnResponse],
   compact: [5, CompactResponse], increment: [6, IncrementResponse], refused: [7, StoreRefusal],
   leaseGrant: [8, LeaseGrantResponse], leaseRevoke: [9, LeaseRevokeResponse],
   leaseKeepAlive: [10, LeaseKeepAliveResponse], leaseTimeToLive: [11, LeaseTimeToLiveResponse],
-  leases: [12, LeasesResponse]
+  leases: [12, LeasesResponse], setAlarm: [15, SetAlarmResponse]
 }));
 
 export const StoreErrorCode = [
@@ -63,6 +64,19 @@ export interface IncrementResponse extends ResponseHeader {
 export const IncrementResponse: Codec<IncrementResponse> = message(
   () => ({ type: 'increment', ...read.header(1, ResponseHeader), value: read.int64(2) }),
   (m) => { write.int64(2, m.value); write.header(1, ResponseHeader, m); },
+);
+
+/** Raises a member's alarm NOSPACE, or disarms it. */
+export interface SetAlarmRequest { readonly type: 'setAlarm'; readonly member: bigint; readonly raised: boolean }
+export const SetAlarmRequest: Codec<SetAlarmRequest> = message(
+  () => ({ type: 'setAlarm', member: read.uint64(1), raised: read.bool(2) }),
+  (m) => { write.bool(2, m.raised); write.uint64(1, m.member); },
+);
+
+export interface SetAlarmResponse extends ResponseHeader { readonly type: 'setAlarm' }
+export const SetAlarmResponse: Codec<SetAlarmResponse> = message(
+  () => ({ type: 'setAlarm', ...read.header(1, ResponseHeader) }),
+  (m) => write.header(1, ResponseHeader, m),
 );
 
 /** The store saves how far the removal of compacted history is. */

@@ -2,6 +2,7 @@ import type { StoreRefusal } from '../api/command_pb.ts';
 import type { WatchCreate, WatchResponse } from '../api/watch_pb.ts';
 import { responseOf } from '../machine/watches.ts';
 import type { Member, ResponseTo } from '../server/api.ts';
+import type { History } from '../server/retention.ts';
 import { watchParts } from '../server/watch-parts.ts';
 import type { Backend, EtcdRequest, StoreStatus } from './backend.ts';
 import { type Clock, localClock } from './clock.ts';
@@ -34,7 +35,7 @@ export class EmbeddedBackend implements Backend {
    * Starts the only member of a store: no server, no port.
    * @param directory  null for one that is gone with this process
    */
-  static async start(directory: string | null, name: string): Promise<EmbeddedBackend> {
+  static async start(directory: string | null, name: string, keepHistory?: History): Promise<EmbeddedBackend> {
     // Loaded only here, so that whoever only connects needs no storage engine.
     const { startMember } = await import('../server/index.ts');
     const failure: Failure = { error: null };
@@ -42,7 +43,7 @@ export class EmbeddedBackend implements Backend {
       failure.error = error;
     };
     try {
-      const member = await startMember({ name, directory, cluster: null, keepProcess: false, onFailed });
+      const member = await startMember({ name, directory, cluster: null, keepProcess: false, keepHistory, onFailed });
       return new EmbeddedBackend(member, failure);
     } catch (error) {
       throw openFailure(error);

@@ -1,5 +1,8 @@
 import type { Client, ServiceError } from '@grpc/grpc-js';
-import { type WatchCreate, WatchRequest, type WatchResponse, watchService } from '../api/watch_pb.ts';
+import type { Method } from '../api/codec.ts';
+import { Empty } from '../api/header_pb.ts';
+import { maintenanceService } from '../api/maintenance_pb.ts';
+import { type WatchCreate, type WatchResponse, watchService } from '../api/watch_pb.ts';
 import { toCallFailure } from './call-failure.ts';
 import type { Call, CallOutcome, Endpoint } from './endpoint.ts';
 
@@ -89,16 +92,25 @@ export class GrpcEndpoint implements Endpoint {
     });
   }
 
-  async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
-    const { path, response } = watchService.watch;
+  watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
+    return this.#stream(watchService.watch, request, signal);
+  }
+
+  async *snapshot(signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    for await (const { blob } of this.#stream(maintenanceService.snapshot, Empty.of(), signal)) yield blob;
+  }
+
+  async *#stream<Q, S>(method: Method<Q, S>, request: Q, signal: AbortSignal): AsyncGenerator<S> {
+    const { path, response, streams } = method;
     // A member that is cut off from the others ends such a stream, instead of keeping silent.
     const needsLeader = new grpc.Metadata();
     needsLeader.set('hasleader', 'true');
     const call = this.#client.makeBidiStreamRequest(path, same, response.decode, needsLeader, {});
     const cancel = (): void => call.cancel();
     signal.addEventListener('abort', cancel, { once: true });
-    const { buffer, byteOffset, length } = WatchRequest.encode(request);
+    const { buffer, byteOffset, length } = method.request.encode(request);
     call.write(Buffer.from(buffer, byteOffset, length));
+    if (streams === 'serverStream') call.end();
     try {
       yield* call;
     } finally {

@@ -18,6 +18,7 @@ export interface InstanceOptions {
   readonly listen: Endpoint;
   /** The other instances are asked with these options. */
   readonly access: ConnectOptions;
+  readonly keepHistory?: MemberOptions['keepHistory'];
   /** Is told why it takes long. */
   readonly onWaiting: (why: string) => void;
   readonly onFailed: (error: Error) => void;
@@ -62,6 +63,7 @@ export async function startInstance(options: InstanceOptions): Promise<Instance>
   let door: EtcdDoor | null = null;
   const member = await startMember({
     ...{ ...place, directory, listen, peerAddress: here, clientAddress: formatEndpoint(here), onFailed: fail },
+    keepHistory: options.keepHistory,
     onClient: (socket) => (door === null ? socket.destroy() : door.take(socket)),
   });
   const served = etcdDoor(member);

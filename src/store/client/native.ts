@@ -165,8 +165,8 @@ export class NativeBackend implements Backend {
   }
 
   #overGrpc(request: StoreRequest, signal: AbortSignal | undefined, deadlineMs: number): Promise<StoreResponse> {
-    if (request.type === 'increment')
-      throw new UnavailableError('not executed: only the native protocol has increments');
+    if (request.type === 'increment' || request.type === 'setAlarm')
+      throw new UnavailableError(`not executed: only the native protocol has ${request.type}s`);
     return this.#grpc.call(request, signal, deadlineMs);
   }
 

@@ -5,6 +5,7 @@ import { describe } from './bytes.ts';
 import { type ConnectOptions, connect, toEndpoint } from './connect.ts';
 import { EmbeddedBackend } from './embedded.ts';
 import { InvalidArgumentError } from './errors.ts';
+import { positive } from './operations.ts';
 import type { CallOptions, Store } from './store.ts';
 import { ThreadedBackend } from './threaded.ts';
 
@@ -18,6 +19,8 @@ export interface OpenOptions extends CallOptions, Omit<ConnectOptions, 'timeoutM
   readonly cluster?: Readonly<Record<string, string>> | undefined;
   /** Says where this member listens, if that is not its address in the cluster: `0.0.0.0:2380` behind a proxy, say. */
   readonly listen?: string | undefined;
+  /** Has the store compact by itself all but so much of its history. By default it keeps all until `compact` is called. */
+  readonly keepHistory?: { readonly revisions: number } | { readonly seconds: number } | undefined;
 }
 
 /** Stands for a store that is in memory only. */
@@ -47,13 +50,17 @@ const MEMORY = ':memory:';
  * ```
  */
 export async function open(directory: string, options: OpenOptions = {}): Promise<Store> {
-  const { name = 'a', cluster, listen, signal, ...access } = options;
+  const { name = 'a', cluster, listen, signal, keepHistory, ...access } = options;
   if (typeof directory !== 'string' || directory === '') {
     throw new InvalidArgumentError(`a store is opened by the path of its directory: got ${describe(directory)}`);
   }
+  if (keepHistory !== undefined) {
+    const { revisions, seconds = 0 }: { revisions?: number; seconds?: number } = { ...keepHistory };
+    positive(revisions ?? seconds, 'keepHistory.revisions or keepHistory.seconds');
+  }
   signal?.throwIfAborted();
   if (cluster === undefined) {
-    return new BackedStore(await EmbeddedBackend.start(directory === MEMORY ? null : directory, name));
+    return new BackedStore(await EmbeddedBackend.start(directory === MEMORY ? null : directory, name, keepHistory));
   }
   const members = new Map(Object.entries(cluster).map(([member, at]) => [member, toEndpoint(at)]));
   const own = options.name === undefined ? undefined : members.get(options.name);
@@ -68,5 +75,5 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
     throw new InvalidArgumentError('a member of a cluster keeps what it has promised: give it a directory');
   }
   const place = { directory, name, access, cluster: members, listen: listen === undefined ? own : toEndpoint(listen) };
-  return new BackedStore(await ThreadedBackend.start(place, signal));
+  return new BackedStore(await ThreadedBackend.start({ ...place, keepHistory }, signal));
 }

@@ -225,6 +225,7 @@ function storeStatus(status: StatusResponse, list: MemberListResponse): StoreSta
     ...{ sessions: status.sessions, sessionBytes: status.sessionBytes, answerBytes: status.answerBytes },
     name: members.find(({ id }) => id === memberId)?.name ?? '',
     leader: members.find(({ id }) => id === leaderId)?.name ?? null,
+    quotaBytes: status.storageBytesMax,
     isFull: status.errors.some((error) => error.includes('NOSPACE')),
   };
 }

@@ -1,4 +1,4 @@
-import type { Storage, View } from '../../kernel/storage.ts';
+import type { View } from '../../kernel/storage.ts';
 import { CompactionProgress } from '../api/command_pb.ts';
 import { fromByteString, toByteString } from './byte-string.ts';
 import { rowAfter, rowKey } from './row.ts';
@@ -75,7 +75,7 @@ export class Compaction {
     return { rows, isAll: true };
   }
 
-  reload(storage: Storage): void {
+  reload(storage: View): void {
     const saved = storage.get(SAVED);
     if (saved === undefined) {
       this.revision = -1;

@@ -16,6 +16,7 @@ import type {
 } from '../api/lease_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
 import { WireError } from '../api/wire.ts';
+import { alarmsIn, setAlarm } from './alarms.ts';
 import { Answer } from './answer.ts';
 import { fromByteString, toByteString } from './byte-string.ts';
 import { Compaction, sweptBelow } from './compaction.ts';
@@ -74,6 +75,8 @@ export class StoreMachine implements StateMachine {
   readonly derived: string = INDEX;
   readonly versions: Versions;
   readonly leases: Leases = new Leases();
+  /** These members have raised NOSPACE. */
+  alarms: readonly bigint[] = [];
   private readonly compaction: Compaction = new Compaction();
   private readonly watches: Watches = new Watches();
   /** Each part of a command deletes or compares so many keys, in about two milliseconds. All replicas need the same number. */
@@ -212,6 +215,8 @@ export class StoreMachine implements StateMachine {
     switch (request.type) {
       case 'compact':
         return { type: 'compact', revision };
+      case 'setAlarm':
+        return { type: 'setAlarm', revision };
       case 'increment':
         return { type: 'increment', revision, value: BigInt(high) * HIGH_UNIT + BigInt(low) };
       case 'leaseGrant':
@@ -271,6 +276,7 @@ export class StoreMachine implements StateMachine {
     this.transaction = null;
     this.compaction.reload(this.versions.storage);
     this.leases.reload(this.versions.storage);
+    this.alarms = alarmsIn(this.versions.storage);
     this.versions.revision = Math.max(EMPTY, this.compaction.revision, this.versions.written);
     this.watches.onReload();
     return true;
@@ -338,9 +344,13 @@ export class StoreMachine implements StateMachine {
   private execute(command: Uint8Array, changes: Change[], slot: number): Outcome | StoreRefusal | null {
     const request = decoded(command);
     if (request === null) return refuse('malformedRequest');
+    if (this.alarms.length > 0 && takesRoom(request)) return refuse('noSpace');
     switch (request.type) {
       case 'compact':
         return this.compact(request);
+      case 'setAlarm':
+        this.alarms = setAlarm(request, this.versions.storage);
+        return [this.versions.revision];
       case 'increment':
         return this.increment(request, changes);
       case 'leaseGrant':

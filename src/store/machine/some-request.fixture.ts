@@ -35,7 +35,7 @@ export function someRequest(least = 0): fc.Arbitrary<StoreRequest> {
 }
 
 /** Those that an etcd understands too. */
-export function someEtcdRequest(least = 0): fc.Arbitrary<Exclude<StoreRequest, { type: 'increment' }>> {
+export function someEtcdRequest(least = 0): fc.Arbitrary<Exclude<StoreRequest, { type: 'increment' | 'setAlarm' }>> {
   const near = fc.nat(40).map((above) => least + above);
   const revision = fc.oneof({ weight: 2, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: near });
 

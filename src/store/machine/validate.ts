@@ -74,6 +74,7 @@ export function validate(request: StoreRequest): StoreRefusal | null {
     case 'txn':
       return validateTxn(request, TXN_OPERATIONS_MAX) ?? (writesAKeyTwice(request) ? refuse('duplicateKey') : null);
     case 'compact':
+    case 'setAlarm':
     case 'leaseRevoke':
     case 'leaseKeepAlive':
     case 'leaseTimeToLive':

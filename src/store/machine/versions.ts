@@ -1,6 +1,6 @@
 import { decode } from '../../kernel/data/decode.ts';
 import { encode } from '../../kernel/data/encode.ts';
-import { afterPrefix, DamagedRowError, type Storage } from '../../kernel/storage.ts';
+import { afterPrefix, DamagedRowError, type Storage, type View } from '../../kernel/storage.ts';
 import { KeyValue } from '../api/kv_pb.ts';
 import { NO_BYTES } from '../api/wire.ts';
 import { fromByteString, toByteString } from './byte-string.ts';
@@ -239,7 +239,7 @@ interface Saved {
 }
 
 /** Returns the key of the last row; below all of them if there is none. */
-function lastRow(storage: Storage): string {
+export function lastRow(storage: View): string {
   try {
     for (const [key] of storage.entries(ROWS, afterPrefix(ROWS), 'descending')) return key;
   } catch (error) {

@@ -3,6 +3,7 @@ import type { MembershipChange, Outcome, PaxosMessage } from '../../protocols/in
 import type { StoreRefusal, StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
+import type { Page } from '../machine/portable-state.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
 
 /** A request gets such a response if it is not refused. */
@@ -74,8 +75,22 @@ export interface Member {
   /** Gives the disk back what the store's files have free. Members do so by themselves when it is much. */
   reclaim(): Promise<void>;
 
+  /**
+   * Keeps a state readable that has every write acknowledged so far, by any member.
+   * @throws UnavailableError
+   */
+  pin(): Promise<PinnedState>;
+
   /** Hands over, and stops. */
   close(): Promise<void>;
+}
+
+/** The store's whole state at one moment, until it is disposed of. */
+export interface PinnedState extends Disposable {
+  readonly revision: number;
+  /** The replicated clock was no further. */
+  readonly timeMs: number;
+  readonly pages: AsyncIterable<Page>;
 }
 
 /** A guest is a session client in another process. Replicas answer it through this member, whoever of them leads. */
@@ -114,8 +129,12 @@ export interface MemberStatus {
   readonly revision: number;
   /** Reads below it are refused; -1 before the first compaction. Members do not tell it to clients elsewhere. */
   readonly compactRevision?: number;
-  /** No quorum has room on its disks: writes that take some are refused. */
+  /** No quorum has room on its disks, or an alarm stands: writes that take some are refused. */
   readonly isFull: boolean;
+  /** These members have raised NOSPACE. Members do not tell it to clients elsewhere. */
+  readonly alarms?: readonly bigint[];
+  /** The member raises that alarm when more bytes are in use; 0 if it has no quota. */
+  readonly quotaBytes?: number;
   readonly storageBytes: number;
   readonly storageBytesInUse: number;
   /** The store keeps so many sessions, and what they remember of commands. */

@@ -18,7 +18,7 @@ import {
   RangeRequest,
   TxnRequest,
 } from '../api/kv_pb.ts';
-import { AlarmRequest, HashKVRequest, maintenanceService } from '../api/maintenance_pb.ts';
+import { AlarmRequest, DowngradeRequest, HashKVRequest, maintenanceService } from '../api/maintenance_pb.ts';
 import { refuse } from '../machine/refusal.ts';
 import { isReadOnly, isStale } from '../machine/validate.ts';
 import { UnavailableError, UnknownOutcomeError } from './api.ts';
@@ -310,11 +310,11 @@ test('a method of etcd that is not served is unimplemented, and says what is', a
   const { client } = await start(t);
   const refusal = (path: string) => ({
     code: status.UNIMPLEMENTED,
-    details: `coterie: ${path} is not served; there are KV, Watch, Lease, Lock, Election, Cluster, Maintenance but for Hash, Snapshot and Downgrade, and grpc.health.v1.Health`,
+    details: `coterie: ${path} is not served; there are KV, Watch, Lease, Lock, Election, Cluster, Maintenance but for Downgrade, and grpc.health.v1.Health`,
   });
-  const { hash, snapshot } = maintenanceService;
-  await assert.rejects(client.call(hash, Empty.of()), refusal(hash.path));
-  const { path, response } = snapshot;
+  const { downgrade } = maintenanceService;
+  await assert.rejects(client.call(downgrade, DowngradeRequest.of()), refusal(downgrade.path));
+  const { path, response } = downgrade;
   const stream = client.grpc.makeBidiStreamRequest(path, (bytes: Buffer) => bytes, response.decode);
   const [error] = await once(stream, 'error');
   const { code, details } = error;
@@ -433,8 +433,8 @@ test('an alarm stands while there is no room, in the list and in the status', as
   assert.deepEqual(await alarms(), [{ member: HEADER.memberId, alarm: 'noSpace' }]);
   const { errors } = await client.call(maintenanceService.status, Empty.of());
   assert.deepEqual(errors, [`memberID:${HEADER.memberId} alarm:NOSPACE `]);
-  const disarm = client.call(maintenanceService.alarm, AlarmRequest.of({ action: 'deactivate' }));
-  await assert.rejects(disarm, { code: status.UNIMPLEMENTED });
+  const disarm = client.call(maintenanceService.alarm, AlarmRequest.of({ action: 'deactivate', alarm: 'noSpace' }));
+  await assert.rejects(disarm, { code: status.FAILED_PRECONDITION, details: /the disks are full/ });
 });
 
 test('without authentication there are no roles and no users, and nobody logs in', async (t) => {

@@ -102,6 +102,10 @@ export class FakeMember implements Member {
 
   async handOver(): Promise<void> {}
 
+  pin(): never {
+    throw new Error('it flushes nothing that could be pinned');
+  }
+
   async reclaim(): Promise<void> {}
 
   async close(): Promise<void> {}

@@ -1,13 +1,22 @@
 import { readFileSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
+import { encode } from '../../kernel/index.ts';
 import { RangeRequest, RangeResponse } from '../api/kv_pb.ts';
-import { maintenanceService, StatusResponse } from '../api/maintenance_pb.ts';
+import {
+  type Alarm,
+  type AlarmRequest,
+  maintenanceService,
+  SnapshotPart,
+  StatusResponse,
+} from '../api/maintenance_pb.ts';
 import { status as grpcStatus } from '../api/status-codes.ts';
 import { isRefused } from '../machine/refusal.ts';
-import { EVERYTHING } from '../machine/requests.ts';
-import type { MemberStatus } from './api.ts';
+import { EVERYTHING, range } from '../machine/requests.ts';
+import type { Member, MemberStatus } from './api.ts';
+import { backupOf, CHECKSUM_BYTES } from './backup-file.ts';
 import { identity } from './header.ts';
 import { PageSize, pagesOf } from './pages.ts';
+import { registerServerStream } from './server-stream.ts';
 import { Failure, refusalFailure } from './status.ts';
 import { type FrontDoor, registerUnary } from './unary.ts';
 
@@ -17,9 +26,13 @@ import { type FrontDoor, registerUnary } from './unary.ts';
  */
 export const ETCD_API_VERSION = '3.4.0';
 
-const ALARMS_ARE_OURS = new Failure(
+const DISKS_ARE_FULL = new Failure(
+  grpcStatus.FAILED_PRECONDITION,
+  'coterie: the disks are full: make room there, and this alarm goes by itself',
+);
+const NEVER_CORRUPT = new Failure(
   grpcStatus.UNIMPLEMENTED,
-  'coterie: nobody sets or clears an alarm: NOSPACE is there for as long as the disks are full',
+  'coterie: there is no alarm CORRUPT: each row has a checksum, and a damaged one is fetched from another member',
 );
 
 const NOT_LEADER = new Failure(grpcStatus.FAILED_PRECONDITION, 'etcdserver: not leader');
@@ -29,7 +42,7 @@ const NOT_TAKEN_OVER = new Failure(
   'etcdserver: request timed out, leader transfer took too long',
 );
 
-/** Serves etcd's Maintenance service, but for snapshots. */
+/** Serves etcd's Maintenance service. */
 export function serveMaintenance(door: FrontDoor): void {
   const { member } = door;
   const own = [['coterie-version', packageVersion()]] as const;
@@ -37,11 +50,21 @@ export function serveMaintenance(door: FrontDoor): void {
     caller.sendHeaders(own);
     return statusResponse(member.status());
   });
-  registerUnary(door, maintenanceService.alarm, ({ action }) => {
-    if (action !== 'get') return ALARMS_ARE_OURS;
+  registerUnary(door, maintenanceService.alarm, async (request) => {
+    const alarms = await answerAlarm(member, request);
     const status = member.status();
-    const alarms = status.isFull ? [{ member: status.memberId, alarm: 'noSpace' } as const] : [];
-    return { ...identity(status), revision: status.revision, alarms };
+    return alarms instanceof Failure ? alarms : { ...identity(status), revision: status.revision, alarms };
+  });
+  registerServerStream(door, maintenanceService.snapshot, () => snapshotParts(member));
+  // Unlike HashKV it covers history, leases and users: members agree on it while nothing is written or swept.
+  registerUnary(door, maintenanceService.hash, async (_request, { signal }) => {
+    using state = await member.pin();
+    let hash = 0;
+    for await (const page of state.pages) {
+      signal.throwIfAborted();
+      hash = crc32(encode(page), hash);
+    }
+    return { ...identity(member.status()), revision: state.revision, hash };
   });
   registerUnary(door, maintenanceService.defragment, async () => {
     await member.reclaim();
@@ -72,16 +95,49 @@ export function serveMaintenance(door: FrontDoor): void {
   });
 }
 
+/** Returns the alarms that were asked for, raised or disarmed. */
+async function answerAlarm(member: Member, { action, alarm, member: id }: AlarmRequest): Promise<Alarm[] | Failure> {
+  await member.call(range(EVERYTHING.key)); // this member has then executed what others have answered
+  const status = member.status();
+  if (action === 'get') return alarm === 'corrupt' ? [] : alarmsOf(status);
+  const raised = action === 'activate';
+  if (alarm !== 'noSpace') return raised && alarm === 'corrupt' ? NEVER_CORRUPT : [];
+  const { alarms = [], isFull } = status;
+  if (!raised && !alarms.includes(id)) return isFull && alarms.length === 0 ? DISKS_ARE_FULL : [];
+  const response = await member.call({ type: 'setAlarm', member: id, raised });
+  return isRefused(response) ? refusalFailure(response) : [{ member: id, alarm }];
+}
+
+/** Full disks show as an alarm of the member that is asked. */
+function alarmsOf({ alarms = [], isFull, memberId }: MemberStatus): Alarm[] {
+  return (isFull && alarms.length === 0 ? [memberId] : alarms).map((member) => ({ member, alarm: 'noSpace' }));
+}
+
+/** The size of a backup is not known before its end: what remains is an estimate, and 0 with the checksum alone. */
+async function* snapshotParts(member: Member): AsyncGenerator<Uint8Array> {
+  const status = member.status();
+  const common = { ...identity(status), revision: status.revision, version: ETCD_API_VERSION };
+  let remainingBytes = status.storageBytesInUse;
+  let blob: Uint8Array | undefined;
+  for await (const next of backupOf(member)) {
+    if (blob !== undefined) yield SnapshotPart.encode({ ...common, remainingBytes, blob });
+    remainingBytes = Math.max(CHECKSUM_BYTES, remainingBytes - next.length);
+    blob = next;
+  }
+  if (blob !== undefined) yield SnapshotPart.encode({ ...common, remainingBytes: 0, blob });
+}
+
 function statusResponse(status: MemberStatus): StatusResponse {
   const { revision, storageBytes, storageBytesInUse, leaderId, chosenSlot, appliedSlot, leader, members } = status;
   const errors = leader === null ? ['etcdserver: no leader'] : [];
-  if (status.isFull) errors.push(`memberID:${status.memberId} alarm:NOSPACE `);
+  for (const { member } of alarmsOf(status)) errors.push(`memberID:${member} alarm:NOSPACE `);
   return StatusResponse.of({
     ...identity(status),
     ...{ revision, storageBytes, storageBytesInUse, leaderId, chosenSlot, appliedSlot },
     ...{ sessions: status.sessions, sessionBytes: status.sessionBytes, answerBytes: status.answerBytes },
     version: ETCD_API_VERSION,
     errors,
+    storageBytesMax: status.quotaBytes ?? 0,
     learner: members.some(({ id, learner }) => id === status.memberId && learner),
   });
 }

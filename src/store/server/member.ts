@@ -52,7 +52,7 @@ import { GATEWAY, type GatewayMessage, messageOf, REPLICA, storeNode } from '../
 import type { Slices } from '../machine/past.ts';
 import { refuse, refuseDamaged } from '../machine/refusal.ts';
 import { EVERYTHING, range } from '../machine/requests.ts';
-import { isReadOnly } from '../machine/validate.ts';
+import { isReadOnly, takesRoom } from '../machine/validate.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
 import {
   AnswerGoneError,
@@ -62,6 +62,7 @@ import {
   type Member,
   type MemberDescription,
   type MemberStatus,
+  type PinnedState,
   type ResponseTo,
   UnavailableError,
 } from './api.ts';
@@ -71,6 +72,7 @@ import { DiskRoom } from './disk-room.ts';
 import { type Answer, Operator } from './operator.ts';
 import { Turns } from './turns.ts';
 import { assertKnownToAll, isUpgraded, upgradeWhenAllCan } from './upgrade.ts';
+import { Upkeep, type UpkeepOptions } from './upkeep.ts';
 
 const TIMEOUT_DEFAULT_MS = 5_000;
 const OPERATOR = 'operator';
@@ -90,7 +92,7 @@ const ROOM_PATIENCE_MS = 10_000;
 /** A member that answered it has executed everything that was answered before. */
 const LINEARIZABLE_READ = { type: 'query', query: range(EVERYTHING.key), consistency: 'linearizable' } as const;
 
-export interface MemberOptions {
+export interface MemberOptions extends Omit<UpkeepOptions, 'onLog'> {
   readonly name: NodeId;
   /** It is made if it is not there. Null for a member that keeps all in memory, and is gone with it. */
   readonly directory: string | null;
@@ -238,6 +240,7 @@ class RunningMember implements Member {
   /** The others are here, or were: who has left may still have to hear of it. */
   readonly #peers = new Map<NodeId, readonly Endpoint[]>();
   readonly #room: DiskRoom | null;
+  readonly #upkeep: Upkeep;
   readonly #stopUpgrade: () => void;
   #nextChange = 1;
   readonly #turns: Turns;
@@ -261,6 +264,7 @@ class RunningMember implements Member {
     this.#stopUpgrade = upgradeWhenAllCan(host, this.#replica(), (change) =>
       host.deliver(REPLICA, { type: 'changeMembership', client: address(this.name, REPLICA), id: 0, change }),
     );
+    this.#upkeep = new Upkeep({ member: this, host, replica: this.#replica(), machine: this.#machine() }, options);
     this.#turns = new Turns({ bytesMax: ANSWER_BYTES_MAX, patienceMs: ROOM_PATIENCE_MS });
     const { directory, onLog = () => undefined } = options;
     const tell = (room: Room): void => host.deliver(REPLICA, room);
@@ -352,6 +356,7 @@ class RunningMember implements Member {
       const { encoded: _, ...others } = options;
       return this.call(withLeaseId(request), { ...others, timeoutMs, ...(signal && { signal }) });
     }
+    if (this.#upkeep.needsAlarm && takesRoom(request)) await this.#upkeep.raiseAlarm();
     this.#assertRunning();
     signal?.throwIfAborted();
     const message = messageOf(request, { ...options, isLong: this.#machine().isLongToRead(request) });
@@ -448,10 +453,17 @@ class RunningMember implements Member {
     return {
       address: from,
       // A member of the last release may have been the one to begin the cluster since.
-      send: (message) => isUpgraded(learner.membership) && this.#host.deliver(REPLICA, message, from),
+      send: (message) => isUpgraded(learner.membership) && this.#fromGuest(from, message),
       isLongToRead: (request) => this.#machine().isLongToRead(request),
       leave: () => this.#guests.delete(name),
     };
+  }
+
+  #fromGuest(from: Address, message: PaxosMessage): void {
+    const command = message.type === 'request' && this.#upkeep.needsAlarm ? message.command : null;
+    if (command?.type === 'execute' && this.#machine().takesRoom(command.body))
+      void this.#upkeep.raiseAlarm().then(() => this.#host.deliver(REPLICA, message, from));
+    else this.#host.deliver(REPLICA, message, from);
   }
 
   onGuest(name: string, from: Address, message: PaxosMessage): void {
@@ -511,7 +523,9 @@ class RunningMember implements Member {
       appliedSlot: learner.chosen,
       revision,
       compactRevision,
-      isFull: replica.isFull,
+      isFull: replica.isFull || this.#machine().alarms.length > 0,
+      alarms: this.#machine().alarms,
+      quotaBytes: this.#options.quotaBytes ?? 0,
       // Asked of the disk by those only who want to know: every failed call looks at the status, and health all the time.
       get storageBytes() {
         return directory === null ? bytes : Math.max(bytesBelow(join(directory, 'storage')), bytes);
@@ -542,7 +556,13 @@ class RunningMember implements Member {
 
   reclaim(): Promise<void> {
     this.#assertRunning();
-    return this.#host.reclaim();
+    return this.#upkeep.reclaim();
+  }
+
+  async pin(): Promise<PinnedState> {
+    this.#assertRunning();
+    await this.#send(LINEARIZABLE_READ, TIMEOUT_DEFAULT_MS);
+    return this.#upkeep.pin();
   }
 
   async handOver(heir?: NodeId): Promise<void> {
@@ -570,6 +590,7 @@ class RunningMember implements Member {
   async #close(): Promise<void> {
     this.#stopUpgrade();
     this.#room?.close();
+    this.#upkeep.close();
     await this.handOver();
     await this.#settle();
     await this.#host.close();

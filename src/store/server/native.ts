@@ -108,6 +108,7 @@ class Visit {
   #onExecute(session: number, sequence: number, acknowledged: number, body: Uint8Array): void {
     if (session < SECRET_SESSION_MIN) throw new Error("a client has named the session of a member's gateway");
     const request = StoreRequest.decode(body);
+    if (request.type === 'setAlarm') throw new Error('a client has set an alarm, which is for Maintenance to do');
     if (request.type === 'leaseGrant' && request.id === 0n)
       throw new Error('a client has not drawn the id of its lease');
     const refusal = body.length > REQUEST_BYTES_MAX ? refuse('requestTooLarge') : validate(request);

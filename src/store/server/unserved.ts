@@ -14,8 +14,7 @@ const SERVICES = [
   ...[kvService, leaseService, lockService, electionService],
   ...[clusterService, maintenanceService, authService],
 ];
-const SERVED =
-  'KV, Watch, Lease, Lock, Election, Cluster, Maintenance but for Hash, Snapshot and Downgrade, and grpc.health.v1.Health';
+const SERVED = 'KV, Watch, Lease, Lock, Election, Cluster, Maintenance but for Downgrade, and grpc.health.v1.Health';
 
 /** Tells callers of etcd's other methods which are there. */
 export function refuseOthers({ server }: FrontDoor): void {

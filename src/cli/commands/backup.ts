@@ -1,0 +1,113 @@
+import { mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { downloadBackup } from '../../store/client/maintenance.ts';
+import { type Backup, backupOf, saveBackup, unusable } from '../../store/server/backup-file.ts';
+import type { Arguments } from '../arguments.ts';
+import { type Command, CommandFailure, EXIT, UsageError } from '../command.ts';
+import { diagnose } from '../diagnosis.ts';
+import { answer } from '../json.ts';
+import { withLoneMember } from '../lone-member.ts';
+import { connectOptionsOf, ENDPOINT_FLAGS, endpointsOf } from '../store-access.ts';
+import type { Terminal } from '../terminal.ts';
+import { secondsOf } from '../upkeep-flags.ts';
+
+/** Backups in a directory are named by their time, and so sort by it. No other file is ever removed. */
+const DATED = /^coterie-\d{8}T\d{6}\.\d{3}Z\.backup$/;
+const RETRY_MS = 60_000;
+/** A timer takes no more than 2^31 milliseconds. */
+const EVERY_DAYS_MAX = 24;
+
+export const backup: Command = {
+  name: 'backup',
+  summary: 'Save all that a store holds in a file, while it serves',
+  arguments: ['PATH'],
+  flags: {
+    every: { value: 'TIME', help: 'again and again until it is interrupted, as in 15m or 1h' },
+    keep: { value: 'N', help: 'after each backup, remove all but the newest N in PATH (default: keep all)' },
+    from: { value: 'DIR', help: 'save the store in this directory, which nobody has open, in place of a server' },
+    ...ENDPOINT_FLAGS,
+  },
+  notes: `
+PATH is the file, or a directory in which backups are named by their time; with --every or --keep it is always a directory. A
+backup has every write that was acknowledged before it began, with leases and users; only its owner may read it. With --every,
+a first backup that fails ends the command; a later one is reported, and tried again within a minute. Example:
+
+  $0 backup store.backup
+`,
+  async run(given, terminal) {
+    const every = given.text('every');
+    const everyMs = every === undefined ? null : 1000 * secondsOf(every, '--every');
+    if ((everyMs ?? 0) > EVERY_DAYS_MAX * 86_400_000) throw new UsageError(`--every is ${EVERY_DAYS_MAX}d at most`);
+    const keep = given.number('keep', { min: 1, max: Number.MAX_SAFE_INTEGER });
+    const interrupted = new AbortController();
+    const { signal } = interrupted;
+    void terminal.interrupted().then(() => interrupted.abort(new CommandFailure('interrupted: no backup was saved')));
+    const once = async (): Promise<void> => {
+      const { file, revision, bytes, takenAt } = await take(await fileOf(given), given, terminal, signal);
+      const removed = keep === undefined ? [] : await removeOlder(file, keep);
+      const lines = [
+        `saved revision ${revision} in ${file}, ${bytes} bytes`,
+        ...removed.map((old) => `removed ${old}`),
+      ];
+      await answer(given, terminal, { file, revision, bytes, takenAt, removed }, `${lines.join('\n')}\n`);
+    };
+    await once();
+    if (everyMs === null) return EXIT.ok;
+    await repeat(once, everyMs, signal, (why) => {
+      const message = `no backup was saved, and none removed: ${why}`;
+      terminal.warn(given.has('json') ? JSON.stringify({ code: 'failed', message }) : `coterie: ${message}`);
+    });
+    return EXIT.ok;
+  },
+};
+
+async function repeat(
+  once: () => Promise<void>,
+  everyMs: number,
+  signal: AbortSignal,
+  onFailed: (why: string) => void,
+): Promise<void> {
+  for (let dueMs = performance.now() + everyMs; !signal.aborted; ) {
+    try {
+      await setTimeout(Math.max(0, dueMs - performance.now()), undefined, { signal });
+      dueMs = performance.now() + everyMs;
+      await once();
+    } catch (error) {
+      if (!signal.aborted) onFailed(error instanceof Error ? error.message : String(error));
+      dueMs = Math.min(dueMs, performance.now() + RETRY_MS);
+    }
+  }
+}
+
+async function fileOf(given: Arguments): Promise<string> {
+  const path = given.at(0);
+  const found = await stat(path).catch(() => null);
+  if (!(given.has('every') || given.has('keep') || path.endsWith('/') || found?.isDirectory())) {
+    if (found === null || found.isFile()) return path;
+    throw new UsageError(`"${path}" is a device or a pipe: name a file or a directory`);
+  }
+  await mkdir(path, { recursive: true, mode: 0o700 }).catch((error) => {
+    throw unusable(error, `cannot keep backups in "${path}"`, 'Name a directory that this user may write to');
+  });
+  return join(path, `coterie-${new Date().toISOString().replace(/[-:]/g, '')}.backup`);
+}
+
+function take(file: string, given: Arguments, { env }: Terminal, signal: AbortSignal): Promise<Backup> {
+  const from = given.text('from');
+  if (from !== undefined) return withLoneMember(from, { mayBeNew: false }, (one) => saveBackup(backupOf(one), file));
+  const [endpoints, access] = [endpointsOf(given, env), connectOptionsOf(given, env)];
+  return downloadBackup(endpoints, access, file, signal).catch(async (error) => {
+    throw await diagnose(error, endpoints, access);
+  });
+}
+
+/** The backup that was just saved stays, even if the clock was set back. */
+async function removeOlder(saved: string, keep: number): Promise<string[]> {
+  const directory = dirname(saved);
+  const others = (await readdir(directory)).filter((name) => DATED.test(name) && name !== basename(saved));
+  const newestFirst = others.sort().reverse();
+  const older = newestFirst.slice(keep - 1).map((name) => join(directory, name));
+  for (const file of older) await rm(file, { force: true });
+  return older;
+}

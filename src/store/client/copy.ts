@@ -1,0 +1,88 @@
+import { type KeyValue, RangeRequest } from '../api/kv_pb.ts';
+import { isRefused } from '../machine/refusal.ts';
+import { EVERYTHING, put } from '../machine/requests.ts';
+import type { ResponseTo } from '../server/api.ts';
+import { PageSize, pagesOf } from '../server/pages.ts';
+import type { Backend, EtcdRequest } from './backend.ts';
+import { RefusedError } from './errors.ts';
+
+export interface Copied {
+  /** Counts the keys. */
+  readonly copied: number;
+  readonly leases: number;
+  /** The keys are as they were at this revision of the source. */
+  readonly revision: number;
+}
+
+const CALLS_AT_ONCE = 64;
+/** The shortest lease goes on for two seconds. */
+const LOOK_MS = 250;
+
+/** Copies the keys of one revision, and the leases under their ids, so that their holders can keep them alive in the other store. */
+export async function copyStore(from: Backend, to: Backend): Promise<Copied> {
+  const { revision } = await ask(from, RangeRequest.of({ key: EVERYTHING.key }));
+  await using leases = new HeldLeases(to);
+  await forEach((await ask(from, { type: 'leases' })).leases, async ({ id }) => {
+    const { grantedTtlSeconds } = await ask(from, { type: 'leaseTimeToLive', id, keys: false });
+    if (grantedTtlSeconds > 0) await leases.grant(id, grantedTtlSeconds);
+  });
+  const isAlive = ({ lease }: KeyValue): boolean => lease === 0n || leases.held.has(lease);
+  const everything = RangeRequest.of({ ...EVERYTHING, revision, uncounted: true });
+  let copied = 0;
+  for await (const { kvs } of pagesOf(everything, new PageSize(), (page) => ask(from, page))) {
+    const alive = kvs.filter(isAlive);
+    await forEach(alive, ({ key, value, lease }) => ask(to, put(key, value, { lease })));
+    copied += alive.length;
+  }
+  return { copied, leases: leases.held.size, revision };
+}
+
+/** Keeps leases alive for as long as a copy takes: their holders still speak to the source. */
+class HeldLeases implements AsyncDisposable {
+  readonly held = new Map<bigint, { readonly id: bigint; readonly everyMs: number; atMs: number }>();
+  readonly #store: Backend;
+  readonly #ended = new AbortController();
+  readonly #renewing: Promise<void>;
+
+  constructor(store: Backend) {
+    this.#store = store;
+    this.#renewing = this.#renew();
+  }
+
+  async grant(id: bigint, ttlSeconds: number): Promise<void> {
+    await ask(this.#store, { type: 'leaseGrant', id, ttlSeconds }).catch((error: unknown) => {
+      if (!(error instanceof RefusedError && error.code === 'leaseExists')) throw error;
+      return ask(this.#store, { type: 'leaseKeepAlive', id }); // an earlier copy has granted it
+    });
+    this.held.set(id, { id, everyMs: (ttlSeconds * 1000) / 3, atMs: this.#store.clock.now() });
+  }
+
+  async #renew(): Promise<void> {
+    const { clock } = this.#store;
+    const { signal } = this.#ended;
+    while (!signal.aborted) {
+      const due = [...this.held.values()].filter(({ atMs, everyMs }) => clock.now() - atMs >= everyMs);
+      const renewed = forEach(due, async (lease) => {
+        await ask(this.#store, { type: 'leaseKeepAlive', id: lease.id });
+        lease.atMs = clock.now();
+      });
+      await Promise.allSettled([renewed, clock.wait(LOOK_MS, signal)]); // what has failed is still due
+    }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    this.#ended.abort();
+    return this.#renewing;
+  }
+}
+
+async function forEach<T>(items: readonly T[], call: (item: T) => Promise<unknown>): Promise<void> {
+  for (let at = 0; at < items.length; at += CALLS_AT_ONCE)
+    await Promise.all(items.slice(at, at + CALLS_AT_ONCE).map(call));
+}
+
+async function ask<Request extends EtcdRequest>(store: Backend, request: Request): Promise<ResponseTo<Request>> {
+  const response = await store.call(request, undefined);
+  if (isRefused(response)) throw new RefusedError(response.code, response.message);
+  return response;
+}

@@ -1,0 +1,50 @@
+import { formatEndpoint } from '../../runtimes/host/endpoint.ts';
+import { type Alarm, AlarmRequest, maintenanceService } from '../api/maintenance_pb.ts';
+import { type Backup, BackupError, saveBackup } from '../server/backup-file.ts';
+import { type ConnectOptions, connectBackend, toEndpoints } from './connect.ts';
+import { GrpcEndpoint } from './grpc-endpoint.ts';
+import { noMember } from './remote.ts';
+
+const CONNECT_MS = 5_000;
+
+/** Saves a backup from the first member that sends a whole one. */
+export async function downloadBackup(
+  endpoints: readonly string[],
+  _options: ConnectOptions,
+  file: string,
+  signal: AbortSignal,
+): Promise<Backup> {
+  const failures: string[] = [];
+  for (const address of toEndpoints(endpoints).map(formatEndpoint)) {
+    const endpoint = new GrpcEndpoint(address);
+    try {
+      if (await endpoint.connected(CONNECT_MS)) return await saveBackup(endpoint.snapshot(signal), file);
+      failures.push(`${address}: cannot connect`);
+    } catch (error) {
+      signal.throwIfAborted();
+      if (error instanceof BackupError || !(error instanceof Error)) throw error;
+      failures.push(`${address}: ${error.message}`);
+    } finally {
+      endpoint.close();
+    }
+  }
+  throw noMember(failures);
+}
+
+/** Returns the alarms that stand, or that stood until they were disarmed. */
+export async function alarms(
+  endpoints: readonly string[],
+  options: ConnectOptions,
+  action: 'list' | 'disarm',
+): Promise<readonly Alarm[]> {
+  const backend = connectBackend(toEndpoints(endpoints).map(formatEndpoint), options);
+  const ask = (request: Partial<AlarmRequest>) =>
+    backend.request(maintenanceService.alarm, AlarmRequest.of(request), true);
+  try {
+    const found = (await ask({ action: 'get' })).alarms;
+    if (action === 'disarm') for (const alarm of found) await ask({ ...alarm, action: 'deactivate' });
+    return found;
+  } finally {
+    await backend.close();
+  }
+}

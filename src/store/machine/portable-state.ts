@@ -1,0 +1,56 @@
+import { afterPrefix, type Storage, type View } from '../../kernel/storage.ts';
+import { ALARMS } from './alarms.ts';
+import { Compaction } from './compaction.ts';
+import { ROWS, rowPosition } from './row.ts';
+import { EMPTY, lastRow, Versions } from './versions.ts';
+
+export type Page = readonly (readonly [key: string, value: Uint8Array])[];
+
+/** The machine keeps under this prefix whatever is neither a row nor derived: leases, users, the progress of a compaction. */
+const BESIDE_ROWS = 'm';
+const PAGE_ROWS = 500;
+const PAGE_BYTES = 128 * 1024;
+
+/** Reads all of the machine's state, and nothing of the cluster that holds it. No cursor stays open between two pages. */
+export function* statePages(view: () => View): Generator<Page> {
+  for (const prefix of [BESIDE_ROWS, ROWS].sort()) {
+    for (let from = prefix; ; ) {
+      const page = pageOf(view().entries(from, afterPrefix(prefix)));
+      const last = page.at(-1);
+      if (last === undefined) break;
+      yield page;
+      from = `${last[0]}\0`;
+    }
+  }
+}
+
+function pageOf(entries: Iterable<Page[number]>): Page {
+  const page: Page[number][] = [];
+  let bytes = 0;
+  for (const entry of entries) {
+    bytes += entry[1].length;
+    if (page.push(entry) === PAGE_ROWS || bytes >= PAGE_BYTES) break;
+  }
+  return page;
+}
+
+export function revisionIn(view: View): number {
+  const compaction = new Compaction();
+  compaction.reload(view);
+  const last = lastRow(view);
+  return Math.max(EMPTY, compaction.revision, last === ROWS ? 0 : rowPosition(last).revision);
+}
+
+/**
+ * Makes such a state that of a new store at a later revision, a part at a time. All before that revision is compacted: so
+ * whoever watched the old store is told to read again, and does not keep what was written after the state was taken.
+ */
+export function* beginAgain(storage: Storage, revision: number): Generator<void> {
+  const versions = new Versions(storage);
+  const compaction = new Compaction();
+  compaction.reload(storage);
+  compaction.begin(revision, versions);
+  storage.delete(ALARMS); // they name members that are gone
+  while (!versions.reload()) yield;
+  while (!versions.save()) yield;
+}

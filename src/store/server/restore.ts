@@ -1,0 +1,95 @@
+import { hash } from 'node:crypto';
+import { mkdir, readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { NodeId } from '../../kernel/index.ts';
+import { foundOn, type Membership, membershipOf } from '../../protocols/index.ts';
+import { claimData } from '../../runtimes/host/directory.ts';
+import { makeDirectory } from '../../runtimes/host/disk.ts';
+import { FORMAT } from '../../runtimes/host/format.ts';
+import { type DurableStorage, type Endpoint, LmdbEngine } from '../../runtimes/host/index.ts';
+import { REPLICA } from '../machine/node.ts';
+import { beginAgain } from '../machine/portable-state.ts';
+import { type Backup, BackupError, pagesIn, unusable } from './backup-file.ts';
+
+export interface RestoreOptions {
+  /** Names all members of the new cluster, and where they listen for each other if that is known. */
+  readonly members: ReadonlyMap<NodeId, Endpoint | null>;
+  /** The data of these members are made here. */
+  readonly directories: ReadonlyMap<NodeId, string>;
+  readonly revision: number;
+}
+
+const REVISIONS_PER_MS = 1_000;
+const PAGES_PER_FLUSH = 128;
+const ID_DIGITS = 15;
+
+/**
+ * Finds a revision above all that anybody has seen: the time of day in microseconds, as no store makes a million revisions a
+ * second. Unlike a fixed step beyond the backup's, that also lies above those of earlier restores of the same backup.
+ */
+export function unseenRevision({ revision, takenAt }: Pick<Backup, 'revision' | 'takenAt'>, nowMs: number): number {
+  const sinceMs = Math.max(1, Math.abs(nowMs - Date.parse(takenAt)));
+  return Math.max(nowMs * REVISIONS_PER_MS, revision + sinceMs * REVISIONS_PER_MS);
+}
+
+/**
+ * Makes data directories of a new cluster, and returns its id. The id follows from all that makes the state, so members that
+ * were restored apart know each other if they hold the same, and refuse each other if not.
+ * @throws BackupError
+ */
+export async function restore(backup: Backup, { members, directories, revision }: RestoreOptions): Promise<string> {
+  for (const directory of directories.values()) await assertUnused(directory);
+  const voters = [...members.keys()].sort();
+  const cluster = hash('sha256', [backup.sha256, revision, ...voters].join())
+    .replace(/^0+/, '')
+    .slice(0, ID_DIGITS);
+  const addresses = new Map(voters.map((node) => [node, { peer: members.get(node) ?? null, client: '' }]));
+  const membership = { ...membershipOf(voters, null, addresses), cluster, format: FORMAT };
+  for (const [node, directory] of directories) {
+    try {
+      await makeDirectory(directory);
+      await withNewStorage(join(directory, 'storage'), (storage) => fill(storage, backup, membership, revision));
+      // This comes last: no member starts on what an interrupted restore has left.
+      await claimData(directory, { node, cluster: voters.join(), clusterId: cluster });
+    } catch (error) {
+      throw unusable(error, `cannot restore into "${directory}"`, 'Give a directory that this user may write to');
+    }
+  }
+  return cluster;
+}
+
+async function assertUnused(directory: string): Promise<void> {
+  const found = (await readdir(directory).catch(() => [])).filter((name) => name !== 'lost+found');
+  if (found.length === 0) return;
+  const remedy = 'a restore overwrites nothing, so move it aside, or give another directory';
+  throw new BackupError('directoryUsed', `"${directory}" is not empty (${found.slice(0, 3).join(', ')}): ${remedy}`);
+}
+
+async function withNewStorage(path: string, use: (storage: DurableStorage) => Promise<void>): Promise<void> {
+  await mkdir(path, { mode: 0o700 }); // fails if another restore is at it
+  const full = Promise.withResolvers<never>();
+  const engine = LmdbEngine.open(path, () =>
+    full.reject(new BackupError('backupUnusable', `the disk of "${path}" is full: make room, and restore again`)),
+  );
+  try {
+    await Promise.race([use(engine.storage(REPLICA)), full.promise]).finally(() => engine.close());
+  } catch (error) {
+    await rm(path, { recursive: true });
+    throw error;
+  }
+}
+
+async function fill(storage: DurableStorage, backup: Backup, membership: Membership, revision: number): Promise<void> {
+  let pages = 0;
+  const flushNowAndThen = async (): Promise<void> => {
+    pages += 1;
+    if (pages % PAGES_PER_FLUSH === 0) await storage.flush();
+  };
+  for await (const page of pagesIn(backup)) {
+    for (const [key, value] of page) storage.set(key, value);
+    await flushNowAndThen();
+  }
+  for (const _ of beginAgain(storage, revision)) await flushNowAndThen();
+  foundOn(storage, membership, backup.timeMs);
+  await storage.flush();
+}

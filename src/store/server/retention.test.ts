@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Retention } from './retention.ts';
+
+test('by time, the oldest revision that is kept is the one that the store had so long ago', () => {
+  const retention = new Retention({ seconds: 10 });
+  const look = (seconds: number, revision: number, compactRevision = -1) =>
+    retention.look(seconds * 1000, { revision, compactRevision });
+  assert.deepEqual([look(0, 5), look(4, 8), look(9, 20)], [null, null, null]);
+  assert.deepEqual([look(10, 20), look(11, 20)], [5, 5], 'it is asked for until it is done');
+  assert.deepEqual([look(13, 20, 5), look(14, 30, 5), look(60, 30, 8), look(70, 30, 30)], [null, 8, 30, null]);
+});
+
+test('by count, history is compacted when it is a tenth too long', () => {
+  const look = (revision: number, compactRevision: number) =>
+    new Retention({ revisions: 100 }).look(0, { revision, compactRevision });
+  assert.deepEqual([look(50, -1), look(111, -1), look(120, 11), look(121, 11)], [null, 11, null, 21]);
+});

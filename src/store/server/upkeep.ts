@@ -1,0 +1,160 @@
+import { randomUUID } from 'node:crypto';
+import { setImmediate, setTimeout } from 'node:timers/promises';
+import type { View } from '../../kernel/index.ts';
+import type { Replica } from '../../protocols/index.ts';
+import type { Host } from '../../runtimes/host/index.ts';
+import type { StoreMachine } from '../machine/machine.ts';
+import { REPLICA } from '../machine/node.ts';
+import { type Page, revisionIn, statePages } from '../machine/portable-state.ts';
+import { compact } from '../machine/requests.ts';
+import { type Member, type PinnedState, UnavailableError } from './api.ts';
+import { type History, Retention } from './retention.ts';
+
+export interface UpkeepOptions {
+  /** While this member leads, it compacts all but so much history. By default nothing is compacted unasked. */
+  readonly keepHistory?: History | undefined;
+  /** This member raises NOSPACE when it is asked to write while keys, values and their history take more. */
+  readonly quotaBytes?: number | undefined;
+  /** Is given what the member has to say: a line each. */
+  readonly onLog?: (line: string) => void;
+}
+
+interface Parts {
+  readonly member: Pick<Member, 'call' | 'status'>;
+  readonly host: Host;
+  readonly replica: Replica;
+  readonly machine: StoreMachine;
+}
+
+const LOOK_MS = 10;
+const FLUSH_MS_MAX = 30_000;
+const SWEEP_MS_MAX = 60_000;
+/** A write waits so long for a compaction to make room, and as long for the alarm. */
+const ALARM_MS_MAX = 1_000;
+/** While a state is pinned the storage's file only grows: so there are few, and none for a reader that has stopped. */
+const PINS_MAX = 8;
+const PIN_IDLE_MS_MAX = 60_000;
+
+/** Looks after a member's data: compacts their history, holds them to a quota, and pins them for backups. */
+export class Upkeep {
+  readonly #parts: Parts;
+  readonly #options: UpkeepOptions;
+  readonly #compactions: NodeJS.Timeout | undefined;
+  readonly #pins = new Set<string>();
+  #raising: Promise<void> | null = null;
+  #isClosed = false;
+
+  constructor(parts: Parts, options: UpkeepOptions) {
+    this.#parts = parts;
+    this.#options = options;
+    if (options.keepHistory === undefined) return;
+    const retention = new Retention(options.keepHistory);
+    this.#compactions = setInterval(() => this.#compact(retention), retention.lookEveryMs).unref();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearInterval(this.#compactions);
+  }
+
+  /** Followers look too, so that a new leader knows how old revisions are. */
+  #compact(retention: Retention): void {
+    const { member, replica, machine } = this.#parts;
+    const revision = retention.look(performance.now(), machine.stats());
+    if (revision !== null && replica.isLeader) member.call(compact(revision)).catch(() => {}); // the next look asks again
+  }
+
+  /** Tells whether a write has to wait for `raiseAlarm`. */
+  get needsAlarm(): boolean {
+    const { quotaBytes } = this.#options;
+    const { versions, alarms } = this.#parts.machine;
+    return quotaBytes !== undefined && versions.bytes > quotaBytes && alarms.length === 0;
+  }
+
+  /**
+   * Puts the alarm into the log, ahead of the writes that wait for this. It is the machine that refuses them: a door can't
+   * tell a new command from the copy of one that was executed.
+   */
+  raiseAlarm(): Promise<void> {
+    this.#raising ??= this.#raise()
+      .catch(() => {}) // the next write tries again
+      .finally(() => {
+        this.#raising = null;
+      });
+    return this.#raising;
+  }
+
+  async #raise(): Promise<void> {
+    const { member, machine } = this.#parts;
+    await this.#until(() => !machine.stats().sweeping || !this.needsAlarm, ALARM_MS_MAX);
+    if (!this.needsAlarm) return;
+    await member.call(
+      { type: 'setAlarm', member: member.status().memberId, raised: true },
+      { timeoutMs: ALARM_MS_MAX },
+    );
+    await this.#until(() => !this.needsAlarm, ALARM_MS_MAX); // a follower hears the answer before it executes
+    this.#options.onLog?.(
+      `raises NOSPACE: the data take ${machine.versions.bytes} bytes, and the quota is ${this.#options.quotaBytes}. ` +
+        "Writes are refused: delete and compact, or raise the quota; then 'coterie alarm disarm'",
+    );
+  }
+
+  /** Gives the disk back what is free, with all that the last compaction frees. */
+  async reclaim(): Promise<void> {
+    const { host, machine } = this.#parts;
+    await this.#until(() => !machine.stats().sweeping, SWEEP_MS_MAX);
+    await this.#flush();
+    await host.reclaim();
+  }
+
+  /** Pins a state that holds all that is executed here by now. */
+  async pin(): Promise<PinnedState> {
+    await this.#flush();
+    if (this.#pins.size >= PINS_MAX) throw new UnavailableError(`${PINS_MAX} backups are under way: let one end first`);
+    const { host, replica } = this.#parts;
+    const storage = host.pinsOf(REPLICA);
+    const name = randomUUID();
+    storage.pin(name);
+    this.#pins.add(name);
+    const unpin = (): void => {
+      clearTimeout(idle);
+      this.#pins.delete(name);
+      storage.unpin(name);
+    };
+    const idle = globalThis.setTimeout(unpin, PIN_IDLE_MS_MAX).unref();
+    const view = (): View => {
+      const pinned = storage.pinned(name);
+      if (pinned === undefined) throw new UnavailableError('the member has stopped, or nothing was read for a minute');
+      idle.refresh();
+      return pinned;
+    };
+    const { timeMs } = replica.learner;
+    return { revision: revisionIn(view()), timeMs, pages: inTurns(statePages(view)), [Symbol.dispose]: unpin };
+  }
+
+  /** Waits until the storage holds a whole state durably, with all that may have been answered by now. */
+  async #flush(): Promise<void> {
+    const { host, replica } = this.#parts;
+    const { learner, catchUp } = replica;
+    const { begun } = learner;
+    const isFlushed = (): boolean => {
+      if (learner.lowWater < begun) host.deliver(REPLICA, { type: 'settle' });
+      return learner.lowWater >= begun && catchUp.receiving === null && !(learner.adopting && learner.flushing);
+    };
+    if (await this.#until(isFlushed, FLUSH_MS_MAX)) return;
+    throw new UnavailableError('the member lags, has stopped, or its disk is full or slow: ask another');
+  }
+
+  async #until(isSo: () => boolean, waitMs: number): Promise<boolean> {
+    for (const endMs = performance.now() + waitMs; !this.#isClosed && performance.now() < endMs; ) {
+      if (isSo()) return true;
+      await setTimeout(LOOK_MS);
+    }
+    return false;
+  }
+}
+
+/** Everything else has its turn between two pages. */
+async function* inTurns(pages: Iterable<Page>): AsyncGenerator<Page> {
+  for (const page of pages) yield await setImmediate(page);
+}
