@@ -60,6 +60,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   cli: {
     ...ON_NODE,
+    packages: ['@peculiar/x509', 'reflect-metadata'],
     folders: ['studio', ...LAB, 'lab', 'rpc', 'runtimes/host', 'store/server', 'store/client', 'store/adapters'],
   },
 };

@@ -1,5 +1,5 @@
 import { connect as dial } from 'node:net';
-import { toEndpoints } from '../store/client/connect.ts';
+import { credentialsFor, toEndpoints } from '../store/client/connect.ts';
 import {
   type ConnectOptions,
   connect,
@@ -7,6 +7,7 @@ import {
   UnavailableError,
   UnknownOutcomeError,
 } from '../store/client/index.ts';
+import { Members } from '../store/client/members.ts';
 import { RejectedError } from '../store/client/remote.ts';
 import { programName } from './program-name.ts';
 
@@ -20,7 +21,7 @@ export async function diagnose(
 ): Promise<unknown> {
   if (error instanceof UnavailableError) {
     const answers = await probe(endpoints, options);
-    if (answers.size === 0) return new UnavailableError(await nobodyAnswers(endpoints), { cause: error });
+    if (answers.size === 0) return new UnavailableError(await nobodyAnswers(endpoints, options), { cause: error });
     const lack = await lackOfQuorum(answers, options);
     return lack === null ? error : new UnavailableError(`${lack}; nothing was changed`, { cause: error });
   }
@@ -64,16 +65,28 @@ async function ask(endpoint: string, options: ConnectOptions): Promise<StoreStat
   return await store.status().catch(() => null);
 }
 
-async function nobodyAnswers(endpoints: readonly string[]): Promise<string> {
+async function nobodyAnswers(endpoints: readonly string[], options: ConnectOptions): Promise<string> {
   const taken = await Promise.all(endpoints.map(acceptsConnections));
   const strangers = endpoints.filter((_, index) => taken[index]);
   if (strangers.length > 0) {
+    const failure = (await Promise.all(strangers.map((at) => tlsFailureAt(at, options)))).find((why) => why !== null);
+    if (failure !== undefined) return failure;
     const who = 'another program, the port for other members, or a member that hangs';
     return `what listens at ${strangers.join(', ')} does not answer as a store does: ${who}; name one where a member serves clients`;
   }
   const [first = ''] = endpoints;
   const where = endpoints.length === 1 ? first : `any of ${endpoints.join(', ')}`;
   return `nothing answers at ${where}: start a store with '${programName()} up', or name one with --endpoints`;
+}
+
+/** Tries TLS there, also for a caller who has not asked for it, and tells if that explains the silence. */
+async function tlsFailureAt(endpoint: string, options: ConnectOptions): Promise<string | null> {
+  await using members = new Members([endpoint.replace('http://', '')], { ...options, tls: true, timeoutMs: PROBE_MS });
+  const answer = await members.list().catch(() => null);
+  const why = members.tlsFailure?.replaceAll(/(?<=see |give |cert and )(ca|cert|key|crl)\b/g, '--$1');
+  if (credentialsFor(endpoint, options) !== null) return why ? `cannot connect to ${endpoint}: ${why}` : null;
+  const speaksTls = answer !== null || why?.includes('certificate');
+  return speaksTls ? `${endpoint} speaks TLS: name its authority with --ca, and write https:// or no scheme` : null;
 }
 
 /** Tells whether anything takes connections there, be it a store or not. */

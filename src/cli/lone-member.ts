@@ -16,10 +16,12 @@ export async function withLoneMember<T>(
   }
   // Loaded only here, so that the other commands need no storage engine.
   const { startMember } = await import('../store/server/index.ts');
-  const member = await startMember({ name: owner?.node ?? 'a', directory, cluster: null }).catch((error) => {
-    if (error?.code === 'directoryHeld') error.message += `. If that is a server, ${ASK_IT}`;
-    throw error;
-  });
+  const member = await startMember({ name: owner?.node ?? 'a', directory, cluster: null, isOffline: true }).catch(
+    (error) => {
+      if (error?.code === 'directoryHeld') error.message += `. If that is a server, ${ASK_IT}`;
+      throw error;
+    },
+  );
   try {
     if (member.status().members.length === 1) return await use(member);
     throw new CommandFailure(`"${directory}" holds only one member of a cluster: start the cluster, and ${ASK_IT}`);

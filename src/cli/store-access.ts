@@ -3,6 +3,7 @@ import type { Arguments } from './arguments.ts';
 import { type Flag, UsageError } from './command.ts';
 import { diagnose } from './diagnosis.ts';
 import type { Terminal } from './terminal.ts';
+import { TLS_FLAGS, tlsOptionsOf } from './tls-flags.ts';
 
 export const DEFAULT_ENDPOINT = '127.0.0.1:2379';
 /** `serve` serves clients at the first of these, and `up` at all: commands ask whichever answers. */
@@ -13,6 +14,7 @@ export const ENDPOINT_FLAGS: Readonly<Record<string, Flag>> = {
     value: 'HOST:PORT,…',
     help: "where members serve clients; any is enough (default: those of 'up')",
   },
+  ...TLS_FLAGS,
 };
 
 export const HEX_FLAG: Readonly<Record<string, Flag>> = {
@@ -30,8 +32,10 @@ export function endpointsOf(given: Arguments, env: Terminal['env']): string[] {
 }
 
 /** Reads how members are to be asked. Every command that dials one passes this on. */
-export function connectOptionsOf(_given: Arguments, _env: Terminal['env']): ConnectOptions {
-  return {};
+export function connectOptionsOf(given: Arguments, env: Terminal['env']): ConnectOptions {
+  // Members tell of each other without a scheme.
+  const tls = endpointsOf(given, env).some((endpoint) => endpoint.startsWith('https://'));
+  return { ...tlsOptionsOf(given), tls };
 }
 
 /** Does something with the store that the flags name. */

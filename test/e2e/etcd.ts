@@ -24,21 +24,23 @@ export class Etcd {
     this.#directory = directory;
   }
 
-  static async start(): Promise<Etcd> {
+  static async start(tls?: Readonly<Record<'ca' | 'cert' | 'key', string>>): Promise<Etcd> {
     const [client, peer] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
     const directory = await mkdtemp(join(tmpdir(), 'coterie-etcd-'));
+    const url = `${tls ? 'https' : 'http'}://${client}`;
     const child = spawn(
       'etcd',
       [
         ...['--data-dir', directory, '--log-level', 'error', '--logger', 'zap', '--unsafe-no-fsync'],
-        ...['--listen-client-urls', `http://${client}`, '--advertise-client-urls', `http://${client}`],
+        ...['--listen-client-urls', url, '--advertise-client-urls', url],
         ...['--listen-peer-urls', `http://${peer}`, '--initial-advertise-peer-urls', `http://${peer}`],
+        ...(tls ? ['--cert-file', tls.cert, '--key-file', tls.key, '--trusted-ca-file', tls.ca] : []),
         ...['--initial-cluster', `default=http://${peer}`],
       ],
       { stdio: 'ignore' },
     );
     const etcd = new Etcd(`${client}`, child, directory);
-    await using store = connect(etcd.address, { timeoutMs: 20_000 });
+    await using store = connect(etcd.address, { ...tls, timeoutMs: 20_000 });
     for (let tries = 0; tries < 20; tries += 1)
       if (
         await store.get('ready').then(

@@ -109,7 +109,15 @@ test('flags of serve: its secret, its cache, and where clients find it', async (
   const key = randomBytes(32);
   const keyFile = join(directory, 'key');
   await writeFile(keyFile, key);
-  const flags = ['--data', join(directory, 'data'), '--client', `0.0.0.0:${port}`, '--request-reply', `${calls}`];
+  const flags = [
+    '--data',
+    join(directory, 'data'),
+    '--client',
+    `0.0.0.0:${port}`,
+    '--insecure',
+    '--request-reply',
+    `${calls}`,
+  ];
   const start = (...more: string[]) =>
     serveWith(...flags, '--request-reply-cache', '64KiB', '--request-reply-key', keyFile, ...more);
   let server = await start();

@@ -6,6 +6,7 @@ import { parseHostPort } from '../host-port.ts';
 import { toJsonLine } from '../json.ts';
 import { DEFAULT_SERVER, readSecret } from '../request-reply-flags.ts';
 import type { Terminal } from '../terminal.ts';
+import { tlsOptionsOf } from '../tls-flags.ts';
 
 const TRIES = 5;
 const MS_MAX = 24 * 60 * 60 * 1000;
@@ -24,6 +25,10 @@ const FLAGS: Readonly<Record<string, Flag>> = {
   tries: { value: 'N', help: `copies in all, of an at-most-once call (default ${TRIES})` },
   timeout: { value: 'MS', help: 'give up after this, whatever the semantics (default: when they do)' },
   key: { value: 'FILE', help: "the secret of the server's --request-reply-key" },
+  ca: { value: 'FILE', help: "exactly-once calls go over TCP: with TLS, the members' authority" },
+  cert: { value: 'FILE', help: 'with --ca: the certificate to show' },
+  'cert-key': { value: 'FILE', help: "with --ca: the certificate's private key" },
+  crl: { value: 'FILE', help: 'with --ca: its revocation list' },
 };
 
 const NOTES = `
@@ -178,12 +183,18 @@ async function run(method: Method, given: Arguments, terminal: Terminal): Promis
   // Loaded only here, as it takes longer than all other commands together.
   const { RpcClient, CallError, KeyValue, createClient, protocol } = await import('../../rpc/index.ts');
   const { exactlyOnce } = await import('../../store/adapters/request-reply.ts');
+  const tls = { ...tlsOptionsOf(given), key: given.text('cert-key') };
   const retry = { ...protocol.DEFAULT_AGREEMENT.retry, tries };
   const patienceMs = protocol.isSentUntilAnswered(semantics) ? Number.POSITIVE_INFINITY : protocol.patienceMs(retry);
   const endWait = showWait(terminal, at, Math.min(timeoutMs, patienceMs));
   let client: RpcClient | null = null;
   try {
-    client = await RpcClient.open({ server, agreement: { retry }, interceptors: [exactlyOnce()], ...key });
+    client = await RpcClient.open({
+      server,
+      agreement: { retry },
+      interceptors: [exactlyOnce(undefined, tls)],
+      ...key,
+    });
     const options = { semantics, timeoutMs };
     const { text, json, exit = EXIT.ok } = await method.call(createClient(KeyValue, client), given, options);
     endWait();

@@ -5,6 +5,7 @@ import type { MemberStatus } from '../../store/server/api.ts';
 import { type Command, CommandFailure } from '../command.ts';
 import { answer } from '../json.ts';
 import { connectOptionsOf } from '../store-access.ts';
+import { TLS_FLAGS } from '../tls-flags.ts';
 
 /** Whoever is there says so much sooner. */
 const ASK_MS_MAX = 2_000;
@@ -13,7 +14,7 @@ export const forceNewCluster: Command = {
   name: 'member force-new-cluster',
   summary: 'Begin again with the one member that is left, when most are lost for good',
   arguments: ['DIR'],
-  flags: {},
+  flags: TLS_FLAGS,
   notes: `
 DIR is the data directory of that member, which must not run. It becomes the only member of a new cluster, with all that it had. Writes that it had not
 received yet are lost, though they were acknowledged; so of several that are left take the one with the highest revision. Members of the old cluster can't come back.
@@ -28,7 +29,7 @@ It is refused while another of them answers. Example:
       throw new CommandFailure(`there is no data of a cluster's member in "${directory}"`);
     // Loaded only here, so that the other commands need no storage engine.
     const { startMember } = await import('../../store/server/index.ts');
-    const options = { name: owner.node, directory, cluster: null };
+    const options = { name: owner.node, directory, cluster: null, isOffline: true };
 
     const before = await startMember(options);
     const old = before.status();
@@ -53,6 +54,10 @@ async function assertOthersGone({ name, clusterId, members }: MemberStatus, opti
   const answers = others.map(async ({ name: other, clientAddress }) => {
     await using asked = new Members([clientAddress], { ...options, timeoutMs: ASK_MS_MAX });
     const listed = await asked.list().catch(() => null);
+    if (listed === null && asked.tlsFailure !== null) {
+      const what = `cannot tell whether "${other}" still runs at ${clientAddress}: ${asked.tlsFailure}`;
+      throw new CommandFailure(`${what}. Give --ca, --cert and --key, or stop what listens there`);
+    }
     if (listed?.clusterId !== clusterId) return;
     const remedy = 'If a quorum is left, start this one and replace who is lost; if not, stop whoever else runs first';
     throw new CommandFailure(`"${other}" of the same cluster answers at ${clientAddress}. ${remedy}`);

@@ -23,6 +23,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<readonly Command[]>> = new Map
   ['status', async () => [(await import('./status.ts')).status]],
   ['alarm', async () => (await import('./alarm.ts')).alarm],
   ['member', async () => (await import('./member.ts')).member],
+  ['certs', async () => [(await import('./certs.ts')).certs]],
   ['call', async () => (await import('./call.ts')).call],
   ['protocols', async () => [(await import('./protocols.ts')).protocols]],
   ['check', async () => [(await import('./check.ts')).check]],

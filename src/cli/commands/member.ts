@@ -120,7 +120,8 @@ async function addMember(given: Arguments, terminal: Terminal, at: string, repla
   );
   const door =
     members.map(describeMember).find(({ clientAddress }) => clientAddress !== '')?.clientAddress ?? 'HOST:PORT';
-  const start = `${programName()} serve --join ${door} --name ${describeMember(added).name} --peer ${at}`;
+  const secured = added.peerUrls[0]?.startsWith('https:') ? ' --ca FILE --cert FILE --key FILE' : '';
+  const start = `${programName()} serve --join ${door} --name ${describeMember(added).name} --peer ${at}${secured}`;
   if (given.has('json')) {
     await terminal.write(toJsonLine({ member: describeMember(added), start }));
     return EXIT.ok;

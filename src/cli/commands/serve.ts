@@ -7,6 +7,7 @@ import type { ConnectOptions } from '../../store/client/index.ts';
 import { join } from '../../store/client/join.ts';
 import { advertisedHosts } from '../../store/server/advertised-hosts.ts';
 import type { MemberOptions } from '../../store/server/index.ts';
+import { checkExposure, checkPeerPort, type Security, WITHOUT_TLS } from '../../store/server/security.ts';
 import type { Arguments } from '../arguments.ts';
 import { checkPort } from '../check-port.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../command.ts';
@@ -29,6 +30,7 @@ import {
 import { shellWord } from '../shell-word.ts';
 import { connectOptionsOf, DEFAULT_ENDPOINT } from '../store-access.ts';
 import type { Terminal } from '../terminal.ts';
+import { clientWords, readSecurity, SECURITY_FLAGS, securityWords } from '../tls-flags.ts';
 import { UPKEEP_FLAGS, upkeepOf } from '../upkeep-flags.ts';
 
 /**
@@ -53,6 +55,7 @@ export const serve: Command = {
     client: { value: 'HOST:PORT', help: `where it serves clients (default ${DEFAULT_ENDPOINT})` },
     peer: { value: 'HOST:PORT', help: 'where it listens for other members (default: as in --cluster, or as before)' },
     metrics: { value: 'HOST:PORT', help: 'serve /metrics and the probes there too, without TLS, and nothing else' },
+    ...SECURITY_FLAGS,
     ...SERVE_FLAGS,
     ...ADVERTISE_FLAG,
     cluster: { value: 'NAME=HOST:PORT,…', help: 'the first members, this one too (default: a store of one)' },
@@ -71,6 +74,7 @@ they are. A store of one that listens with --peer becomes the first member of a 
 
 A machine that joins needs no more than --join: it learns what the others have, and votes then. Started again, it goes on.
 
+Beyond loopback it needs --cert, --key and --ca, which '$0 certs' makes, or else --insecure.
 With --client 0.0.0.0:2379 it listens at all of the machine's addresses. What it tells clients is --advertise's host then,
 without a port; the naming service of --request-reply tells all of the machine's addresses if there is none.
 With --record it can be said afterwards what happened, also after a crash: '$0 replay DIR' repeats it and tells it, and
@@ -80,7 +84,11 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
 `,
   async run(given, terminal) {
     const upkeep = upkeepOf(given);
-    const { options, client, requestReply } = await optionsOf(given, connectOptionsOf(given, terminal.env));
+    const security = readSecurity(given);
+    const { tls } = security;
+    const access = { ...connectOptionsOf(given, terminal.env), tls: tls !== undefined };
+    const { options, client, requestReply } = await optionsOf(given, access, security);
+    await checkExposure(security, client);
     if (process.version.startsWith('v24.')) setFlagsFromString(MEMORY_FLAG);
     // Loaded only here, so that the other commands need no storage engine.
     const { startMember } = await import('../../store/server/index.ts');
@@ -92,11 +100,19 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
     const failed = Promise.withResolvers<Error>();
     const journal = new Journal((line) => terminal.warn(`${options.name}: ${line}`));
     const onLog = (line: string): void => journal.note(line);
+    if (tls !== undefined) tls.credentials.onLog = onLog;
     const recording = recordingOf(given, options.directory);
-    const member = await startMember({ ...options, ...recording, ...upkeep, onLog, onFailed: failed.resolve });
+    const member = await startMember({
+      ...options,
+      ...recording,
+      ...upkeep,
+      ...security,
+      onLog,
+      onFailed: failed.resolve,
+    });
     const open: Closeable[] = [member];
     try {
-      open.unshift(await serveEtcd({ member, ...client }));
+      open.unshift(await serveEtcd({ member, tls, ...client }));
       if (metrics !== null) open.unshift(await serveMetrics(member, metrics));
       if (requestReply !== null) {
         const { serveRequestReply } = await import('../../store/server/request-reply.ts');
@@ -107,12 +123,13 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
       for (const each of open) await each.close();
       throw error;
     }
+    if (tls === undefined) onLog(WITHOUT_TLS);
     await announceReady(given, terminal, { options, client, requestReply });
     const why = await Promise.race([interrupted, failed.promise]);
     // Callers of the others wait for no lease, and those whose calls are under way here get their answers.
     await member.handOver();
     await closeInTime(open);
-    if (why instanceof Error) throw withRemedy(why, options, client);
+    if (why instanceof Error) throw withRemedy(why, options, client, given);
     return EXIT.ok;
   },
 };
@@ -138,12 +155,12 @@ interface Closeable {
   close(): Promise<void>;
 }
 
-async function optionsOf(given: Arguments, access: ConnectOptions): Promise<ServeOptions> {
+async function optionsOf(given: Arguments, access: ConnectOptions, security: Security): Promise<ServeOptions> {
   const typed = given.text('name');
   if (typed !== undefined && !/^[\w.-]+$/.test(typed)) {
     throw new UsageError(`--name is made of letters, digits, '.', '_' and '-': got '${typed}'`);
   }
-  if (given.has('join')) return joiningOptionsOf(given, typed ?? '', access);
+  if (given.has('join')) return joiningOptionsOf(given, typed ?? '', access, security);
   if (given.has('replace')) throw new UsageError('--replace goes with --join HOST:PORT, where a member serves clients');
   const data = given.text('data');
   const name = typed ?? (data === undefined ? null : await ownerOf(data))?.node ?? 'a';
@@ -174,9 +191,14 @@ function reachableFrom({ host, port }: Endpoint, advertised: string | undefined)
 }
 
 /** Asks the cluster to take this machine in, which is all that it needs. */
-async function joiningOptionsOf(given: Arguments, typedName: string, access: ConnectOptions): Promise<ServeOptions> {
+async function joiningOptionsOf(
+  given: Arguments,
+  typedName: string,
+  access: ConnectOptions,
+  security: Security,
+): Promise<ServeOptions> {
   if (given.has('cluster')) throw new UsageError('--join asks the cluster who its members are: leave out --cluster');
-  const through = parseHostPort(given.text('join') ?? '', '--join');
+  const through = parseHostPort(given.text('join')?.replace(security.tls ? 'https://' : 'http://', '') ?? '', '--join');
   const directory = given.text('data') ?? `./coterie-data/${typedName || 'joined'}`;
   const advertised = advertisedHost(given);
   const own = await addressTowards(through, (await ownerOf(directory)) !== null);
@@ -189,6 +211,9 @@ async function joiningOptionsOf(given: Arguments, typedName: string, access: Con
   const requestReply = await requestReplyOf(given, client.host, advertised);
   await checkPorts(listen, client, requestReply);
   const peerAddress = isWildcard(listen.host) ? { host: advertised ?? own, port: listen.port } : listen;
+  // The cluster must not take in a member that then does not start.
+  await checkExposure(security, client);
+  await checkPeerPort(security, listen, peerAddress);
   const replaces = given.text('replace') ?? null;
   const onLost = (member: string): never => {
     const what = `"${member}" is the member at ${formatEndpoint(peerAddress)}, and its data are not in "${directory}"`;
@@ -233,17 +258,22 @@ async function announceReady(
   await terminal.write(`${name}: serving clients on ${client}${others}; pid ${process.pid}, data in ${directory}\n`);
   if (cluster !== null) return;
   const callAt = requestReply === null ? null : callFlags(given, reachable(requestReply));
-  await terminal.write(nextSteps([reachable(clientAt)], callAt));
+  await terminal.write(nextSteps([reachable(clientAt)], callAt, clientWords(given)));
 }
 
 /** A member that lost its data is given the command that puts another in its place, on this machine. */
-function withRemedy(error: Error, { name, directory, listen }: DurableOptions, client: Endpoint): Error {
+function withRemedy(
+  error: Error,
+  { name, directory, listen }: DurableOptions,
+  client: Endpoint,
+  given: Arguments,
+): Error {
   const door = 'door' in error && typeof error.door === 'string' ? error.door : '';
   if (door === '' || listen === undefined) return error;
   let number = 2;
   while (existsSync(`${directory}-${number}`)) number += 1;
   const at = ['--data', `${directory}-${number}`, '--client', formatEndpoint(client), '--peer', formatEndpoint(listen)];
-  const typed = ['serve', '--join', door, '--replace', name, ...at].map(shellWord).join(' ');
+  const typed = ['serve', '--join', door, '--replace', name, ...at, ...securityWords(given)].map(shellWord).join(' ');
   return new CommandFailure(`${error.message}. Here, on this machine: ${programName()} ${typed}`, { cause: error });
 }
 

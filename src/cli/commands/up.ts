@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { ConnectOptions } from '../../store/client/index.ts';
+import { WITHOUT_TLS } from '../../store/server/security.ts';
 import type { Arguments } from '../arguments.ts';
 import { checkPort } from '../check-port.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../command.ts';
@@ -22,6 +23,7 @@ import { ADVERTISE_FLAG, advertisedHost, callFlags, requestReplyOf, SERVE_FLAGS 
 import { shellWord } from '../shell-word.ts';
 import { connectOptionsOf } from '../store-access.ts';
 import type { Terminal } from '../terminal.ts';
+import { clientWords, readSecurity, SECURITY_FLAGS, securityWords } from '../tls-flags.ts';
 import { UPKEEP_FLAGS, upkeepOf } from '../upkeep-flags.ts';
 
 const READY_MS_MAX = 30_000;
@@ -36,6 +38,7 @@ export const up: Command = {
     nodes: { value: 'N', help: 'how many members, 1 to 7 (default 3, any one of which may fail)' },
     data: { value: 'DIR', help: 'where they keep their data, each below its name (default ./coterie-data/up)' },
     'client-port': { value: 'PORT', help: 'where the first serves clients (default 2379)' },
+    ...SECURITY_FLAGS,
     ...SERVE_FLAGS,
     ...ADVERTISE_FLAG,
     ...UPKEEP_FLAGS,
@@ -61,10 +64,14 @@ data, the cluster goes on. A member that ends by itself is reported, and not sta
     const [called = null] = nodes.map(({ requestReply }) => requestReply);
     const reporting = {
       json: given.has('json'),
+      tlsFlags: clientWords(given),
       again: `${programName()} up ${given.retyped({ json: null })}`.trimEnd(),
       callFlags: called === null ? null : callFlags(given, called),
     };
-    return new LocalCluster(nodes, terminal, reporting, connectOptionsOf(given, terminal.env)).run();
+    return new LocalCluster(nodes, terminal, reporting, {
+      ...connectOptionsOf(given, terminal.env),
+      tls: given.has('cert'),
+    }).run();
   },
 };
 
@@ -76,13 +83,14 @@ function checkHighest(count: number, first: number, firstNeeded: number, flag: s
 
 /** Reads the options of members, so that wrong ones are refused here, and passes them on as they were typed. */
 async function servingOf(given: Arguments): Promise<LocalServing> {
+  readSecurity(given).tls?.credentials.requireMember(LOCAL_HOST);
   const read = await requestReplyOf(given, LOCAL_HOST, advertisedHost(given));
   upkeepOf(given);
   const flags = Object.keys({ ...SERVE_FLAGS, ...UPKEEP_FLAGS, ...ADVERTISE_FLAG }).flatMap((flag) => {
     const value = flag === 'request-reply' ? undefined : given.text(flag);
     return value === undefined ? [] : [`--${flag}`, value];
   });
-  return { requestReplyPort: read?.port ?? null, flags };
+  return { requestReplyPort: read?.port ?? null, flags: [...flags, ...securityWords(given)] };
 }
 
 /** Is called before any member starts: what the others had made would stay behind. */
@@ -107,6 +115,8 @@ function describeSurvival(members: number, failures: number): string {
 
 interface Reporting {
   readonly json: boolean;
+  /** Clients need these; there are none without TLS. */
+  readonly tlsFlags: readonly string[];
   /** This command line starts the same cluster. */
   readonly again: string;
   /** `call` reaches the cluster with these flags; null if it serves no request-reply. */
@@ -147,10 +157,11 @@ class LocalCluster {
     await Promise.all(this.#nodes.map((node) => this.#start(node)));
     const leader = await this.#leader();
     this.#early = null;
+    if (this.#reporting.tlsFlags.length === 0) this.#terminal.warn(`the cluster ${WITHOUT_TLS}`);
     const clients = this.#nodes.map(({ client }) => client);
     const failuresSurvived = Math.floor((clients.length - 1) / 2);
     const text = `ready: leader ${leader}\n${describeSurvival(clients.length, failuresSurvived)}\n`;
-    const next = nextSteps(clients, this.#reporting.callFlags);
+    const next = nextSteps(clients, this.#reporting.callFlags, this.#reporting.tlsFlags);
     await this.#report({ event: 'ready', leader, failuresSurvived }, `${text}${next}`);
     await Promise.all(this.#processes.map(({ exited }) => exited));
     throw new CommandFailure(
@@ -199,7 +210,7 @@ class LocalCluster {
   /** Members learn of each other's end sooner than we of being interrupted; that others are gone is no news then. */
   async #complain(line: string): Promise<void> {
     await setTimeout(COMPLAINT_DELAY_MS, undefined, { ref: false });
-    if (this.#stopping) return;
+    if (this.#stopping || line.includes(WITHOUT_TLS)) return;
     if (this.#early === null) this.#terminal.warn(line);
     else this.#early.push(line);
   }

@@ -6,10 +6,14 @@ import { type Frame, FrameReader, frameOf, sealFrame } from './frame.ts';
 import {
   type ClusterNames,
   decodeGreeting,
+  discreetly,
   encodeGreeting,
   GREETING_BYTES_MAX,
   type Greeting,
+  type Hello,
   isOtherCluster,
+  knowsALife,
+  type Objection,
   objectionTo,
   type Peers,
   PROTOCOL,
@@ -17,6 +21,7 @@ import {
 } from './handshake.ts';
 import type { KnownPeers } from './known-peers.ts';
 import type { Lineage } from './lineage.ts';
+import { objectionToCaller, onTlsFailure } from './tls.ts';
 
 /** A peer refuses this node for good. */
 export interface Refusal {
@@ -36,6 +41,13 @@ export interface ConnectionOptions {
   readonly knownPeers: KnownPeers | null;
   /** This node has dialled this peer; null if the other side did. */
   readonly dialled: NodeId | null;
+  readonly hasTls: boolean;
+  /** Says where a peer is known to be. */
+  readonly hostsOf: (peer: NodeId) => readonly string[];
+  /** A caller has shown nothing but a peer's name: that peer is to be called back, at its address. */
+  readonly onDoubted: (hello: Hello) => void;
+  /** The dialled peer is called back about this life; empty if it is not. */
+  readonly echo: string;
   readonly frameBytesMax: number;
   readonly onReady: (connection: Connection, peer: NodeId) => void;
   readonly onPayload: (peer: NodeId, payload: Buffer) => void;
@@ -58,6 +70,7 @@ const PING_AFTER_MS = 2_000;
 const LARGE_BYTES_MIN = 65_536;
 /** HTTP/2 (RFC 9113, 3.4), HTTP/1 and a channel begin so. As a frame's length each would be above half a gigabyte. */
 const CLIENTS = ['PRI ', 'GET ', 'HEAD', 'POST', PREFACE.toString('latin1', 0, 4)];
+const NO_MEMBER = "its certificate is not a member's for the host at which that member is known";
 const PING = sealFrame([frameOf(new Uint8Array(0))]);
 
 /** Greets a peer over TCP, then carries frames; joins all that is sent within a tick into one write. */
@@ -74,6 +87,8 @@ export class Connection {
   #large: Frame[] = [];
   #largeBytes = 0;
   #hasReceived = false;
+  /** The caller gets no answer, and hangs up when it is called back. */
+  #isDoubted = false;
   #lastReceived: number = performance.now();
   #lastSent: number = performance.now();
   #closed: { readonly reason: Error | null } | null = null;
@@ -82,6 +97,7 @@ export class Connection {
     this.#socket = socket;
     this.#options = options;
     socket.setNoDelay(true);
+    if (options.dialled !== null) onTlsFailure(socket, (why) => why !== null && this.close(new Error(why)));
     socket.on('drain', () => this.#writeLarge());
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));
     socket.on('error', (error) => this.close(error));
@@ -173,30 +189,27 @@ export class Connection {
 
   #giveAway(first: Buffer, take: NonNullable<ConnectionOptions['onClient']>): void {
     this.#closed = { reason: null };
-    for (const event of ['drain', 'data', 'error', 'close']) this.#socket.removeAllListeners(event);
+    this.#socket.removeAllListeners('data'); // the other listeners do nothing from now on
     this.#socket.pause().unshift(first);
     take(this, this.#socket);
   }
 
   #onGreeting(greeting: Greeting): void {
-    const { node, peers, names, dialled, lineage, knownPeers } = this.#options;
-    const objection = objectionTo(greeting, { node, peers, names, lineage, knownPeers, expected: dialled });
-    if (objection !== null || greeting.type === 'refused') {
-      const peer = greeting.type === 'refused' ? dialled : greeting.from;
-      const { reason = 'refused', verdict = null } = objection ?? {};
-      if (dialled === null) this.#write({ type: 'refused', ...names, reason, verdict, door: this.#options.door });
-      else if (greeting.type === 'refused' && greeting.verdict !== null) {
-        this.#options.onRefused({
-          by: dialled,
-          door: greeting.door,
-          verdict: greeting.verdict,
-          reason: greeting.reason,
-        });
-      }
-      if (peer !== null && isOtherCluster(greeting, names)) this.#options.onForeign(peer, greeting);
-      this.#end(new Error(reason), () => this.#socket.destroySoon());
-      return;
+    const { dialled, knownPeers, hasTls, hostsOf } = this.#options;
+    if (this.#isDoubted) throw new Error('it has not waited for an answer to its greeting');
+    const hosts = greeting.type === 'hello' ? hostsOf(greeting.from) : [];
+    const uncertified = dialled === null && hasTls ? objectionToCaller(this.#socket, hosts) : null;
+    if (uncertified !== null) {
+      const { cluster, clusterId } = greeting;
+      this.#write({ type: 'refused', cluster, clusterId, reason: NO_MEMBER, verdict: null, door: '' });
+      return this.#end(new Error(uncertified), () => this.#socket.destroySoon());
     }
+    const objection = objectionTo(greeting, { ...this.#options, expected: dialled });
+    if (objection !== null || greeting.type === 'refused')
+      return this.#refuse(greeting, objection ?? { reason: 'refused', verdict: null });
+    const canCallBack = dialled === null && !hasTls && knownPeers !== null && hosts.length > 0;
+    this.#isDoubted = canCallBack && !knowsALife(greeting, this.#options);
+    if (this.#isDoubted) return this.#options.onDoubted(greeting);
     this.#peer = greeting.from;
     this.format = greeting.format ?? FORMAT_BEFORE;
     knownPeers?.met(greeting.from, greeting.lineage);
@@ -204,10 +217,33 @@ export class Connection {
     this.#options.onReady(this, greeting.from);
   }
 
+  /** Only the peer that was dialled is believed: either verdict may stop this node. */
+  #refuse(greeting: Greeting, { reason, verdict }: Objection): void {
+    const { node, names, dialled, hasTls, door } = this.#options;
+    const isForeign = isOtherCluster(greeting, names);
+    if (dialled === null) {
+      const isKnown = hasTls && greeting.type === 'hello' && this.#options.hostsOf(greeting.from).length > 0;
+      const told = isKnown ? { ...names, reason } : discreetly(greeting, reason, this.#options);
+      this.#write({ type: 'refused', ...told, verdict, door: verdict === null ? '' : door });
+      // One of the two calls back, or they would never stop.
+      if (isForeign && greeting.type === 'hello' && node > greeting.from) this.#options.onDoubted(greeting);
+    } else {
+      if (greeting.type === 'refused' && greeting.verdict !== null)
+        this.#options.onRefused({
+          by: dialled,
+          door: greeting.door,
+          verdict: greeting.verdict,
+          reason: greeting.reason,
+        });
+      if (isForeign) this.#options.onForeign(dialled, greeting);
+    }
+    this.#end(new Error(reason), () => this.#socket.destroySoon());
+  }
+
   #greet(to: NodeId): void {
-    const { node, names, lineage, knownPeers } = this.#options;
+    const { node, names, lineage, knownPeers, echo } = this.#options;
     const met = knownPeers?.sightingOf(to) ?? null;
-    this.#write({ type: 'hello', protocol: PROTOCOL, format: FORMAT, ...names, from: node, to, lineage, met });
+    this.#write({ type: 'hello', protocol: PROTOCOL, format: FORMAT, ...names, from: node, to, lineage, met, echo });
   }
 
   #write(greeting: Greeting): void {

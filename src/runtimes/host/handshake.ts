@@ -31,6 +31,8 @@ export type Greeting = ClusterNames &
         readonly lineage: Lineage;
         /** The sender met whom it greets with these data last; null if it never did. */
         readonly met: Sighting | null;
+        /** The sender calls back, as somebody has greeted it in the name of whom it greets, with this life. */
+        readonly echo?: string;
       }
     | {
         readonly type: 'refused';
@@ -40,6 +42,8 @@ export type Greeting = ClusterNames &
         readonly door: string;
       }
   );
+
+export type Hello = Extract<Greeting, { readonly type: 'hello' }>;
 
 /** A node that comes back is refused for good if it was removed, or has not the data that it had. */
 export type Verdict = 'removed' | 'lostData' | null;
@@ -77,6 +81,7 @@ export function decodeGreeting(payload: Uint8Array): Greeting {
     to: String(to),
     lineage: isLineage(lineage) ? lineage : NO_LINEAGE, // of another protocol, which is going to be refused
     met: isSighting(met) ? met : null,
+    ...('echo' in value && typeof value.echo === 'string' && { echo: value.echo }),
   };
 }
 
@@ -114,12 +119,42 @@ export function objectionTo(greeting: Greeting, greeted: Greeted): Objection | n
   return lost === null ? null : { reason: lost, verdict: 'lostData' };
 }
 
+/**
+ * Tells whether a caller without a certificate knows a life. Lives are drawn at random, and told only to a peer's address and
+ * to those who know one, so a stranger who can't listen in has none.
+ */
+export function knowsALife(
+  { from, lineage, echo }: Hello,
+  { lineage: own, knownPeers }: Pick<Greeted, 'lineage' | 'knownPeers'>,
+): boolean {
+  const met = knownPeers?.sightingOf(from)?.life;
+  return lineage.lives.some(({ name }) => name === met) || own.lives.some(({ name }) => name === echo);
+}
+
+/** It stands for the names of a cluster that is not the caller's, and no cluster is called so. */
+const UNTOLD = '?';
+
+/** Words a refusal for a caller without a certificate, who hears no name that it has not said itself. */
+export function discreetly(
+  greeting: Greeting,
+  reason: string,
+  { node, names }: Pick<Greeted, 'node' | 'names'>,
+): ClusterNames & { readonly reason: string } {
+  if (isOtherCluster(greeting, names)) {
+    const other = `it belongs to ${describeCluster(greeting)}, this node to another`;
+    return { cluster: UNTOLD, clusterId: names.clusterId === '' ? '' : UNTOLD, reason: other };
+  }
+  const said = { cluster: greeting.cluster, clusterId: greeting.clusterId };
+  if (greeting.type === 'refused' || greeting.to === node) return { ...said, reason };
+  return { ...said, reason: `it wants to talk to node "${greeting.to}", this is another` };
+}
+
 function mistakeIn(greeting: Greeting, { node, names, expected, lineage }: Greeted): string | null {
   if (greeting.type === 'refused') return `it refused: ${greeting.reason}`;
   if (greeting.protocol !== PROTOCOL)
     return `it speaks protocol ${greeting.protocol}, node "${node}" speaks ${PROTOCOL}`;
   if (isOtherCluster(greeting, names)) {
-    return `it belongs to cluster ${describeCluster(greeting)}, node "${node}" to cluster ${describeCluster(names)}`;
+    return `it belongs to ${describeCluster(greeting)}, node "${node}" to ${describeCluster(names)}`;
   }
   if (greeting.to !== node) return `it wants to talk to node "${greeting.to}", this is node "${node}"`;
   if (greeting.from === node) return `it has the same name as this node, "${node}"`;
@@ -131,5 +166,6 @@ function mistakeIn(greeting: Greeting, { node, names, expected, lineage }: Greet
 }
 
 export function describeCluster({ cluster, clusterId }: ClusterNames): string {
-  return clusterId === '' ? `"${cluster}"` : `"${cluster}" (${clusterId})`;
+  if (cluster === UNTOLD) return 'another cluster';
+  return clusterId === '' ? `cluster "${cluster}"` : `cluster "${cluster}" (${clusterId})`;
 }

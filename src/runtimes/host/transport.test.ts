@@ -83,8 +83,9 @@ test('another cluster, another node and another protocol are refused, and both s
   );
   const mistaken = node(t, 'a', { peers: new Map([['c', endpoint]]) });
   await mistaken.until(() =>
-    mistaken.lines.some((line) => /it wants to talk to node "c", this is node "b"/.test(line)),
+    mistaken.lines.some((line) => /it wants to talk to node "c", this is another$/.test(line)),
   );
+  await b.until(() => b.lines.some((line) => /it wants to talk to node "c", this is node "b"/.test(line)));
   assert.equal(foreign.transport.metrics.connections + mistaken.transport.metrics.connections, 0);
 });
 
@@ -97,7 +98,8 @@ test('nodes that know the id of their cluster go by it; who does not know it yet
   assert.ok(renamed.transport.isConnected('b') || young.transport.isConnected('b'));
   const foreign = node(t, 'X', { cluster: 'old name', clusterId: '2d', peers });
   const refused = 'it belongs to cluster "old name" (2d), node "b" to cluster "old name" (1d)';
-  await foreign.until(() => foreign.lines.some((line) => line.includes(refused)));
+  await b.until(() => b.lines.some((line) => line.includes(refused)));
+  await foreign.until(() => foreign.lines.some((line) => line.endsWith('"old name" (2d), this node to another')));
 });
 
 test('bytes that are no frames end the connection and are counted', async (t) => {

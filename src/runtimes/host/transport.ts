@@ -1,15 +1,16 @@
-import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { type Address, type NodeId, nodeOf, processOf } from '../../kernel/address.ts';
 import type { Message } from '../../kernel/process.ts';
 import { Connection, type Refusal } from './connection.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
 import { FORMAT } from './format.ts';
 import { CorruptFrameError, type Frame } from './frame.ts';
-import type { ClusterNames } from './handshake.ts';
+import type { ClusterNames, Hello } from './handshake.ts';
 import type { KnownPeers } from './known-peers.ts';
 import { type Lineage, NO_LINEAGE } from './lineage.ts';
 import { ListenError } from './listen-error.ts';
 import { type AddressedMessage, decodeMessageFrame, encodeMessageFrame } from './message-frame.ts';
+import { dial, type ServerTls, TlsAcceptor } from './tls.ts';
 
 /** Whoever opens a host says this of its peers, too. */
 export interface PeerOptions {
@@ -29,6 +30,8 @@ export interface PeerOptions {
   readonly onLog?: (line: string) => void;
   /** Takes the connections of clients that come to the port for peers; without it they are refused. */
   readonly onClient?: (socket: Socket) => void;
+  /** Peers know each other by their certificates. Whether it is mutual concerns only clients. */
+  readonly tls?: ServerTls | undefined;
   readonly frameBytesMax?: number;
 }
 
@@ -83,6 +86,8 @@ const FRAME_BYTES_MAX_DEFAULT = 64 * 1024 * 1024;
 const QUEUE_BYTES_MAX_DEFAULT = 64 * 1024 * 1024;
 const RETRY_MS_MIN = 50;
 const RETRY_MS_MAX = 2_000;
+/** A stranger must not make this node's own greeting too long. */
+const ECHO_CHARACTERS_MAX = 64;
 const CHECK_MS = 1_000;
 /** Whoever should dial, and has not for so long, may not know this node any more: it is asked. */
 const ASK_AFTER_MS = 3_000;
@@ -98,6 +103,8 @@ interface Peer {
   failures: number;
   retry: NodeJS.Timeout | null;
   lastReason: string;
+  /** Somebody has greeted in its name with this life, and was doubted. */
+  echo: string;
   /** There is no connection since then. */
   lostAt: number;
 }
@@ -105,7 +112,7 @@ interface Peer {
 /**
  * Messages between nodes over TCP. Of two nodes the one whose name sorts first dials, the other listens, so that
  * there is one connection a pair. What can't be sent now is lost, as on any network: protocols retry, and stale
- * messages would only stand in the way of fresh ones. Small messages overtake large ones. Peers are not authenticated: the listener belongs on a
+ * messages would only stand in the way of fresh ones. Small messages overtake large ones. Without TLS the listener belongs on a
  * network of the operator's own.
  */
 export class Transport {
@@ -120,6 +127,7 @@ export class Transport {
   readonly #accepted = new Set<Connection>(); // not yet known to be anyone's
   readonly #unflushed = new Set<Connection>();
   readonly #checks: NodeJS.Timeout;
+  #acceptor: TlsAcceptor | null = null;
   #server: Server | null = null;
   #isClosed = false;
   #isUpgraded = false;
@@ -143,9 +151,12 @@ export class Transport {
   /** Accepts peers. A port of 0 takes a free one; resolves to the address in use. */
   listen({ host, port }: Endpoint): Promise<Endpoint> {
     return new Promise((resolve, reject) => {
-      const server = createServer({ noDelay: true }, (socket) => {
-        this.#accepted.add(new Connection(socket, this.#connectionOptions(null)));
-      });
+      const { tls, onClient } = this.#options;
+      const take = (socket: Socket): void =>
+        void this.#accepted.add(new Connection(socket, this.#connectionOptions(null)));
+      const acceptor = tls ? new TlsAcceptor({ ...tls, isMutual: tls.isMutual || !onClient }, 'members', take) : null;
+      const server = createServer({ noDelay: true }, (socket) => (acceptor ? acceptor.accept(socket) : take(socket)));
+      this.#acceptor = acceptor;
       this.#server = server;
       const fail = (error: Error): void =>
         reject(new ListenError(`for peers on ${formatEndpoint({ host, port })}`, error));
@@ -234,6 +245,7 @@ export class Transport {
     const closed = new Promise<void>((resolve) => (server?.listening ? server.close(() => resolve()) : resolve()));
     for (const peer of [...this.#peers.values()]) this.#forget(peer);
     for (const connection of this.#accepted) connection.close(null);
+    this.#acceptor?.close();
     await closed;
   }
 
@@ -264,6 +276,10 @@ export class Transport {
       lineage: this.#options.lineage ?? NO_LINEAGE,
       knownPeers: this.#options.knownPeers ?? null,
       dialled,
+      hasTls: this.#options.tls !== undefined,
+      hostsOf: (node) => this.#peers.get(node)?.endpoints.map(({ host }) => host) ?? [],
+      onDoubted: (hello) => this.#callBack(hello),
+      echo: this.#peers.get(dialled ?? '')?.echo ?? '',
       frameBytesMax: this.#frameBytesMax,
       onReady: (connection, node) => this.#onReady(connection, node),
       onForeign: (peer, names) => this.#options.onForeign?.(peer, names),
@@ -276,7 +292,7 @@ export class Transport {
 
   #meet(node: NodeId): Peer {
     const none = { connection: null, dialling: null, retry: null };
-    const peer = { node, endpoints: [], ...none, failures: 0, lastReason: '', lostAt: performance.now() };
+    const peer = { node, endpoints: [], ...none, failures: 0, lastReason: '', echo: '', lostAt: performance.now() };
     this.#peers.set(node, peer);
     return peer;
   }
@@ -294,21 +310,32 @@ export class Transport {
     if (peer.retry !== null) clearTimeout(peer.retry);
     peer.retry = null;
     const before = peer.dialling ?? peer.connection;
-    const { host, port } = endpoint;
-    peer.dialling = new Connection(connect({ host, port, noDelay: true }), this.#connectionOptions(peer.node));
+    peer.dialling = new Connection(
+      dial(endpoint, this.#options.tls?.credentials ?? null),
+      this.#connectionOptions(peer.node),
+    );
     before?.close(null);
+  }
+
+  #callBack({ from, lineage }: Hello): void {
+    const peer = this.#peers.get(from);
+    if (peer === undefined || peer.connection !== null) return;
+    peer.echo = lineage.lives.at(-1)?.name.slice(0, ECHO_CHARACTERS_MAX) ?? '';
+    this.#dial(peer);
   }
 
   #onReady(connection: Connection, node: NodeId): void {
     if (this.#isUpgraded && connection.format < FORMAT) return connection.close(outdated(node));
     this.#accepted.delete(connection);
     const peer = this.#peers.get(node) ?? this.#meet(node);
-    const before = peer.connection;
+    const { connection: before, dialling } = peer;
+    if (peer.retry !== null) clearTimeout(peer.retry);
     peer.connection = connection;
     peer.dialling = null;
     peer.failures = 0;
     peer.lastReason = '';
     this.metrics.connections += 1;
+    if (dialling !== connection) dialling?.close(null); // this node was called back
     before?.close(null); // the other side dialled anew: it has lost the old one
     this.#log(`connected to node "${node}"`);
   }

@@ -1,3 +1,5 @@
+import type { TlsOptions } from '../../runtimes/host/certificates.ts';
+import { Credentials } from '../../runtimes/host/credentials.ts';
 import { formatEndpoint, type Endpoint as HostPort, parseEndpoint } from '../../runtimes/host/endpoint.ts';
 import { BackedStore } from './backed-store.ts';
 import { describe } from './bytes.ts';
@@ -9,7 +11,9 @@ import { positive } from './operations.ts';
 import { RemoteBackend } from './remote.ts';
 import type { Store } from './store.ts';
 
-export interface ConnectOptions {
+export interface ConnectOptions extends TlsOptions {
+  /** True speaks TLS, as `ca`, `cert` or `https://` before an endpoint do. Only `http://` before every endpoint overrules it. */
+  readonly tls?: boolean;
   /**
    * The most that a call may take in all, failover included. Default 7,000. A write that is still unanswered then ends as
    * `unknownOutcome`, or as `unavailable` if it certainly was not executed.
@@ -27,6 +31,8 @@ const TIMEOUT_MS = 7_000;
  * Connects when first used, so a cluster that can't be reached shows at the first call, as `unavailable`.
  * It keeps the process going only while a call is under way.
  *
+ * @throws CertificateError if `ca`, `cert`, `key` or `crl` can't be used
+ *
  * @example
  * ```ts
  * import { connect } from 'coterie';
@@ -43,16 +49,36 @@ export function connect(endpoints: string | readonly string[], options: ConnectO
 export function connectNatively(endpoints: string | readonly string[], options: ConnectOptions): NativeBackend {
   const { timeoutMs = TIMEOUT_MS, discover = true } = options;
   const addresses = toEndpoints(endpoints).map(formatEndpoint);
-  return new NativeBackend({ addresses, discover }, connectBackend(addresses, options), timeoutMs);
+  const credentials = credentialsFor(endpoints, options);
+  return new NativeBackend(
+    { addresses, discover, credentials },
+    connectBackend(addresses, options, credentials),
+    timeoutMs,
+  );
 }
 
 /** Reaches the members at these addresses, over etcd's gRPC. */
-export function connectBackend(addresses: readonly string[], options: ConnectOptions): RemoteBackend {
+export function connectBackend(
+  endpoints: readonly string[],
+  options: ConnectOptions,
+  credentials: Credentials | null = credentialsFor(endpoints, options),
+): RemoteBackend {
+  const addresses = toEndpoints(endpoints).map(formatEndpoint);
   const timeoutMs = positive(options.timeoutMs ?? TIMEOUT_MS, 'timeoutMs');
-  return new RemoteBackend(addresses, (address) => new GrpcEndpoint(address), timeoutMs, localClock);
+  return new RemoteBackend(addresses, (address) => new GrpcEndpoint(address, credentials), timeoutMs, localClock);
 }
 
-/** Reads endpoints, given as a list, or as text with commas; `http://` may stand before each. */
+/** Returns null if these endpoints are spoken to without TLS. */
+export function credentialsFor(endpoints: string | readonly string[], options: ConnectOptions): Credentials | null {
+  const schemes = String(endpoints)
+    .split(',')
+    .map((endpoint) => endpoint.trim().split('://')[0]);
+  if (schemes.every((scheme) => scheme === 'http')) return null;
+  const { tls, ca, cert, key, crl } = options;
+  return tls || schemes.includes('https') || (ca ?? cert ?? key ?? crl) !== undefined ? new Credentials(options) : null;
+}
+
+/** Reads endpoints, given as a list, or as text with commas; `http://` or `https://` may stand before each. */
 export function toEndpoints(endpoints: string | readonly string[]): HostPort[] {
   const given = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
   if (!Array.isArray(given) || given.length === 0) {
@@ -62,7 +88,7 @@ export function toEndpoints(endpoints: string | readonly string[]): HostPort[] {
 }
 
 export function toEndpoint(given: unknown): HostPort {
-  const text = typeof given === 'string' ? given.trim().replace(/^http:\/\/|\/$/g, '') : '';
+  const text = typeof given === 'string' ? given.trim().replace(/^https?:\/\/|\/$/g, '') : '';
   const endpoint = parseEndpoint(text);
   if (endpoint !== null) return endpoint;
   throw new InvalidArgumentError(`an endpoint is host:port, as in 127.0.0.1:2379: got ${describe(given)}`);

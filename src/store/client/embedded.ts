@@ -1,3 +1,4 @@
+import { CertificateError } from '../../runtimes/host/certificates.ts';
 import type { StoreRefusal } from '../api/command_pb.ts';
 import type { WatchCreate, WatchResponse } from '../api/watch_pb.ts';
 import { responseOf } from '../machine/watches.ts';
@@ -84,6 +85,7 @@ export function stopped(cause: Error): ClosedError {
 export function openFailure(error: unknown): unknown {
   if (!(error instanceof Error) || !('code' in error) || typeof error.code !== 'string') return error;
   const { code, message } = error;
+  if (code === 'badCertificate') return new CertificateError(message);
   if (code === 'directoryHeld') return new InUseError(message, { cause: error });
   if (isOneOf(MEMBER_ERROR_CODES, code)) return new MemberError(code, message);
   return isOneOf(DIRECTORY_ERROR_CODES, code) ? new DirectoryError(code, message, { cause: error }) : error;
@@ -107,6 +109,7 @@ const MEMBER_ERROR_CODES: Readonly<Record<MemberErrorCode, true>> = {
   foreignCluster: true,
   lostData: true,
   removed: true,
+  insecure: true,
 };
 
 function isOneOf<Code extends string>(codes: Readonly<Record<Code, true>>, code: string): code is Code {

@@ -16,6 +16,8 @@ export type CallOutcome<Reply> = { readonly type: 'reply'; readonly reply: Reply
 /** A member of a cluster serves clients here. */
 export interface Endpoint {
   readonly address: string;
+  /** Says what TLS had to do with the end of the last connection, if anything. */
+  readonly tlsFailure?: string | null;
   /** An endpoint backs off after an attempt to connect that failed, until the next one. */
   isBackingOff(): boolean;
   /** Resolves when an endpoint that backs off has done with that, or when the time is over. */

@@ -16,6 +16,7 @@ export { AnswerGoneError, UnavailableError, UnknownOutcomeError } from '../serve
  * - `leaseLost`: a lease is over, or may be, and its keys with it; the reason with which its signal aborts
  * - `invalidValue`: a schema refuses what a key of a collection holds, or would
  * - `invalidArgument`: a call that can't be right, whatever the store holds
+ * - `badCertificate`: the `ca`, `cert`, `key` or `crl` that was given can't be used
  * - a `DirectoryErrorCode` (`directoryUnusable`, …), of `open` only: the directory can't be used as it is
  * - a `MemberErrorCode` (`portInUse`, …), of `open` with a cluster: this instance can't be a member of it now
  *
@@ -31,6 +32,7 @@ export type ErrorCode =
   | 'leaseLost'
   | 'invalidValue'
   | 'invalidArgument'
+  | 'badCertificate'
   | DirectoryErrorCode
   | MemberErrorCode;
 
@@ -59,10 +61,11 @@ export type DirectoryErrorCode =
  *
  * - `portInUse`, `addressUnavailable`, `portForbidden`, `cannotListen`: nobody could reach it
  * - `foreignCluster`: two instances have data of two different clusters
+ * - `insecure`: it would listen beyond loopback with neither a certificate nor `insecure: true`
  * - `lostData`: its directory lacks what the other members know that it had
  * - `removed`: the member in its directory was replaced, or removed
  */
-export type MemberErrorCode = ListenErrorCode | 'foreignCluster' | 'lostData' | 'removed';
+export type MemberErrorCode = ListenErrorCode | 'foreignCluster' | 'lostData' | 'removed' | 'insecure';
 
 /** The store refused the request, for the reason that `code` names; nothing was changed. */
 export class RefusedError extends Error {

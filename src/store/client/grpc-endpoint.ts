@@ -1,4 +1,9 @@
-import type { Client, ServiceError } from '@grpc/grpc-js';
+import { once } from 'node:events';
+import type { Socket } from 'node:net';
+import type { ChannelCredentials, Client, experimental, ServiceError } from '@grpc/grpc-js';
+import type { Credentials } from '../../runtimes/host/credentials.ts';
+import { parseEndpoint } from '../../runtimes/host/endpoint.ts';
+import { dial, onTlsFailure } from '../../runtimes/host/tls.ts';
 import type { Method } from '../api/codec.ts';
 import { Empty } from '../api/header_pb.ts';
 import { maintenanceService } from '../api/maintenance_pb.ts';
@@ -9,18 +14,25 @@ import type { Call, CallOutcome, Endpoint } from './endpoint.ts';
 /** The library is loaded for the first connection: members and most native clients never make one. */
 let grpc: typeof import('@grpc/grpc-js');
 
+/** A server of TLS says at most so much to a caller without it. */
+const ALERT_BYTES = 7;
+const MAY_WANT_TLS = 'it hung up at once: if it speaks TLS, give its authority as ca';
+
 /** One connection, made when it is first needed and again when lost. */
 export class GrpcEndpoint implements Endpoint {
   readonly address: string;
+  tlsFailure: string | null = null;
+  readonly #credentials: Credentials | null;
   #made: Client | null = null;
   #isClosed = false;
 
-  constructor(address: string) {
+  constructor(address: string, credentials: Credentials | null) {
+    this.#credentials = credentials;
     this.address = address;
   }
 
   get #client(): Client {
-    this.#made ??= new grpc.Client(this.address, grpc.credentials.createInsecure(), {
+    this.#made ??= new grpc.Client(this.address, this.#channelCredentials(), {
       'grpc.enable_retries': 0,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.min_reconnect_backoff_ms': 50,
@@ -34,6 +46,27 @@ export class GrpcEndpoint implements Endpoint {
       'grpc.use_local_subchannel_pool': 1,
     });
     return this.#made;
+  }
+
+  /** The library's own TLS would read the files once, and keep to itself why a handshake has failed. */
+  #channelCredentials(): ChannelCredentials {
+    const made = grpc.credentials.createInsecure();
+    const connector = made._createSecureConnector({ path: this.address }, {});
+    made._createSecureConnector = () => ({ ...connector, connect: (socket) => this.#shakeHands(socket) });
+    return made;
+  }
+
+  async #shakeHands(socket: Socket): Promise<experimental.SecureConnectResult> {
+    this.tlsFailure = null;
+    if (this.#credentials === null) {
+      socket.once('close', () => (this.tlsFailure = socket.bytesRead <= ALERT_BYTES ? MAY_WANT_TLS : null));
+      return { socket, secure: false };
+    }
+    const at = parseEndpoint(this.address) ?? { host: this.address, port: 0 };
+    const secured = dial(at, this.#credentials, { socket, ALPNProtocols: ['h2'] }).unref();
+    onTlsFailure(secured, (why) => (this.tlsFailure = why));
+    await Promise.race([once(secured, 'secureConnect'), once(secured, 'close')]);
+    return { socket: secured, secure: true };
   }
 
   isBackingOff(): boolean {

@@ -4,6 +4,8 @@
  */
 import '../../../bin/check-node.cjs';
 
+export { CertificateError, type TlsOptions } from '../../runtimes/host/certificates.ts';
+export type { SecurityOptions } from '../server/security.ts';
 export type { StoreStatus } from './backend.ts';
 export type { Bytes } from './bytes.ts';
 export type { Clock } from './clock.ts';

@@ -2,6 +2,7 @@ import { type Endpoint, formatEndpoint, ownerOf } from '../../runtimes/host/inde
 import type { Member } from '../server/api.ts';
 import { type EtcdDoor, etcdDoor, serveNobody } from '../server/etcd.ts';
 import { type MemberOptions, startMember } from '../server/member.ts';
+import { checkPeerPort, type Security, type SecurityOptions, securityOf } from '../server/security.ts';
 import { localClock } from './clock.ts';
 import type { ConnectOptions } from './connect.ts';
 import { MemberError } from './errors.ts';
@@ -16,8 +17,8 @@ export interface InstanceOptions {
   readonly cluster: ReadonlyMap<string, Endpoint>;
   /** Says where this one listens, if that is not its address in the cluster. */
   readonly listen: Endpoint;
-  /** The other instances are asked with these options. */
-  readonly access: ConnectOptions;
+  /** The port is guarded, and the other instances are asked, with these options. */
+  readonly access: ConnectOptions & SecurityOptions;
   readonly keepHistory?: MemberOptions['keepHistory'];
   /** Is told why it takes long. */
   readonly onWaiting: (why: string) => void;
@@ -50,9 +51,13 @@ const PATIENCE_MS = 3_000;
 export async function startInstance(options: InstanceOptions): Promise<Instance> {
   const { directory, name, cluster, listen } = options;
   const here = cluster.get(name) ?? listen;
+  const security = securityOf(options.access);
+  if (security.tls)
+    security.tls.credentials.onUnusable = (line) => process.emitWarning(`instance "${name}" ${line}`, 'Coterie');
+  await checkPeerPort(security, listen, here);
   const owner = await ownerOf(directory);
   await using others = new Others(options);
-  const place = owner === null ? await findPlace(options, here, others) : placeOf(owner, here);
+  const place = owner === null ? await findPlace(options, here, others, security) : placeOf(owner, here);
   const failed = Promise.withResolvers<never>();
   const fail = (error: Error): void => {
     const explained = explain(error, directory);
@@ -64,9 +69,10 @@ export async function startInstance(options: InstanceOptions): Promise<Instance>
   const member = await startMember({
     ...{ ...place, directory, listen, peerAddress: here, clientAddress: formatEndpoint(here), onFailed: fail },
     keepHistory: options.keepHistory,
+    ...security,
     onClient: (socket) => (door === null ? socket.destroy() : door.take(socket)),
   });
-  const served = etcdDoor(member);
+  const served = etcdDoor(member, security.tls);
   door = served;
   const close = async (): Promise<void> => {
     await member.handOver();
@@ -90,11 +96,11 @@ function placeOf({ node, clusterId }: { readonly node: string; readonly clusterI
     : { name: node, cluster: new Map([[node, here]]), joins: clusterId };
 }
 
-async function findPlace(options: InstanceOptions, here: Endpoint, others: Others): Promise<Place> {
+async function findPlace(options: InstanceOptions, here: Endpoint, others: Others, { tls }: Security): Promise<Place> {
   const { directory, name, cluster, listen } = options;
   const [first] = [...cluster.keys()].sort();
   const waiting = new Waiting(options.onWaiting);
-  const newcomer = await serveNobody(listen);
+  const newcomer = await serveNobody(listen, tls);
   try {
     for (;;) {
       const found = await others.clusters();
@@ -112,7 +118,7 @@ async function findPlace(options: InstanceOptions, here: Endpoint, others: Other
         const silent = found.flatMap(([other, id]) => (id === null ? [other] : []));
         if (silent.length === 0 && name === first) return { name, cluster: null };
         const which = silent
-          .map((other) => `"${other}" at ${formatEndpoint(cluster.get(other) ?? here)}`)
+          .map((other) => `"${other}" at ${formatEndpoint(cluster.get(other) ?? here)}${others.tlsFailureOf(other)}`)
           .join(' and ');
         waiting.for(
           silent.length === 0
@@ -173,6 +179,11 @@ class Others implements AsyncDisposable {
     const options = { ...access, timeoutMs: ASK_MS_MAX };
     const others = [...cluster].filter(([other]) => other !== name);
     this.#each = new Map(others.map(([other, at]) => [other, new Members([formatEndpoint(at)], options)]));
+  }
+
+  tlsFailureOf(name: string): string {
+    const why = this.#each.get(name)?.tlsFailure;
+    return why ? ` (${why})` : '';
   }
 
   clusters(): Promise<Found[]> {

@@ -1,7 +1,8 @@
-import { connect } from 'node:net';
 import { type Address, address } from '../../kernel/address.ts';
 import { Channel, OtherProtocolError } from '../../runtimes/host/channel.ts';
+import type { Credentials } from '../../runtimes/host/credentials.ts';
 import { parseEndpoint } from '../../runtimes/host/endpoint.ts';
+import { dial, onTlsFailure } from '../../runtimes/host/tls.ts';
 import { type ToClient, type ToMember, VIEW_MS, type View } from '../server/native-messages.ts';
 import type { Clock } from './clock.ts';
 
@@ -24,6 +25,7 @@ interface Link {
   /** A member of this cluster was met there. */
   isProven: boolean;
   failures: number;
+  tlsFailure: string | null;
   silentLooks: number;
   stopWaiting: () => void;
 }
@@ -32,6 +34,7 @@ export interface LinksOptions {
   readonly addresses: readonly string[];
   /** Tells whether addresses that members tell of are dialled too. */
   readonly discover: boolean;
+  readonly credentials: Credentials | null;
 }
 
 export interface LinksListener {
@@ -48,6 +51,7 @@ export class Links {
   protocol: 'unknown' | 'native' | 'grpc' = 'unknown';
   readonly #given: readonly string[];
   readonly #discovers: boolean;
+  readonly #credentials: Credentials | null;
   readonly #clock: Clock;
   readonly #listener: LinksListener;
   /** The given ones come first. */
@@ -55,9 +59,10 @@ export class Links {
   #reachable = new Map<Address, Link>();
   #clusterId = 0n;
 
-  constructor({ addresses, discover }: LinksOptions, clock: Clock, listener: LinksListener) {
+  constructor({ addresses, discover, credentials }: LinksOptions, clock: Clock, listener: LinksListener) {
     this.#given = addresses;
     this.#discovers = discover;
+    this.#credentials = credentials;
     this.#clock = clock;
     this.#listener = listener;
   }
@@ -71,6 +76,10 @@ export class Links {
     return [...this.#links.values()]
       .filter(({ at, isProven }) => isProven || this.#given.includes(at))
       .map(({ at }) => at);
+  }
+
+  tlsFailureAt(at: string): string | null {
+    return this.#links.get(at)?.tlsFailure ?? null;
   }
 
   open(): void {
@@ -94,6 +103,7 @@ export class Links {
       member: null,
       isProven: false,
       failures: 0,
+      tlsFailure: null,
       silentLooks: 0,
       stopWaiting: () => {},
     };
@@ -110,7 +120,9 @@ export class Links {
   #dial(link: Link): void {
     const endpoint = parseEndpoint(link.at);
     if (endpoint === null) return; // the member has not said yet where it serves
-    link.channel = new Channel(connect(endpoint).unref(), {
+    const socket = dial(endpoint, this.#credentials).unref();
+    onTlsFailure(socket, (why) => (link.tlsFailure = why));
+    link.channel = new Channel(socket, {
       frameBytesMax: FRAME_BYTES_MAX,
       onMessages: (messages) => this.#onMessages(link, messages as ToClient[]),
       onClosed: (reason) => this.#onClosed(link, reason),

@@ -1,25 +1,25 @@
 import { formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import { type Alarm, AlarmRequest, maintenanceService } from '../api/maintenance_pb.ts';
 import { type Backup, BackupError, saveBackup } from '../server/backup-file.ts';
-import { type ConnectOptions, connectBackend, toEndpoints } from './connect.ts';
+import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from './connect.ts';
 import { GrpcEndpoint } from './grpc-endpoint.ts';
-import { noMember } from './remote.ts';
+import { cannotConnect, noMember } from './remote.ts';
 
 const CONNECT_MS = 5_000;
 
 /** Saves a backup from the first member that sends a whole one. */
 export async function downloadBackup(
   endpoints: readonly string[],
-  _options: ConnectOptions,
+  options: ConnectOptions,
   file: string,
   signal: AbortSignal,
 ): Promise<Backup> {
   const failures: string[] = [];
   for (const address of toEndpoints(endpoints).map(formatEndpoint)) {
-    const endpoint = new GrpcEndpoint(address);
+    const endpoint = new GrpcEndpoint(address, credentialsFor(endpoints, options));
     try {
       if (await endpoint.connected(CONNECT_MS)) return await saveBackup(endpoint.snapshot(signal), file);
-      failures.push(`${address}: cannot connect`);
+      failures.push(cannotConnect(endpoint));
     } catch (error) {
       signal.throwIfAborted();
       if (error instanceof BackupError || !(error instanceof Error)) throw error;
@@ -37,7 +37,7 @@ export async function alarms(
   options: ConnectOptions,
   action: 'list' | 'disarm',
 ): Promise<readonly Alarm[]> {
-  const backend = connectBackend(toEndpoints(endpoints).map(formatEndpoint), options);
+  const backend = connectBackend(endpoints, options);
   const ask = (request: Partial<AlarmRequest>) =>
     backend.request(maintenanceService.alarm, AlarmRequest.of(request), true);
   try {

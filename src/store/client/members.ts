@@ -7,15 +7,22 @@ import {
   MemberListRequest,
   type MemberListResponse,
 } from '../api/cluster_pb.ts';
-import { type ConnectOptions, connectBackend } from './connect.ts';
+import { type ConnectOptions, connectBackend, credentialsFor } from './connect.ts';
 import { RejectedError, type RemoteBackend } from './remote.ts';
 
 /** Asks a cluster about its members, and to change them. */
 export class Members implements AsyncDisposable {
   readonly #backend: RemoteBackend;
+  readonly #scheme: string;
 
   constructor(endpoints: readonly string[], options: ConnectOptions = {}) {
-    this.#backend = connectBackend(endpoints, options);
+    const credentials = credentialsFor(endpoints, options);
+    this.#backend = connectBackend(endpoints, options, credentials);
+    this.#scheme = credentials === null ? 'http' : 'https';
+  }
+
+  get tlsFailure(): string | null {
+    return this.#backend.tlsFailure;
   }
 
   list(): Promise<MemberListResponse> {
@@ -36,7 +43,7 @@ export class Members implements AsyncDisposable {
     replaces: string | null,
   ): Promise<MemberAddResponse & { readonly member: Member }> {
     const place = replaces === null ? 0n : (await this.find(replaces)).id;
-    const request = MemberAddRequest.of({ peerUrls: [`http://${peer}`], name, replaces: place });
+    const request = MemberAddRequest.of({ peerUrls: [`${this.#scheme}://${peer}`], name, replaces: place });
     const response = await this.#backend.request(clusterService.memberAdd, request, false);
     if (response.member === null) throw new RejectedError('the cluster did not say which member it has added');
     return { ...response, member: response.member };

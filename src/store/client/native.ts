@@ -12,7 +12,7 @@ import type { Clock } from './clock.ts';
 import { AnswerGoneError, UnavailableError } from './errors.ts';
 import { Links, type LinksOptions } from './links.ts';
 import { NativeSession } from './native-session.ts';
-import { noMember, type RemoteBackend } from './remote.ts';
+import { cannotConnect, noMember, type RemoteBackend } from './remote.ts';
 
 /** Requests of so many bytes are under way at once; more would only wait at the leader, and be sent again meanwhile. */
 const WINDOW_BYTES = 8 * 1024 * 1024;
@@ -181,7 +181,11 @@ export class NativeBackend implements Backend {
   #unreachable(): UnavailableError | null {
     return this.#links.reachable.length > 0
       ? null
-      : noMember(this.#links.addresses.map((at) => `${at}: cannot connect`));
+      : noMember(
+          this.#links.addresses.map((address) =>
+            cannotConnect({ address, tlsFailure: this.#links.tlsFailureAt(address) }),
+          ),
+        );
   }
 
   #end(why: string): void {

@@ -1,5 +1,6 @@
 import { ownerOf } from '../../runtimes/host/directory.ts';
 import { formatEndpoint } from '../../runtimes/host/endpoint.ts';
+import { type SecurityOptions, WITHOUT_TLS } from '../server/security.ts';
 import { BackedStore } from './backed-store.ts';
 import { describe } from './bytes.ts';
 import { type ConnectOptions, connect, toEndpoint } from './connect.ts';
@@ -9,7 +10,10 @@ import { positive } from './operations.ts';
 import type { CallOptions, Store } from './store.ts';
 import { ThreadedBackend } from './threaded.ts';
 
-export interface OpenOptions extends CallOptions, Omit<ConnectOptions, 'timeoutMs' | 'discover'> {
+export interface OpenOptions
+  extends CallOptions,
+    SecurityOptions,
+    Omit<ConnectOptions, 'timeoutMs' | 'discover' | 'tls'> {
   /** The name of the store's one member, fixed when the directory is made. Default `a`, as of `coterie serve`. With a cluster: which of its members this instance is. */
   readonly name?: string | undefined;
   /**
@@ -39,6 +43,7 @@ const MEMORY = ':memory:';
  *
  * @throws InUseError if a process has it open; the message says which
  * @throws DirectoryError if it can't be used: not writable, another's, of another version, or damaged
+ * @throws CertificateError if `ca`, `cert`, `key` or `crl` can't be used, or are not a member's
  * @throws MemberError if this instance can't be a member of the cluster: its port is taken, or its data are another cluster's
  *
  * @example
@@ -63,10 +68,11 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
     return new BackedStore(await EmbeddedBackend.start(directory === MEMORY ? null : directory, name, keepHistory));
   }
   const members = new Map(Object.entries(cluster).map(([member, at]) => [member, toEndpoint(at)]));
+  const tls = Object.values(cluster).some((at) => at.includes('https://'));
   const own = options.name === undefined ? undefined : members.get(options.name);
   if (own === undefined) {
     const owner = await ownerOf(directory);
-    if (owner === null) return connect([...members.values()].map(formatEndpoint), access);
+    if (owner === null) return connect([...members.values()].map(formatEndpoint), { ...access, tls });
     const which = options.name === undefined ? 'it has no name' : `the cluster names ${[...members.keys()].join(', ')}`;
     const remedy = `name the member that it is, or give a client another directory`;
     throw new InvalidArgumentError(`"${directory}" has a member's data, and ${which}: ${remedy}`);
@@ -74,6 +80,9 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   if (directory === MEMORY) {
     throw new InvalidArgumentError('a member of a cluster keeps what it has promised: give it a directory');
   }
+  if (tls && access.cert === undefined) throw new InvalidArgumentError('a member at https:// needs cert, key and ca');
   const place = { directory, name, access, cluster: members, listen: listen === undefined ? own : toEndpoint(listen) };
-  return new BackedStore(await ThreadedBackend.start({ ...place, keepHistory }, signal));
+  const backend = await ThreadedBackend.start({ ...place, keepHistory }, signal);
+  if (access.cert === undefined) process.emitWarning(`instance "${name}" ${WITHOUT_TLS}`, 'Coterie');
+  return new BackedStore(backend);
 }

@@ -178,12 +178,12 @@ describe('the remote store, without a server', () => {
   });
 
   it('refuses endpoints that are none', () => {
-    assert.deepEqual(toEndpoints('a:1, http://b:2/, [::1]:3'), [
+    assert.deepEqual(toEndpoints('https://a:1, http://b:2/, [::1]:3'), [
       { host: 'a', port: 1 },
       { host: 'b', port: 2 },
       { host: '::1', port: 3 },
     ]);
-    for (const wrong of ['', 'localhost', 'a:0', 'a:65536', 'https://a:1', 'a:1,']) {
+    for (const wrong of ['', 'localhost', 'a:0', 'a:65536', 'ftp://a:1', 'a:1,']) {
       assert.throws(() => toEndpoints(wrong), { code: 'invalidArgument', message: /an endpoint is host:port/ });
     }
     assert.throws(() => toEndpoints([]), { code: 'invalidArgument', message: /endpoints are one host:port or more/ });

@@ -64,6 +64,11 @@ export class RemoteBackend implements Backend {
     this.clock = clock;
   }
 
+  /** Says what TLS has to do with it that a member was not reached, if anything. */
+  get tlsFailure(): string | null {
+    return this.#endpoints.find(({ tlsFailure }) => tlsFailure)?.tlsFailure ?? null;
+  }
+
   /** Asks the members at these addresses from now on. */
   setAddresses(addresses: readonly string[]): void {
     const before = this.#endpoints;
@@ -115,7 +120,8 @@ export class RemoteBackend implements Backend {
     for (const [index, endpoint] of this.#inTurn()) {
       if (await endpoint.connected(CONNECT_ATTEMPT_MS)) return [index, endpoint];
     }
-    throw new UnavailableError('cannot connect to any member');
+    const reasons = this.#endpoints.filter(({ tlsFailure }) => tlsFailure).map(cannotConnect);
+    throw new UnavailableError(['cannot connect to any member', ...reasons].join('; '));
   }
 
   async status(signal: AbortSignal | undefined): Promise<StoreStatus> {
@@ -145,7 +151,7 @@ export class RemoteBackend implements Backend {
       const left = Math.ceil(deadline - this.clock.now());
       if (left <= 0 || (patienceMs === null && failures.length > 0 && left < WRITE_ATTEMPT_MS_MIN)) break;
       if (!(await endpoint.connected(Math.min(patienceMs ?? CONNECT_ATTEMPT_MS, left)))) {
-        failures.push(`${endpoint.address}: cannot connect`);
+        failures.push(cannotConnect(endpoint));
         continue;
       }
       signal?.throwIfAborted();
@@ -196,6 +202,10 @@ export class RemoteBackend implements Backend {
       if (endpoint !== undefined) yield [index, endpoint];
     }
   }
+}
+
+export function cannotConnect({ address, tlsFailure }: Pick<Endpoint, 'address' | 'tlsFailure'>): string {
+  return `${address}: cannot connect${tlsFailure ? `: ${tlsFailure}` : ''}`;
 }
 
 export function noMember(failures: readonly string[]): UnavailableError {

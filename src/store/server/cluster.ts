@@ -26,12 +26,12 @@ const REFUSED: { readonly [Type in Change['type']]: string } = {
 };
 
 /** Serves etcd's Cluster service: who is a member. One that is added learns first, and is promoted by itself. */
-export function serveCluster(door: FrontDoor): void {
+export function serveCluster(door: FrontDoor, scheme: 'http' | 'https'): void {
   const { member } = door;
   const find = (id: bigint): MemberDescription | undefined => member.status().members.find((one) => one.id === id);
   const change = async (what: Change): Promise<MemberListResponse | Failure> => {
     const refused = await member.changeMembers(what);
-    if (refused === null) return listResponse(member.status());
+    if (refused === null) return listResponse(member.status(), scheme);
     const text = `etcdserver: ${REFUSED[what.type]}`;
     // Clients know this one by its whole text.
     return new Failure(status.FAILED_PRECONDITION, what.type === 'promote' ? text : `${text}: ${refused}`);
@@ -40,7 +40,7 @@ export function serveCluster(door: FrontDoor): void {
   registerUnary(door, clusterService.memberList, async ({ linearizable }) => {
     // Whoever reads what was chosen before has executed the changes of members before.
     if (linearizable) await member.call(range(Buffer.from('\0'), { keysOnly: true }));
-    return listResponse(member.status());
+    return listResponse(member.status(), scheme);
   });
   registerUnary(door, clusterService.memberAdd, async ({ peerUrls, learner, name, replaces }) => {
     const { members, removed = [] } = member.status();
@@ -82,7 +82,7 @@ export function serveCluster(door: FrontDoor): void {
 /** A member has one address for the others. */
 function peerOf(urls: readonly string[]): Endpoint | null {
   const [url = ''] = urls;
-  return urls.length === 1 ? parseEndpoint(url.replace(/^http:\/\//, '')) : null;
+  return urls.length === 1 ? parseEndpoint(url.replace(/^https?:\/\//, '')) : null;
 }
 
 /** Returns the first letter that nobody had, then m, m.2 and so on. */
@@ -102,14 +102,11 @@ function freeName(name: string, used: ReadonlySet<string>): string {
   return free;
 }
 
-function listResponse(of: MemberStatus): MemberListResponse {
+function listResponse(of: MemberStatus, scheme: string): MemberListResponse {
+  const urls = (address: string): string[] => (address === '' ? [] : [`${scheme}://${address}`]);
   const members = of.members.map(({ id, name, peerAddress, clientAddress, learner }): ListedMember => {
     const [known, reserved] = learner && clientAddress === '' ? ['', name] : [name, ''];
     return { id, name: known, reserved, peerUrls: urls(peerAddress), clientUrls: urls(clientAddress), learner };
   });
   return { ...identity(of), revision: 0, members }; // etcd names no revision here
-}
-
-function urls(address: string): string[] {
-  return address === '' ? [] : [`http://${address}`];
 }

@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { PREFACE } from '../../runtimes/host/channel.ts';
 import { type Endpoint, formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import { ListenError } from '../../runtimes/host/listen-error.ts';
+import { type ServerTls, TlsAcceptor } from '../../runtimes/host/tls.ts';
 import { clusterService, MemberListResponse } from '../api/cluster_pb.ts';
 import { status } from '../api/status-codes.ts';
 import type { Member } from './api.ts';
@@ -26,6 +27,7 @@ import { serveWatch } from './watch.ts';
 export interface EtcdServerOptions {
   readonly member: Member;
   readonly host: string;
+  readonly tls?: ServerTls | undefined;
   /** 0 takes a free one. */
   readonly port: number;
 }
@@ -52,13 +54,13 @@ export interface EtcdDoor {
   close(): Promise<void>;
 }
 
-export function etcdDoor(member: Member): EtcdDoor {
+export function etcdDoor(member: Member, tls?: ServerTls): EtcdDoor {
   const door: FrontDoor = { server: new GrpcServer(), member, open: new Set() };
   serveKv(door);
   serveRangeStream(door);
   serveKeepAlive(door);
   serveMaintenance(door);
-  serveCluster(door);
+  serveCluster(door, tls === undefined ? 'http' : 'https');
   serveAuth(door);
   const endWatches = serveWatch(door);
   const endWaits = serveCoordination(door);
@@ -143,16 +145,16 @@ function peek(socket: Socket, then: (first: Buffer) => void): void {
  * Serves etcd's gRPC API for a member, on a port of its own.
  * @throws ListenError
  */
-export function serveEtcd({ member, ...at }: EtcdServerOptions): Promise<EtcdServer> {
-  return listen(etcdDoor(member), at);
+export function serveEtcd({ member, tls, ...at }: EtcdServerOptions): Promise<EtcdServer> {
+  return listen(etcdDoor(member, tls), at, tls);
 }
 
 /**
  * Serves as a member that has no cluster yet, so that others can see that it is there.
  * @throws ListenError
  */
-export function serveNobody(at: Endpoint): Promise<EtcdServer> {
-  return listen(emptyDoor(), at);
+export function serveNobody(at: Endpoint, tls?: ServerTls): Promise<EtcdServer> {
+  return listen(emptyDoor(), at, tls);
 }
 
 /**
@@ -170,8 +172,11 @@ export function serveMetrics(member: Member, at: Endpoint): Promise<EtcdServer> 
   return listen(door, at);
 }
 
-async function listen(door: EtcdDoor, { host, port }: Endpoint): Promise<EtcdServer> {
-  const listener = createServer({ noDelay: true }, door.take);
+async function listen(door: EtcdDoor, { host, port }: Endpoint, tls?: ServerTls): Promise<EtcdServer> {
+  const acceptor = tls && new TlsAcceptor(tls, 'clients', door.take);
+  const listener = createServer({ noDelay: true }, (socket) =>
+    acceptor ? acceptor.accept(socket) : door.take(socket),
+  );
   try {
     await once(listener.listen({ host, port, exclusive: true }), 'listening');
   } catch (error) {
@@ -183,6 +188,7 @@ async function listen(door: EtcdDoor, { host, port }: Endpoint): Promise<EtcdSer
     port: taken,
     close: () => {
       listener.close();
+      acceptor?.close();
       return door.close();
     },
   };

@@ -70,6 +70,7 @@ import { Calls, withLeaseId } from './calls.ts';
 import { describeEvent } from './describe-event.ts';
 import { DiskRoom } from './disk-room.ts';
 import { type Answer, Operator } from './operator.ts';
+import { checkPeerPort, type Security } from './security.ts';
 import { Turns } from './turns.ts';
 import { assertKnownToAll, isUpgraded, upgradeWhenAllCan } from './upgrade.ts';
 import { Upkeep, type UpkeepOptions } from './upkeep.ts';
@@ -92,7 +93,7 @@ const ROOM_PATIENCE_MS = 10_000;
 /** A member that answered it has executed everything that was answered before. */
 const LINEARIZABLE_READ = { type: 'query', query: range(EVERYTHING.key), consistency: 'linearizable' } as const;
 
-export interface MemberOptions extends Omit<UpkeepOptions, 'onLog'> {
+export interface MemberOptions extends Security, Omit<UpkeepOptions, 'onLog'> {
   readonly name: NodeId;
   /** It is made if it is not there. Null for a member that keeps all in memory, and is gone with it. */
   readonly directory: string | null;
@@ -107,6 +108,8 @@ export interface MemberOptions extends Omit<UpkeepOptions, 'onLog'> {
   readonly forceNewCluster?: boolean;
   /** This member listens for the others here, if that is not its address in the cluster (behind a proxy, say). */
   readonly listen?: Endpoint;
+  /** Only its data are wanted: it does not listen where the others look for it. */
+  readonly isOffline?: boolean;
   /** The others find it here; by default as in the cluster, or where it listens. */
   readonly peerAddress?: Endpoint;
   /** This member serves clients here, for member lists; empty if nowhere. */
@@ -137,6 +140,8 @@ export async function startMember(options: MemberOptions): Promise<Member> {
   if (!voters.includes(name)) {
     throw new RangeError(`the cluster has no member '${name}': it names ${voters.join(', ')}`);
   }
+  const listen = options.listen ?? cluster?.get(name) ?? null;
+  if (listen !== null) await checkPeerPort(options, listen, options.peerAddress ?? cluster?.get(name));
   let running: RunningMember | null = null;
   const calls = new Calls<Told | Unfinished>();
   const failure: { error: Error | null } = { error: null };
@@ -158,7 +163,8 @@ export async function startMember(options: MemberOptions): Promise<Member> {
     leaves: options.forceNewCluster ?? false,
     directory: options.directory,
     definition: definitionOf(options, voters, hasBegun),
-    listen: options.listen ?? cluster?.get(name) ?? null,
+    listen,
+    tls: options.tls,
     peersOnly: true,
     accepts: isPeerMessage,
     peers: new Map([...(cluster ?? [])].filter(([node]) => node !== name)),
@@ -198,7 +204,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
   running.meet();
   if (options.recording !== undefined) running.trim();
   try {
-    await running.listen();
+    if (!options.isOffline) await running.listen();
   } catch (error) {
     await running.close();
     throw error;
@@ -312,6 +318,7 @@ class RunningMember implements Member {
     const { addresses } = this.#replica().learner.membership;
     const at = addresses.get(this.name)?.peer ?? null;
     if (this.#host.endpoint !== null || at === null || addresses.size === 1) return;
+    await checkPeerPort(this.#options, at);
     await this.#host.listen(at);
     this.#options.onLog?.(`listens for the other members at ${formatEndpoint(at)}, where they look for it`);
   }
@@ -632,7 +639,7 @@ class ForeignClusterError extends Error {
 
   constructor(member: NodeId, peer: NodeId, names: ClusterNames) {
     super(
-      `member "${member}" has stopped: "${peer}", which --cluster names as well, belongs to cluster ${describeCluster(names)}, ` +
+      `member "${member}" has stopped: "${peer}", which --cluster names as well, belongs to ${describeCluster(names)}, ` +
         `and "${member}" does not. To become a member there, start it on an empty directory, with --join in place of --cluster`,
     );
   }

@@ -14,7 +14,7 @@ const host = '127.0.0.1';
 
 export async function serveMember(options: Partial<MemberOptions> = {}, at = 0): Promise<Served> {
   const member = await startMember({ name: 'a', directory: null, cluster: null, ...options });
-  const { address, port, close } = await serveEtcd({ member, host, port: at });
+  const { address, port, close } = await serveEtcd({ member, host, port: at, tls: options.tls });
   return { member, address, port, [Symbol.asyncDispose]: () => close().then(() => member.close()) };
 }
 

@@ -1,0 +1,129 @@
+import 'reflect-metadata';
+import { createPrivateKey, KeyObject, randomBytes, subtle, type webcrypto } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import * as x509 from '@peculiar/x509';
+import { checkIdentity, parsing, readIdentity, USAGE } from '../runtimes/host/certificates.ts';
+import { CommandFailure } from './command.ts';
+
+const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+const DAY_MS = 86_400_000;
+const AUTHORITY_DAYS = 3_650;
+
+/** These are the paths of a certificate and its key. */
+export interface Pair {
+  readonly cert: string;
+  readonly key: string;
+}
+
+/** A certificate authority in a directory, beside all that it has issued. */
+export class Authority {
+  readonly ca: string;
+  readonly crl: string;
+  readonly #directory: string;
+  readonly #own: x509.X509Certificate;
+  readonly #signingKey: webcrypto.CryptoKey;
+
+  private constructor(directory: string, own: x509.X509Certificate, signingKey: webcrypto.CryptoKey) {
+    this.ca = pairOf(directory, 'ca').cert;
+    this.crl = join(directory, 'crl.pem');
+    this.#directory = directory;
+    this.#own = own;
+    this.#signingKey = signingKey;
+  }
+
+  /** Takes up the authority that is there, or makes one. */
+  static async open(directory: string): Promise<Authority> {
+    const pair = pairOf(directory, 'ca');
+    await mkdir(directory, { recursive: true });
+    if (!existsSync(pair.cert) && !existsSync(pair.key)) await found(pair);
+    const identity = readIdentity(pair) ?? { cert: '', key: '' };
+    checkIdentity(identity, pair);
+    const der = createPrivateKey(identity.key).export({ type: 'pkcs8', format: 'der' });
+    const key = await subtle.importKey('pkcs8', der, ALGORITHM, false, ['sign']).catch((cause) => {
+      throw new CommandFailure(`"${pair.key}" was not made by this command: give another directory`, { cause });
+    });
+    const authority = new Authority(directory, new x509.X509Certificate(identity.cert), key);
+    if (!existsSync(authority.crl)) await authority.#list([]);
+    return authority;
+  }
+
+  /** @param hosts  a member is found at these; a client has none */
+  async issue(name: string, hosts: readonly string[], days: number): Promise<Pair> {
+    const { publicKey, privateKey } = await newKeys();
+    const names = hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }) as const);
+    const certificate = await x509.X509CertificateGenerator.create({
+      ...{ subject: `CN=${name}`, publicKey, ...validity(days), ...this.#signing() },
+      extensions: [
+        new x509.BasicConstraintsExtension(false, undefined, true),
+        new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+        new x509.ExtendedKeyUsageExtension(names.length === 0 ? [USAGE.clientAuth] : Object.values(USAGE)),
+        await x509.AuthorityKeyIdentifierExtension.create(this.#own.publicKey),
+        ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
+      ],
+    });
+    return save(pairOf(this.#directory, name), certificate, privateKey);
+  }
+
+  async revoke(cert: string): Promise<void> {
+    const text = await readFile(cert, 'utf8');
+    const { issuer, serialNumber } = parsing({ cert }, 'cert', () => new x509.X509Certificate(text));
+    if (issuer !== this.#own.subject) throw new CommandFailure(`"${cert}" was not signed by "${this.ca}"`);
+    const { entries } = new x509.X509Crl(await readFile(this.crl, 'utf8'));
+    await this.#list([...new Set([...entries.map((entry) => entry.serialNumber), serialNumber])]);
+  }
+
+  async #list(serialNumbers: readonly string[]): Promise<void> {
+    const { rawData } = await x509.X509CrlGenerator.create({
+      ...{ thisUpdate: validity(0).notBefore, nextUpdate: this.#own.notAfter, ...this.#signing() },
+      entries: serialNumbers.map((serialNumber) => ({ serialNumber })),
+    });
+    await replace(this.crl, x509.PemConverter.encode(rawData, 'X509 CRL'), 0o644);
+  }
+
+  #signing() {
+    return { issuer: this.#own.subject, signingKey: this.#signingKey, signingAlgorithm: ALGORITHM };
+  }
+}
+
+async function found(pair: Pair): Promise<void> {
+  const keys = await newKeys();
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
+    // While one authority replaces another, their lists are told apart by their names.
+    name: `CN=Coterie development authority ${randomBytes(4).toString('hex')}`,
+    ...{ keys, signingAlgorithm: ALGORITHM, ...validity(AUTHORITY_DAYS) },
+    extensions: [
+      new x509.BasicConstraintsExtension(true, 0, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
+      await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
+    ],
+  });
+  await save(pair, certificate, keys.privateKey);
+}
+
+function newKeys(): Promise<webcrypto.CryptoKeyPair> {
+  return subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
+}
+
+/** It begins yesterday, for machines whose clocks are behind. */
+function validity(days: number): { readonly notBefore: Date; readonly notAfter: Date } {
+  return { notBefore: new Date(Date.now() - DAY_MS), notAfter: new Date(Date.now() + days * DAY_MS) };
+}
+
+function pairOf(directory: string, name: string): Pair {
+  return { cert: join(directory, `${name}.pem`), key: join(directory, `${name}.key`) };
+}
+
+async function save(pair: Pair, certificate: x509.X509Certificate, key: webcrypto.CryptoKey): Promise<Pair> {
+  await replace(pair.key, KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString(), 0o600);
+  await replace(pair.cert, certificate.toString('pem'), 0o644);
+  return pair;
+}
+
+/** A member may read the file at any moment. */
+async function replace(path: string, pem: string, mode: number): Promise<void> {
+  await writeFile(`${path}.new`, `${pem.trimEnd()}\n`, { mode });
+  await rename(`${path}.new`, path);
+}

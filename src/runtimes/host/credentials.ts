@@ -1,0 +1,140 @@
+import { constants, X509Certificate } from 'node:crypto';
+import type { DetailedPeerCertificate, SecureContext, SecureContextOptions, TLSSocket } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
+import {
+  authoritiesOf,
+  CertificateError,
+  checkIdentity,
+  checkMember,
+  type Identity,
+  parsing,
+  readIdentity,
+  readTrust,
+  type TlsOptions,
+  type Trust,
+} from './certificates.ts';
+
+const LOOK_MS = 1_000;
+
+/** Loads Node's module at first use, which most commands never come to. */
+export function nodeTls(): typeof import('node:tls') {
+  return process.getBuiltinModule('node:tls');
+}
+
+interface Loaded {
+  readonly settings: SecureContextOptions;
+  readonly context: SecureContext;
+}
+
+/**
+ * Holds the last usable state of the files. They are read for each connection, and every second while there is one: no way of
+ * replacing them escapes that, as a swapped link escapes a watcher. Identity and trust change apart, so that a half-written
+ * key holds back no revocation.
+ */
+export class Credentials {
+  onLog: (line: string) => void = () => {};
+  /** Is told once of files that have changed, and can't be used. */
+  onUnusable: (line: string) => void = (line) => this.onLog(line);
+  readonly #options: TlsOptions;
+  #identity: Identity | null = null;
+  #trust: Trust | null = null;
+  #loaded: Loaded | null = null;
+  #memberHosts: readonly string[] | null = null;
+  #complaints: readonly string[] = [];
+  readonly #sockets = new Set<TLSSocket>();
+  #looks: NodeJS.Timeout | undefined;
+
+  /** @throws CertificateError */
+  constructor(options: TlsOptions) {
+    this.#options = options;
+    this.#loadTrust();
+    this.#loadIdentity();
+  }
+
+  /**
+   * Takes only certificates that other members accept, now and later; `host` is where they find this one.
+   * @throws CertificateError
+   */
+  requireMember(host: string): void {
+    if (this.#identity === null) throw new CertificateError('a member needs cert and key');
+    this.#memberHosts = [host];
+    checkMember(this.#identity, this.#trust, this.#memberHosts, this.#options);
+  }
+
+  /** Returns the same object until the files change. */
+  current(): Loaded {
+    const complaints = [failureOf(() => this.#loadTrust()), failureOf(() => this.#loadIdentity())].flat();
+    for (const complaint of complaints)
+      if (!this.#complaints.includes(complaint))
+        this.onUnusable(`goes on with the certificates that it has: ${complaint}`);
+    this.#complaints = complaints;
+    this.#loaded ??= load(this.#identity, this.#trust);
+    return this.#loaded;
+  }
+
+  /** Tells whether a handshake that began with these settings was judged by the authorities and lists that hold now. */
+  isTrustOf({ ca }: SecureContextOptions): boolean {
+    return ca === this.#trust?.ca;
+  }
+
+  /** Ends a connection when the other side's certificate is revoked, or its authority is trusted no more. */
+  supervise(socket: TLSSocket): void {
+    if (this.#sockets.size === 0) this.#looks = setInterval(() => this.current(), LOOK_MS).unref();
+    this.#sockets.add(socket);
+    socket.once('close', () => {
+      this.#sockets.delete(socket);
+      if (this.#sockets.size === 0) clearInterval(this.#looks);
+    });
+  }
+
+  #loadIdentity(): void {
+    const identity = readIdentity(this.#options);
+    if (identity === null || isDeepStrictEqual(identity, this.#identity)) return;
+    checkIdentity(identity, this.#options);
+    if (this.#memberHosts !== null) checkMember(identity, this.#trust, this.#memberHosts, this.#options);
+    this.#loaded = parsing(this.#options, 'cert', () => load(identity, this.#trust));
+    this.#identity = identity;
+    this.onLog(`has a new certificate, valid until ${new X509Certificate(identity.cert).validTo}`);
+  }
+
+  #loadTrust(): void {
+    const trust = readTrust(this.#options);
+    if (trust === null || isDeepStrictEqual(trust, this.#trust)) return;
+    const authorities = authoritiesOf(trust, this.#options);
+    this.#loaded = parsing(this.#options, 'crl', () => load(this.#identity, trust));
+    this.#trust = trust;
+    this.onLog('has new authorities or revocation lists');
+    const lists = trust.crl.map((block) => Buffer.from(block.replaceAll(/-----.*-----/g, ''), 'base64'));
+    for (const socket of this.#sockets)
+      if (socket.authorized && isInDoubt(socket, authorities, lists)) socket.destroy();
+  }
+}
+
+function load(identity: Identity | null, trust: Trust | null): Loaded {
+  // A resumed session would show no certificate that could be found expired.
+  const settings = { ...identity, ...trust, minVersion: 'TLSv1.2', secureOptions: constants.SSL_OP_NO_TICKET } as const;
+  return { settings, context: nodeTls().createSecureContext(settings) };
+}
+
+/** A serial number's bytes may be in a list by chance. That costs a new handshake, in which OpenSSL judges. */
+function isInDoubt(socket: TLSSocket, authorities: readonly X509Certificate[], lists: readonly Buffer[]): boolean {
+  const chain = new Set<DetailedPeerCertificate>();
+  for (let link = socket.getPeerCertificate(true); link?.raw && !chain.has(link); link = link.issuerCertificate)
+    chain.add(link);
+  const links = [...chain].map(({ raw }) => new X509Certificate(raw));
+  const isListed = links.some(({ serialNumber }) => lists.some((list) => list.includes(serialNumber, 0, 'hex')));
+  // The other side may have sent any certificates behind its own, so each signature is checked.
+  const signed = links.findIndex((link) => authorities.some(({ publicKey }) => link.verify(publicKey)));
+  return (
+    isListed || signed === -1 || !links.slice(1, signed + 1).every(({ publicKey }, at) => links[at]?.verify(publicKey))
+  );
+}
+
+function failureOf(attempt: () => void): string[] {
+  try {
+    attempt();
+    return [];
+  } catch (error) {
+    return [error instanceof Error ? error.message : String(error)];
+  }
+}
