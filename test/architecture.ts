@@ -68,6 +68,9 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
 /** Sources import one file outside of `src/`: an old Node must be able to read it. */
 const NODE_CHECK = 'bin/check-node.cjs';
 
+/** A member takes one file from the lab: the frame and the colours that all pages share. */
+const PAGE_FRAME = 'src/lab/html.ts';
+
 /** Tests may import these besides what they test. */
 const TEST_PACKAGES = ['fast-check', 'protobufjs'];
 
@@ -163,6 +166,7 @@ function importViolations(path: string, source: string): string[] {
 function forbiddenPath(path: string, target: string, layer: Layer | undefined): string | null {
   const folder = folderOf(path);
   const to = folderOf(target);
+  if (target === PAGE_FRAME && folder === 'store/server') return null;
   if (target === NODE_CHECK && layer?.node) return null;
   if (isTest(target) && !isTest(path)) return 'it is no part of the sources';
   if (!path.startsWith('src/') || to === folder) return null;

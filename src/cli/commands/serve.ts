@@ -14,7 +14,7 @@ import { type Command, CommandFailure, EXIT, UsageError } from '../command.ts';
 import { diagnose } from '../diagnosis.ts';
 import { RECORDING } from '../files.ts';
 import { parseCluster, parseHostPort } from '../host-port.ts';
-import { Journal } from '../journal.ts';
+import { journalOf } from '../journal.ts';
 import { toJsonLine } from '../json.ts';
 import { nextSteps } from '../next-steps.ts';
 import { addressTowards, freeClientPort } from '../own-place.ts';
@@ -80,6 +80,8 @@ without a port; the naming service of --request-reply tells all of the machine's
 With --record it can be said afterwards what happened, also after a crash: '$0 replay DIR' repeats it and tells it, and
 '$0 studio DIR' shows it. The files hold keys and values, as the data do.
 
+A browser at --client shows the cluster; /metrics, /livez and /readyz are there too. With --json the log is lines of JSON.
+
 A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > FILE'.
 `,
   async run(given, terminal) {
@@ -98,8 +100,8 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
     const metrics = given.has('metrics') ? parseHostPort(given.text('metrics') ?? '', '--metrics') : null;
     if (metrics !== null) await checkPort(metrics, 'metrics');
     const failed = Promise.withResolvers<Error>();
-    const journal = new Journal((line) => terminal.warn(`${options.name}: ${line}`));
-    const onLog = (line: string): void => journal.note(line);
+    const journal = journalOf(options.name, given.has('json') ? 'json' : 'text', (line) => terminal.warn(line));
+    const onLog = journal.note.bind(journal);
     if (tls !== undefined) tls.credentials.onLog = onLog;
     const recording = recordingOf(given, options.directory);
     const member = await startMember({
@@ -123,12 +125,16 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
       for (const each of open) await each.close();
       throw error;
     }
-    if (tls === undefined) onLog(WITHOUT_TLS);
+    if (tls === undefined) onLog(WITHOUT_TLS, { level: 'warn', event: 'insecure' });
     await announceReady(given, terminal, { options, client, requestReply });
+    onLog('serves clients', { level: 'info', event: 'serving', client: formatEndpoint(client) });
     const why = await Promise.race([interrupted, failed.promise]);
+    if (why instanceof Error) onLog(why.message, { level: 'error', event: 'failed' });
+    else onLog('was told to stop', { level: 'info', event: 'stopping' });
     // Callers of the others wait for no lease, and those whose calls are under way here get their answers.
     await member.handOver();
     await closeInTime(open);
+    onLog('has stopped', { level: 'info', event: 'stopped' });
     if (why instanceof Error) throw withRemedy(why, options, client, given);
     return EXIT.ok;
   },

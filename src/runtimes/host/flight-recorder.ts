@@ -6,6 +6,7 @@ import { digestOf } from '../../kernel/recording.ts';
 import { saveState } from '../../kernel/saved-state.ts';
 import type { Storage } from '../../kernel/storage.ts';
 import type { NodeStep } from '../../kernel/trace.ts';
+import type { Log } from './log.ts';
 import { type PackedStep, RecordingRing } from './recording-ring.ts';
 
 export interface RecordingOptions {
@@ -35,7 +36,7 @@ const WRITE_AFTER_MS = 5;
 export class FlightRecorder {
   readonly #node: NodeId;
   readonly #options: RecordingOptions;
-  readonly #onLog: (line: string) => void;
+  readonly #onLog: Log;
   readonly #ring: RecordingRing;
   readonly #storages = new Map<string, ObservedStorage>();
   /** These are recorded, and known in a file by their places in its beginning. */
@@ -52,7 +53,7 @@ export class FlightRecorder {
   #timeout: NodeJS.Timeout | null = null;
 
   /** @throws if the directory can't be used */
-  constructor(node: NodeId, options: RecordingOptions, onLog: (line: string) => void) {
+  constructor(node: NodeId, options: RecordingOptions, onLog: Log) {
     this.#node = node;
     this.#options = options;
     this.#onLog = onLog;
@@ -166,9 +167,15 @@ export class FlightRecorder {
   #use(write: () => boolean): void {
     try {
       if (write()) return;
-      this.#onLog(`the recording in "${this.#options.directory}" is full, and goes on when its next file begins`);
+      this.#onLog(`the recording in "${this.#options.directory}" is full, and goes on when its next file begins`, {
+        level: 'warn',
+        event: 'recordingFull',
+      });
     } catch (error) {
-      this.#onLog(`the recording ends, as it cannot be written: ${error instanceof Error ? error.message : error}`);
+      this.#onLog(`the recording ends, as it cannot be written: ${error instanceof Error ? error.message : error}`, {
+        level: 'error',
+        event: 'recordingFailed',
+      });
     }
     this.#stop();
   }

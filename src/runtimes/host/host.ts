@@ -16,9 +16,17 @@ import type { DurableStorage, StorageEngine } from './durable-storage.ts';
 import type { Endpoint } from './endpoint.ts';
 import { EventLoopWatch } from './event-loop-watch.ts';
 import { FlightRecorder, type RecordingOptions } from './flight-recorder.ts';
+import { Histogram } from './histogram.ts';
 import { KnownPeers } from './known-peers.ts';
 import { LmdbEngine } from './lmdb-engine.ts';
-import { MessageTooLargeError, type PeerOptions, type Place, Transport, type TransportMetrics } from './transport.ts';
+import {
+  MessageTooLargeError,
+  type PeerOptions,
+  type Place,
+  type Traffic,
+  Transport,
+  type TransportMetrics,
+} from './transport.ts';
 import { Wal } from './wal.ts';
 
 export interface HostOptions extends PeerOptions {
@@ -100,6 +108,9 @@ const OUTSIDE = 'outside';
  */
 export class Host {
   readonly node: NodeId;
+  /** The disk took so long for these. */
+  readonly logWrites: Histogram = Histogram.doubling(0.001, 14);
+  readonly flushes: Histogram = Histogram.doubling(0.001, 14);
   readonly #options: HostOptions;
   readonly #kept: Kept | null;
   readonly #storage: LazyEngine;
@@ -154,10 +165,14 @@ export class Host {
     const closing: (() => Promise<void>)[] = [() => directory.close()];
     try {
       const knownPeers = await KnownPeers.open(directory.file('peers.json'), ({ message }) =>
-        options.onLog?.(`cannot note which peers were met: ${message}`),
+        options.onLog?.(`cannot note which peers were met: ${message}`, { level: 'error', event: 'peersNotNoted' }),
       );
       closing.push(() => knownPeers.close());
-      const onFull = (): void => options.onLog?.(`the disk of "${path}" is full: what is to be written waits for room`);
+      const onFull = (): void =>
+        options.onLog?.(`the disk of "${path}" is full: what is to be written waits for room`, {
+          level: 'error',
+          event: 'diskFull',
+        });
       const storage = new LazyEngine(() => (options.openStorage ?? LmdbEngine.open)(directory.file('storage'), onFull));
       closing.push(() => storage.close());
       let host: Host | null = null;
@@ -166,7 +181,13 @@ export class Host {
         owner: `${directory.cluster}/${node}`,
         mustExist: directory.hasLived,
         onFull,
-        onSlow: (ms) => options.onLog?.(`the disk of "${path}" is slow: it took ${ms} ms for one write of the log`),
+        onWritten: (ms) => host?.logWrites.observe(ms),
+        onSlow: (ms) =>
+          options.onLog?.(`the disk of "${path}" is slow: it took ${ms} ms for one write of the log`, {
+            level: 'warn',
+            event: 'diskSlow',
+            ms,
+          }),
         onDurable: (position) => {
           if (host !== null) host.#onDurable(position);
         },
@@ -240,6 +261,16 @@ export class Host {
    */
   deliver<M extends Message>(process: string, message: M, from: Address = this.#outside): void {
     this.#enqueue(this.#resident(process), { type: 'message', from, message });
+  }
+
+  /** Sends to a peer under a name that is no process's. The message waits for no disk, and is not recorded. */
+  sendAsGuest(name: string, to: Address, message: Message): void {
+    this.#transmit(to, address(this.node, name), message);
+    this.#scheduleTransmission();
+  }
+
+  trafficWith(node: NodeId): Readonly<Traffic> | undefined {
+    return this.#transport.trafficWith(node);
   }
 
   /** A process's state, to be read and never to be changed. */
@@ -330,7 +361,11 @@ export class Host {
     await this.#connected();
     this.#state = 'running';
     this.#watch = new EventLoopWatch((ms) =>
-      this.#options.onLog?.(`the event loop was held up for ${ms} ms: nothing was heard or answered meanwhile`),
+      this.#options.onLog?.(`the event loop was held up for ${ms} ms: nothing was heard or answered meanwhile`, {
+        level: 'warn',
+        event: 'eventLoopHeld',
+        ms,
+      }),
     );
     this.#schedule();
     await Promise.resolve(); // the processes have started by now
@@ -379,7 +414,11 @@ export class Host {
     const resident = this.#node.residents.get(to);
     if (resident !== undefined) this.#enqueue(resident, { type: 'message', from, message });
     else if (this.#options.onGuest !== undefined) this.#options.onGuest(to, from, message);
-    else this.#options.onLog?.(`a message '${message.type}' from ${from} is for no process: "${to}"`);
+    else
+      this.#options.onLog?.(`a message '${message.type}' from ${from} is for no process: "${to}"`, {
+        level: 'warn',
+        event: 'messageLost',
+      });
   }
 
   #enqueue(resident: Resident<PendingTimer>, event: Event, armed: PendingTimer | null = null): void {
@@ -448,7 +487,10 @@ export class Host {
       this.#transport.send(to, from, message);
     } catch (error) {
       if (!(error instanceof MessageTooLargeError)) throw error;
-      this.#options.onLog?.(`a message from ${from} to ${to} is lost: ${error.message}`);
+      this.#options.onLog?.(`a message from ${from} to ${to} is lost: ${error.message}`, {
+        level: 'warn',
+        event: 'messageLost',
+      });
     }
   }
 
@@ -466,8 +508,10 @@ export class Host {
     const { name, address: from } = resident;
     const { node } = this;
     this.#recorder?.onNode({ at: now(), node, type: 'beginFlush', storage: name });
+    const begunMs = now();
     this.#storage.flush(name).then(
       () => {
+        this.flushes.observe(now() - begunMs);
         this.#recorder?.onNode({ at: now(), node, type: 'completeFlush', storage: name });
         this.#enqueue(resident, { type: 'message', from, message: done });
       },

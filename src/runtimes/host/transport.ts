@@ -9,6 +9,7 @@ import type { ClusterNames, Hello } from './handshake.ts';
 import type { KnownPeers } from './known-peers.ts';
 import { type Lineage, NO_LINEAGE } from './lineage.ts';
 import { ListenError } from './listen-error.ts';
+import type { Log } from './log.ts';
 import { type AddressedMessage, decodeMessageFrame, encodeMessageFrame } from './message-frame.ts';
 import { dial, type ServerTls, TlsAcceptor } from './tls.ts';
 
@@ -16,8 +17,8 @@ import { dial, type ServerTls, TlsAcceptor } from './tls.ts';
 export interface PeerOptions {
   /** Refuses nodes that are no peers. By default any node of the cluster becomes one. */
   readonly peersOnly?: boolean;
-  /** Tells whether a peer may send such a message to this node; others are dropped and counted. Default: any. */
-  readonly accepts?: (message: Message) => boolean;
+  /** Tells whether a peer may send such a message to this name on this node; others are dropped and counted. Default: any. */
+  readonly accepts?: (message: Message, to: string) => boolean;
   /** A peer refuses this node, or is refused, as it belongs to another cluster. */
   readonly onForeign?: (peer: NodeId, names: ClusterNames) => void;
   /** This node serves clients here: peers that are refused are told so. */
@@ -27,7 +28,7 @@ export interface PeerOptions {
   /** The connection to a peer has closed, as it does at once when the peer's process ends. */
   readonly onDisconnected?: (peer: NodeId) => void;
   /** Is given lines for the operator: which peers come and go, and why. */
-  readonly onLog?: (line: string) => void;
+  readonly onLog?: Log;
   /** Takes the connections of clients that come to the port for peers; without it they are refused. */
   readonly onClient?: (socket: Socket) => void;
   /** Peers know each other by their certificates. Whether it is mutual concerns only clients. */
@@ -95,7 +96,11 @@ const ASK_AFTER_MS = 3_000;
 /** A peer is here; or it is at one of these, which are tried in turn. */
 export type Place = Endpoint | readonly Endpoint[];
 
+/** Counts what went to one peer and came from it, and the messages that could not be sent. */
+export type Traffic = Record<'sentBytes' | 'receivedBytes' | 'dropped', number>;
+
 interface Peer {
+  readonly traffic: Traffic;
   readonly node: NodeId;
   endpoints: readonly Endpoint[];
   connection: Connection | null;
@@ -163,7 +168,9 @@ export class Transport {
       server.once('error', fail);
       server.listen({ host, port, exclusive: true }, () => {
         server.off('error', fail);
-        server.on('error', (error) => this.#log(`the listener for peers failed: ${error.message}`));
+        server.on('error', (error) =>
+          this.#log(`the listener for peers failed: ${error.message}`, { level: 'error', event: 'listenerFailed' }),
+        );
         const { address, port: bound } = server.address() as AddressInfo;
         resolve({ host: address, port: bound });
       });
@@ -182,6 +189,10 @@ export class Transport {
       peer.endpoints = endpoints;
       if (isMoved && this.#options.node < node) this.#dial(peer);
     }
+  }
+
+  trafficWith(node: NodeId): Traffic | undefined {
+    return this.#peers.get(node)?.traffic;
   }
 
   isPeer(node: NodeId): boolean {
@@ -209,21 +220,25 @@ export class Transport {
    * @throws MessageTooLargeError
    */
   send(to: Address, from: Address, message: Message): void {
-    const connection = this.#peers.get(nodeOf(to))?.connection ?? null;
-    if (connection === null) {
+    const peer = this.#peers.get(nodeOf(to));
+    if (!peer?.connection) {
+      if (peer !== undefined) peer.traffic.dropped += 1;
       this.metrics.droppedUnconnected += 1;
       return;
     }
+    const { connection, traffic } = peer;
     const frame = this.#frame(processOf(to), processOf(from), message);
     const before = connection.bytesBefore(frame);
     if (before > 0 && before + frame.length > this.#queueBytesMax) {
       this.metrics.droppedQueueFull += 1;
+      traffic.dropped += 1;
       return;
     }
     connection.send(frame);
     this.#unflushed.add(connection);
     this.metrics.sentMessages += 1;
     this.metrics.sentBytes += frame.length;
+    traffic.sentBytes += frame.length;
   }
 
   get isFlushed(): boolean {
@@ -291,7 +306,12 @@ export class Transport {
   }
 
   #meet(node: NodeId): Peer {
-    const none = { connection: null, dialling: null, retry: null };
+    const none = {
+      connection: null,
+      dialling: null,
+      retry: null,
+      traffic: { sentBytes: 0, receivedBytes: 0, dropped: 0 },
+    };
     const peer = { node, endpoints: [], ...none, failures: 0, lastReason: '', echo: '', lostAt: performance.now() };
     this.#peers.set(node, peer);
     return peer;
@@ -337,12 +357,14 @@ export class Transport {
     this.metrics.connections += 1;
     if (dialling !== connection) dialling?.close(null); // this node was called back
     before?.close(null); // the other side dialled anew: it has lost the old one
-    this.#log(`connected to node "${node}"`);
+    this.#log(`connected to node "${node}"`, { level: 'info', event: 'peerConnected', peer: node });
   }
 
   #onPayload(node: NodeId, payload: Buffer): void {
     this.metrics.receivedMessages += 1;
     this.metrics.receivedBytes += payload.length;
+    const traffic = this.trafficWith(node);
+    if (traffic !== undefined) traffic.receivedBytes += payload.length;
     const received = this.#read(payload, node);
     if (received === null) return;
     this.#options.knownPeers?.heard(node, received.logged);
@@ -353,7 +375,7 @@ export class Transport {
   #read(payload: Buffer, node: NodeId): AddressedMessage | null {
     try {
       const received = decodeMessageFrame(payload);
-      if (this.#options.accepts?.(received.message) ?? true) return received;
+      if (this.#options.accepts?.(received.message, received.to) ?? true) return received;
     } catch {
       // bytes that hold nothing
     }
@@ -387,7 +409,13 @@ export class Transport {
     this.#options.knownPeers?.save(); // it may come back with less
     peer.lostAt = performance.now();
     if (this.#isClosed) return;
-    if (reason !== peer.lastReason) this.#log(`no connection to node "${peer.node}": ${reason}`); // once, not each time
+    if (reason !== peer.lastReason)
+      this.#log(`no connection to node "${peer.node}": ${reason}`, {
+        level: 'warn',
+        event: 'peerLost',
+        peer: peer.node,
+        reason,
+      }); // once, not each time
     peer.lastReason = reason;
     if (this.#options.node > peer.node || peer.dialling !== null || peer.connection !== null) return;
     const backOffMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** peer.failures);
@@ -407,16 +435,17 @@ export class Transport {
 
   /** Logs a refusal once, not each time that the other side tries again. */
   #logRefusal(reason: string): void {
-    if (reason !== this.#lastRefusal) this.#log(`refused ${reason}`);
+    if (reason !== this.#lastRefusal) this.#log(`refused ${reason}`, { level: 'warn', event: 'refused', reason });
     this.#lastRefusal = reason;
   }
 
   /** Logs the first refusal of a kind, the second, the fourth and so on, as anybody can send bytes without end. */
   #logCounted(reason: string, count: number): void {
-    if (Number.isInteger(Math.log2(count))) this.#log(`refused ${reason} (${count} so far)`);
+    if (Number.isInteger(Math.log2(count)))
+      this.#log(`refused ${reason} (${count} so far)`, { level: 'warn', event: 'refused', reason });
   }
 
-  #log(line: string): void {
-    this.#options.onLog?.(line);
+  #log(...line: Parameters<Log>): void {
+    this.#options.onLog?.(...line);
   }
 }

@@ -28,6 +28,8 @@ export interface WalOptions {
   readonly onDurable: (position: number) => void;
   /** The disk has no room for more of the log: what is appended waits until it has. */
   readonly onFull?: () => void;
+  /** Is told how long each synced write took. */
+  readonly onWritten?: (ms: number) => void;
   /** The disk took long for a write. */
   readonly onSlow?: (ms: number) => void;
   /** Nothing more will become durable. */
@@ -259,6 +261,7 @@ export class Wal {
     const begunAt = performance.now();
     await this.#whenThereIsRoom(() => file.write(encoded, this.#at)); // the segment may be a hole
     const ms = performance.now() - begunAt;
+    this.#options.onWritten?.(ms);
     if (ms > SLOW_MS) this.#options.onSlow?.(Math.round(ms));
   }
 

@@ -34,6 +34,7 @@ import type { Worker } from './recipes/worker.ts';
 import { type DeleteResult, type PutResult, type TxnResult, toKeyValue, toKeyValues, toTxnResult } from './results.ts';
 import { type Selection, toKeyRange } from './selection.ts';
 import type { CallOptions, CountOptions, GetOptions, RangeOptions, ReadOptions, Store } from './store.ts';
+import { traced } from './traces.ts';
 import { type Transaction, transact } from './transact.ts';
 import { TxnBuilder } from './txn-builder.ts';
 import { type Change, changesOf, type WatchOptions } from './watch.ts';
@@ -44,6 +45,8 @@ export class BackedStore implements Store {
   readonly #backend: Backend;
   /** Each of these ends a call under way before its time. */
   #underway = new Map<number, () => void>();
+  /** These end with the store, also if nobody reads them just then. */
+  readonly #watches = new Set<AbortController>();
   #calls = 0;
   /** Lets the process end, when nothing is under way any more; null while nothing is. */
   #letProcessEnd: (() => void) | null = null;
@@ -95,6 +98,7 @@ export class BackedStore implements Store {
     options: WatchOptions & { readonly range: KeyRange; readonly revision: number },
   ): AsyncGenerator<Change> {
     const ended = new AbortController();
+    this.#watches.add(ended);
     const changes = changesOf(this, this.#backend, options, ended.signal);
     try {
       for (;;) {
@@ -103,6 +107,7 @@ export class BackedStore implements Store {
         yield value;
       }
     } finally {
+      this.#watches.delete(ended);
       ended.abort();
     }
   }
@@ -127,7 +132,7 @@ export class BackedStore implements Store {
   }
 
   transact<R>(body: (transaction: Transaction) => Promise<R>, options: CallOptions = {}): Promise<R> {
-    return transact(this, body, options);
+    return traced('transact', 'internal', () => transact(this, body, options));
   }
 
   async lease(ttlSeconds: number, options: LeaseOptions = {}): Promise<Lease> {
@@ -135,7 +140,8 @@ export class BackedStore implements Store {
     const askedAtMs = this.clock.now();
     const granted = await this.#call(LeaseGrantRequest.of({ ttlSeconds }), options);
     const calls: LeaseCalls = {
-      keepAlive: async (id) => (await this.#call(LeaseKeepAliveRequest.of({ id }), {})).ttlSeconds,
+      // Renewals have no spans, which would come for ever below the one that took the lease.
+      keepAlive: async (id) => (await this.#send(LeaseKeepAliveRequest.of({ id }), {})).ttlSeconds,
       revoke: async (id) => void (await this.#call(LeaseRevokeRequest.of({ id }), {})),
     };
     const { keepAlive = true } = options;
@@ -153,7 +159,7 @@ export class BackedStore implements Store {
     work?: (lock: Held) => Promise<R>,
   ): Promise<Held | null | R> {
     if (typeof optionsOrWork === 'function') return this.lock(name, {}, optionsOrWork);
-    const held = await hold(this, { ...optionsOrWork, name, permits: 1 });
+    const held = await traced('lock', 'internal', () => hold(this, { ...optionsOrWork, name, permits: 1 }));
     if (work === undefined) return held;
     await using lock = held;
     return await work(lock);
@@ -161,11 +167,14 @@ export class BackedStore implements Store {
 
   semaphore(name: string, permits: number): Semaphore {
     positive(permits, 'permits');
-    return { acquire: (options: HoldOptions = {}) => hold(this, { ...options, name, permits }) };
+    return {
+      acquire: (options: HoldOptions = {}) =>
+        traced('acquire', 'internal', () => hold(this, { ...options, name, permits })),
+    };
   }
 
   elect(name: string, options: ElectOptions = {}): Promise<Term> {
-    return hold(this, { ...options, name, permits: 1 });
+    return traced('elect', 'internal', () => hold(this, { ...options, name, permits: 1 }));
   }
 
   leaders(name: string, options: CallOptions = {}): AsyncIterable<KeyValue | null> {
@@ -207,6 +216,7 @@ export class BackedStore implements Store {
 
   async #close(): Promise<void> {
     for (const giveUp of this.#underway.values()) giveUp();
+    for (const watch of this.#watches) watch.abort();
     this.#letProcessEnd ??= this.clock.keepProcess();
     await this.#backend.close().finally(() => this.#mayEnd());
   }
@@ -221,7 +231,12 @@ export class BackedStore implements Store {
     yield toKeyValues(page.kvs);
   }
 
-  #call<Request extends EtcdRequest>(
+  #call<Request extends EtcdRequest>(request: Request, options: ReadOptions): Promise<ResponseTo<Request>> {
+    const operation = request.type === 'range' && request.end.length === 0 ? 'get' : request.type;
+    return traced(operation, 'client', () => this.#send(request, options));
+  }
+
+  #send<Request extends EtcdRequest>(
     request: Request,
     { consistency, signal }: ReadOptions,
   ): Promise<ResponseTo<Request>> {

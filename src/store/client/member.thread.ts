@@ -40,8 +40,12 @@ async function answer(ask: Ask): Promise<unknown> {
   switch (ask.type) {
     case 'start':
       return null;
-    case 'call':
-      return own(StoreResponse.encode(await member.call(StoreRequest.decode(ask.request))));
+    case 'call': {
+      const request = StoreRequest.decode(ask.request);
+      const response = member.call(request);
+      member.monitor?.calls.follow(request, response);
+      return own(StoreResponse.encode(await response));
+    }
     case 'watch': {
       const end = new AbortController();
       const parts = new EmbeddedBackend(member).watch(WatchCreate.decode(ask.request), end.signal);

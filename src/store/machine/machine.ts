@@ -300,6 +300,10 @@ export class StoreMachine implements StateMachine {
     this.watches.wakeAll();
   }
 
+  get watchers(): number {
+    return this.watches.size;
+  }
+
   stats(): StoreStats {
     return {
       revision: this.versions.revision,

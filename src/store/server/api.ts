@@ -5,6 +5,7 @@ import type { Operation, OperationResponse } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
 import type { Page } from '../machine/portable-state.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
+import type { Monitor } from './monitoring/monitor.ts';
 
 /** A request gets such a response if it is not refused. */
 export type ResponseTo<Request extends StoreRequest> = Exclude<StoreResponse, StoreRefusal> & Pick<Request, 'type'>;
@@ -25,6 +26,8 @@ export interface CallOptions {
 /** A running member is a node of its cluster in this process, or the only one. */
 export interface Member {
   readonly name: string;
+  /** Is null if this member measures nothing. */
+  readonly monitor: Monitor | null;
 
   /**
    * Executes a request, on whichever member leads. A read that may be stale is answered here.

@@ -15,6 +15,8 @@ interface Waiting<Answer> {
 
 /** Holds the calls that wait for a session client's answer, by id. */
 export class Calls<Answer> {
+  /** A write was given up, or no leader took or answered it. */
+  onFailedWrite: () => void = () => undefined;
   #waiting = new Map<number, Waiting<Answer>>();
   #next = 1;
 
@@ -38,6 +40,7 @@ export class Calls<Answer> {
       const abort = () => {
         this.#waiting.delete(id);
         cancel(id);
+        if (!isQuery) this.onFailedWrite();
         reject(signal?.reason);
       };
       const forget = () => {
@@ -55,6 +58,7 @@ export class Calls<Answer> {
     const waiting = this.#waiting.get(outcome.id);
     if (waiting === undefined) return;
     waiting.forget();
+    if (outcome.type !== 'answered' && !waiting.isQuery) this.onFailedWrite();
     switch (outcome.type) {
       case 'answered':
         return waiting.resolve(outcome.reply as Answer);

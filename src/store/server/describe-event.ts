@@ -1,4 +1,5 @@
 import type { Membership, ReplicaOutput, Timing } from '../../protocols/index.ts';
+import type { LogFields } from '../../runtimes/host/log.ts';
 import { INDEX } from '../machine/index-nodes.ts';
 import { ROWS, rowPosition } from '../machine/row.ts';
 
@@ -26,6 +27,25 @@ export function describeEvent(
       return describeMembers(event.membership);
     default:
       return event satisfies never;
+  }
+}
+
+/** Says the same to programs. */
+export function fieldsOf(output: ReplicaOutput): LogFields {
+  const event = output.type;
+  switch (output.type) {
+    case 'leading':
+      return { level: 'info', event, round: output.ballot.round };
+    case 'following':
+      return { level: 'info', event, leader: output.leader };
+    case 'leaderless':
+      return { level: output.why === 'handedOver' ? 'info' : 'warn', event, why: output.why, before: output.before };
+    case 'damaged':
+      return { level: 'error', event };
+    case 'members':
+      return { level: 'info', event, voters: output.membership.voters, learners: output.membership.learners };
+    default:
+      return { level: event === 'lagging' ? 'warn' : 'info', event };
   }
 }
 

@@ -1,6 +1,7 @@
 import { type StatsFs, statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import type { Room } from '../../protocols/index.ts';
+import type { Log } from '../../runtimes/host/log.ts';
 
 const LOOK_EVERY_MS = 100;
 /** This much is kept for what frees room: the log of deletions, and the flush that takes them in. */
@@ -12,15 +13,20 @@ const ENOUGH = 1.25;
 /** What is flushed at once takes no more of the room than this. */
 const FLUSH_SHARE_MAX = 1 / 4;
 
+const SHORT = { level: 'error', event: 'diskShort' } as const;
+const ROOMY = { level: 'info', event: 'diskHasRoom' } as const;
+
 /** Looks at the room on the disk of a member's data, and tells its replica. */
 export class DiskRoom {
+  /** The data may grow by so much before writes are refused. */
+  spareBytes = 0;
   readonly #directory: string;
   readonly #onRoom: (room: Room) => void;
-  readonly #onLog: (line: string) => void;
+  readonly #onLog: Log;
   readonly #timer: NodeJS.Timeout;
   #isShort = false;
 
-  constructor(directory: string, onRoom: (room: Room) => void, onLog: (line: string) => void) {
+  constructor(directory: string, onRoom: (room: Room) => void, onLog: Log) {
     this.#directory = directory;
     this.#onRoom = onRoom;
     this.#onLog = onLog;
@@ -41,8 +47,10 @@ export class DiskRoom {
     const left = disk.bavail * disk.bsize;
     const reserve = Math.min(RESERVE_BYTES, disk.blocks * disk.bsize * RESERVE_SHARE_MAX);
     const isShort = left < reserve * (this.#isShort ? ENOUGH : 1);
-    if (isShort !== this.#isShort) this.#onLog(describe(this.#directory, left, isShort));
+    if (isShort !== this.#isShort)
+      this.#onLog(describe(this.#directory, left, isShort), { ...(isShort ? SHORT : ROOMY), leftBytes: left });
     this.#isShort = isShort;
+    this.spareBytes = Math.max(0, left - reserve);
     this.#onRoom({ type: 'room', isShort, flushBytesMax: left * FLUSH_SHARE_MAX });
   }
 }

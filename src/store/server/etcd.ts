@@ -16,7 +16,7 @@ import { HttpServer, isHttp1, type Site } from './http.ts';
 import { serveKeepAlive } from './keep-alive.ts';
 import { serveKv } from './kv.ts';
 import { serveMaintenance } from './maintenance.ts';
-import { publicSite } from './monitoring/site.ts';
+import { clientSite, publicSite } from './monitoring/site.ts';
 import { NativeDoor } from './native.ts';
 import { serveRangeStream } from './range-stream.ts';
 import { Failure } from './status.ts';
@@ -67,7 +67,8 @@ export function etcdDoor(member: Member, tls?: ServerTls): EtcdDoor {
   refuseOthers(door);
   const health = new HealthService(door);
   const native = new NativeDoor(door);
-  const serveHttp = withSite(door.server, publicSite(member));
+  const serveHttp = withSite(door.server, clientSite(member));
+  door.server.counts = member.monitor?.calls ?? null;
   const serve = (socket: Socket, first: Buffer): void =>
     first[0] === PREFACE[0] ? native.serve(socket) : serveHttp(socket, first);
   return doorOf(door, serve, () => {

@@ -14,6 +14,7 @@ import { Turns } from './turns.ts';
  */
 export class FakeMember implements Member {
   readonly name = 'fake';
+  readonly monitor = null;
   readonly calls: { readonly request: StoreRequest; readonly options: CallOptions }[] = [];
   /** `status` reports this besides what the store says. */
   standing: Partial<MemberStatus> = {};

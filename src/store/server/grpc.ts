@@ -8,6 +8,7 @@ import { type Account, Accounts } from './http2/accounts.ts';
 import { Connection } from './http2/connection.ts';
 import { encodeHeaders, type Headers } from './http2/headers.ts';
 import type { Listener, Stream } from './http2/stream.ts';
+import type { CallCounts, MethodCounts } from './monitoring/call-counts.ts';
 import { Failure } from './status.ts';
 
 /** A larger message is not even read. One between `REQUEST_BYTES_MAX` and this is refused with etcd's own text. */
@@ -63,6 +64,7 @@ export interface GrpcLimits {
 export class GrpcServer {
   /** Takes the requests that are no calls. */
   http: HttpServer | null = null;
+  counts: CallCounts | null = null;
   readonly #methods = new Map<string, Method>();
   readonly #accounts: Accounts;
   readonly #connectionsMax: number;
@@ -102,6 +104,7 @@ export class GrpcServer {
     if (call.isClosed) return; // it was one too many
     const path = headers.get(':path') ?? '';
     const method = this.#methods.get(path);
+    if (method !== undefined && this.counts !== null) call.measure(this.counts.of(path));
     if (!headers.get('content-type')?.startsWith('application/grpc')) stream.end(NOT_GRPC);
     else if (method === undefined) call.end(new Failure(status.UNIMPLEMENTED, `there is no method ${path}`));
     else method(call);
@@ -137,6 +140,10 @@ export class Call implements Listener {
   /** Holds the message that is arriving. */
   #message: Buffer | null = null;
   #missing = 0;
+  #counts: MethodCounts | null = null;
+  #begunMs = 0;
+  /** A call that is never ended was given up by its caller. */
+  #status: status = status.CANCELLED;
 
   constructor(stream: Stream, headers: Headers, account: Account) {
     this.#stream = stream;
@@ -147,6 +154,11 @@ export class Call implements Listener {
     this.deadline = Date.now() + timeoutMs;
     if (timeoutMs <= TIMEOUT_MS_MAX) this.#timer = setTimeout(() => this.#expire(), timeoutMs);
     this.#count();
+  }
+
+  measure(counts: MethodCounts): void {
+    this.#counts = counts;
+    this.#begunMs = counts.begin();
   }
 
   get isClosed(): boolean {
@@ -169,6 +181,7 @@ export class Call implements Listener {
     this.sendHeaders();
     let length = 0;
     for (const part of parts) length += part.length;
+    if (this.#counts !== null) this.#counts.sentBytes += length;
     const isJoined = length <= JOINED_BYTES_MAX;
     const first = Buffer.allocUnsafe(MESSAGE_HEAD_BYTES + (isJoined ? length : 0));
     first[0] = 0; // nothing is compressed
@@ -185,6 +198,7 @@ export class Call implements Listener {
 
   /** Ends the call, well or with a failure; whatever comes after that is left out. */
   end(failure?: Failure): void {
+    if (this.#stream.isOpen) this.#status = failure?.code ?? status.OK;
     if (failure === undefined) {
       this.sendHeaders();
       this.#stream.end(OK_TRAILERS);
@@ -202,6 +216,7 @@ export class Call implements Listener {
   // ----------------------------------------------------------------------------------------------- for the stream
 
   onClosed(): void {
+    this.#counts?.end(this.#status, this.#begunMs);
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#reserve(0);
     this.#count();
@@ -233,6 +248,7 @@ export class Call implements Listener {
       this.#message = this.#missing > 0 ? message : null;
       if (this.#missing > 0) return;
       this.#reserve(0);
+      if (this.#counts !== null) this.#counts.receivedBytes += this.#length;
       this.#headBytes = 0;
       this.#length = 0;
       const plain = this.#isCompressed ? this.#decompress(message) : message;

@@ -33,9 +33,9 @@ const NO_SESSIONS =
 export function keyValueService(member: Member, server: () => ServerStatus | null = () => null): ServiceDefinition {
   const ask: Ask<IncomingCall> = (request, { patienceMs, signal, session }) => {
     if (session !== null) throw new RejectedError(NO_SESSIONS);
-    return member
-      .call(request, { timeoutMs: Math.min(TIMEOUT_MS_MAX, patienceMs * PATIENCE_SHARE), signal })
-      .catch(tell);
+    const answer = member.call(request, { timeoutMs: Math.min(TIMEOUT_MS_MAX, patienceMs * PATIENCE_SHARE), signal });
+    member.monitor?.calls.follow(request, answer);
+    return answer.catch(tell);
   };
   const service = createService(
     KeyValue,

@@ -13,6 +13,7 @@ import {
   hash,
   type NodeDefinition,
   type NodeId,
+  nodeOf,
   processesOf,
 } from '../../kernel/index.ts';
 import {
@@ -44,6 +45,7 @@ import {
   ownerOf,
   type Refusal,
 } from '../../runtimes/host/index.ts';
+import type { Log } from '../../runtimes/host/log.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
@@ -67,8 +69,9 @@ import {
   UnavailableError,
 } from './api.ts';
 import { Calls, withLeaseId } from './calls.ts';
-import { describeEvent } from './describe-event.ts';
+import { describeEvent, fieldsOf } from './describe-event.ts';
 import { DiskRoom } from './disk-room.ts';
+import { isMonitorMessage, MONITOR, Monitor } from './monitoring/monitor.ts';
 import { type Answer, Operator } from './operator.ts';
 import { checkPeerPort, type Security } from './security.ts';
 import { Turns } from './turns.ts';
@@ -125,7 +128,7 @@ export interface MemberOptions extends Security, Omit<UpkeepOptions, 'onLog'> {
   /** Takes the connections of clients that come to where this member listens for the others. */
   readonly onClient?: (socket: Socket) => void;
   /** Is given what the host has to say of connections: a line each. */
-  readonly onLog?: (line: string) => void;
+  readonly onLog?: Log;
   /** The member stopped by itself: its disk failed, or a process found its state impossible. */
   readonly onFailed?: (error: Error) => void;
 }
@@ -166,14 +169,17 @@ export async function startMember(options: MemberOptions): Promise<Member> {
     listen,
     tls: options.tls,
     peersOnly: true,
-    accepts: isPeerMessage,
+    accepts: (message, to) => (to === MONITOR ? isMonitorMessage(message) : isPeerMessage(message)),
     peers: new Map([...(cluster ?? [])].filter(([node]) => node !== name)),
     onOutput: (process, output) => {
       if (process === GATEWAY) calls.settle(output as CallOutcome);
       if (process === OPERATOR) operator.emit(String((output as Answer).id), output);
       if (process === REPLICA) running?.onReplica(output as ReplicaOutput);
     },
-    onGuest: (guest, from, message) => running?.onGuest(guest, from, message as PaxosMessage),
+    onGuest: (guest, from, message) =>
+      isMonitorMessage(message)
+        ? running?.monitor.onMessage(nodeOf(from), message)
+        : running?.onGuest(guest, from, message as PaxosMessage),
     onFatal: fail,
     onDisconnected: (peer) => running?.onDisconnected(peer),
     ...(options.clientAddress === undefined ? {} : { door: options.clientAddress }),
@@ -236,6 +242,7 @@ function definitionOf(
 
 class RunningMember implements Member {
   readonly name: string;
+  readonly monitor: Monitor;
   readonly #options: MemberOptions;
   readonly #host: Host;
   readonly #calls: Calls<Told | Unfinished>;
@@ -264,6 +271,15 @@ class RunningMember implements Member {
     this.#options = options;
     this.#host = host;
     this.#calls = calls;
+    this.monitor = new Monitor({
+      host,
+      room: () => this.#room,
+      replica: () => this.#replica(),
+      machine: () => this.#machine(),
+    });
+    calls.onFailedWrite = () => {
+      this.monitor.calls.failedWrites += 1;
+    };
     this.#operator = operator;
     this.#fail = fail;
     this.#failure = failure;
@@ -298,11 +314,12 @@ class RunningMember implements Member {
 
   onReplica(output: ReplicaOutput): void {
     if (output.type === 'trimmed') return this.#host.record();
+    this.monitor.onReplica(output);
     const { timing, onLog } = this.#options;
     const { voters, learners } = this.#replica().learner.membership;
     const isItself = output.type === 'following' && output.leader === this.name; // which its election has said
     const isNews = voters.length + learners.length === 1 ? output.type === 'damaged' : !isItself;
-    if (isNews) onLog?.(describeEvent(output, { ...DEFAULT_TIMING, ...timing }));
+    if (isNews) onLog?.(describeEvent(output, { ...DEFAULT_TIMING, ...timing }), fieldsOf(output));
     if (output.type === 'following') this.#leaderFound(address(output.leader, REPLICA));
     if (output.type !== 'leading') this.meet();
     for (const guest of this.#guests.values()) guest.onChange();
@@ -320,7 +337,10 @@ class RunningMember implements Member {
     if (this.#host.endpoint !== null || at === null || addresses.size === 1) return;
     await checkPeerPort(this.#options, at);
     await this.#host.listen(at);
-    this.#options.onLog?.(`listens for the other members at ${formatEndpoint(at)}, where they look for it`);
+    this.#options.onLog?.(`listens for the other members at ${formatEndpoint(at)}, where they look for it`, {
+      level: 'info',
+      event: 'listening',
+    });
   }
 
   /** The members are known, or others. Each is looked for where it says that it is, and where the operator says so. */
@@ -598,6 +618,7 @@ class RunningMember implements Member {
     this.#stopUpgrade();
     this.#room?.close();
     this.#upkeep.close();
+    this.monitor.close();
     await this.handOver();
     await this.#settle();
     await this.#host.close();

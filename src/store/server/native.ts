@@ -5,12 +5,14 @@ import { Channel } from '../../runtimes/host/channel.ts';
 import { StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import { OperationResponse } from '../api/kv_pb.ts';
 import { nativeService } from '../api/native_pb.ts';
+import { status } from '../api/status-codes.ts';
 import type { Told, Unfinished } from '../machine/machine.ts';
 import { messageOf } from '../machine/node.ts';
 import { isRefused, refuse } from '../machine/refusal.ts';
 import { REQUEST_BYTES_MAX, validate } from '../machine/validate.ts';
 import type { Guest, Member } from './api.ts';
 import { encodeInSlices, lengthOf, Pieces } from './encode-slices.ts';
+import { type CallCounts, OpenCalls, statusOf } from './monitoring/call-counts.ts';
 import {
   type Answer,
   FRAME_BYTES_MAX,
@@ -29,7 +31,7 @@ import { type FrontDoor, registerUnary } from './unary.ts';
 const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
 
 /**
- * Serves the native protocol. The door keeps nothing of a call: it checks what a client sends, gives it to the replica under
+ * Serves the native protocol. The door keeps only the time of a call: it checks what a client sends, gives it to the replica under
  * the address that the client was lent, and passes on what any replica sends there.
  */
 export class NativeDoor {
@@ -49,8 +51,8 @@ export class NativeDoor {
       onMessage: (from, message) => visit.onReplica(message, from),
       onChange: () => visit.send(['view', viewOf(member)]),
     });
-    if (guest === null) return void socket.destroy();
-    const visit = new Visit(socket, guest, () => this.#visits.delete(visit));
+    if (guest === null || member.monitor === null) return void socket.destroy();
+    const visit = new Visit(socket, guest, member.monitor.calls, () => this.#visits.delete(visit));
     this.#visits.add(visit);
     visit.send(['view', viewOf(member)]);
   }
@@ -64,17 +66,25 @@ export class NativeDoor {
   #showView(): void {
     if (this.#visits.size === 0) return;
     const view = viewOf(this.#member);
-    for (const visit of this.#visits) visit.send(['view', view]);
+    for (const visit of this.#visits) {
+      visit.send(['view', view]);
+      visit.writes.expire();
+      visit.reads.expire();
+    }
   }
 }
 
 /** A visit is one connection of one client. */
 class Visit {
+  readonly writes: OpenCalls;
+  readonly reads: OpenCalls;
   readonly #channel: Channel<ToClient>;
   readonly #guest: Guest;
 
-  constructor(socket: Socket, guest: Guest, onClosed: () => void) {
+  constructor(socket: Socket, guest: Guest, counts: CallCounts, onClosed: () => void) {
     this.#guest = guest;
+    this.writes = new OpenCalls(counts, 'writes');
+    this.reads = new OpenCalls(counts, 'reads');
     this.#channel = new Channel(socket, {
       frameBytesMax: FRAME_BYTES_MAX,
       onMessages: (messages) => {
@@ -83,6 +93,8 @@ class Visit {
       },
       onClosed: () => {
         guest.leave();
+        this.writes.cancel();
+        this.reads.cancel();
         onClosed();
       },
     });
@@ -99,7 +111,7 @@ class Visit {
       case 'execute':
         return this.#onExecute(message[1], message[2], message[3], message[4]);
       case 'read':
-        return this.#onRead(message[1], StoreRequest.decode(message[2]));
+        return this.#onRead(message[1], StoreRequest.decode(message[2]), message[2].length);
       default:
         return message satisfies never;
     }
@@ -111,8 +123,9 @@ class Visit {
     if (request.type === 'setAlarm') throw new Error('a client has set an alarm, which is for Maintenance to do');
     if (request.type === 'leaseGrant' && request.id === 0n)
       throw new Error('a client has not drawn the id of its lease');
+    this.writes.begin(sequence, request, body.length);
     const refusal = body.length > REQUEST_BYTES_MAX ? refuse('requestTooLarge') : validate(request);
-    if (refusal !== null) return this.send(['reply', session, sequence, answerOf(refusal)]);
+    if (refusal !== null) return this.send(['reply', session, sequence, settle(this.writes, sequence, refusal)]);
     const client = this.#guest.address;
     this.#guest.send({
       type: 'request',
@@ -120,8 +133,9 @@ class Visit {
     });
   }
 
-  #onRead(id: number, request: StoreRequest): void {
+  #onRead(id: number, request: StoreRequest, bytes: number): void {
     const asked = messageOf(request, { isLong: this.#guest.isLongToRead(request) });
+    if (asked.type !== 'call') this.reads.begin(id, request, bytes);
     switch (asked.type) {
       case 'query':
         return this.#guest.send({ type: 'read', id, query: asked.query, consistency: asked.consistency });
@@ -130,7 +144,7 @@ class Visit {
       case 'call':
         return this.send(['readReply', id, []]); // it takes long, so the client asks over gRPC
       case 'refused':
-        return this.send(['readReply', id, answerOf(asked)]);
+        return this.send(['readReply', id, settle(this.reads, id, asked)]);
       default:
         return asked satisfies never;
     }
@@ -139,12 +153,21 @@ class Visit {
   onReplica(message: PaxosMessage, from: Address): void {
     switch (message.type) {
       case 'reply':
-        return this.send(['reply', message.session, message.sequence, answerOf(message.reply as Told | Unfinished)]);
+        return this.send([
+          'reply',
+          message.session,
+          message.sequence,
+          settle(this.writes, message.sequence, message.reply as Told | Unfinished),
+        ]);
       case 'readReply':
-        return this.send(['readReply', message.id, answerOf(message.reply as Told | Unfinished)]);
+        return this.send(['readReply', message.id, settle(this.reads, message.id, message.reply as Told | Unfinished)]);
       case 'opened':
         return this.send(['other', message]);
       case 'refused': {
+        const code = ['overloaded', 'noSpace'].includes(message.reason)
+          ? status.RESOURCE_EXHAUSTED
+          : status.UNAVAILABLE;
+        if (typeof message.of === 'number') (message.session === 0 ? this.reads : this.writes).fail(message.of, code);
         // Between members a message may be repeated, so only the replica here can say that no copy is left.
         const definite = message.definite && nodeOf(from) === nodeOf(this.#guest.address);
         return this.send(['other', { ...message, definite }]);
@@ -162,6 +185,13 @@ class Visit {
     this.#channel.flush();
     this.#channel.close(null);
   }
+}
+
+/** Encodes an answer, and counts its call as ended. */
+function settle(calls: OpenCalls, number: number, told: Told | Unfinished): Answer {
+  const answer = answerOf(told);
+  calls.end(number, statusOf(told), answer instanceof Uint8Array ? answer.length : 0);
+  return answer;
 }
 
 function answerOf(told: Told | Unfinished): Answer {

@@ -61,7 +61,7 @@ async function illness(member: Member | null, query: URLSearchParams): Promise<s
 
 /** Whoever fails this is restarted, which would not help one that waits for its data. */
 function isAlive(member: Member | null): Promise<string | null> | null {
-  return member === null ? null : read(member, true);
+  return member === null || member.monitor?.of.replica().catchUp.receiving ? null : read(member, true);
 }
 
 /** A refusal, as for want of a permission, is an answer too. */

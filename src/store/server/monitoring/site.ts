@@ -2,7 +2,23 @@ import type { Member } from '../api.ts';
 import type { Site } from '../http.ts';
 import { probe } from './probes.ts';
 
-/** Anybody who reaches the port may read this. */
+const PROMETHEUS_TEXT = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
+
+/** Anybody who reaches the port may read probes and metrics, as at etcd: they hold no names, addresses or keys. */
 export function publicSite(member: Member | null): Site {
-  return ({ url }) => probe(member, url);
+  return async ({ url }) => {
+    if (url.pathname !== '/metrics' || !member?.monitor) return probe(member, url);
+    const { metricsOf } = await import('./metrics.ts');
+    return { status: 200, body: metricsOf(member.status(), member.monitor), headers: PROMETHEUS_TEXT };
+  };
+}
+
+/** The port for clients has the page of the cluster too. */
+export function clientSite(member: Member): Site {
+  const others = publicSite(member);
+  return async (request) => {
+    if (request.url.pathname !== '/' || member.monitor === null) return others(request);
+    const { pageOf } = await import('./page.ts');
+    return pageOf(member.status(), member.monitor);
+  };
 }

@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { freePorts } from '../../../../test/e2e/ports.ts';
+import { until } from '../../../../test/e2e/until.ts';
+import { BackedStore } from '../../client/backed-store.ts';
+import { connect, connectBackend } from '../../client/connect.ts';
+import { open } from '../../client/open.ts';
+import { put } from '../../machine/requests.ts';
+import { serveMember, serveMembers } from '../served.fixture.ts';
+
+/** Waits until a page, without its tags, has all of these. */
+async function shows(url: string, ...wanted: readonly RegExp[]): Promise<void> {
+  let text = '';
+  const look = async () => {
+    text = (await (await fetch(`http://${url}`)).text()).replace(/( ?<[^>]*>)+ ?/g, ' ');
+    return wanted.every((each) => each.test(text)) || undefined;
+  };
+  await until(look, () => `${wanted.filter((each) => !each.test(text))} in ${text}`);
+}
+
+test('native calls and those over gRPC are counted alike, with their statuses and bytes', async () => {
+  await using served = await serveMember();
+  await using native = connect(served.address);
+  await using grpc = new BackedStore(connectBackend([served.address], {}));
+  for (const store of [grpc, native]) {
+    await store.put('key', 'x'.repeat(5_000));
+    await store.get('key');
+    await assert.rejects(store.get('key', { revision: 99 }), { code: 'futureRevision' });
+  }
+  const text = await (await fetch(`http://${served.address}/metrics`)).text();
+  const range = 'grpc_method="Range",grpc_service="etcdserverpb.KV",grpc_type="unary"';
+  for (const line of [
+    `grpc_server_started_total{${range}} 4`,
+    `grpc_server_handled_total{grpc_code="OK",${range}} 2`,
+    `grpc_server_handled_total{grpc_code="OutOfRange",${range}} 2`,
+    `grpc_server_handling_seconds_bucket{${range},le="+Inf"} 4`,
+    'etcd_server_leader_changes_seen_total 1',
+    'etcd_server_proposals_failed_total 0',
+  ])
+    assert.ok(text.includes(`\n${line}\n`), line);
+  assert.match(text, /client_grpc_received_bytes_total \d{5}\n.*client_grpc_sent_bytes_total \d{5}\n/s);
+});
+
+test("an instance of a service shows its own calls and its disk's times on its one port", async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'coterie-monitor-'));
+  t.after(() => rm(directory, { recursive: true }));
+  const a = `127.0.0.1:${await freePorts(1)}`;
+  await using store = await open(directory, { name: 'a', cluster: { a } });
+  await store.put('key', 'value');
+  await shows(
+    `${a}/metrics`,
+    /"OK",grpc_method="Put".* 1\n/,
+    /quota_backend_bytes [1-9]/,
+    /wal_fsync_duration_seconds_count [1-9]/,
+  );
+});
+
+test('page and metrics follow a cluster while it loses its leader, and then its quorum', async (t) => {
+  const all = await serveMembers(['a', 'b', 'c']);
+  t.after(() => Promise.all(all.map((each) => each[Symbol.asyncDispose]())));
+  const leader = await until(
+    () => all.find(({ member }) => member.status().leader === member.name),
+    () => 'a leader',
+  );
+  const [here, other] = all.filter((each) => each !== leader);
+  assert.ok(here !== undefined && other !== undefined);
+  const [metrics, to] = [
+    `${here.address}/metrics`,
+    (of = leader) => `{To="${of.member.status().memberId.toString(16)}"}`,
+  ];
+  {
+    await using store = connect(other.address, { discover: false });
+    await store.lease(600, { keepAlive: false });
+    await store.put('key', 'value');
+    await store.watch('key', { revision: 1 })[Symbol.asyncIterator]().next();
+    await shows(
+      here.address,
+      /✓ . leads/,
+      /keys 1 .* leases 1 watchers 1 /,
+      /lag 0 calls\/s \d+ watchers 1 round trip \d/,
+    );
+    await shows(metrics, RegExp(`round_trip_time_seconds_count${to(other)} [1-9]`), /bytes_total{From="\w+"} [1-9]/);
+  }
+  await shows(`${other.address}/metrics`, /watcher_total 0\n/, /"OK",grpc_method="Watch".*"bidi_stream"} 1\n/);
+  const failures = RegExp(`sent_failures_total${to()} [1-9]`);
+  await leader[Symbol.asyncDispose]();
+  await shows(here.address, RegExp(`✕ ${leader.member.name} does not answer . leads`), /won round.*\n.*won round/);
+  await other[Symbol.asyncDispose]();
+  await shows(here.address, /Nobody leads/);
+  await assert.rejects(here.member.call(put(Buffer.from('key'), Buffer.from('')), { timeoutMs: 20 }));
+  await shows(metrics, failures, /has_leader 0\n/, /proposals_failed_total 1\n/);
+  await shows(`${here.address}/livez`, /^ok/);
+});
+
+test('a name is text on the page, whatever it holds', async () => {
+  await using served = await serveMember({ name: '<img>', clientAddress: '<img>' });
+  const page = await (await fetch(`http://${served.address}`)).text();
+  assert.match(page, /&lt;img>/);
+  assert.doesNotMatch(page, /<img/);
+});

@@ -1,0 +1,165 @@
+import { address, type Message, type NodeId } from '../../../kernel/index.ts';
+import type { Replica, ReplicaOutput } from '../../../protocols/index.ts';
+import { FORMAT_BEFORE } from '../../../runtimes/host/format.ts';
+import { Histogram } from '../../../runtimes/host/histogram.ts';
+import type { Host } from '../../../runtimes/host/index.ts';
+import type { StoreMachine } from '../../machine/machine.ts';
+import type { DiskRoom } from '../disk-room.ts';
+import { isCount } from '../native-messages.ts';
+import { CallCounts } from './call-counts.ts';
+
+/** Monitors speak to each other under this name, which is no process's. */
+export const MONITOR = 'monitor';
+const SAMPLE_MS = 1_000;
+const SAMPLES_MAX = 300;
+const ELECTIONS_MAX = 10;
+/** A member that has not answered for so many samples is shown as down. */
+const SILENT_SAMPLES = 3;
+
+/** A member says this of itself. */
+export interface Report {
+  readonly revision: number;
+  readonly callsPerSecond: number;
+  readonly watchers: number;
+}
+
+export type MonitorMessage =
+  | { readonly type: 'ping'; readonly sentAtMs: number }
+  | ({ readonly type: 'pong'; readonly sentAtMs: number } & Report);
+
+export function isMonitorMessage(message: Message): message is MonitorMessage {
+  if (message.type !== 'ping' && message.type !== 'pong') return false;
+  const { sentAtMs, revision, callsPerSecond, watchers }: Record<string, unknown> = { ...message };
+  return Number.isFinite(sentAtMs) && (message.type === 'ping' || [revision, callsPerSecond, watchers].every(isCount));
+}
+
+/** A member of the last release is `connected` and reports nothing. */
+export type Standing = (Report & { readonly roundTripMs: number }) | 'connected' | 'down';
+
+/** The cluster looked so from here. All members were asked at once, so their revisions can be compared. */
+export interface Sample {
+  readonly leader: NodeId | null;
+  readonly members: ReadonlyMap<NodeId, Standing>;
+}
+
+type Loss = Extract<ReplicaOutput, { readonly type: 'leaderless' }>;
+
+export interface Election {
+  readonly at: Date;
+  readonly leader: NodeId;
+  readonly round: number;
+  /** This member lost the leader before so; null if it heard of the new one first. */
+  readonly loss: Loss | null;
+}
+
+interface Heard {
+  readonly roundTrips: Histogram;
+  standing: Standing;
+  unanswered: number;
+}
+
+interface Monitored {
+  readonly host: Host;
+  readonly room: () => DiskRoom | null;
+  readonly replica: () => Replica;
+  readonly machine: () => StoreMachine;
+}
+
+/**
+ * Keeps what `/metrics` and the page show, and asks every other member once a second how it is. It is no process: nothing
+ * that the store does depends on it.
+ */
+export class Monitor {
+  readonly of: Monitored;
+  readonly calls: CallCounts = new CallCounts();
+  readonly heard: Map<NodeId, Heard> = new Map();
+  /** The latest sample, and the latest election, come last. */
+  samples: readonly Sample[] = [];
+  elections: readonly Election[] = [];
+  leaderChanges = 0;
+  readonly #timer: NodeJS.Timeout;
+  #loss: Loss | null = null;
+  #load = { atMs: performance.now(), calls: 0, perSecond: 0 };
+  #own: Report | null = null;
+
+  constructor(of: Monitored) {
+    this.of = of;
+    const { leader } = of.replica().election; // a member that is alone may lead already
+    if (leader !== null) this.onReplica({ type: 'following', leader });
+    this.#timer = setInterval(() => this.#onSecond(), SAMPLE_MS).unref();
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+  }
+
+  onReplica(output: ReplicaOutput): void {
+    if (output.type === 'leaderless' && output.before !== null) this.#loss ??= output;
+    if (output.type !== 'following') return;
+    const { leader } = output;
+    const { round } = this.of.replica().acceptor.promised;
+    const last = this.elections.at(-1);
+    const loss = this.#loss;
+    this.#loss = null;
+    if (last?.leader === leader && last.round === round) return;
+    this.leaderChanges += 1;
+    this.elections = [...this.elections, { at: new Date(), leader, round, loss }].slice(-ELECTIONS_MAX);
+  }
+
+  onMessage(from: NodeId, message: MonitorMessage): void {
+    const { sentAtMs } = message;
+    if (message.type === 'ping') return this.#send(from, { type: 'pong', sentAtMs, ...this.#report() });
+    const heard = this.heard.get(from);
+    const roundTripMs = performance.now() - sentAtMs;
+    if (heard === undefined || roundTripMs < 0) return;
+    heard.roundTrips.observe(roundTripMs);
+    heard.standing = { ...message, roundTripMs };
+    heard.unanswered = 0;
+  }
+
+  #onSecond(): void {
+    if (this.#own !== null) this.samples = [...this.samples, this.#sample(this.#own)].slice(-SAMPLES_MAX);
+    const [atMs, calls] = [performance.now(), this.calls.total('started')];
+    this.#load = {
+      atMs,
+      calls,
+      perSecond: Math.round((1_000 * (calls - this.#load.calls)) / (atMs - this.#load.atMs)),
+    };
+    this.#own = this.#report();
+    const { voters, learners } = this.of.replica().learner.membership;
+    const others = [...voters, ...learners].filter((node) => node !== this.of.host.node);
+    for (const node of this.heard.keys()) if (!others.includes(node)) this.heard.delete(node);
+    for (const node of others) this.#ping(node);
+  }
+
+  #sample(own: Report): Sample {
+    const members = new Map<NodeId, Standing>(
+      [...this.heard].map(([node, { standing }]) => [node, this.of.host.isConnected(node) ? standing : 'down']),
+    );
+    members.set(this.of.host.node, { ...own, roundTripMs: 0 });
+    return { leader: this.of.replica().election.leader, members };
+  }
+
+  #ping(node: NodeId): void {
+    const { host } = this.of;
+    const heard = this.heard.get(node) ?? {
+      roundTrips: Histogram.doubling(0.0001, 16),
+      standing: 'down',
+      unanswered: 0,
+    };
+    this.heard.set(node, heard);
+    heard.unanswered += 1;
+    if (heard.unanswered >= SILENT_SAMPLES || !host.isConnected(node)) heard.standing = 'down';
+    if (host.formatOf(node) === FORMAT_BEFORE) heard.standing = 'connected';
+    else this.#send(node, { type: 'ping', sentAtMs: performance.now() }); // without a connection it counts as a failure
+  }
+
+  #report(): Report {
+    const { versions, watchers } = this.of.machine();
+    return { revision: versions.revision, callsPerSecond: this.#load.perSecond, watchers };
+  }
+
+  #send(node: NodeId, message: MonitorMessage): void {
+    this.of.host.sendAsGuest(MONITOR, address(node, MONITOR), message);
+  }
+}

@@ -1,0 +1,184 @@
+/** The page of the cluster now. A member has a lane, as in the studio: thick while it leads, crossed and dotted while it is down. */
+import { hash } from 'node:crypto';
+import { escaped, writtenPage } from '../../../lab/html.ts';
+import type { MemberDescription, MemberStatus } from '../api.ts';
+import type { HttpResponse } from '../http.ts';
+import type { Election, Monitor, Sample } from './monitor.ts';
+
+const STYLE = `
+body { max-width: 1000px; padding-top: 24px; font-variant-numeric: tabular-nums; }
+h1 { font-size: 24px; }
+h2 { color: var(--quiet); font-weight: 400; margin-top: 32px; }
+ul { list-style: none; margin: 0; padding: 0; }
+li { border-top: 1px solid var(--line); padding: 8px 0; }
+dl { display: grid; grid-template-columns: repeat(4, 1fr); gap: 12px 8px; margin: 0; }
+dt { color: var(--quiet); font-size: 13px; }
+dd { margin: 0; white-space: nowrap; }
+main > dl { grid-template-columns: repeat(auto-fit, minmax(96px, 1fr)); margin-top: 20px; padding: 12px 16px; border-radius: 6px; background: var(--raised); font-size: 18px; }
+.member { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 340px), 1fr)); gap: 8px; padding: 14px 0; overflow-wrap: anywhere; }
+.node { display: inline-block; min-width: 42px; margin-right: 6px; padding: 3px 12px; border: 1.5px solid var(--quiet); border-radius: 16px; text-align: center; }
+.leads .node { border-color: var(--blue); background: var(--new); }
+.down .node { border-style: dashed; color: var(--quiet); }
+.lane { grid-column: 1 / -1; overflow: visible; }
+.lane line { stroke: var(--line); stroke-width: 2; }
+.lane .leads { stroke: var(--ink); stroke-width: 7; opacity: .4; }
+.lane .down { stroke: var(--wrong); stroke-dasharray: 2 4; }
+.lane text { fill: var(--wrong); font-weight: 700; text-anchor: middle; dominant-baseline: central; }
+.lane path { fill: var(--blue); opacity: .45; }
+.election { display: flex; flex-wrap: wrap; gap: 0 16px; justify-content: space-between; align-items: baseline; }
+#lost:not([hidden]) + main { opacity: .45; }
+`;
+
+/** The page replaces itself, unless text is selected; and it says when what it shows is no longer now. */
+const SCRIPT = `
+for (;;) {
+  await new Promise((resolve) => setTimeout(resolve, 2000));
+  if (document.hidden || !getSelection().isCollapsed) continue;
+  const text = await fetch(location.origin + location.pathname, { signal: AbortSignal.timeout(4000) }).then((got) => got.text()).catch(() => '');
+  const next = new DOMParser().parseFromString(text, 'text/html');
+  const main = next.querySelector('main');
+  document.getElementById('lost').hidden = main !== null;
+  document.title = next.title || 'No answer · Coterie';
+  if (main !== null) document.querySelector('main').replaceWith(main);
+}`;
+
+const HEADERS = {
+  'content-type': 'text/html; charset=utf-8',
+  'content-security-policy': `default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-${hash('sha256', SCRIPT, 'base64')}'; connect-src 'self'; frame-ancestors 'none'`,
+};
+
+const LOSSES: Readonly<Record<NonNullable<Election['loss']>['why'], string>> = {
+  silence: 'fell silent',
+  disconnected: 'was disconnected',
+  noQuorum: 'lost its quorum',
+  outvoted: 'was outvoted',
+  handedOver: 'handed over',
+  lagging: 'fell behind',
+};
+
+const NUMBER = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
+
+export function pageOf(status: MemberStatus, monitor: Monitor): HttpResponse {
+  const { samples, elections } = monitor;
+  const { headline, advice } = verdictOn(status, samples.at(-1));
+  const peak = Math.max(0, ...samples.flatMap(reportsIn).map(({ callsPerSecond }) => callsPerSecond));
+  const body = `<p id="lost" class="wrong" role="alert" hidden>✕ ${escaped(status.name)} does not answer. This is what it said last: open another member's page.</p>
+<main>
+<p class="quiet">Coterie · cluster ${status.clusterId.toString(16)}, as <b>${escaped(status.name)}</b> sees it at ${timeOf(new Date())}</p>
+${advice === null ? `<h1><span class="right">✓</span> ${escaped(headline)}</h1>` : `<h1 class="wrong">✕ ${escaped(headline)}</h1><p>${advice}</p>`}
+${totals(status, monitor)}
+<h2>Members</h2>
+<ul>${status.members.map((member) => memberRow(member, status, samples, peak)).join('\n')}</ul>
+<p class="quiet">A lane shows the last ${samples.length} s: thick while the member led, dotted while it did not answer.
+Blue is its load, up to ${NUMBER.format(peak)} calls/s. Lag counts revisions behind the member that is furthest.</p>
+<h2>Recent elections</h2>
+<ul>${elections.toReversed().map(electionRow).join('\n') || '<li>None since this member started.</li>'}</ul>
+</main>
+<p class="quiet"><a href="metrics">metrics</a> · <a href="readyz?verbose">readiness</a> · <a href="version">version</a></p>
+<script type="module">${SCRIPT}</script>`;
+  return { status: 200, headers: HEADERS, body: writtenPage({ title: `${headline} · Coterie`, style: STYLE, body }) };
+}
+
+/** Says the worst thing first. There is advice only if something is wrong. */
+function verdictOn(
+  { leader, members, isFull }: MemberStatus,
+  now: Sample | undefined,
+): { headline: string; advice: string | null } {
+  const down = members.filter(({ name }) => now?.members.get(name) === 'down');
+  const voters = members.filter(({ learner }) => !learner);
+  const quorum = `${Math.floor(voters.length / 2) + 1} of the ${voters.length} voters`;
+  if (leader === null)
+    return {
+      headline: 'Nobody leads',
+      advice: `This member takes no writes until ${quorum} run and reach each other.`,
+    };
+  if (isFull)
+    return {
+      headline: 'The store is full',
+      advice: 'Writes are refused. Delete keys and compact, or give it more room.',
+    };
+  if (down.length === 0) return { headline: `${leader} leads`, advice: null };
+  const [does, it] = down.length === 1 ? ['does', 'it'] : ['do', 'them'];
+  return {
+    headline: `${down.map(({ name }) => name).join(', ')} ${does} not answer`,
+    advice: `${escaped(leader)} leads, and the store works while ${quorum} do. Start ${it} again, or see <code>coterie member replace</code>.`,
+  };
+}
+
+function totals({ revision, storageBytes }: MemberStatus, { samples, of }: Monitor): string {
+  const reports = samples.slice(-1).flatMap(reportsIn);
+  return figures({
+    'calls/s': reports.reduce((sum, { callsPerSecond }) => sum + callsPerSecond, 0),
+    revision,
+    keys: of.machine().stats().keys,
+    size: `${NUMBER.format(storageBytes / 1e6)} MB`,
+    leases: of.machine().leases.size,
+    watchers: reports.reduce((sum, { watchers }) => sum + watchers, 0),
+  });
+}
+
+function memberRow(
+  { name, learner, clientAddress }: MemberDescription,
+  status: MemberStatus,
+  samples: readonly Sample[],
+  peak: number,
+): string {
+  const standing = samples.at(-1)?.members.get(name);
+  const part = name === status.leader ? 'leads' : status.leader === null ? 'waits' : 'follows';
+  const role = standing === 'down' ? 'down' : learner ? 'learns' : part;
+  const furthest = Math.max(
+    ...samples
+      .slice(-1)
+      .flatMap(reportsIn)
+      .map(({ revision }) => revision),
+  );
+  const told =
+    typeof standing === 'object' &&
+    figures({
+      lag: furthest - standing.revision,
+      'calls/s': standing.callsPerSecond,
+      watchers: standing.watchers,
+      'round trip': name === status.name ? 'here' : `${NUMBER.format(standing.roundTripMs)} ms`,
+    });
+  const word = role === 'down' ? '<span class="wrong">does not answer</span>' : role;
+  const where = `${escaped(clientAddress)}${standing === 'connected' ? ' · an earlier version' : ''}`;
+  return `<li class="member ${role}"><div><b class="node">${escaped(name)}</b> ${word} <span class="quiet">· ${where}</span></div>
+${told || ''}${lane(name, samples, peak)}</li>`;
+}
+
+function lane(name: string, samples: readonly Sample[], peak: number): string {
+  const standings = samples.map(({ members }) => members.get(name));
+  const parts = standings.map(
+    (standing, at) => standing && (standing === 'down' ? 'down' : samples[at]?.leader === name ? 'leads' : 'up'),
+  );
+  const begins = [...parts.keys()].filter((at) => parts[at] !== parts[at - 1]);
+  const x = (at = samples.length): string => `${((100 * at) / samples.length).toFixed(2)}%`;
+  const stretches = begins.map((at, index) => {
+    const line = `<line class="${parts[at]}" x1="${x(at)}" x2="${x(begins[index + 1])}" y1="34" y2="34"/>`;
+    return parts[at] === 'down' && at > 0 ? `${line}<text x="${x(at)}" y="34">✕</text>` : line;
+  });
+  const load = standings
+    .map((standing) => `V${typeof standing === 'object' ? -standing.callsPerSecond : 0}h1`)
+    .join('');
+  return `<svg class="lane" width="100%" height="38" aria-hidden="true">
+<svg height="30" viewBox="0 ${-peak} ${samples.length} ${peak}" preserveAspectRatio="none"><path d="M0 0${load}V0"/></svg>${stretches.join('')}</svg>`;
+}
+
+function electionRow({ at, leader, round, loss }: Election): string {
+  const why = loss === null ? '' : `, after <b>${escaped(loss.before ?? '')}</b> ${LOSSES[loss.why]}`;
+  return `<li class="election"><span><b>${escaped(leader)}</b> won round ${round}${why}</span> <span class="quiet">${timeOf(at)}</span></li>`;
+}
+
+function figures(all: Readonly<Record<string, number | string>>): string {
+  const shown = (value: number | string): string => (typeof value === 'number' ? NUMBER.format(value) : value);
+  const each = Object.entries(all).map(([name, value]) => `<div><dt>${name}</dt><dd>${shown(value)}</dd></div>`);
+  return `<dl>${each.join('')}</dl>`;
+}
+
+function reportsIn({ members }: Sample) {
+  return [...members.values()].filter((standing) => typeof standing === 'object');
+}
+
+function timeOf(at: Date): string {
+  return `${at.toISOString().slice(0, 19).replace('T', ' ')} UTC`;
+}

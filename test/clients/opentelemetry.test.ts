@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { execute } from '../e2e/command.ts';
+
+const { CI } = process.env;
+const isMissing = CI !== 'true' && !existsSync(join(import.meta.dirname, 'node_modules/@opentelemetry'));
+const skip = isMissing && 'npm ci --prefix test/clients --ignore-scripts';
+
+test("a store's calls are spans below their callers', also when they run at once", { skip }, async () => {
+  const { stdout, stderr } = await execute(process.execPath, [join(import.meta.dirname, 'opentelemetry.js')]);
+  assert.equal(stderr, '');
+  assert.deepEqual(stdout.trim().split('\n').sort(), [
+    'audit > coterie get: CLIENT ERROR coterie get futureRevision',
+    'buy > coterie get: CLIENT UNSET coterie get',
+    'buy > coterie put: CLIENT UNSET coterie put',
+    'coterie transact > coterie txn: CLIENT UNSET coterie txn',
+    'coterie transact > coterie txn: CLIENT UNSET coterie txn',
+    'count > coterie transact: INTERNAL UNSET coterie transact',
+  ]);
+});
