@@ -59,6 +59,7 @@ export class Arguments {
     const flags = Object.entries({ ...Object.fromEntries(this.#flags), ...changes });
     const words = flags.flatMap(([flag, value]) => {
       if (value === null) return [];
+      if (flag === 'user') return ['--user', value.replace(/:.*/s, '')]; // the line may end up in a log
       return value === '' ? [`--${flag}`] : [`--${flag}`, value];
     });
     return [...this.#positionals, ...words].map(shellWord).join(' ');

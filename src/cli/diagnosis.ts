@@ -3,6 +3,7 @@ import { credentialsFor, toEndpoints } from '../store/client/connect.ts';
 import {
   type ConnectOptions,
   connect,
+  RefusedError,
   type StoreStatus,
   UnavailableError,
   UnknownOutcomeError,
@@ -62,7 +63,7 @@ export async function probe(endpoints: readonly string[], options: ConnectOption
 
 async function ask(endpoint: string, options: ConnectOptions): Promise<StoreStatus | null> {
   await using store = connect(endpoint, { ...options, timeoutMs: PROBE_MS });
-  return await store.status().catch(() => null);
+  return await store.status().catch((error) => (error instanceof RefusedError ? Promise.reject(error) : null));
 }
 
 async function nobodyAnswers(endpoints: readonly string[], options: ConnectOptions): Promise<string> {

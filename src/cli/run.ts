@@ -118,6 +118,11 @@ function oneLine(error: unknown): string {
 
 /** Refusals come in etcd's texts, which do not say what to do. */
 const HINTS: ReadonlyMap<string, string> = new Map<ErrorCode, string>([
+  ['noUser', 'authentication is on; say who asks with --user'],
+  ['permissionDenied', "'coterie user get NAME' and 'coterie role get ROLE' tell what a user may do"],
+  ['noRootUser', "first 'coterie user add root'"],
+  ['noRootRole', "first 'coterie user grant root root'"],
+  ['rootNeeded', 'the user root keeps the role root while authentication is on'],
   ['compacted', 'ask for a later revision, or for none'],
   ['futureRevision', "'coterie status' tells the current one"],
   ['duplicateKey', 'put each key once'],

@@ -4,6 +4,7 @@ import { type Flag, UsageError } from './command.ts';
 import { diagnose } from './diagnosis.ts';
 import type { Terminal } from './terminal.ts';
 import { TLS_FLAGS, tlsOptionsOf } from './tls-flags.ts';
+import { credentialsOf, USER_FLAG } from './user-flag.ts';
 
 export const DEFAULT_ENDPOINT = '127.0.0.1:2379';
 /** `serve` serves clients at the first of these, and `up` at all: commands ask whichever answers. */
@@ -15,6 +16,7 @@ export const ENDPOINT_FLAGS: Readonly<Record<string, Flag>> = {
     help: "where members serve clients; any is enough (default: those of 'up')",
   },
   ...TLS_FLAGS,
+  ...USER_FLAG,
 };
 
 export const HEX_FLAG: Readonly<Record<string, Flag>> = {
@@ -35,7 +37,7 @@ export function endpointsOf(given: Arguments, env: Terminal['env']): string[] {
 export function connectOptionsOf(given: Arguments, env: Terminal['env']): ConnectOptions {
   // Members tell of each other without a scheme.
   const tls = endpointsOf(given, env).some((endpoint) => endpoint.startsWith('https://'));
-  return { ...tlsOptionsOf(given), tls };
+  return { ...tlsOptionsOf(given), ...credentialsOf(given, env), tls };
 }
 
 /** Does something with the store that the flags name. */
@@ -71,8 +73,8 @@ export function leaseOf(typed: string): bigint {
 }
 
 /** Finds the keys that KEY, --prefix and --range select together. */
-export function selectionOf(given: Arguments): Selection {
-  const key = bytesOf(given, given.at(0), 'KEY');
+export function selectionOf(given: Arguments, at = 0): Selection {
+  const key = bytesOf(given, given.at(at), 'KEY');
   const end = given.text('range');
   const to = end === undefined ? undefined : bytesOf(given, end, '--range');
   if (given.has('prefix') && to !== undefined) {

@@ -3,7 +3,11 @@ import { utf8Text } from './utf8-text.ts';
 
 /** Tests give a command another terminal. */
 export interface Terminal {
-  readonly env: { readonly COTERIE_ENDPOINTS?: string | undefined };
+  readonly env: {
+    readonly COTERIE_ENDPOINTS?: string | undefined;
+    readonly COTERIE_USER?: string | undefined;
+    readonly COTERIE_PASSWORD?: string | undefined;
+  };
   /** Writes to stdout. */
   write(chunk: string | Uint8Array): Promise<void>;
   /** Writes a line to stderr. */

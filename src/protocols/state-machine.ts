@@ -5,7 +5,7 @@ export interface Moment {
   readonly slot: number;
   /** The replicated clock in milliseconds: the same for all replicas, never going back. It is no time of day. */
   readonly timeMs: number;
-  /** It is empty until there is authentication, and for what nobody asked for. */
+  /** It is empty for what nobody outside has asked for. */
   readonly principal: string;
   /** No other replica has the rows: a command that needs a damaged one is refused, where several replicas must not differ. */
   readonly isAlone?: boolean;
@@ -58,9 +58,10 @@ export interface StateMachine {
 
   /**
    * Tells the answer to a command that was executed, whatever was executed since, or that it can't be told any more.
-   * Only a leader asks for it: the answer is no part of the state.
+   * Only a leader asks for it: the answer is no part of the state. A client that lies may repeat a number with another
+   * command, which comes here with the outcome of the first.
    */
-  answer(command: Uint8Array, outcome: Outcome): unknown;
+  answer(command: Uint8Array, outcome: Outcome, principal: string): unknown;
 
   /** Says when it has work of its own, by the replicated clock; `Infinity` while it has none. All replicas say the same. */
   wakeAtMs(): number;

@@ -24,7 +24,7 @@ export class Etcd {
     this.#directory = directory;
   }
 
-  static async start(tls?: Readonly<Record<'ca' | 'cert' | 'key', string>>): Promise<Etcd> {
+  static async start(tls?: Readonly<Record<'ca' | 'cert' | 'key', string>>, ...flags: string[]): Promise<Etcd> {
     const [client, peer] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
     const directory = await mkdtemp(join(tmpdir(), 'coterie-etcd-'));
     const url = `${tls ? 'https' : 'http'}://${client}`;
@@ -35,7 +35,7 @@ export class Etcd {
         ...['--listen-client-urls', url, '--advertise-client-urls', url],
         ...['--listen-peer-urls', `http://${peer}`, '--initial-advertise-peer-urls', `http://${peer}`],
         ...(tls ? ['--cert-file', tls.cert, '--key-file', tls.key, '--trusted-ca-file', tls.ca] : []),
-        ...['--initial-cluster', `default=http://${peer}`],
+        ...['--initial-cluster', `default=http://${peer}`, ...flags],
       ],
       { stdio: 'ignore' },
     );

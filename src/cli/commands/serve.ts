@@ -32,6 +32,7 @@ import { connectOptionsOf, DEFAULT_ENDPOINT } from '../store-access.ts';
 import type { Terminal } from '../terminal.ts';
 import { clientWords, readSecurity, SECURITY_FLAGS, securityWords } from '../tls-flags.ts';
 import { UPKEEP_FLAGS, upkeepOf } from '../upkeep-flags.ts';
+import { SERVE_USER_FLAGS, tokenTtlMsOf } from '../user-flag.ts';
 
 /**
  * Large values lie outside of V8's heap. Node 24 counts them apart from it, and collects the whole heap for every 64 MB of them;
@@ -56,6 +57,7 @@ export const serve: Command = {
     peer: { value: 'HOST:PORT', help: 'where it listens for other members (default: as in --cluster, or as before)' },
     metrics: { value: 'HOST:PORT', help: 'serve /metrics and the probes there too, without TLS, and nothing else' },
     ...SECURITY_FLAGS,
+    ...SERVE_USER_FLAGS,
     ...SERVE_FLAGS,
     ...ADVERTISE_FLAG,
     cluster: { value: 'NAME=HOST:PORT,…', help: 'the first members, this one too (default: a store of one)' },
@@ -85,6 +87,7 @@ A browser at --client shows the cluster; /metrics, /livez and /readyz are there 
 A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > FILE'.
 `,
   async run(given, terminal) {
+    const tokenTtlMs = tokenTtlMsOf(given);
     const upkeep = upkeepOf(given);
     const security = readSecurity(given);
     const { tls } = security;
@@ -109,6 +112,7 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
       ...recording,
       ...upkeep,
       ...security,
+      tokenTtlMs,
       onLog,
       onFailed: failed.resolve,
     });

@@ -209,6 +209,7 @@ export class Learner extends Role {
    * many are executed if the next one takes long; null if all are.
    */
   protected executeCommands(at: Moment, commands: readonly Command[], isLeader: boolean): number | null {
+    let asked = at;
     for (const [index, command] of commands.entries()) {
       if (index < (this.executed ?? 0)) continue;
       if (command.type === 'open') {
@@ -217,8 +218,9 @@ export class Learner extends Role {
         continue;
       }
       const { client, session, sequence, principal } = command;
+      if (principal !== asked.principal) asked = { ...at, principal };
       const result = this.sessions.execute(command, at.timeMs, () => {
-        const executed = this.machine.apply(command.body, principal === at.principal ? at : { ...at, principal });
+        const executed = this.machine.apply(command.body, asked);
         if (executed === null) return null;
         this.sendFor(executed, isLeader);
         return executed.outcome;
@@ -227,7 +229,7 @@ export class Learner extends Role {
       if (!isLeader) continue;
       if (result.type === 'refused') this.refuse(command, result.reason, result.reason === 'sessionExpired');
       else {
-        const reply = this.machine.answer(command.body, result.outcome);
+        const reply = this.machine.answer(command.body, result.outcome, principal);
         this.send(client, { type: 'reply', session, sequence, reply }, EARLY);
       }
     }

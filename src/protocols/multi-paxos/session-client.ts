@@ -28,6 +28,8 @@ export type Question = {
 };
 /** Nobody waits for the answer any more. */
 export type Cancel = { readonly type: 'cancel'; readonly id: number };
+/** No replica will take anything: all that is under way ends now, as if its time were up. */
+type GiveUp = { readonly type: 'giveUp' };
 
 /** The client has connections to these replicas now. The first is asked for what may be stale. */
 export type Reachable = { readonly type: 'reachable'; readonly replicas: readonly Address[] };
@@ -45,7 +47,7 @@ export type CallOutcome =
   /** It was sent and not answered: it may have been executed, or may still be. */
   | { readonly type: 'unknownOutcome'; readonly id: number };
 
-export type SessionClientMessage = PaxosMessage | Call | Query | Question | Cancel | Reachable | LeaderFound;
+export type SessionClientMessage = PaxosMessage | Call | Query | Question | Cancel | GiveUp | Reachable | LeaderFound;
 
 interface Sent {
   readonly deadlineMs: number;
@@ -136,6 +138,8 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
         return this.onQuery(message);
       case 'cancel':
         return this.onCancel(message);
+      case 'giveUp':
+        return this.endOverdue(Number.POSITIVE_INFINITY);
       case 'opened':
         return this.onOpened(message);
       case 'reply':
@@ -321,14 +325,18 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     const nowMs = this.now();
     this.isTimerSet = false;
     this.refusals = 0;
-    for (const [sequence, call] of this.calls) if (nowMs >= call.deadlineMs) this.fail(sequence, call, 'noLeader');
-    for (const [id, { deadlineMs }] of this.queries) {
-      if (nowMs >= deadlineMs && this.queries.delete(id)) this.output({ type: 'unavailable', id, reason: 'noLeader' });
-    }
+    this.endOverdue(nowMs);
     const waiting = [...this.calls.values(), ...this.queries.values()];
     if (waiting.length === 0) return;
     this.retry(waiting);
     this.awaken(waiting.reduce((ms, { deadlineMs }) => Math.min(ms, deadlineMs), Number.POSITIVE_INFINITY) - nowMs);
+  }
+
+  private endOverdue(nowMs: number): void {
+    for (const [sequence, call] of this.calls) if (nowMs >= call.deadlineMs) this.fail(sequence, call, 'noLeader');
+    for (const [id, { deadlineMs }] of this.queries) {
+      if (nowMs >= deadlineMs && this.queries.delete(id)) this.output({ type: 'unavailable', id, reason: 'noLeader' });
+    }
   }
 
   /**

@@ -1,4 +1,5 @@
 // Generated from proto/store/command.proto by scripts/generate-wire.ts (npm run wire). Do not edit.
+import { Permission } from './auth_pb.ts';
 import { message, read, type Codec, type UnionCodec, union, write } from './codec.ts';
 import { ResponseHeader } from './header_pb.ts';
 import {
@@ -12,30 +13,34 @@ import {
 
 export type StoreRequest =
   RangeRequest | PutRequest | DeleteRequest | TxnRequest | CompactRequest | IncrementRequest | LeaseGrantRequest |
-  LeaseRevokeRequest | LeaseKeepAliveRequest | LeaseTimeToLiveRequest | LeasesRequest | SetAlarmRequest;
+  LeaseRevokeRequest | LeaseKeepAliveRequest | LeaseTimeToLiveRequest | LeasesRequest | SetAlarmRequest | AuthRequest;
 export const StoreRequest: UnionCodec<StoreRequest> = union('StoreRequest', () => ({
   range: [1, RangeRequest], put: [2, PutRequest], delete: [3, DeleteRequest], txn: [4, TxnRequest],
   compact: [5, CompactRequest], increment: [6, IncrementRequest], leaseGrant: [7, LeaseGrantRequest],
   leaseRevoke: [8, LeaseRevokeRequest], leaseKeepAlive: [9, LeaseKeepAliveRequest],
-  leaseTimeToLive: [10, LeaseTimeToLiveRequest], leases: [11, LeasesRequest], setAlarm: [15, SetAlarmRequest]
+  leaseTimeToLive: [10, LeaseTimeToLiveRequest], leases: [11, LeasesRequest], setAlarm: [15, SetAlarmRequest],
+  auth: [14, AuthRequest]
 }));
 
 export type StoreResponse =
   RangeResponse | PutResponse | DeleteResponse | TxnResponse | CompactResponse | IncrementResponse | StoreRefusal |
   LeaseGrantResponse | LeaseRevokeResponse | LeaseKeepAliveResponse | LeaseTimeToLiveResponse | LeasesResponse |
-  SetAlarmResponse;
+  SetAlarmResponse | AuthResponse;
 export const StoreResponse: UnionCodec<StoreResponse> = union('StoreResponse', () => ({
   range: [1, RangeResponse], put: [2, PutResponse], delete: [3, DeleteResponse], txn: [4, TxnResponse],
   compact: [5, CompactResponse], increment: [6, IncrementResponse], refused: [7, StoreRefusal],
   leaseGrant: [8, LeaseGrantResponse], leaseRevoke: [9, LeaseRevokeResponse],
   leaseKeepAlive: [10, LeaseKeepAliveResponse], leaseTimeToLive: [11, LeaseTimeToLiveResponse],
-  leases: [12, LeasesResponse], setAlarm: [15, SetAlarmResponse]
+  leases: [12, LeasesResponse], setAlarm: [15, SetAlarmResponse], auth: [14, AuthResponse]
 }));
 
 export const StoreErrorCode = [
   'compacted', 'futureRevision', 'duplicateKey', 'tooManyOperations', 'emptyKey', 'requestTooLarge', 'keyNotFound',
   'valueProvided', 'leaseProvided', 'leaseNotFound', 'invalidSortOption', 'notANumber', 'numberTooLarge',
-  'malformedRequest', 'noSpace', 'leaseExists', 'leaseTtlTooLarge', 'tooManyLeases', 'damagedRow'
+  'malformedRequest', 'noSpace', 'leaseExists', 'leaseTtlTooLarge', 'tooManyLeases', 'damagedRow', 'noUser',
+  'wrongPassword', 'invalidToken', 'permissionDenied', 'authOff', 'userExists', 'userNotFound', 'roleExists',
+  'roleNotFound', 'emptyRole', 'roleNotGranted', 'emptyPermission', 'permissionNotGranted', 'noRootUser', 'noRootRole',
+  'rootNeeded'
 ] as const;
 export type StoreErrorCode = (typeof StoreErrorCode)[number];
 
@@ -45,6 +50,45 @@ export const StoreRefusal: Codec<StoreRefusal> = message(
   () => ({ type: 'refused', code: read.name(1, StoreErrorCode, 'code'), message: read.text(2) }),
   (m) => { write.text(2, m.message); write.name(1, StoreErrorCode, m.code, 'code'); },
 );
+
+export const AuthAction = [
+  'logIn', 'enable', 'disable', 'addUser', 'setPassword', 'deleteUser', 'grantRole', 'revokeRole', 'addRole',
+  'deleteRole', 'grantPermission', 'revokePermission'
+] as const;
+export type AuthAction = (typeof AuthAction)[number];
+
+/** Changes users or roles, or notes a token. Members alone make these, as etcd's requests for it hold passwords. */
+export interface AuthRequest {
+  readonly type: 'auth';
+  readonly action: AuthAction;
+  readonly user: string;
+  readonly role: string;
+  readonly permission: Permission | null;
+  /** The password has this hash, or the token. */
+  readonly hash: string;
+  /** The user has logged in by the password of this stamp, for so long. */
+  readonly stamp: number;
+  readonly ttlMs: number;
+}
+export const AuthRequest: Codec<AuthRequest> = message(() => ({
+  type: 'auth', action: read.name(1, AuthAction, 'action'), user: read.text(2), role: read.text(3),
+  permission: read.one(4, Permission), hash: read.text(5), stamp: read.whole(6), ttlMs: read.whole(7)
+}), (m) => {
+  write.whole(7, m.ttlMs); write.whole(6, m.stamp); write.text(5, m.hash); write.one(4, Permission, m.permission);
+  write.text(3, m.role); write.text(2, m.user); write.name(1, AuthAction, m.action, 'action');
+});
+
+export interface AuthResponse extends ResponseHeader { readonly type: 'auth' }
+export const AuthResponse: Codec<AuthResponse> = message(
+  () => ({ type: 'auth', ...read.header(1, ResponseHeader) }),
+  (m) => write.header(1, ResponseHeader, m),
+);
+
+/**
+ * These bytes follow those of a question for the leader. A StoreRequest has no such field, so either is read from both.
+ */
+export interface Asker { readonly principal: string }
+export const Asker: Codec<Asker> = message(() => ({ principal: read.text(100) }), (m) => write.text(100, m.principal));
 
 /**
  * Adds to the number that a key holds as decimal text, of 64 bits with a sign; a key that is not there counts as 0.

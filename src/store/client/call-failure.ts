@@ -19,6 +19,7 @@ export type CallFailure =
 export function toCallFailure({ code, details }: Pick<ServiceError, 'code' | 'details'>): CallFailure {
   const refusal = REFUSALS.get(details);
   if (refusal !== undefined) return { type: 'refused', refusal };
+  if (OLD_TOKEN.test(details)) return { type: 'refused', refusal: refuse('invalidToken') };
   if (details.startsWith(MESSAGES.damagedRow))
     return { type: 'refused', refusal: { type: 'refused', code: 'damagedRow', message: details } };
   if (code === status.FAILED_PRECONDITION || code === status.NOT_FOUND) {
@@ -50,6 +51,9 @@ const NOT_EXECUTED = [
   'No connection established',
   'Stream refused by server', // HTTP/2's REFUSED_STREAM, of a server that shuts down: nothing was processed (RFC 9113, 8.7)
 ];
+
+/** etcd refuses a token so that is older than the last change of any user. */
+const OLD_TOKEN = /revision (of auth store|in header) is old$/;
 
 const ANSWER_GONE = /^coterie: executed at revision (\d+), but its answer is gone: (.*); do not repeat it/;
 

@@ -21,6 +21,9 @@ export interface ConnectOptions extends TlsOptions {
   readonly timeoutMs?: number;
   /** False asks none but the endpoints that are given. By default the other members are asked too, where they can be reached. */
   readonly discover?: boolean;
+  /** Asks as this user once authentication is on. Tokens are fetched and renewed as they are needed. */
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
 }
 
 const TIMEOUT_MS = 7_000;
@@ -65,7 +68,19 @@ export function connectBackend(
 ): RemoteBackend {
   const addresses = toEndpoints(endpoints).map(formatEndpoint);
   const timeoutMs = positive(options.timeoutMs ?? TIMEOUT_MS, 'timeoutMs');
-  return new RemoteBackend(addresses, (address) => new GrpcEndpoint(address, credentials), timeoutMs, localClock);
+  return new RemoteBackend(
+    addresses,
+    (address) => new GrpcEndpoint(address, credentials),
+    timeoutMs,
+    localClock,
+    userOf(options),
+  );
+}
+
+function userOf({ user, password }: ConnectOptions): { name: string; password: string } | null {
+  if (user === undefined && password === undefined) return null;
+  if (typeof user === 'string' && typeof password === 'string') return { name: user, password };
+  throw new InvalidArgumentError(`user and password are two strings: got ${typeof user} and ${typeof password}`);
 }
 
 /** Returns null if these endpoints are spoken to without TLS. */

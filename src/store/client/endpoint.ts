@@ -6,6 +6,8 @@ import type { CallFailure } from './call-failure.ts';
 export interface Call<Reply> {
   readonly path: string;
   readonly body: Buffer;
+  /** Says who asks, unless it is empty. */
+  readonly token?: string;
   readonly reply: Codec<Reply>;
   /** In a stream, too, one request is sent, and one reply awaited. */
   readonly streams: Method<never, never>['streams'];
@@ -27,6 +29,6 @@ export interface Endpoint {
   /** Sends a call, once. Resolves in every case but one: rejects with the signal's reason, if that aborts first. */
   send<Reply>(call: Call<Reply>, waitMs: number, signal: AbortSignal | undefined): Promise<CallOutcome<Reply>>;
   /** Watches, until the stream breaks: then throws why. */
-  watch(request: WatchCreate, signal: AbortSignal): AsyncIterable<WatchResponse>;
+  watch(request: WatchCreate, signal: AbortSignal, token: string): AsyncIterable<WatchResponse>;
   close(): void;
 }

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
-import type { ChannelCredentials, Client, experimental, ServiceError } from '@grpc/grpc-js';
+import type { ChannelCredentials, Client, experimental, Metadata, ServiceError } from '@grpc/grpc-js';
 import type { Credentials } from '../../runtimes/host/credentials.ts';
 import { parseEndpoint } from '../../runtimes/host/endpoint.ts';
 import { dial, onTlsFailure } from '../../runtimes/host/tls.ts';
@@ -125,18 +125,18 @@ export class GrpcEndpoint implements Endpoint {
     });
   }
 
-  watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
-    return this.#stream(watchService.watch, request, signal);
+  watch(request: WatchCreate, signal: AbortSignal, token: string): AsyncGenerator<WatchResponse> {
+    return this.#stream(watchService.watch, request, signal, token);
   }
 
-  async *snapshot(signal: AbortSignal): AsyncGenerator<Uint8Array> {
-    for await (const { blob } of this.#stream(maintenanceService.snapshot, Empty.of(), signal)) yield blob;
+  async *snapshot(signal: AbortSignal, token: string): AsyncGenerator<Uint8Array> {
+    for await (const { blob } of this.#stream(maintenanceService.snapshot, Empty.of(), signal, token)) yield blob;
   }
 
-  async *#stream<Q, S>(method: Method<Q, S>, request: Q, signal: AbortSignal): AsyncGenerator<S> {
+  async *#stream<Q, S>(method: Method<Q, S>, request: Q, signal: AbortSignal, token: string): AsyncGenerator<S> {
     const { path, response, streams } = method;
     // A member that is cut off from the others ends such a stream, instead of keeping silent.
-    const needsLeader = new grpc.Metadata();
+    const needsLeader = metadataOf(token);
     needsLeader.set('hasleader', 'true');
     const call = this.#client.makeBidiStreamRequest(path, same, response.decode, needsLeader, {});
     const cancel = (): void => call.cancel();
@@ -153,13 +153,13 @@ export class GrpcEndpoint implements Endpoint {
   }
 
   #begin<Reply>(
-    { path, body, reply: { decode }, streams }: Call<Reply>,
+    { path, body, reply: { decode }, streams, token = '' }: Call<Reply>,
     answered: (error: ServiceError | null, reply?: Reply) => void,
   ): { cancel(): void } {
     if (streams === 'none') {
-      return this.#client.makeUnaryRequest(path, same, decode, body, answered);
+      return this.#client.makeUnaryRequest(path, same, decode, body, metadataOf(token), answered);
     }
-    const stream = this.#client.makeBidiStreamRequest(path, same, decode);
+    const stream = this.#client.makeBidiStreamRequest(path, same, decode, metadataOf(token));
     stream.once('data', (reply: Reply) => answered(null, reply));
     stream.once('end', () => answered(null));
     stream.on('error', (error: ServiceError) => answered(error));
@@ -171,6 +171,12 @@ export class GrpcEndpoint implements Endpoint {
     this.#isClosed = true;
     this.#made?.close();
   }
+}
+
+function metadataOf(token: string): Metadata {
+  const metadata = new grpc.Metadata();
+  if (token !== '') metadata.set('token', token);
+  return metadata;
 }
 
 function same(body: Buffer): Buffer {

@@ -3,8 +3,12 @@ import { Channel, OtherProtocolError } from '../../runtimes/host/channel.ts';
 import type { Credentials } from '../../runtimes/host/credentials.ts';
 import { parseEndpoint } from '../../runtimes/host/endpoint.ts';
 import { dial, onTlsFailure } from '../../runtimes/host/tls.ts';
-import { type ToClient, type ToMember, VIEW_MS, type View } from '../server/native-messages.ts';
+import type { StoreErrorCode } from '../api/command_pb.ts';
+import { type ToClient, type ToMember, type ToSession, VIEW_MS, type View } from '../server/native-messages.ts';
 import type { Clock } from './clock.ts';
+import { RefusedError } from './errors.ts';
+import type { Login } from './login.ts';
+import type { RemoteBackend } from './remote.ts';
 
 const REDIAL_MS_MIN = 25;
 const REDIAL_MS_MAX = 1_000;
@@ -24,6 +28,10 @@ interface Link {
   member: Address | null;
   /** A member of this cluster was met there. */
   isProven: boolean;
+  /** A link that is `refused` is dialled again when it is needed, and not all the time: each wrong password costs a hash. */
+  state: 'dialled' | 'loggingIn' | 'admitted' | 'refused';
+  /** It has logged in by this one. */
+  token: string;
   failures: number;
   tlsFailure: string | null;
   silentLooks: number;
@@ -38,32 +46,42 @@ export interface LinksOptions {
 }
 
 export interface LinksListener {
-  onMessage(from: Address, message: ToClient): void;
+  onMessage(from: Address, message: ToSession): void;
   /** Other members are reachable than before, or it has turned out which protocol they speak. */
   onChange(): void;
   /** Another cluster has taken the place of the one that was there. */
   onReplaced(): void;
+  /** No member is reachable, and one has said that this client is no user. */
+  onRefused(code: StoreErrorCode): void;
 }
 
 /** Keeps a connection to each member of a cluster: to those that the caller has named, and to those that they tell of. */
 export class Links {
   /** It is `grpc` from when no given address has answered in the native protocol, until one does. */
   protocol: 'unknown' | 'native' | 'grpc' = 'unknown';
+  /** Counts how often links have logged in, or were closed to do so. */
+  renewals = 0;
   readonly #given: readonly string[];
   readonly #discovers: boolean;
   readonly #credentials: Credentials | null;
   readonly #clock: Clock;
+  readonly #login: Login | null;
   readonly #listener: LinksListener;
   /** The given ones come first. */
   readonly #links = new Map<string, Link>();
   #reachable = new Map<Address, Link>();
   #clusterId = 0n;
 
-  constructor({ addresses, discover, credentials }: LinksOptions, clock: Clock, listener: LinksListener) {
+  constructor(
+    { addresses, discover, credentials }: LinksOptions,
+    { clock, login }: Pick<RemoteBackend, 'clock' | 'login'>,
+    listener: LinksListener,
+  ) {
     this.#given = addresses;
     this.#discovers = discover;
     this.#credentials = credentials;
     this.#clock = clock;
+    this.#login = login;
     this.#listener = listener;
   }
 
@@ -84,6 +102,19 @@ export class Links {
 
   open(): void {
     if (this.#links.size === 0) for (const at of this.#given) this.#add(at);
+    if (this.#reachable.size === 0) this.#dialRefused();
+  }
+
+  /**
+   * Logs in again where that may help against the refusal of a request, and tells whether to ask again.
+   * @param renewals  as they were when the request was made: of many that are refused together, the first does it for all
+   */
+  renew(code: StoreErrorCode, renewals: number): boolean {
+    if (renewals !== this.renewals) return this.#login?.renews('', code) ?? false;
+    const stale = [...this.#reachable.values()].filter(({ token }) => this.#login?.renews(token, code));
+    if (stale.length > 0) this.renewals += 1;
+    for (const link of stale) link.channel?.close(null);
+    return stale.length > 0;
   }
 
   send(to: Address, message: ToMember): void {
@@ -97,8 +128,10 @@ export class Links {
 
   #add(at: string): void {
     if (this.#links.has(at)) return;
-    const link = {
+    const link: Link = {
       at,
+      state: 'dialled',
+      token: '',
       channel: null,
       member: null,
       isProven: false,
@@ -117,7 +150,12 @@ export class Links {
     link.channel?.close(null);
   }
 
+  #dialRefused(): void {
+    for (const link of this.#links.values()) if (link.state === 'refused') this.#dial(link);
+  }
+
   #dial(link: Link): void {
+    link.state = 'dialled';
     const endpoint = parseEndpoint(link.at);
     if (endpoint === null) return; // the member has not said yet where it serves
     const socket = dial(endpoint, this.#credentials).unref();
@@ -140,9 +178,36 @@ export class Links {
   #onMessages(link: Link, messages: readonly ToClient[]): void {
     link.silentLooks = 0;
     for (const message of messages) {
+      if (link.state === 'dialled' && (message[0] === 'who' || this.#login !== null)) void this.#logIn(link);
+      if (message[0] === 'verdict') this.#onVerdict(link, message[1]);
+      if (message[0] === 'verdict' || message[0] === 'who' || link.state === 'loggingIn') continue;
       if (message[0] === 'view') this.#onView(link, message[1]);
       if (link.member !== null) this.#listener.onMessage(link.member, message);
     }
+  }
+
+  async #logIn(link: Link): Promise<void> {
+    const { channel } = link;
+    link.state = 'loggingIn';
+    try {
+      link.token = (await this.#login?.token()) ?? '';
+      if (link.channel === channel) channel?.send(['logIn', link.token]);
+    } catch (error) {
+      if (error instanceof RefusedError && link.channel === channel) this.#onVerdict(link, error.code);
+      else channel?.close(null);
+    }
+  }
+
+  #onVerdict(link: Link, refusal: StoreErrorCode | null): void {
+    this.protocol = 'native';
+    if (refusal === null) {
+      link.state = 'admitted';
+      this.renewals += 1;
+      return this.#dialRefused();
+    }
+    if (!this.#login?.renews(link.token, refusal)) link.state = 'refused';
+    link.channel?.close(null);
+    if (link.state === 'refused' && this.#reachable.size === 0) this.#listener.onRefused(refusal);
   }
 
   #onView(link: Link, view: View): void {
@@ -174,6 +239,7 @@ export class Links {
     link.stopWaiting();
     Object.assign(link, { channel: null, member: null, failures: link.failures + 1 });
     if (this.#links.get(link.at) !== link) return;
+    if (link.state === 'refused') return this.#changed();
     const isOther = reason instanceof OtherProtocolError;
     const haveAllFailed = [...this.#links.values()].every(({ failures }) => failures > 0);
     if (this.protocol === 'unknown' ? isOther || haveAllFailed : isOther && haveAllFailed) this.protocol = 'grpc';

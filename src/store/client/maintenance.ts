@@ -2,6 +2,7 @@ import { formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import { type Alarm, AlarmRequest, maintenanceService } from '../api/maintenance_pb.ts';
 import { type Backup, BackupError, saveBackup } from '../server/backup-file.ts';
 import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from './connect.ts';
+import { RefusedError } from './errors.ts';
 import { GrpcEndpoint } from './grpc-endpoint.ts';
 import { cannotConnect, noMember } from './remote.ts';
 
@@ -14,18 +15,22 @@ export async function downloadBackup(
   file: string,
   signal: AbortSignal,
 ): Promise<Backup> {
+  const credentials = credentialsFor(endpoints, options);
   const failures: string[] = [];
   for (const address of toEndpoints(endpoints).map(formatEndpoint)) {
-    const endpoint = new GrpcEndpoint(address, credentialsFor(endpoints, options));
+    const endpoint = new GrpcEndpoint(address, credentials);
+    const backend = connectBackend([address], options, credentials);
     try {
-      if (await endpoint.connected(CONNECT_MS)) return await saveBackup(endpoint.snapshot(signal), file);
+      const token = (await backend.login?.token(signal)) ?? '';
+      if (await endpoint.connected(CONNECT_MS)) return await saveBackup(endpoint.snapshot(signal, token), file);
       failures.push(cannotConnect(endpoint));
     } catch (error) {
       signal.throwIfAborted();
-      if (error instanceof BackupError || !(error instanceof Error)) throw error;
+      if (error instanceof BackupError || error instanceof RefusedError || !(error instanceof Error)) throw error;
       failures.push(`${address}: ${error.message}`);
     } finally {
       endpoint.close();
+      await backend.close();
     }
   }
   throw noMember(failures);

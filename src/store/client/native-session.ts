@@ -9,7 +9,7 @@ import {
   SessionClient,
   type SessionClientMessage,
 } from '../../protocols/multi-paxos/session-client.ts';
-import type { ToClient } from '../server/native-messages.ts';
+import type { ToSession } from '../server/native-messages.ts';
 import type { Clock } from './clock.ts';
 import type { Links } from './links.ts';
 
@@ -49,7 +49,7 @@ export class NativeSession {
     this.#node.give(this.#resident, { type: 'message', from, message });
   }
 
-  receive(from: Address, message: ToClient): void {
+  receive(from: Address, message: ToSession): void {
     switch (message[0]) {
       case 'reply':
         return this.give({ type: 'reply', session: message[1], sequence: message[2], reply: message[3] }, from);

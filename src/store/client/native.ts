@@ -3,6 +3,7 @@ import type { CallOutcome, Outcome } from '../../protocols/index.ts';
 import { type StoreRefusal, type StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import { nativeService } from '../api/native_pb.ts';
 import type { WatchCreate, WatchResponse } from '../api/watch_pb.ts';
+import { refuse } from '../machine/refusal.ts';
 import { isReadOnly, isRepeatable, isStale, toCommand } from '../machine/validate.ts';
 import { OverloadedError, type ResponseTo } from '../server/api.ts';
 import { Calls, withLeaseId } from '../server/calls.ts';
@@ -34,17 +35,24 @@ export class NativeBackend implements Backend {
   readonly #protocolKnown: PromiseWithResolvers<void> = Promise.withResolvers();
   #session: NativeSession;
   #isClosed = false;
+  /** Calls are being given up for this reason. Those of which a copy has left have an unknown outcome all the same. */
+  #refusal: StoreRefusal | null = null;
 
   constructor(options: LinksOptions, grpc: RemoteBackend, timeoutMs: number) {
     this.clock = grpc.clock;
     this.#grpc = grpc;
     this.#timeoutMs = timeoutMs;
-    this.#links = new Links(options, this.clock, {
+    this.#links = new Links(options, grpc, {
       onMessage: (from, message) => this.#session.receive(from, message),
       onChange: () => {
         if (this.#links.protocol !== 'unknown') this.#protocolKnown.resolve();
         this.#session.give({ type: 'reachable', replicas: this.#links.reachable });
         grpc.setAddresses(this.#links.addresses);
+      },
+      onRefused: (code) => {
+        this.#refusal = refuse(code);
+        this.#session.give({ type: 'giveUp' });
+        this.#refusal = null;
       },
       onReplaced: () => {
         this.#end('another cluster has taken the place of the one that was asked');
@@ -79,15 +87,18 @@ export class NativeBackend implements Backend {
     const turn = this.#window.enter(bytes);
     try {
       if (turn !== null) await turn;
+      const { renewals } = this.#links;
       const answer = await this.#send(request, body, signal, deadlineMs - this.clock.now());
       const response =
         answer instanceof Uint8Array
           ? StoreResponse.decode(answer)
           : await this.#finish(request, answer, signal, deadlineMs);
-      return response as ResponseTo<Request>;
+      if (response.type !== 'refused' || !this.#links.renew(response.code, renewals))
+        return response as ResponseTo<Request>;
     } finally {
       this.#window.leave(bytes);
     }
+    return this.callNatively(request, signal, deadlineMs);
   }
 
   watch(request: WatchCreate, signal: AbortSignal): AsyncIterable<WatchResponse> {
@@ -165,8 +176,8 @@ export class NativeBackend implements Backend {
   }
 
   #overGrpc(request: StoreRequest, signal: AbortSignal | undefined, deadlineMs: number): Promise<StoreResponse> {
-    if (request.type === 'increment' || request.type === 'setAlarm')
-      throw new UnavailableError(`not executed: only the native protocol has ${request.type}s`);
+    if (request.type === 'increment' || request.type === 'setAlarm' || request.type === 'auth')
+      throw new UnavailableError(`not executed: etcd's protocol has no request '${request.type}'`);
     return this.#grpc.call(request, signal, deadlineMs);
   }
 
@@ -175,6 +186,9 @@ export class NativeBackend implements Backend {
   }
 
   #settle(outcome: CallOutcome): void {
+    if (outcome.type === 'unavailable' && this.#refusal !== null) {
+      return this.#calls.settle({ type: 'answered', id: outcome.id, reply: this.#refusal });
+    }
     this.#calls.settle(outcome, outcome.type === 'unavailable' ? this.#unreachable() : null);
   }
 

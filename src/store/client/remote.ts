@@ -1,3 +1,4 @@
+import { authService, type Credentials } from '../api/auth_pb.ts';
 import { clusterService, type Member, MemberListRequest, type MemberListResponse } from '../api/cluster_pb.ts';
 import type { Method } from '../api/codec.ts';
 import type { StoreRefusal, StoreRequest, StoreResponse } from '../api/command_pb.ts';
@@ -6,12 +7,15 @@ import { kvService } from '../api/kv_pb.ts';
 import { leaseService } from '../api/lease_pb.ts';
 import { maintenanceService, type StatusResponse } from '../api/maintenance_pb.ts';
 import type { WatchCreate, WatchResponse } from '../api/watch_pb.ts';
+import { MESSAGES } from '../machine/refusal.ts';
+import { range } from '../machine/requests.ts';
 import { isRepeatable } from '../machine/validate.ts';
 import type { MemberDescription, ResponseTo } from '../server/api.ts';
 import type { Backend, EtcdRequest, StoreStatus } from './backend.ts';
 import type { Clock } from './clock.ts';
 import type { Call, Endpoint } from './endpoint.ts';
 import { AnswerGoneError, RefusedError, UnavailableError, UnknownOutcomeError } from './errors.ts';
+import { Login } from './login.ts';
 
 const METHODS = {
   range: kvService.range,
@@ -40,6 +44,8 @@ export function methodAt(path: string): Method<StoreRequest, StoreResponse> | un
 const READ_ATTEMPT_MS = 2_000;
 /** The shortest lease goes on for two seconds, and three members may be asked within them. */
 const KEEP_ALIVE_ATTEMPT_MS = 500;
+/** A member without a leader waits a second for one, and then the password waits for its turn. */
+const LOGIN_ATTEMPT_MS = 3_000;
 const CONNECT_ATTEMPT_MS = 2_000;
 /** It is longer than an endpoint waits between two attempts to connect: one second and a fifth. */
 const RECONNECT_MS_MAX = 1_500;
@@ -52,12 +58,23 @@ const WRITE_ATTEMPT_MS_MIN = 2_500;
  */
 export class RemoteBackend implements Backend {
   readonly clock: Clock;
+  /** Is null for a client without a password. */
+  readonly login: Login | null;
   #endpoints: readonly Endpoint[];
   readonly #reach: (address: string) => Endpoint;
   readonly #timeoutMs: number;
   #preferred = 0;
 
-  constructor(addresses: readonly string[], reach: (address: string) => Endpoint, timeoutMs: number, clock: Clock) {
+  constructor(
+    addresses: readonly string[],
+    reach: (address: string) => Endpoint,
+    timeoutMs: number,
+    clock: Clock,
+    credentials: Credentials | null = null,
+  ) {
+    this.login =
+      credentials &&
+      new Login(() => this.#offer(callOf(authService.authenticate, credentials), LOGIN_ATTEMPT_MS, undefined));
     this.#endpoints = addresses.map(reach);
     this.#reach = reach;
     this.#timeoutMs = timeoutMs;
@@ -103,12 +120,18 @@ export class RemoteBackend implements Backend {
   }
 
   async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {
+    const token = this.login === null ? '' : await this.login.token(signal);
     const [index, endpoint] = await this.#connected();
     this.#preferred = index;
     try {
-      yield* endpoint.watch(request, signal);
+      for await (const response of endpoint.watch(request, signal, token)) {
+        if (isOfUser(response.cancelReason)) throw new Error(response.cancelReason);
+        yield response;
+      }
     } catch (error) {
       signal.throwIfAborted();
+      // etcd denies a watch whose token has expired. A read renews the token, or says why the watch can't go on.
+      if (isOfUser(String(error))) await this.call(range(request.key, { end: request.end, countOnly: true }), signal);
       this.#preferred = (index + 1) % this.#endpoints.length;
       throw new UnavailableError(`the watch was cut off: ${endpoint.address}: ${(error as Error).message}`);
     }
@@ -138,8 +161,18 @@ export class RemoteBackend implements Backend {
     for (const endpoint of this.#endpoints) endpoint.close();
   }
 
+  #attempt<Reply>(
+    call: Call<Reply>,
+    patienceMs: number | null,
+    signal: AbortSignal | undefined,
+    deadline: number = this.clock.now() + this.#timeoutMs,
+  ): Promise<Reply> {
+    if (this.login === null) return this.#offer(call, patienceMs, signal, deadline);
+    return this.login.use((token) => this.#offer({ ...call, token }, patienceMs, signal, deadline), signal);
+  }
+
   /** @param patienceMs  the next member is asked when one has not answered for so long; null for a write, which is sent once */
-  async #attempt<Reply>(
+  async #offer<Reply>(
     call: Call<Reply>,
     patienceMs: number | null,
     signal: AbortSignal | undefined,
@@ -206,6 +239,10 @@ export class RemoteBackend implements Backend {
 
 export function cannotConnect({ address, tlsFailure }: Pick<Endpoint, 'address' | 'tlsFailure'>): string {
   return `${address}: cannot connect${tlsFailure ? `: ${tlsFailure}` : ''}`;
+}
+
+function isOfUser(reason: string): boolean {
+  return [MESSAGES.noUser, MESSAGES.invalidToken, MESSAGES.permissionDenied].some((text) => reason.endsWith(text));
 }
 
 export function noMember(failures: readonly string[]): UnavailableError {

@@ -1,6 +1,7 @@
 import { DamagedRowError, type Storage, type View } from '../../kernel/storage.ts';
 import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../protocols/state-machine.ts';
 import {
+  Asker,
   type IncrementRequest,
   StoreErrorCode,
   type StoreRefusal,
@@ -18,12 +19,14 @@ import type { WatchCreate } from '../api/watch_pb.ts';
 import { WireError } from '../api/wire.ts';
 import { alarmsIn, setAlarm } from './alarms.ts';
 import { Answer } from './answer.ts';
+import { Auth } from './auth.ts';
 import { fromByteString, toByteString } from './byte-string.ts';
 import { Compaction, sweptBelow } from './compaction.ts';
 import { decimalIn, isInt64, toDecimal } from './decimal.ts';
 import { INDEX, LATEST } from './index-nodes.ts';
 import { LEASES_MAX, Leases, TTL_SECONDS_MIN } from './leases.ts';
 import { CompactedError, Past, type Slices } from './past.ts';
+import { TRUSTED } from './principal.ts';
 import { refuse, refuseDamaged } from './refusal.ts';
 import { put } from './requests.ts';
 import { ROWS } from './row.ts';
@@ -47,6 +50,13 @@ export interface Unfinished {
 export interface AnswerGone {
   readonly type: 'answerGone';
   readonly revision: number;
+}
+
+/** A query is a request, or this if it has come through a door. */
+export interface AskedBy {
+  readonly type: 'askedBy';
+  readonly principal: string;
+  readonly request: StoreRequest;
 }
 
 export type Told = StoreResponse | AnswerGone;
@@ -77,6 +87,7 @@ export class StoreMachine implements StateMachine {
   readonly leases: Leases = new Leases();
   /** These members have raised NOSPACE. */
   alarms: readonly bigint[] = [];
+  readonly auth: Auth = new Auth();
   private readonly compaction: Compaction = new Compaction();
   private readonly watches: Watches = new Watches();
   /** Each part of a command deletes or compares so many keys, in about two milliseconds. All replicas need the same number. */
@@ -99,11 +110,12 @@ export class StoreMachine implements StateMachine {
     const changes: Change[] = [];
     let outcome: Outcome | StoreRefusal | null;
     try {
-      outcome = this.executePart(command, changes, at.slot);
+      outcome = this.executePart(command, changes, at);
     } catch (error) {
       outcome = this.executeAgain(error, command, changes, at);
     }
     if (outcome !== null) this.transaction = null;
+    this.auth.onChanges(changes, at.principal);
     this.watches.onChanges(changes, outcome !== null);
     this.sweep(SWEEP_ROWS_MIN + SWEEP_ROWS_PER_WRITE * changes.length, at, command.length);
     if (outcome === null) return null;
@@ -112,11 +124,15 @@ export class StoreMachine implements StateMachine {
     return this.damaged === null ? { outcome: told, messages: NO_MESSAGES } : { outcome: told, ...this.consequences() };
   }
 
-  answer(command: Uint8Array, outcome: Outcome): Told | Unfinished {
-    const [first, code = 0] = outcome;
+  answer(command: Uint8Array, outcome: Outcome, principal: string = TRUSTED): Told | Unfinished {
+    const [first = 0, code = 0] = outcome;
     if (first === REFUSED) return refuse(StoreErrorCode[code] ?? 'malformedRequest');
     const request = decoded(command);
-    return request === null ? refuse('malformedRequest') : this.begin(request, outcome);
+    if (request === null) return refuse('malformedRequest');
+    // This may not be the command that was judged. If it is, and a role was lost since, it was executed all the same.
+    if (readsKeys(request) && this.auth.judge(principal, request) !== null)
+      return { type: 'answerGone', revision: first };
+    return this.begin(request, outcome);
   }
 
   takesRoom(command: Uint8Array): boolean {
@@ -124,12 +140,14 @@ export class StoreMachine implements StateMachine {
     return request !== null && takesRoom(request);
   }
 
-  /** A store that nobody writes to finishes its compaction, too. */
+  /** A store that nobody writes to finishes its compaction, too, and ends its tokens. */
   wakeAtMs(): number {
-    return this.compaction.isSweeping ? this.compaction.wakeAtMs : Number.POSITIVE_INFINITY;
+    const { endsAtMs } = this.auth.tokens;
+    return this.compaction.isSweeping ? Math.min(this.compaction.wakeAtMs, endsAtMs) : endsAtMs;
   }
 
   wake(at: Moment): Consequences {
+    this.auth.tokens.expire(at.timeMs, this.versions.storage);
     this.compaction.wakeAtMs = at.timeMs + SWEEP_PAUSE_MS;
     this.sweep(SWEEP_ROWS_PER_WAKE, at);
     return this.consequences();
@@ -153,7 +171,9 @@ export class StoreMachine implements StateMachine {
   }
 
   read(query: unknown): Told | Unfinished {
-    const request = query as StoreRequest;
+    const request = query as StoreRequest | AskedBy;
+    if (request.type === 'askedBy')
+      return this.auth.judge(request.principal, request.request) ?? this.read(request.request);
     if (!isReadOnly(request)) return refuse('malformedRequest');
     const outcome = unlessDamaged(
       () => new Transaction(request).execute(this.versions, this.rules, [], Number.POSITIVE_INFINITY) ?? [],
@@ -177,6 +197,8 @@ export class StoreMachine implements StateMachine {
   /** Answers questions about leases. */
   consult(question: Uint8Array, nowMs: number): StoreResponse {
     const request = decoded(question);
+    const refusal = request && this.auth.judge(Asker.decode(question).principal, request, this);
+    if (refusal !== null) return refusal;
     const { revision } = this.versions;
     switch (request?.type) {
       case 'leaseKeepAlive':
@@ -213,6 +235,8 @@ export class StoreMachine implements StateMachine {
   *tell(request: StoreRequest, outcome: Outcome): Slices<Told> {
     const [revision = 0, high = 0, low = 0] = outcome;
     switch (request.type) {
+      case 'auth':
+        return { type: 'auth', revision };
       case 'compact':
         return { type: 'compact', revision };
       case 'setAlarm':
@@ -275,6 +299,7 @@ export class StoreMachine implements StateMachine {
     if (!this.versions.reload()) return false;
     this.transaction = null;
     this.compaction.reload(this.versions.storage);
+    this.auth.reload(this.versions.storage);
     this.leases.reload(this.versions.storage);
     this.alarms = alarmsIn(this.versions.storage);
     this.versions.revision = Math.max(EMPTY, this.compaction.revision, this.versions.written);
@@ -315,9 +340,9 @@ export class StoreMachine implements StateMachine {
     };
   }
 
-  private executePart(command: Uint8Array, changes: Change[], slot: number): Outcome | StoreRefusal | null {
+  private executePart(command: Uint8Array, changes: Change[], at: Moment): Outcome | StoreRefusal | null {
     const { transaction } = this;
-    return transaction === null ? this.execute(command, changes, slot) : this.executeOn(transaction, changes);
+    return transaction === null ? this.execute(command, changes, at) : this.executeOn(transaction, changes);
   }
 
   private executeAgain(
@@ -326,7 +351,7 @@ export class StoreMachine implements StateMachine {
     changes: Change[],
     at: Moment,
   ): ReturnType<typeof this.executePart> {
-    return this.mend(error, at, () => this.executePart(command, changes, at.slot));
+    return this.mend(error, at, () => this.executePart(command, changes, at));
   }
 
   /**
@@ -345,11 +370,16 @@ export class StoreMachine implements StateMachine {
     this.versions.reindex();
   }
 
-  private execute(command: Uint8Array, changes: Change[], slot: number): Outcome | StoreRefusal | null {
+  private execute(command: Uint8Array, changes: Change[], at: Moment): Outcome | StoreRefusal | null {
     const request = decoded(command);
     if (request === null) return refuse('malformedRequest');
+    const refusal = this.auth.judge(at.principal, request, this);
+    if (refusal !== null) return refusal;
     if (this.alarms.length > 0 && takesRoom(request)) return refuse('noSpace');
     switch (request.type) {
+      case 'auth':
+        if (request.action !== 'logIn') this.watches.wakeAll(); // whoever reads for one judges it again
+        return this.auth.execute(request, at, this.versions.storage) ?? [this.versions.revision];
       case 'compact':
         return this.compact(request);
       case 'setAlarm':
@@ -358,7 +388,7 @@ export class StoreMachine implements StateMachine {
       case 'increment':
         return this.increment(request, changes);
       case 'leaseGrant':
-        return this.grant(request, slot);
+        return this.grant(request, at.slot);
       case 'leaseRevoke':
         return this.revoke(request, changes);
       case 'leaseKeepAlive':
@@ -459,6 +489,13 @@ function decoded(command: Uint8Array): StoreRequest | null {
     if (error instanceof WireError) return null;
     throw error;
   }
+}
+
+/** Tells whether the answer is read from the store, and not from the outcome alone. */
+function readsKeys(request: StoreRequest): boolean {
+  if (request.type === 'put' || request.type === 'delete') return request.previous;
+  if (request.type === 'txn') return request.success.some(readsKeys) || request.failure.some(readsKeys);
+  return request.type === 'range';
 }
 
 function ttlOf({ ttlSeconds }: LeaseGrantRequest): number {

@@ -12,8 +12,9 @@ import {
   SessionClient,
   type Timing,
 } from '../../protocols/index.ts';
-import { type StoreRefusal, StoreRequest } from '../api/command_pb.ts';
-import { StoreMachine, type StoreMachineOptions } from './machine.ts';
+import { Asker, type StoreRefusal, StoreRequest } from '../api/command_pb.ts';
+import { type AskedBy, StoreMachine, type StoreMachineOptions } from './machine.ts';
+import { TRUSTED } from './principal.ts';
 import { isLeaseQuestion, isReadOnly, isStale, toCommand, validate } from './validate.ts';
 
 /** A store's node has two processes: the replica, and the gateway that speaks to it for callers outside. */
@@ -78,16 +79,20 @@ export function messageOf(
   request: StoreRequest,
   {
     encoded,
-    principal = '',
+    principal = TRUSTED,
     isLong = false,
   }: { readonly encoded?: Uint8Array; readonly principal?: string; readonly isLong?: boolean } = {},
 ): GatewayMessage | StoreRefusal {
-  if (isLeaseQuestion(request)) return { type: 'question', question: StoreRequest.encode(request) };
+  if (isLeaseQuestion(request)) {
+    const question = Uint8Array.of(...StoreRequest.encode(request), ...Asker.encode({ principal }));
+    return { type: 'question', question };
+  }
   const isRead = isReadOnly(request);
   const consistency = isRead && isStale(request) ? 'stale' : 'linearizable';
   if (!isRead || (isLong && consistency === 'linearizable')) {
     const body = toCommand(request, encoded);
     return 'type' in body ? body : { type: 'call', principal, body };
   }
-  return validate(request) ?? { type: 'query', query: request, consistency };
+  const query: StoreRequest | AskedBy = principal === TRUSTED ? request : { type: 'askedBy', principal, request };
+  return validate(request) ?? { type: 'query', query, consistency };
 }

@@ -2,6 +2,7 @@ import { afterPrefix, type Storage, type View } from '../../kernel/storage.ts';
 import { ALARMS } from './alarms.ts';
 import { Compaction } from './compaction.ts';
 import { ROWS, rowPosition } from './row.ts';
+import { Tokens } from './tokens.ts';
 import { EMPTY, lastRow, Versions } from './versions.ts';
 
 export type Page = readonly (readonly [key: string, value: Uint8Array])[];
@@ -51,6 +52,9 @@ export function* beginAgain(storage: Storage, revision: number): Generator<void>
   compaction.reload(storage);
   compaction.begin(revision, versions);
   storage.delete(ALARMS); // they name members that are gone
+  const tokens = new Tokens();
+  tokens.reload(storage);
+  tokens.endAll(storage); // their times are by the old store's clock
   while (!versions.reload()) yield;
   while (!versions.save()) yield;
 }

@@ -22,6 +22,22 @@ export const MESSAGES: { readonly [Code in StoreErrorCode]: string } = {
   leaseTtlTooLarge: 'etcdserver: too large lease TTL',
   tooManyLeases: 'coterie: there are 100,000 leases, and no room for more: tie more keys to each',
   damagedRow: 'coterie: a value that this needs is damaged on the disk',
+  noUser: 'etcdserver: user name is empty',
+  wrongPassword: 'etcdserver: authentication failed, invalid user ID or password',
+  invalidToken: 'etcdserver: invalid auth token',
+  permissionDenied: 'etcdserver: permission denied',
+  authOff: 'etcdserver: authentication is not enabled',
+  userExists: 'etcdserver: user name already exists',
+  userNotFound: 'etcdserver: user name not found',
+  roleExists: 'etcdserver: role name already exists',
+  roleNotFound: 'etcdserver: role name not found',
+  emptyRole: 'etcdserver: role name is empty',
+  roleNotGranted: 'etcdserver: role is not granted to the user',
+  emptyPermission: 'etcdserver: permission not given',
+  permissionNotGranted: 'etcdserver: permission is not granted to the role',
+  noRootUser: 'etcdserver: root user does not exist',
+  noRootRole: 'etcdserver: root user does not have root role',
+  rootNeeded: 'etcdserver: invalid auth management',
 };
 
 export function isRefused(response: StoreResponse): response is StoreRefusal {

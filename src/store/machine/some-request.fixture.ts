@@ -35,7 +35,9 @@ export function someRequest(least = 0): fc.Arbitrary<StoreRequest> {
 }
 
 /** Those that an etcd understands too. */
-export function someEtcdRequest(least = 0): fc.Arbitrary<Exclude<StoreRequest, { type: 'increment' | 'setAlarm' }>> {
+export function someEtcdRequest(
+  least = 0,
+): fc.Arbitrary<Exclude<StoreRequest, { type: 'increment' | 'setAlarm' | 'auth' }>> {
   const near = fc.nat(40).map((above) => least + above);
   const revision = fc.oneof({ weight: 2, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: near });
 

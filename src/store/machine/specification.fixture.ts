@@ -37,7 +37,8 @@ export class StoreSpecification {
   }
 
   execute(request: StoreRequest): StoreResponse {
-    if (request.type === 'setAlarm') throw new Error('the specification is of keys and leases');
+    if (request.type === 'setAlarm' || request.type === 'auth')
+      throw new Error('the specification is of keys and leases');
     const invalid = fault(request);
     if (invalid !== null) return refuse(invalid);
     if (request.type === 'compact') return this.compact(request.revision);
@@ -270,7 +271,10 @@ function ascending<X extends string | number | bigint>(a: X, b: X): number {
   return a < b ? -1 : 1;
 }
 
-function fault(request: Exclude<StoreRequest, { type: 'setAlarm' }>, operationsMax = 128): StoreErrorCode | null {
+function fault(
+  request: Exclude<StoreRequest, { type: 'setAlarm' | 'auth' }>,
+  operationsMax = 128,
+): StoreErrorCode | null {
   if (request.type === 'leaseGrant') return request.ttlSeconds > 9_000_000_000 ? 'leaseTtlTooLarge' : null;
   if (request.type === 'compact' || request.type === 'leaseRevoke' || isLeaseQuestion(request)) return null;
   if (request.type !== 'txn') {

@@ -73,6 +73,7 @@ export function validate(request: StoreRequest): StoreRefusal | null {
       return validateDelete(request);
     case 'txn':
       return validateTxn(request, TXN_OPERATIONS_MAX) ?? (writesAKeyTwice(request) ? refuse('duplicateKey') : null);
+    case 'auth':
     case 'compact':
     case 'setAlarm':
     case 'leaseRevoke':

@@ -3,6 +3,7 @@ import type { MembershipChange, Outcome, PaxosMessage } from '../../protocols/in
 import type { StoreRefusal, StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
+import type { Auth } from '../machine/auth.ts';
 import type { Page } from '../machine/portable-state.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
 import type { Monitor } from './monitoring/monitor.ts';
@@ -13,7 +14,7 @@ export type ResponseTo<Request extends StoreRequest> = Exclude<StoreResponse, St
 export interface CallOptions {
   /** Holds the request's own bytes, if it came as such, behind `WRAP_BYTES` of free memory: so the log takes them as they lie. */
   readonly encoded?: Uint8Array;
-  /** The door has found out that this user asks; empty, as by default, until there is authentication. */
+  /** A door says who asks. By default it is this process, which may do everything. */
   readonly principal?: string;
   /** Gives up waiting; a write already sent may still happen. */
   readonly signal?: AbortSignal;
@@ -28,6 +29,12 @@ export interface Member {
   readonly name: string;
   /** Is null if this member measures nothing. */
   readonly monitor: Monitor | null;
+  /** Knows the users as far as this member has executed the log. */
+  readonly auth: Pick<Auth, 'state' | 'tokens' | 'judge'>;
+  readonly tokenTtlMs?: number | undefined;
+
+  /** Waits, a second by default, until this member has executed all that was answered anywhere; tells whether it has. */
+  catchUp(timeoutMs?: number): Promise<boolean>;
 
   /**
    * Executes a request, on whichever member leads. A read that may be stale is answered here.

@@ -13,7 +13,7 @@ import { Signature } from './header.ts';
 import { enter, firstInLine, isThere, type LineStore, type Looked, type Place, turn } from './line.ts';
 import { registerServerStream } from './server-stream.ts';
 import { Failure } from './status.ts';
-import { type FrontDoor, registerUnary } from './unary.ts';
+import { type Caller, type FrontDoor, registerUnary } from './unary.ts';
 import { watchParts } from './watch-parts.ts';
 
 /** A caller without a lease gets one of this time, which nobody keeps alive. */
@@ -35,61 +35,72 @@ export function serveCoordination(door: FrontDoor): () => void {
   const signature = new Signature(member);
   const serve = <Q, S extends ResponseHeader>(
     method: Method<Q, S>,
-    handle: (request: Q, signal: AbortSignal) => Promise<S | Failure>,
+    handle: (request: Q, asking: Asking) => Promise<S | Failure>,
   ): void => {
-    registerUnary(door, method, async (request, { signal }) => {
+    registerUnary(door, method, async (request, { signal, principal }) => {
       try {
-        const response = await handle(request, signal);
+        const response = await handle(request, { signal, principal });
         return response instanceof Failure ? response : signature.under(response);
       } catch (error) {
-        if (error instanceof RefusedInLine) return new Failure(status.UNKNOWN, error.message);
-        throw error;
+        return failureInLine(error);
       }
     });
   };
 
-  serve(lockService.lock, async ({ name, lease }, signal) => {
-    const waits = AbortSignal.any([signal, closing.signal]);
+  serve(lockService.lock, async ({ name, lease }, asking) => {
+    const waits = { ...asking, signal: AbortSignal.any([asking.signal, closing.signal]) };
     const { key, revision } = await takeTurn(member, { name, lease, value: NO_BYTES }, waits);
     return { key, revision };
   });
-  serve(lockService.unlock, async ({ key }, signal) => {
-    const { revision } = await lineStore(member, signal).commit(
+  serve(lockService.unlock, async ({ key }, asking) => {
+    const { revision } = await lineStore(member, asking).commit(
       TxnRequest.of({ success: [DeleteRequest.of({ key })] }),
     );
     return { revision };
   });
 
-  serve(electionService.campaign, async ({ name, lease, value }, signal) => {
-    const waits = AbortSignal.any([signal, closing.signal]);
+  serve(electionService.campaign, async ({ name, lease, value }, asking) => {
+    const waits = { ...asking, signal: AbortSignal.any([asking.signal, closing.signal]) };
     const { revision, ...leader } = await takeTurn(member, { name, lease, value }, waits);
     return { revision, leader: { name, ...leader } };
   });
-  serve(electionService.proclaim, async ({ leader, value }, signal) => {
+  serve(electionService.proclaim, async ({ leader, value }, asking) => {
     if (leader === null) return NO_FIELD;
     const success = [PutRequest.of({ key: leader.key, value, lease: leader.lease })];
-    const { succeeded, revision } = await lineStore(member, signal).commit(
+    const { succeeded, revision } = await lineStore(member, asking).commit(
       TxnRequest.of({ compares: [isThere(leader)], success }),
     );
     return succeeded ? { revision } : NOT_LEADER;
   });
-  serve(electionService.resign, async ({ leader }, signal) => {
+  serve(electionService.resign, async ({ leader }, asking) => {
     if (leader === null) return NO_FIELD;
-    const { revision } = await leave(member, leader, signal);
+    const { revision } = await leave(member, leader, asking);
     return { revision };
   });
-  serve(electionService.leader, async ({ name }, signal) => {
-    const { value } = await firstInLine(lineStore(member, signal), name).next();
+  serve(electionService.leader, async ({ name }, asking) => {
+    const { value } = await firstInLine(lineStore(member, asking), name).next();
     return value?.first ? { revision: value.revision, kv: value.first } : NO_LEADER;
   });
 
-  registerServerStream(door, electionService.observe, async function* ({ name }, signal) {
-    for await (const { revision, first } of firstInLine(lineStore(member, signal), name)) {
-      if (first !== null) yield LeaderResponse.encode(signature.under(LeaderResponse.of({ revision, kv: first })));
+  registerServerStream(door, electionService.observe, async function* ({ name }, signal, principal) {
+    try {
+      for await (const { revision, first } of firstInLine(lineStore(member, { signal, principal }), name)) {
+        if (first !== null) yield LeaderResponse.encode(signature.under(LeaderResponse.of({ revision, kv: first })));
+      }
+    } catch (error) {
+      yield failureInLine(error);
     }
   });
   return () => closing.abort(new UnavailableError('the member stops'));
 }
+
+function failureInLine(error: unknown): Failure {
+  if (error instanceof RefusedInLine) return new Failure(status.UNKNOWN, error.message);
+  throw error;
+}
+
+/** Every step in line is taken in the caller's name. */
+type Asking = Pick<Caller, 'signal' | 'principal'>;
 
 interface Wanted {
   readonly name: Uint8Array;
@@ -99,13 +110,9 @@ interface Wanted {
 }
 
 /** Waits for a turn. A caller that gives up leaves the line. */
-async function takeTurn(
-  member: Member,
-  { name, lease: given, value }: Wanted,
-  signal: AbortSignal,
-): Promise<LeaderPlace> {
-  const line = lineStore(member, signal);
-  const lease = given === 0n ? await grant(member, signal) : given;
+async function takeTurn(member: Member, { name, lease: given, value }: Wanted, asking: Asking): Promise<LeaderPlace> {
+  const line = lineStore(member, asking);
+  const lease = given === 0n ? await grant(member, asking) : given;
   const place = await enter(line, name, lease, value);
   const { key, createRevision } = place;
   try {
@@ -116,7 +123,7 @@ async function takeTurn(
     if (typeof revision === 'number') return { key, createRevision, lease, revision };
     throw new RefusedInLine('mutex: session is expired');
   } catch (error) {
-    if (signal.aborted) await leave(member, place, undefined);
+    if (asking.signal.aborted) await leave(member, place, { ...asking, signal: NEVER });
     throw error;
   }
 }
@@ -127,22 +134,22 @@ interface LeaderPlace extends Place {
   readonly revision: number;
 }
 
-function leave(member: Member, place: Place, signal: AbortSignal | undefined): Promise<Looked> {
+function leave(member: Member, place: Place, asking: Asking): Promise<Looked> {
   const success = [DeleteRequest.of({ key: place.key })];
-  return lineStore(member, signal).commit(TxnRequest.of({ compares: [isThere(place)], success }));
+  return lineStore(member, asking).commit(TxnRequest.of({ compares: [isThere(place)], success }));
 }
 
-async function grant(member: Member, signal: AbortSignal): Promise<bigint> {
-  const granted = await member.call(LeaseGrantRequest.of({ ttlSeconds: TTL_SECONDS }), { signal });
+async function grant(member: Member, asking: Asking): Promise<bigint> {
+  const granted = await member.call(LeaseGrantRequest.of({ ttlSeconds: TTL_SECONDS }), asking);
   if (isRefused(granted)) throw new RefusedInLine(granted.message);
   return granted.id;
 }
 
-function lineStore(member: Member, signal: AbortSignal = NEVER): LineStore {
+function lineStore(member: Member, { signal, principal }: Asking): LineStore {
   return {
     commit: async (txn) => {
       signal.throwIfAborted();
-      const response = await member.call(txn, { signal });
+      const response = await member.call(txn, { signal, principal });
       if (isRefused(response)) throw new RefusedInLine(response.message);
       const { revision, succeeded, responses } = response;
       const [first] = responses;

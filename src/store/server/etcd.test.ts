@@ -310,7 +310,7 @@ test('a method of etcd that is not served is unimplemented, and says what is', a
   const { client } = await start(t);
   const refusal = (path: string) => ({
     code: status.UNIMPLEMENTED,
-    details: `coterie: ${path} is not served; there are KV, Watch, Lease, Lock, Election, Cluster, Maintenance but for Downgrade, and grpc.health.v1.Health`,
+    details: `coterie: ${path} is not served; there are KV, Watch, Lease, Lock, Election, Auth, Cluster, Maintenance but for Downgrade, and grpc.health.v1.Health`,
   });
   const { downgrade } = maintenanceService;
   await assert.rejects(client.call(downgrade, DowngradeRequest.of()), refusal(downgrade.path));

@@ -5,12 +5,16 @@ import { PREFACE } from '../../runtimes/host/channel.ts';
 import { type Endpoint, formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import { ListenError } from '../../runtimes/host/listen-error.ts';
 import { type ServerTls, TlsAcceptor } from '../../runtimes/host/tls.ts';
+import { authService } from '../api/auth_pb.ts';
 import { clusterService, MemberListResponse } from '../api/cluster_pb.ts';
 import { status } from '../api/status-codes.ts';
+import { refuse } from '../machine/refusal.ts';
 import type { Member } from './api.ts';
+import { serveAuth } from './auth.ts';
 import { serveCluster } from './cluster.ts';
 import { serveCoordination } from './coordination.ts';
 import { GrpcServer } from './grpc.ts';
+import { Guard } from './guard.ts';
 import { HealthService } from './health.ts';
 import { HttpServer, isHttp1, type Site } from './http.ts';
 import { serveKeepAlive } from './keep-alive.ts';
@@ -19,9 +23,9 @@ import { serveMaintenance } from './maintenance.ts';
 import { clientSite, publicSite } from './monitoring/site.ts';
 import { NativeDoor } from './native.ts';
 import { serveRangeStream } from './range-stream.ts';
-import { Failure } from './status.ts';
+import { Failure, refusalFailure } from './status.ts';
 import { type FrontDoor, receiveOne } from './unary.ts';
-import { refuseOthers, serveAuth } from './unserved.ts';
+import { refuseOthers } from './unserved.ts';
 import { serveWatch } from './watch.ts';
 
 export interface EtcdServerOptions {
@@ -55,18 +59,19 @@ export interface EtcdDoor {
 }
 
 export function etcdDoor(member: Member, tls?: ServerTls): EtcdDoor {
-  const door: FrontDoor = { server: new GrpcServer(), member, open: new Set() };
+  const guard = new Guard(member);
+  const door: FrontDoor = { server: new GrpcServer({}, guard), member, open: new Set() };
   serveKv(door);
   serveRangeStream(door);
   serveKeepAlive(door);
   serveMaintenance(door);
   serveCluster(door, tls === undefined ? 'http' : 'https');
-  serveAuth(door);
+  serveAuth(door, guard);
   const endWatches = serveWatch(door);
   const endWaits = serveCoordination(door);
   refuseOthers(door);
   const health = new HealthService(door);
-  const native = new NativeDoor(door);
+  const native = new NativeDoor(door, guard);
   const serveHttp = withSite(door.server, clientSite(member));
   door.server.counts = member.monitor?.calls ?? null;
   const serve = (socket: Socket, first: Buffer): void =>
@@ -83,6 +88,7 @@ export function etcdDoor(member: Member, tls?: ServerTls): EtcdDoor {
 function emptyDoor(): EtcdDoor {
   const server = new GrpcServer();
   const { path, response } = clusterService.memberList;
+  server.register(authService.authenticate.path, (call) => call.end(refusalFailure(refuse('authOff'))));
   const nobody = response.encode(MemberListResponse.of());
   server.register(path, (call) =>
     receiveOne(call, () => {

@@ -120,11 +120,11 @@ test('etcdctl runs transactions, and is told of those that cannot be', { skip },
   await assert.rejects(txn('\nput k 1\nput k 2\n\n\n'), /duplicate key given in txn request/);
 });
 
-test('etcdctl is told what is refused and what is not served, in one line', { skip }, async (t) => {
+test('etcdctl is told what is refused, in one line', { skip }, async (t) => {
   const { etcdctl } = await start(t);
   await assert.rejects(etcdctl('put', '', 'v'), /Error: etcdserver: key is not provided/);
   await assert.rejects(etcdctl('put', '--ignore-value', 'missing'), /Error: etcdserver: key not found/);
-  await assert.rejects(etcdctl('auth', 'disable'), /coterie: \/etcdserverpb\.Auth\/AuthDisable is not served/);
+  await assert.rejects(etcdctl('auth', 'enable'), /Error: etcdserver: root user does not exist/);
 });
 
 test('etcdctl is served with an http:// endpoint, which it sends as the authority', { skip }, async (t) => {

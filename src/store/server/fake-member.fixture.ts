@@ -22,7 +22,12 @@ export class FakeMember implements Member {
   instead: ((request: StoreRequest, options: CallOptions) => Promise<StoreResponse>) | null = null;
 
   readonly #machine = new StoreMachine(new MemoryStorage());
+  readonly auth: Member['auth'] = this.#machine.auth;
   #slot = 0;
+
+  async catchUp(): Promise<boolean> {
+    return true;
+  }
 
   async call<Request extends StoreRequest>(
     request: Request,

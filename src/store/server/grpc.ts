@@ -3,6 +3,8 @@ import { gunzipSync, inflateSync } from 'node:zlib';
 import { countRefusal } from '../../runtimes/host/refusals.ts';
 import { WRAP_BYTES } from '../api/codec.ts';
 import { status } from '../api/status-codes.ts';
+import { STRANGER } from '../machine/principal.ts';
+import { type Guard, type Origin, originOf } from './guard.ts';
 import type { HttpServer } from './http.ts';
 import { type Account, Accounts } from './http2/accounts.ts';
 import { Connection } from './http2/connection.ts';
@@ -67,9 +69,11 @@ export class GrpcServer {
   counts: CallCounts | null = null;
   readonly #methods = new Map<string, Method>();
   readonly #accounts: Accounts;
+  readonly #guard: Guard | null;
   readonly #connectionsMax: number;
 
-  constructor({ connectionsMax = 16_384, heldBytesMax = 1024 ** 3 }: GrpcLimits = {}) {
+  constructor({ connectionsMax = 16_384, heldBytesMax = 1024 ** 3 }: GrpcLimits = {}, guard: Guard | null = null) {
+    this.#guard = guard;
     this.#connectionsMax = connectionsMax;
     this.#accounts = new Accounts(heldBytesMax);
   }
@@ -85,9 +89,10 @@ export class GrpcServer {
       countRefusal('grpc', 'tooManyConnections');
       return void socket.destroy();
     }
+    const origin = originOf(socket);
     const connection = new Connection(socket, (stream, headers) => {
       if (this.http === null || headers.get('content-type')?.startsWith('application/grpc'))
-        this.#accept(stream, headers, account);
+        this.#accept(stream, headers, account, origin);
       else void this.http.serveStream(stream, headers, account, socket);
     });
     const account = this.#accounts.open(connection);
@@ -99,21 +104,27 @@ export class GrpcServer {
     for (const { connection } of this.#accounts.all) connection.end();
   }
 
-  #accept(stream: Stream, headers: Headers, account: Account): void {
-    const call = new Call(stream, headers, account);
+  #accept(stream: Stream, headers: Headers, account: Account, origin: Origin): void {
+    const call = new Call(stream, headers, account, origin);
     if (call.isClosed) return; // it was one too many
     const path = headers.get(':path') ?? '';
     const method = this.#methods.get(path);
     if (method !== undefined && this.counts !== null) call.measure(this.counts.of(path));
     if (!headers.get('content-type')?.startsWith('application/grpc')) stream.end(NOT_GRPC);
     else if (method === undefined) call.end(new Failure(status.UNIMPLEMENTED, `there is no method ${path}`));
-    else method(call);
+    else if (this.#guard === null) method(call);
+    else this.#guard.pass(call, path, method);
   }
 }
 
 /** A server sees a call so: messages come and go, and a status stands at the end. */
 export class Call implements Listener {
   readonly headers: Headers;
+  readonly origin: Origin;
+  /** The guard has found that this one calls. */
+  principal: string = STRANGER;
+  /** Is asked before each message that is sent, and may end the call in its place. */
+  veto: (() => Failure | null) | null = null;
   /** The caller's patience ends at this `Date.now()`. */
   readonly deadline: number;
   /** Is given each message of the caller's, with `WRAP_BYTES` of its own memory in front of it. */
@@ -132,6 +143,7 @@ export class Call implements Listener {
   /** The last message is as long: the method may have kept it. */
   #keptBytes = 0;
   #uncountedBytes = 0;
+  #postponedBytes = 0;
   #hasAnswered = false;
   /** So much of the head of the next message is here: whether it is compressed, and its length. */
   #headBytes = 0;
@@ -145,8 +157,9 @@ export class Call implements Listener {
   /** A call that is never ended was given up by its caller. */
   #status: status = status.CANCELLED;
 
-  constructor(stream: Stream, headers: Headers, account: Account) {
+  constructor(stream: Stream, headers: Headers, account: Account, origin: Origin) {
     this.#stream = stream;
+    this.origin = origin;
     this.#account = account;
     stream.listener = this;
     this.headers = headers;
@@ -169,6 +182,23 @@ export class Call implements Listener {
     return this.#stream.needsDrain;
   }
 
+  /** Keeps what the caller says from now on. The function returned does something first, and then passes it on. */
+  postpone(): (first: () => void) => void {
+    const { onMessage, onEnd } = this;
+    const kept: (() => void)[] = [];
+    this.onMessage = (message) => {
+      kept.push(() => this.onMessage(message));
+      this.#postponedBytes += CALL_BYTES + message.length;
+      this.#count();
+    };
+    this.onEnd = () => kept.push(() => this.onEnd());
+    return (first) => {
+      Object.assign(this, { onMessage, onEnd });
+      this.#postponedBytes = 0;
+      for (const next of [first, ...kept]) if (this.#stream.isOpen) next();
+    };
+  }
+
   /** Sends the headers, which otherwise go with the first message. */
   sendHeaders(more: readonly (readonly [string, string])[] = []): void {
     if (this.#hasAnswered) return;
@@ -178,6 +208,8 @@ export class Call implements Listener {
 
   /** Sends a message in parts, which must not change any more. */
   write(...parts: readonly Uint8Array[]): void {
+    const failure = this.veto?.();
+    if (failure) return this.end(failure);
     this.sendHeaders();
     let length = 0;
     for (const part of parts) length += part.length;
@@ -305,7 +337,7 @@ export class Call implements Listener {
   #count(): void {
     const unsent = Math.max(0, this.#stream.heldBytes - this.#uncountedBytes);
     const before = this.#held;
-    this.#held = this.isClosed ? 0 : CALL_BYTES + this.headers.bytes + this.#keptBytes + unsent;
+    this.#held = this.isClosed ? 0 : CALL_BYTES + this.headers.bytes + this.#keptBytes + this.#postponedBytes + unsent;
     this.#account.hold(this.#held - before);
   }
 }

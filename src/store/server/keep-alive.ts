@@ -38,7 +38,7 @@ export function serveKeepAlive(door: FrontDoor): void {
     };
     const keepAlive = async (asked: LeaseKeepAliveRequest): Promise<void> => {
       try {
-        const answer = await door.member.call(asked, { signal: abort.signal });
+        const answer = await door.member.call(asked, { signal: abort.signal, principal: call.principal });
         if (isRefused(answer)) fail(refusalFailure(answer));
         else call.write(response.encode(signature.under(answer)));
       } catch (error) {

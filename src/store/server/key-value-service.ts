@@ -12,6 +12,7 @@ import {
 } from '../../rpc/index.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import { Compare, type RangeResponse, type TxnResponse } from '../api/kv_pb.ts';
+import { STRANGER } from '../machine/principal.ts';
 import { isRefused } from '../machine/refusal.ts';
 import { EVERYTHING, increment, put, range, remove, txn } from '../machine/requests.ts';
 import { type Member, type ResponseTo, UnavailableError, UnknownOutcomeError } from './api.ts';
@@ -33,7 +34,11 @@ const NO_SESSIONS =
 export function keyValueService(member: Member, server: () => ServerStatus | null = () => null): ServiceDefinition {
   const ask: Ask<IncomingCall> = (request, { patienceMs, signal, session }) => {
     if (session !== null) throw new RejectedError(NO_SESSIONS);
-    const answer = member.call(request, { timeoutMs: Math.min(TIMEOUT_MS_MAX, patienceMs * PATIENCE_SHARE), signal });
+    const answer = member.call(request, {
+      timeoutMs: Math.min(TIMEOUT_MS_MAX, patienceMs * PATIENCE_SHARE),
+      signal,
+      principal: STRANGER,
+    });
     member.monitor?.calls.follow(request, answer);
     return answer.catch(tell);
   };

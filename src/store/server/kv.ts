@@ -5,6 +5,7 @@ import { leaseService } from '../api/lease_pb.ts';
 import { isRefused } from '../machine/refusal.ts';
 import type { ResponseTo } from './api.ts';
 import { encodeInSlices, isLong, Pieces } from './encode-slices.ts';
+import { counted } from './guard.ts';
 import { Signature } from './header.ts';
 import { refusalFailure } from './status.ts';
 import { Turns } from './turns.ts';
@@ -15,10 +16,10 @@ export function serveKv(door: FrontDoor): void {
   const signature = new Signature(door.member);
   const turns = new Turns();
   const serve = <Request extends StoreRequest>(method: Method<Request, ResponseTo<Request>>): void => {
-    registerUnary(door, method, async (request, { signal, timeoutMs, encoded, ended }) => {
-      const options = { signal, encoded, ended, ...(timeoutMs === undefined ? {} : { timeoutMs }) };
+    registerUnary(door, method, async (request, { signal, timeoutMs, encoded, ended, principal }) => {
+      const options = { signal, encoded, ended, principal, ...(timeoutMs === undefined ? {} : { timeoutMs }) };
       const response = await door.member.call(request, options);
-      if (isRefused(response)) return refusalFailure(response);
+      if (isRefused(response)) return refusalFailure(counted('grpc', response));
       const signed = signature.under(response);
       return isLong(signed) ? new Pieces(await turns.run(encodeInSlices(signed), signal)) : signed;
     });

@@ -50,8 +50,8 @@ export function serveMaintenance(door: FrontDoor): void {
     caller.sendHeaders(own);
     return statusResponse(member.status());
   });
-  registerUnary(door, maintenanceService.alarm, async (request) => {
-    const alarms = await answerAlarm(member, request);
+  registerUnary(door, maintenanceService.alarm, async (request, { principal }) => {
+    const alarms = await answerAlarm(member, request, principal);
     const status = member.status();
     return alarms instanceof Failure ? alarms : { ...identity(status), revision: status.revision, alarms };
   });
@@ -96,15 +96,21 @@ export function serveMaintenance(door: FrontDoor): void {
 }
 
 /** Returns the alarms that were asked for, raised or disarmed. */
-async function answerAlarm(member: Member, { action, alarm, member: id }: AlarmRequest): Promise<Alarm[] | Failure> {
+async function answerAlarm(
+  member: Member,
+  { action, alarm, member: id }: AlarmRequest,
+  principal: string,
+): Promise<Alarm[] | Failure> {
   await member.call(range(EVERYTHING.key)); // this member has then executed what others have answered
   const status = member.status();
   if (action === 'get') return alarm === 'corrupt' ? [] : alarmsOf(status);
+  const denial = member.auth.judge(principal, 'root');
+  if (denial !== null) return refusalFailure(denial);
   const raised = action === 'activate';
   if (alarm !== 'noSpace') return raised && alarm === 'corrupt' ? NEVER_CORRUPT : [];
   const { alarms = [], isFull } = status;
   if (!raised && !alarms.includes(id)) return isFull && alarms.length === 0 ? DISKS_ARE_FULL : [];
-  const response = await member.call({ type: 'setAlarm', member: id, raised });
+  const response = await member.call({ type: 'setAlarm', member: id, raised }, { principal });
   return isRefused(response) ? refusalFailure(response) : [{ member: id, alarm }];
 }
 

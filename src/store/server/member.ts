@@ -79,6 +79,7 @@ import { assertKnownToAll, isUpgraded, upgradeWhenAllCan } from './upgrade.ts';
 import { Upkeep, type UpkeepOptions } from './upkeep.ts';
 
 const TIMEOUT_DEFAULT_MS = 5_000;
+const CATCH_UP_MS_MAX = 1_000;
 const OPERATOR = 'operator';
 /** The heir is elected in much less, if there is one; but a new leader first waits out a lease, of a second at most. */
 const HANDOVER_MS_MAX = 1_500;
@@ -118,6 +119,8 @@ export interface MemberOptions extends Security, Omit<UpkeepOptions, 'onLog'> {
   /** This member serves clients here, for member lists; empty if nowhere. */
   readonly clientAddress?: string;
   readonly timing?: Partial<Timing>;
+  /** The tokens that this member gives out expire after this time: five minutes by default. */
+  readonly tokenTtlMs?: number | undefined;
   /** What this member is given is recorded there, in no more than so many bytes, so that it can be repeated. */
   readonly recording?: { readonly directory: string; readonly bytesMax: number };
   /**
@@ -243,6 +246,8 @@ function definitionOf(
 class RunningMember implements Member {
   readonly name: string;
   readonly monitor: Monitor;
+  readonly auth: Member['auth'];
+  readonly tokenTtlMs: number | undefined;
   readonly #options: MemberOptions;
   readonly #host: Host;
   readonly #calls: Calls<Told | Unfinished>;
@@ -270,6 +275,8 @@ class RunningMember implements Member {
     this.name = options.name;
     this.#options = options;
     this.#host = host;
+    this.auth = this.#machine().auth;
+    this.tokenTtlMs = options.tokenTtlMs;
     this.#calls = calls;
     this.monitor = new Monitor({
       host,
@@ -391,6 +398,14 @@ class RunningMember implements Member {
     if (message.type === 'call') assertKnownToAll(request, this.#replica().learner.membership);
     const answer = await this.#send(message, timeoutMs, signal);
     return this.#finish(request, answer, { ...options, timeoutMs, ...(signal === undefined ? {} : { signal }) });
+  }
+
+  async catchUp(timeoutMs: number = CATCH_UP_MS_MAX): Promise<boolean> {
+    if (this.#failure.error !== null || this.#closing !== null) return false;
+    return this.#send(LINEARIZABLE_READ, timeoutMs).then(
+      () => true,
+      () => false,
+    );
   }
 
   #send(message: GatewayMessage, timeoutMs: number, signal?: AbortSignal): Promise<Told | Unfinished> {

@@ -2,10 +2,13 @@
  * The native protocol: what a session client and a replica say to each other, without the client's address and name, which
  * the door knows better. Messages are lists, as the names of fields would take longer to write and read than all else.
  */
+
 import type { Outcome, PaxosMessage } from '../../protocols/index.ts';
+import type { StoreErrorCode } from '../api/command_pb.ts';
 
 /** A request is an encoded `StoreRequest`. */
 export type ToMember =
+  | readonly [type: 'logIn', token: string]
   | readonly [type: 'open', nonce: string]
   | readonly [type: 'execute', session: number, sequence: number, acknowledged: number, request: Uint8Array]
   | readonly [type: 'read', id: number, request: Uint8Array];
@@ -13,7 +16,12 @@ export type ToMember =
 /** An answer is an encoded `StoreResponse`; or the outcome from which a long one is told over gRPC; or, if it is gone, the revision. */
 export type Answer = Uint8Array | Outcome | number;
 
-export type ToClient =
+/** A stranger is sent `who` in the place of views. A client logs in once, before all else, and waits for the verdict. */
+export type ToClient = Greeting | ToSession;
+
+type Greeting = readonly [type: 'who'] | readonly [type: 'verdict', refusal: StoreErrorCode | null];
+
+export type ToSession =
   | readonly [type: 'view', view: View]
   | readonly [type: 'reply', session: number, sequence: number, answer: Answer]
   | readonly [type: 'readReply', id: number, answer: Answer]
@@ -39,6 +47,7 @@ const NONCE_LENGTH_MAX = 64;
 export function isToMember(message: unknown): message is ToMember {
   if (!Array.isArray(message)) return false;
   switch (message[0]) {
+    case 'logIn':
     case 'open':
       return typeof message[1] === 'string' && message[1].length <= NONCE_LENGTH_MAX;
     case 'execute':

@@ -12,7 +12,9 @@ import { isRefused, refuse } from '../machine/refusal.ts';
 import { REQUEST_BYTES_MAX, validate } from '../machine/validate.ts';
 import type { Guest, Member } from './api.ts';
 import { encodeInSlices, lengthOf, Pieces } from './encode-slices.ts';
+import { type Guard, originOf } from './guard.ts';
 import { type CallCounts, OpenCalls, statusOf } from './monitoring/call-counts.ts';
+import { NativeLogin } from './native-login.ts';
 import {
   type Answer,
   FRAME_BYTES_MAX,
@@ -36,10 +38,12 @@ const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
  */
 export class NativeDoor {
   readonly #member: Member;
+  readonly #guard: Guard;
   readonly #visits = new Set<Visit>();
   readonly #views: NodeJS.Timeout;
 
-  constructor(door: FrontDoor) {
+  constructor(door: FrontDoor, guard: Guard) {
+    this.#guard = guard;
     this.#member = door.member;
     this.#views = setInterval(() => this.#showView(), VIEW_MS).unref();
     serveLongAnswers(door);
@@ -49,12 +53,12 @@ export class NativeDoor {
     const member = this.#member;
     const guest = member.admit({
       onMessage: (from, message) => visit.onReplica(message, from),
-      onChange: () => visit.send(['view', viewOf(member)]),
+      onChange: () => visit.login.show(['view', viewOf(member)]),
     });
     if (guest === null || member.monitor === null) return void socket.destroy();
-    const visit = new Visit(socket, guest, member.monitor.calls, () => this.#visits.delete(visit));
+    const visit = new Visit(socket, guest, member.monitor.calls, this.#guard, () => this.#visits.delete(visit));
     this.#visits.add(visit);
-    visit.send(['view', viewOf(member)]);
+    visit.login.show(['view', viewOf(member)]);
   }
 
   /** Nothing under way is waited for: its client sends it to another member, and its session has it executed once. */
@@ -67,7 +71,7 @@ export class NativeDoor {
     if (this.#visits.size === 0) return;
     const view = viewOf(this.#member);
     for (const visit of this.#visits) {
-      visit.send(['view', view]);
+      visit.login.show(['view', view]);
       visit.writes.expire();
       visit.reads.expire();
     }
@@ -76,12 +80,13 @@ export class NativeDoor {
 
 /** A visit is one connection of one client. */
 class Visit {
+  readonly login: NativeLogin;
   readonly writes: OpenCalls;
   readonly reads: OpenCalls;
   readonly #channel: Channel<ToClient>;
   readonly #guest: Guest;
 
-  constructor(socket: Socket, guest: Guest, counts: CallCounts, onClosed: () => void) {
+  constructor(socket: Socket, guest: Guest, counts: CallCounts, guard: Guard, onClosed: () => void) {
     this.#guest = guest;
     this.writes = new OpenCalls(counts, 'writes');
     this.reads = new OpenCalls(counts, 'reads');
@@ -98,9 +103,12 @@ class Visit {
         onClosed();
       },
     });
+    this.login = new NativeLogin(guard, originOf(socket), this);
   }
 
   #onClient(message: ToMember): void {
+    if (message[0] === 'logIn') return void this.login.logIn(message[1]);
+    if (!this.login.lets(message[0])) return;
     const client = this.#guest.address;
     switch (message[0]) {
       case 'open':
@@ -123,18 +131,19 @@ class Visit {
     if (request.type === 'setAlarm') throw new Error('a client has set an alarm, which is for Maintenance to do');
     if (request.type === 'leaseGrant' && request.id === 0n)
       throw new Error('a client has not drawn the id of its lease');
+    if (request.type === 'auth') throw new Error('a client has sent what members alone make');
     this.writes.begin(sequence, request, body.length);
     const refusal = body.length > REQUEST_BYTES_MAX ? refuse('requestTooLarge') : validate(request);
     if (refusal !== null) return this.send(['reply', session, sequence, settle(this.writes, sequence, refusal)]);
     const client = this.#guest.address;
     this.#guest.send({
       type: 'request',
-      command: { type: 'execute', client, session, sequence, acknowledged, principal: '', body },
+      command: { type: 'execute', client, session, sequence, acknowledged, principal: this.login.principal, body },
     });
   }
 
   #onRead(id: number, request: StoreRequest, bytes: number): void {
-    const asked = messageOf(request, { isLong: this.#guest.isLongToRead(request) });
+    const asked = messageOf(request, { principal: this.login.principal, isLong: this.#guest.isLongToRead(request) });
     if (asked.type !== 'call') this.reads.begin(id, request, bytes);
     switch (asked.type) {
       case 'query':
@@ -206,11 +215,15 @@ function viewOf(member: Member): View {
 
 function serveLongAnswers(door: FrontDoor): void {
   const turns = new Turns();
-  registerUnary(door, nativeService.tell, async ({ operation, outcome: encoded }, { signal, ended }) => {
+  registerUnary(door, nativeService.tell, async ({ operation, outcome: encoded }, { signal, ended, principal }) => {
     const outcome = decode(encoded);
     const isOutcome = Array.isArray(outcome) && outcome.every(isCount);
     if (operation === null || !isOutcome) return refusalFailure(refuse('malformedRequest'));
-    const response = validate(operation) ?? (await door.member.tell(operation, outcome, { signal, ended }));
+    // The caller may have made both up, so this is judged as a read is: before the work, and by the state that it was read from.
+    const denial = () => door.member.auth.judge(principal, operation);
+    if (door.member.auth.state.isEnabled) await door.member.catchUp();
+    const told = validate(operation) ?? denial() ?? (await door.member.tell(operation, outcome, { signal, ended }));
+    const response = denial() ?? told;
     if (isRefused(response)) return refusalFailure(response);
     const pieces = await turns.run(encodeInSlices(response), signal);
     return new Pieces([OperationResponse.encodeHead(response.type, lengthOf(pieces)), ...pieces]);

@@ -18,13 +18,19 @@ const FILTERED = new Failure(status.UNIMPLEMENTED, 'RangeStream does not support
 export function serveRangeStream(door: FrontDoor): void {
   const signature = new Signature(door.member);
 
-  async function* parts(request: RangeRequest, signal: AbortSignal): AsyncGenerator<Uint8Array | Failure> {
+  async function* parts(
+    request: RangeRequest,
+    signal: AbortSignal,
+    principal: string,
+  ): AsyncGenerator<Uint8Array | Failure> {
     const { order, sortBy, limit } = request;
     if (order === 'descend' || (order === 'ascend' && sortBy !== 'key')) return yield SORTED;
     if (isFiltered(request)) return yield FILTERED;
     let first: RangeResponse | null = null;
     let told = 0;
-    const pages = pagesOf({ ...request, sortBy: 'key' }, new PageSize(), (page) => door.member.call(page, { signal }));
+    const pages = pagesOf({ ...request, sortBy: 'key' }, new PageSize(), (page) =>
+      door.member.call(page, { signal, principal }),
+    );
     for await (const page of pages) {
       if (isRefused(page)) return yield refusalFailure(page);
       first ??= page;

@@ -4,13 +4,17 @@ import {
   KeyValue,
   NameTable,
   namingService,
+  RejectedError,
   RpcServer,
   type RpcServerOptions,
+  type ServerInterceptor,
   type ServerStatus,
 } from '../../rpc/index.ts';
+import { countRefusal } from '../../runtimes/host/refusals.ts';
 import { advertisedHosts } from './advertised-hosts.ts';
 import type { Member } from './api.ts';
 import { keyValueService } from './key-value-service.ts';
+import { ruleOf } from './rules.ts';
 
 type ServerOptions = Pick<RpcServerOptions, 'key' | 'cacheBytesMax' | 'interceptors' | 'onFailed'>;
 
@@ -38,6 +42,7 @@ export async function serveRequestReply(options: RequestReplyOptions): Promise<R
     directory: join(directory, 'request-reply'),
     services: [keyValueService(member, () => status?.() ?? null), namingService(names)],
     ...rest,
+    interceptors: [...(rest.interceptors ?? []), refuseStrangers(member)],
   });
   status = () => server.status;
   try {
@@ -50,4 +55,13 @@ export async function serveRequestReply(options: RequestReplyOptions): Promise<R
     throw error;
   }
   return server;
+}
+
+function refuseStrangers({ auth }: Member): ServerInterceptor {
+  return (call, next) => {
+    if (!auth.state.isEnabled || ruleOf(call.method) === 'anybody') return next(call);
+    countRefusal('requestReply', 'unauthenticated');
+    const remedy = "use connect(), or 'coterie get' and 'coterie put', as a user";
+    return Promise.reject(new RejectedError(`authentication is on, and datagrams name no user: ${remedy}`));
+  };
 }

@@ -11,7 +11,7 @@ import { type FrontDoor, type OpenCall, read, receiveOne } from './unary.ts';
 export function registerServerStream<Q, S>(
   door: FrontDoor,
   { path, request }: Method<Q, S>,
-  answer: (request: Q, signal: AbortSignal) => AsyncIterable<Uint8Array | Failure>,
+  answer: (request: Q, signal: AbortSignal, principal: string) => AsyncIterable<Uint8Array | Failure>,
 ): void {
   const serve = async (call: Call, encoded: Uint8Array): Promise<void> => {
     const ended = new AbortController();
@@ -33,7 +33,7 @@ export function registerServerStream<Q, S>(
       const asked = read(request, encoded);
       if (asked instanceof WireError) throw asked;
       call.sendHeaders();
-      for await (const message of answer(asked, ended.signal)) {
+      for await (const message of answer(asked, ended.signal, call.principal)) {
         if (message instanceof Failure) return open.fail(message);
         if (ended.signal.aborted) return;
         taken = Promise.withResolvers();

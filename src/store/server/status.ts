@@ -42,6 +42,22 @@ const REFUSAL_STATUS: { readonly [Code in StoreErrorCode]: status } = {
   leaseTtlTooLarge: status.OUT_OF_RANGE,
   tooManyLeases: status.RESOURCE_EXHAUSTED,
   damagedRow: status.DATA_LOSS,
+  noUser: status.INVALID_ARGUMENT,
+  wrongPassword: status.INVALID_ARGUMENT,
+  invalidToken: status.UNAUTHENTICATED,
+  permissionDenied: status.PERMISSION_DENIED,
+  authOff: status.FAILED_PRECONDITION,
+  userExists: status.FAILED_PRECONDITION,
+  userNotFound: status.FAILED_PRECONDITION,
+  roleExists: status.FAILED_PRECONDITION,
+  roleNotFound: status.FAILED_PRECONDITION,
+  emptyRole: status.INVALID_ARGUMENT,
+  roleNotGranted: status.FAILED_PRECONDITION,
+  emptyPermission: status.INVALID_ARGUMENT,
+  permissionNotGranted: status.FAILED_PRECONDITION,
+  noRootUser: status.FAILED_PRECONDITION,
+  noRootRole: status.FAILED_PRECONDITION,
+  rootNeeded: status.INVALID_ARGUMENT,
 };
 
 export function refusalFailure({ code, message }: StoreRefusal): Failure {

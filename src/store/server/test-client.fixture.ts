@@ -1,4 +1,4 @@
-import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
+import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import type { Method } from '../api/codec.ts';
 
 /** Speaks bare gRPC, for tests of front doors. */
@@ -14,14 +14,24 @@ export class TestClient implements Disposable {
   }
 
   /** Sends bytes that need not be a message. */
-  callRaw(path: string, bytes: Uint8Array, { timeoutMs, signal }: CallOptions = {}): Promise<Buffer> {
+  callRaw(path: string, bytes: Uint8Array, { timeoutMs, signal, token }: CallOptions = {}): Promise<Buffer> {
     const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
     const answered = (error: ServiceError | null, response?: Buffer): void => {
       if (response !== undefined) resolve(response);
       else reject(error);
     };
     const deadline = timeoutMs === undefined ? {} : { deadline: Date.now() + timeoutMs };
-    const call = this.grpc.makeUnaryRequest(path, Buffer.from, Buffer.from, Buffer.from(bytes), deadline, answered);
+    const metadata = new Metadata();
+    if (token) metadata.set('token', token);
+    const call = this.grpc.makeUnaryRequest(
+      path,
+      Buffer.from,
+      Buffer.from,
+      Buffer.from(bytes),
+      metadata,
+      deadline,
+      answered,
+    );
     signal?.addEventListener('abort', () => call.cancel());
     return promise;
   }
@@ -33,5 +43,6 @@ export class TestClient implements Disposable {
 
 interface CallOptions {
   readonly timeoutMs?: number;
+  readonly token?: string;
   readonly signal?: AbortSignal;
 }

@@ -21,7 +21,7 @@ export interface OpenCall {
 }
 
 /** A method sees its caller so. */
-export interface Caller {
+export interface Caller extends Readonly<Pick<Call, 'principal' | 'origin'>> {
   /** Aborted when the caller cancels, goes away, or its deadline passes. */
   readonly signal: AbortSignal;
   /** The caller's deadline was so far away when the call came; undefined if it set none. */
@@ -97,6 +97,14 @@ class UnaryCall<S> implements Caller, OpenCall {
       if (open.delete(this)) this.#abort.abort();
       this.#end.resolve();
     };
+  }
+
+  get principal(): string {
+    return this.#call.principal;
+  }
+
+  get origin(): Call['origin'] {
+    return this.#call.origin;
   }
 
   get signal(): AbortSignal {

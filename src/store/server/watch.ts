@@ -2,6 +2,7 @@ import { status } from '../api/status-codes.ts';
 import { type Event, type WatchCreate, type WatchRequest, WatchResponse, watchService } from '../api/watch_pb.ts';
 import { WireError } from '../api/wire.ts';
 import { toByteString } from '../machine/byte-string.ts';
+import { range } from '../machine/requests.ts';
 import { isUnbounded } from '../machine/span.ts';
 import type { Watch } from '../machine/watches.ts';
 import type { Member } from './api.ts';
@@ -118,7 +119,7 @@ class WatchStream {
       if (request instanceof WireError) throw request;
       switch (request.type) {
         case 'create':
-          return this.#create(request);
+          return this.#denial(withKey(request)) === null ? this.#create(request) : this.#createLater(request);
         case 'cancel':
           return this.#cancel(request.watchId);
         case 'progress':
@@ -132,10 +133,33 @@ class WatchStream {
     }
   }
 
+  /** The permission may be on its way here. Later requests wait, as callers tell the answers apart by their order. */
+  #createLater(request: WatchCreate): void {
+    const resume = this.#call.postpone();
+    this.#member
+      .catchUp()
+      .then(() => resume(() => this.#create(request)))
+      .catch((error) => this.fail(errorFailure(error, true)));
+  }
+
+  /** Says why the caller may not read all these keys now, in the form that etcd's clients know; null if it may. */
+  #denial({ key, end }: WatchCreate): string | null {
+    const { auth } = this.#member;
+    const refusal = auth.state.isEnabled ? auth.judge(this.#call.principal, range(key, { end })) : null;
+    if (refusal === null) return null;
+    const code =
+      refusal.code === 'invalidToken'
+        ? 'Unauthenticated'
+        : refusal.code === 'noUser'
+          ? 'InvalidArgument'
+          : 'PermissionDenied';
+    return `rpc error: code = ${code} desc = ${refusal.message}`;
+  }
+
   #create(asked: WatchCreate): void {
     const revision = this.#revision();
     const request = withKey(asked);
-    const refusal = this.#refusalOf(request);
+    const refusal = this.#denial(request) ?? this.#refusalOf(request);
     if (refusal !== null) {
       return this.#write({ watchId: NO_WATCH, revision, created: true, canceled: true, cancelReason: refusal });
     }
@@ -205,6 +229,11 @@ class WatchStream {
     if (watch === undefined) return;
     const part = await this.#member.readWatch(watch);
     if (this.#watches.get(id) !== watch) return; // it was cancelled
+    const cancelReason = this.#denial(watch.request);
+    if (cancelReason !== null) {
+      this.#forget(id);
+      return this.#write({ watchId: id, revision: this.#revision(), canceled: true, cancelReason });
+    }
     if (part.type === 'compacted') {
       this.#forget(id);
       return this.#write({ watchId: id, canceled: true, compactRevision: part.compactRevision });

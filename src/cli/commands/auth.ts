@@ -1,0 +1,183 @@
+import { authService, type Permission, PermissionType } from '../../store/api/auth_pb.ts';
+import type { Method } from '../../store/api/codec.ts';
+import { bytesToJson, prefixEnd, toText } from '../../store/client/bytes.ts';
+import { connectBackend } from '../../store/client/connect.ts';
+import { toKeyRange } from '../../store/client/selection.ts';
+import { isUnbounded } from '../../store/machine/span.ts';
+import type { Arguments } from '../arguments.ts';
+import { type Command, UsageError } from '../command.ts';
+import { diagnose } from '../diagnosis.ts';
+import { answer } from '../json.ts';
+import { shellWord } from '../shell-word.ts';
+import {
+  connectOptionsOf,
+  ENDPOINT_FLAGS,
+  endpointsOf,
+  HEX_FLAG,
+  SELECTION_FLAGS,
+  selectionOf,
+} from '../store-access.ts';
+import type { Terminal } from '../terminal.ts';
+
+/** Each of these commands is one call of etcd's Auth service. */
+interface AuthCommand<Request, Response> extends Pick<Command, 'summary'>, Partial<Pick<Command, 'flags'>> {
+  readonly example: string;
+  readonly ask?: (given: Arguments, terminal: Terminal) => Partial<Request> | Promise<Partial<Request>>;
+  /** A command that changes nothing says what it has found. */
+  readonly tell?: (response: Response) => readonly [json: object, lines: readonly string[]];
+}
+
+const KEY_FLAGS = { ...SELECTION_FLAGS, ...HEX_FLAG };
+const named = (given: Arguments) => ({ name: given.at(0) });
+const userAndRole = (given: Arguments) => ({ user: given.at(0), role: given.at(1) });
+
+export const auth: readonly Command[] = [
+  command('auth enable', authService.authEnable, {
+    summary: 'Let none but users in',
+    example: '$0 user add root < password.txt\n  $0 user grant root root\n  $0 auth enable',
+  }),
+  command('auth disable', authService.authDisable, {
+    summary: 'Let everybody do everything',
+    example: '$0 auth disable --user root',
+  }),
+  command('auth status', authService.authStatus, {
+    summary: 'Tell whether authentication is on',
+    example: '$0 auth status',
+    tell: ({ enabled }) => [{ enabled }, [`authentication is ${enabled ? 'on' : 'off'}`]],
+  }),
+];
+
+export const user: readonly Command[] = [
+  command('user add NAME', authService.userAdd, {
+    summary: 'Add a user, with the password on stdin',
+    flags: { 'no-password': { help: 'it is known by the name in its certificate alone' } },
+    example: '$0 user add ann < password.txt',
+    ask: async (given, terminal) =>
+      given.has('no-password') ? { ...named(given), options: { noPassword: true } } : withPassword(given, terminal),
+  }),
+  command('user passwd NAME', authService.userChangePassword, {
+    summary: "Set a user's password from stdin, which ends its tokens",
+    example: '$0 user passwd ann < password.txt',
+    ask: withPassword,
+  }),
+  command('user grant NAME ROLE', authService.userGrantRole, {
+    summary: "Give a user a role; 'root' may do everything",
+    example: '$0 user grant ann shop',
+    ask: userAndRole,
+  }),
+  command('user revoke NAME ROLE', authService.userRevokeRole, {
+    summary: 'Take a role from a user',
+    example: '$0 user revoke ann shop',
+    ask: userAndRole,
+  }),
+  command('user get NAME', authService.userGet, {
+    summary: "List a user's roles",
+    example: '$0 user get ann',
+    ask: named,
+    tell: ({ roles }) => [{ roles }, roles],
+  }),
+  command('user list', authService.userList, {
+    summary: 'List the users',
+    example: '$0 user list',
+    tell: ({ users }) => [{ users }, users],
+  }),
+  command('user delete NAME', authService.userDelete, {
+    summary: 'Delete a user',
+    example: '$0 user delete ann',
+    ask: named,
+  }),
+];
+
+export const role: readonly Command[] = [
+  command('role add ROLE', authService.roleAdd, { summary: 'Add a role', example: '$0 role add shop', ask: named }),
+  command('role grant ROLE USE KEY', authService.roleGrantPermission, {
+    summary: 'Let a role use keys: read, write or readwrite',
+    flags: KEY_FLAGS,
+    example: '$0 role grant shop readwrite shop/ --prefix',
+    ask: (given) => ({
+      role: given.at(0),
+      permission: { type: typeOf(given.at(1)), ...toKeyRange(selectionOf(given, 2)) },
+    }),
+  }),
+  command('role revoke ROLE KEY', authService.roleRevokePermission, {
+    summary: 'Take keys from a role, as they were granted',
+    flags: KEY_FLAGS,
+    example: '$0 role revoke shop shop/ --prefix',
+    ask: (given) => ({ role: given.at(0), ...toKeyRange(selectionOf(given, 1)) }),
+  }),
+  command('role get ROLE', authService.roleGet, {
+    summary: "List a role's permissions",
+    example: '$0 role get shop',
+    ask: named,
+    tell: ({ permissions }) => [
+      {
+        permissions: permissions.map(({ type, key, end }) => ({
+          type,
+          ...bytesToJson('key', key),
+          ...bytesToJson('end', end),
+        })),
+      },
+      permissions.map((one) => `${one.type.toLowerCase()} ${keysOf(one)}`),
+    ],
+  }),
+  command('role list', authService.roleList, {
+    summary: 'List the roles',
+    example: '$0 role list',
+    tell: ({ roles }) => [{ roles }, roles],
+  }),
+  command('role delete ROLE', authService.roleDelete, {
+    summary: 'Delete a role',
+    example: '$0 role delete shop',
+    ask: named,
+  }),
+];
+
+function command<Request, Response>(
+  usage: string,
+  method: Method<Request, Response>,
+  { summary, flags, example, ask, tell }: NoInfer<AuthCommand<Request, Response>>,
+): Command {
+  const words = usage.split(' ');
+  return {
+    name: words.slice(0, 2).join(' '),
+    summary,
+    arguments: words.slice(2),
+    flags: { ...flags, ...ENDPOINT_FLAGS },
+    notes: `\nExample:\n\n  ${example}\n`,
+    async run(given, terminal) {
+      const [endpoints, options] = [endpointsOf(given, terminal.env), connectOptionsOf(given, terminal.env)];
+      const request = method.request.of(await ask?.(given, terminal));
+      const backend = connectBackend(endpoints, options);
+      try {
+        const response = await backend.request(method, request, tell !== undefined);
+        const [json, lines] = tell?.(response) ?? [{ done: true }, ['done']];
+        return answer(given, terminal, json, lines.map((line) => `${line}\n`).join(''));
+      } catch (error) {
+        throw await diagnose(error, endpoints, options);
+      } finally {
+        await backend.close();
+      }
+    },
+  };
+}
+
+/** A password on the command line would show in the list of processes. */
+async function withPassword(given: Arguments, terminal: Terminal): Promise<{ name: string; password: string }> {
+  const password = (await terminal.input()).replace(/\r?\n$/, '');
+  if (password === '') throw new UsageError("the password is read from stdin, which was empty: add '< FILE'");
+  return { ...named(given), password };
+}
+
+function typeOf(typed: string): PermissionType {
+  const found = PermissionType.find((type) => type.toLowerCase() === typed);
+  if (found === undefined) throw new UsageError(`USE is read, write or readwrite: got '${typed}'`);
+  return found;
+}
+
+/** Writes keys as they are typed. */
+function keysOf({ key, end }: Permission): string {
+  const first = shellWord(toText(key));
+  if (end.length === 0) return first;
+  if (isUnbounded(end)) return key.length === 0 || isUnbounded(key) ? "'' --prefix" : `${first} and all keys after it`;
+  return Buffer.compare(end, prefixEnd(key)) === 0 ? `${first} --prefix` : `${first} --range ${shellWord(toText(end))}`;
+}

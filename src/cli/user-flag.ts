@@ -1,0 +1,27 @@
+import type { ConnectOptions } from '../store/client/index.ts';
+import type { Arguments } from './arguments.ts';
+import { type Flag, UsageError } from './command.ts';
+import type { Terminal } from './terminal.ts';
+
+export const USER_FLAG: Readonly<Record<string, Flag>> = {
+  user: { value: 'NAME[:PASSWORD]', help: 'who asks (or COTERIE_USER, and COTERIE_PASSWORD)' },
+};
+
+export const SERVE_USER_FLAGS: Readonly<Record<string, Flag>> = {
+  user: { value: 'NAME[:PASSWORD]', help: 'a user with the role root, for --join' },
+  'token-ttl': { value: 'SECONDS', help: "how long a user's token lasts (default: 300)" },
+};
+
+export function tokenTtlMsOf(given: Arguments): number | undefined {
+  const seconds = given.number('token-ttl', { min: 1, max: 365 * 86_400 });
+  return seconds === undefined ? undefined : seconds * 1_000;
+}
+
+export function credentialsOf(given: Arguments, env: Terminal['env']): Pick<ConnectOptions, 'user' | 'password'> {
+  const typed = given.text('user') ?? env.COTERIE_USER;
+  if (!typed) return {};
+  const [user = '', ...rest] = typed.split(':');
+  const password = rest.length > 0 ? rest.join(':') : env.COTERIE_PASSWORD;
+  if (password !== undefined) return { user, password };
+  throw new UsageError(`the user '${user}' needs a password: set COTERIE_PASSWORD, or write --user ${user}:PASSWORD`);
+}

@@ -1,0 +1,314 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { EventEmitter, on } from 'node:events';
+import { mkdtempDisposable, readdir, readFile } from 'node:fs/promises';
+import { connect as dial } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, it, mock } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { encode } from '../../src/kernel/index.ts';
+import { NameTable, namingService, RpcClient } from '../../src/rpc/index.ts';
+import { Channel } from '../../src/runtimes/host/channel.ts';
+import { authService } from '../../src/store/api/auth_pb.ts';
+import type { Method } from '../../src/store/api/codec.ts';
+import { StoreRequest } from '../../src/store/api/command_pb.ts';
+import { electionService } from '../../src/store/api/election_pb.ts';
+import { kvService } from '../../src/store/api/kv_pb.ts';
+import { leaseService } from '../../src/store/api/lease_pb.ts';
+import { lockService } from '../../src/store/api/lock_pb.ts';
+import { maintenanceService } from '../../src/store/api/maintenance_pb.ts';
+import { nativeService } from '../../src/store/api/native_pb.ts';
+import { connect } from '../../src/store/client/index.ts';
+import { fromByteString as bytes } from '../../src/store/machine/byte-string.ts';
+import { put, range } from '../../src/store/machine/requests.ts';
+import { GrpcServer } from '../../src/store/server/grpc.ts';
+import { keyValueService } from '../../src/store/server/key-value-service.ts';
+import type { ToClient, ToMember } from '../../src/store/server/native-messages.ts';
+import { serveRequestReply } from '../../src/store/server/request-reply.ts';
+import { RULES } from '../../src/store/server/rules.ts';
+import { type Served, serveMember, serveMembers } from '../../src/store/server/served.fixture.ts';
+import { TestClient } from '../../src/store/server/test-client.fixture.ts';
+import { Etcd, isEtcdMissing } from './etcd.ts';
+
+const password = 'correct:horse';
+const ANN = { user: 'ann', password };
+const SET_UP = [
+  'user add root',
+  'user grant root root',
+  'user add ann',
+  'role add shop',
+  'user grant ann shop',
+  'role grant shop readwrite shop/ --prefix',
+  'auth enable',
+];
+const DENIED = { details: 'etcdserver: permission denied' };
+const SECRET = bytes('secret');
+const NATIVE: { readonly [Type in ToMember[0]]: ToMember & { 0: Type } } = {
+  logIn: ['logIn', 'made up'],
+  open: ['open', 'nonce'],
+  execute: ['execute', 2 ** 52, 1, 0, StoreRequest.encode(put(SECRET, SECRET))],
+  read: ['read', 1, StoreRequest.encode(range(SECRET))],
+};
+
+async function asRoot({ address }: { address: string }, ...lines: string[]): Promise<string> {
+  const env = { COTERIE_ENDPOINTS: address, COTERIE_USER: `root:${password}` };
+  let printed = '';
+  for (const line of lines) {
+    const { stdout, stderr } = await runRecorded(line.split(' '), { env, input: async () => `${password}\n` });
+    assert.equal(stderr, '', line);
+    printed += stdout;
+  }
+  return printed;
+}
+
+async function call<Q, S>(
+  { address }: { address: string },
+  token: string,
+  method: Method<Q, S>,
+  fields: NoInfer<Partial<Q>>,
+): Promise<S> {
+  using client = new TestClient(address);
+  return await client.call(method, method.request.of(fields), { token, timeoutMs: 20_000 });
+}
+
+async function tokenOf(at: { address: string }, name = 'ann'): Promise<string> {
+  return (await call(at, '', authService.authenticate, { name, password })).token;
+}
+
+/** Speaks the native protocol as no client of ours would. */
+function visit({ port }: Served) {
+  const events = new EventEmitter();
+  const heard = on(events, 'message', { close: ['close'] });
+  const channel = new Channel<ToMember>(dial(port, '127.0.0.1'), {
+    frameBytesMax: 2 ** 20,
+    onMessages: (messages) => messages.map((message) => events.emit('message', message)),
+    onClosed: () => events.emit('close'),
+  });
+  /** Resolves with all that is heard, up to a message of this type or the end. */
+  const say = async (message: ToMember, until?: ToClient[0]): Promise<ToClient[]> => {
+    channel.send(message);
+    const all: ToClient[] = [];
+    for (;;) {
+      const { done, value } = await heard.next();
+      if (!done) all.push(value[0]);
+      if (done || value[0][0] === until) return all;
+    }
+  };
+  return { say, [Symbol.dispose]: () => channel.close(null) };
+}
+
+describe('three members with authentication on', () => {
+  let all: Served[];
+  let a: Served;
+  let paths: Set<string>;
+  before(async () => {
+    const register = mock.method(GrpcServer.prototype, 'register');
+    all = await serveMembers(['a', 'b', 'c']);
+    paths = new Set(register.mock.calls.map(({ arguments: [path] }) => path));
+    register.mock.restore();
+    a = all[0] ?? assert.fail();
+    await asRoot(a, 'put secret s', ...SET_UP, 'role grant shop read open');
+  });
+  after(() => Promise.all(all.map((one) => one[Symbol.asyncDispose]())));
+  const datagramMethods = () => Object.keys({ ...keyValueService(a.member), ...namingService(new NameTable()) });
+
+  it('every method of every door has a rule, and few are for anybody', () => {
+    const methods = [...paths, ...datagramMethods(), ...Object.keys(NATIVE).map((type) => `native ${type}`)];
+    assert.deepEqual([...RULES.keys()].sort(), methods.sort());
+    assert.deepEqual(
+      methods.filter((method) => RULES.get(method) === 'anybody').map((method) => method.replace(/.*\./, '')),
+      ['Auth/AuthStatus', 'Auth/Authenticate', 'Health/Check', 'Health/Watch', 'KeyValue/Ping', 'native logIn'],
+    );
+  });
+
+  it("gRPC refuses strangers and made-up tokens everywhere, and users what is root's", async () => {
+    using client = new TestClient(a.address);
+    const token = await tokenOf(a);
+    for (const path of [...paths].filter((one) => RULES.get(one) !== 'anybody')) {
+      await assert.rejects(client.callRaw(path, bytes('')), { details: 'etcdserver: user name is empty' }, path);
+      await assert.rejects(client.callRaw(path, bytes(''), { token: 'made up' }), { code: 16 }, path);
+      if (RULES.get(path) !== 'user') await assert.rejects(client.callRaw(path, bytes(''), { token }), DENIED, path);
+    }
+  });
+
+  it("each of a user's methods acts in the user's name", async () => {
+    const token = await tokenOf(a);
+    const denied = <Q, S>(method: Method<Q, S>, fields: NoInfer<Partial<Q>>) =>
+      assert.rejects(call(a, token, method, fields), DENIED, method.path);
+    const { id } = await call(a, token, leaseService.leaseGrant, { ttlSeconds: 600 });
+    await a.member.call(put(SECRET, SECRET, { lease: id }));
+    const leader = { name: SECRET, key: SECRET, createRevision: 2, lease: 0n };
+    await denied(kvService.range, { key: SECRET, stale: true });
+    await denied(kvService.rangeStream, { key: SECRET });
+    await denied(kvService.put, { key: SECRET });
+    await denied(leaseService.leaseKeepAlive, { id });
+    await denied(leaseService.leaseTimeToLive, { id, keys: true });
+    await denied(lockService.lock, { name: SECRET });
+    await denied(lockService.unlock, { key: SECRET });
+    await denied(electionService.campaign, { name: SECRET });
+    await denied(electionService.proclaim, { leader });
+    await denied(electionService.resign, { leader });
+    await denied(electionService.leader, { name: SECRET });
+    await denied(electionService.observe, { name: SECRET });
+    await denied(maintenanceService.alarm, { action: 'activate', alarm: 'noSpace' });
+    await denied(nativeService.tell, { operation: range(SECRET), outcome: encode([2, 0]) });
+    await call(a, token, lockService.lock, { name: bytes('shop/lock') });
+  });
+
+  it('request-reply refuses all but a ping', async () => {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-auth-'));
+    await using server = await serveRequestReply({
+      member: a.member,
+      host: '127.0.0.1',
+      port: 0,
+      directory: directory.path,
+    });
+    await using client = await RpcClient.open({ server: server.endpoint('udp') });
+    for (const method of datagramMethods().filter((one) => !one.endsWith('Ping'))) {
+      await assert.rejects(client.call(method, bytes('')), /authentication is on/);
+    }
+  });
+
+  it('the native door gives a stranger no view, no session and no answer', async () => {
+    for (const message of Object.values(NATIVE)) {
+      using stranger = visit(a);
+      const heard = (await stranger.say(message)).filter(([type]) => type !== 'who');
+      assert.deepEqual(heard, message[0] === 'logIn' ? [['verdict', 'invalidToken']] : []);
+    }
+    await using nobody = connect(a.address);
+    await assert.rejects(nobody.put('shop/k', 'v'), { code: 'noUser' });
+    await assert.rejects(nobody.get('shop/k'), { code: 'noUser' });
+    await assert.rejects(nobody.watch('shop/k', { revision: 1 })[Symbol.asyncIterator]().next(), { code: 'noUser' });
+    await using guesser = connect(a.address, { ...ANN, password: 'wrong' });
+    await assert.rejects(guesser.put('shop/k', 'v'), { code: 'wrongPassword' });
+  });
+
+  it('another request under a number that was executed reads nothing', async () => {
+    using ann = visit(a);
+    await ann.say(['logIn', await tokenOf(a)], 'view');
+    const opened = (await ann.say(NATIVE.open, 'other')).at(-1);
+    assert(opened?.[0] === 'other');
+    const execute = (request: StoreRequest) =>
+      ann.say(['execute', opened[1].session, 1, 0, StoreRequest.encode(request)], 'reply');
+    await execute(put(bytes('shop/k'), SECRET));
+    assert.equal(typeof (await execute(range(SECRET))).at(-1)?.[3], 'number');
+  });
+
+  it('a token works at every member, where a role that is given or taken counts at the next request', async () => {
+    const token = await tokenOf(a);
+    for (const at of all) {
+      await asRoot(a, 'user grant ann root');
+      await call(at, token, authService.userList, {});
+      await call(at, token, kvService.range, { key: SECRET });
+      await asRoot(a, 'user revoke ann root');
+      await assert.rejects(call(at, token, authService.userList, {}), DENIED);
+      await assert.rejects(call(at, token, kvService.range, { key: SECRET }), DENIED);
+    }
+    await asRoot(a, 'user passwd ann');
+    for (const at of all) await assert.rejects(call(at, token, kvService.range, { key: bytes('open') }), { code: 16 });
+  });
+
+  it('a watch is judged by all of its range, and ends with its permission', async () => {
+    await using store = connect(a.address, ANN);
+    await assert.rejects(store.watch({ from: 'open' })[Symbol.asyncIterator]().next(), { code: 'permissionDenied' });
+    const changes = store.watch('open', { revision: 1 })[Symbol.asyncIterator]();
+    await asRoot(a, 'put open 1');
+    assert.equal((await changes.next()).value?.keyText, 'open');
+    assert.equal(await asRoot(a, 'role get shop'), 'read open\nreadwrite shop/ --prefix\n');
+    await asRoot(a, 'role revoke shop open');
+    await assert.rejects(changes.next(), { code: 'permissionDenied' });
+  });
+
+  it('a write whose answer was lost has an unknown outcome when its user can log in no more', async (t) => {
+    await asRoot(a, 'user add bob', 'user grant bob shop');
+    await using store = connect(a.address, { user: 'bob', password, timeoutMs: 60_000 });
+    const { revision } = await store.put('shop/bob', '1');
+    const { send } = Channel.prototype;
+    t.mock.method(Channel.prototype, 'send', function (this: Channel<ToClient>, message: ToClient) {
+      if (message[0] !== 'reply') send.call(this, message);
+    });
+    const unknown = assert.rejects(store.put('shop/bob', '2'), { code: 'unknownOutcome' });
+    while (a.member.status().revision <= revision) await setTimeout(10);
+    await asRoot(a, 'user delete bob');
+    await unknown;
+    await assert.rejects(store.put('shop/bob', '3'), { code: 'wrongPassword' });
+  });
+
+  it('a user can still ask a member for its status when there is no quorum', async () => {
+    await Promise.all(all.splice(1).map((one) => one[Symbol.asyncDispose]()));
+    while (await a.member.catchUp(100)) await setTimeout(50);
+    await using store = connect(a.address, ANN);
+    assert.equal((await store.status()).name, 'a');
+  });
+});
+
+/** The server's tokens last a second. Each write makes one revision, so none is executed twice. */
+async function goOnThroughAllChanges(at: { address: string }): Promise<void> {
+  await using store = connect(at.address, ANN);
+  let { revision } = await store.put('shop/k', 'v');
+  const changes = store.watch('shop/k', { revision: revision + 1 })[Symbol.asyncIterator]();
+  const expire = async (): Promise<void> => {
+    const token = await tokenOf(at);
+    do
+      await setTimeout(2_100); // etcd's last as long as they are used
+    while (await call(at, token, kvService.range, { key: bytes('shop/k') }).catch(({ code }) => code !== 16));
+  };
+  for (const lines of [SET_UP, null, ['user passwd ann'], ['auth disable'], ['auth enable']]) {
+    await (lines === null ? expire() : asRoot(at, ...lines));
+    for await (const _ of store.watch('shop/k', { revision })) break;
+    await Promise.all([store.put('shop/a', 'v'), store.put('shop/b', 'v'), store.get('shop/a')]);
+    revision += 3;
+    await store.put('shop/k', 'v');
+    assert.equal((await changes.next()).value?.revision, revision);
+  }
+  await assert.rejects(store.get('secret'), { code: 'permissionDenied' });
+}
+
+describe('a client renews its tokens by itself', { concurrency: true }, () => {
+  it('at a member, whose files and recording hold no password and no token', async () => {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-auth-'));
+    const recording = { directory: join(directory.path, 'recording'), bytesMax: 2 ** 26 };
+    const served = await serveMember({ directory: join(directory.path, 'data'), recording, tokenTtlMs: 1_000 });
+    const token = await goOnThroughAllChanges(served)
+      .then(() => tokenOf(served))
+      .finally(served[Symbol.asyncDispose]);
+    const files = (await readdir(directory.path, { recursive: true, withFileTypes: true })).filter((one) =>
+      one.isFile(),
+    );
+    const held = await Promise.all(files.map(({ parentPath, name }) => readFile(join(parentPath, name))));
+    const isHeld = (text: string) => held.some((content) => content.includes(text));
+    assert.deepEqual(['scrypt', password, token].map(isHeld), [true, false, false]);
+  });
+
+  it('at a real etcd', { skip: isEtcdMissing }, async (t) => {
+    const etcd = await Etcd.start(undefined, '--auth-token-ttl=1', '--bcrypt-cost=4');
+    t.after(() => etcd.stop());
+    await goOnThroughAllChanges(etcd);
+  });
+});
+
+const SCRIPT = `auth enable; user add root:r; user grant-role root root; user add ann:a; user add ann --no-password
+  role add r; role add r; user grant-role ann x; user grant-role x r; user revoke-role ann r; user grant-role ann r
+  role grant-permission r read b --prefix; role grant-permission r read a; role grant-permission r write a
+  role revoke-permission r b; role add root; auth enable; auth enable; get a; get a --user=ann:x; put a 1 ANN; get a ANN
+  get b --prefix ANN; user get ann ANN; user get root ANN; role get r ANN; role get root ANN; user list ANN; user list ROOT
+  user delete root ROOT; user revoke-role root root ROOT; role delete root ROOT; role delete r ROOT; user get ann ROOT
+  role list ROOT; auth disable ROOT; get a`;
+
+it('etcdctl prints the same of users and roles as with a real etcd', { skip: isEtcdMissing }, async (t) => {
+  const etcd = await Etcd.start(undefined, '--bcrypt-cost=4');
+  t.after(() => etcd.stop());
+  await using ours = await serveMember();
+  for (const line of SCRIPT.split(/[;\n] */)) {
+    const words = line.replace('ANN', '--user=ann:a').replace('ROOT', '--user=root:r').split(' ');
+    const etcdctl = ({ address }: { address: string }) =>
+      new Promise((resolve) => {
+        execFile('etcdctl', ['--endpoints', address, ...words], (_, out, errors) =>
+          resolve(`${line}: ${out}${errors.replace(/^\{.*\n/gm, '')}`),
+        );
+      });
+    assert.equal(await etcdctl(ours), await etcdctl(etcd));
+  }
+});
