@@ -6,7 +6,7 @@ const LINES_PER_MINUTE = 10;
 const MINUTE_MS = 60_000;
 
 /** These changes of a member's state are never left out: the last such line has to say how things are. */
-const CHANGES = new Set(['leading', 'following', 'leaderless', 'members', 'lagging', 'caughtUp']);
+const CHANGES = new Set(['leading', 'following', 'leaderless', 'members', 'lagging', 'caughtUp', 'alarm', 'auth']);
 
 /** At a terminal the command's own output, and its end, say these. */
 const SEEN_ANYWAY = new Set(['serving', 'stopping', 'stopped', 'failed']);

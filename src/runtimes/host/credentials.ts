@@ -13,6 +13,7 @@ import {
   type TlsOptions,
   type Trust,
 } from './certificates.ts';
+import type { Log } from './log.ts';
 
 const LOOK_MS = 1_000;
 
@@ -32,9 +33,9 @@ interface Loaded {
  * key holds back no revocation.
  */
 export class Credentials {
-  onLog: (line: string) => void = () => {};
+  onLog: Log = () => {};
   /** Is told once of files that have changed, and can't be used. */
-  onUnusable: (line: string) => void = (line) => this.onLog(line);
+  onUnusable: (line: string) => void = (line) => this.onLog(line, { level: 'error', event: 'certificateUnusable' });
   readonly #options: TlsOptions;
   #identity: Identity | null = null;
   #trust: Trust | null = null;
@@ -94,7 +95,10 @@ export class Credentials {
     if (this.#memberHosts !== null) checkMember(identity, this.#trust, this.#memberHosts, this.#options);
     this.#loaded = parsing(this.#options, 'cert', () => load(identity, this.#trust));
     this.#identity = identity;
-    this.onLog(`has a new certificate, valid until ${new X509Certificate(identity.cert).validTo}`);
+    this.onLog(`has a new certificate, valid until ${new X509Certificate(identity.cert).validTo}`, {
+      level: 'info',
+      event: 'certificateRenewed',
+    });
   }
 
   #loadTrust(): void {
@@ -103,7 +107,7 @@ export class Credentials {
     const authorities = authoritiesOf(trust, this.#options);
     this.#loaded = parsing(this.#options, 'crl', () => load(this.#identity, trust));
     this.#trust = trust;
-    this.onLog('has new authorities or revocation lists');
+    this.onLog('has new authorities or revocation lists', { level: 'info', event: 'trustRenewed' });
     const lists = trust.crl.map((block) => Buffer.from(block.replaceAll(/-----.*-----/g, ''), 'base64'));
     for (const socket of this.#sockets)
       if (socket.authorized && isInDoubt(socket, authorities, lists)) socket.destroy();

@@ -101,7 +101,11 @@ export class TlsAcceptor {
     socket.destroy();
     if (why === null) return;
     countRefusal(this.#door, 'handshake');
-    this.#tls.credentials.onLog(`refused a connection at the port for ${this.#door}: ${why}`);
+    this.#tls.credentials.onLog(`refused a connection at the port for ${this.#door}: ${why}`, {
+      level: 'warn',
+      event: 'refused',
+      reason: why,
+    });
   }
 }
 

@@ -280,6 +280,7 @@ class RunningMember implements Member {
     this.#calls = calls;
     this.monitor = new Monitor({
       host,
+      onLog: options.onLog,
       room: () => this.#room,
       replica: () => this.#replica(),
       machine: () => this.#machine(),

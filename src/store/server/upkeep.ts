@@ -3,6 +3,7 @@ import { setImmediate, setTimeout } from 'node:timers/promises';
 import type { View } from '../../kernel/index.ts';
 import type { Replica } from '../../protocols/index.ts';
 import type { Host } from '../../runtimes/host/index.ts';
+import type { Log } from '../../runtimes/host/log.ts';
 import type { StoreMachine } from '../machine/machine.ts';
 import { REPLICA } from '../machine/node.ts';
 import { type Page, revisionIn, statePages } from '../machine/portable-state.ts';
@@ -16,7 +17,7 @@ export interface UpkeepOptions {
   /** This member raises NOSPACE when it is asked to write while keys, values and their history take more. */
   readonly quotaBytes?: number | undefined;
   /** Is given what the member has to say: a line each. */
-  readonly onLog?: (line: string) => void;
+  readonly onLog?: Log;
 }
 
 interface Parts {
@@ -96,6 +97,7 @@ export class Upkeep {
     this.#options.onLog?.(
       `raises NOSPACE: the data take ${machine.versions.bytes} bytes, and the quota is ${this.#options.quotaBytes}. ` +
         "Writes are refused: delete and compact, or raise the quota; then 'coterie alarm disarm'",
+      { level: 'error', event: 'overQuota', bytes: machine.versions.bytes },
     );
   }
 

@@ -3,6 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { execute } from '../../../../test/e2e/command.ts';
+import { isEtcdMissing } from '../../../../test/e2e/etcd.ts';
 import { freePorts } from '../../../../test/e2e/ports.ts';
 import { until } from '../../../../test/e2e/until.ts';
 import { BackedStore } from '../../client/backed-store.ts';
@@ -100,4 +102,26 @@ test('a name is text on the page, whatever it holds', async () => {
   const page = await (await fetch(`http://${served.address}`)).text();
   assert.match(page, /&lt;img>/);
   assert.doesNotMatch(page, /<img/);
+});
+
+test('once authentication is on the log says so, the page is for users, and probes are for all', {
+  skip: isEtcdMissing,
+}, async () => {
+  const events: unknown[] = [];
+  await using served = await serveMember({ onLog: (_, fields) => events.push(fields?.event) });
+  const flags = ['--endpoints', served.address, '--dial-timeout=60s', '--command-timeout=60s'];
+  for (const typed of ['user add root:right', 'auth enable'])
+    await execute('etcdctl', [...flags, ...typed.split(' ')], { env: { ETCDCTL_API: '3' } });
+  const get = async (path: string, user?: string) =>
+    (await fetch(`http://${served.address}${path}`, { headers: user ? { authorization: `Basic ${btoa(user)}` } : {} }))
+      .status;
+  assert.deepEqual(
+    [await get('/'), await get('/', 'root:wrong'), await get('/', 'root:right'), await get('/readyz')],
+    [401, 401, 200, 200],
+  );
+  await shows(`${served.address}/metrics`, /refused_total{door="http",reason="unauthenticated"} 2\n/);
+  await until(
+    () => events.find((event) => event === 'auth'),
+    () => 'a line in the log',
+  );
 });

@@ -3,6 +3,7 @@ import type { Replica, ReplicaOutput } from '../../../protocols/index.ts';
 import { FORMAT_BEFORE } from '../../../runtimes/host/format.ts';
 import { Histogram } from '../../../runtimes/host/histogram.ts';
 import type { Host } from '../../../runtimes/host/index.ts';
+import type { Log } from '../../../runtimes/host/log.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
 import type { DiskRoom } from '../disk-room.ts';
 import { isCount } from '../native-messages.ts';
@@ -60,6 +61,7 @@ interface Heard {
 
 interface Monitored {
   readonly host: Host;
+  readonly onLog: Log | undefined;
   readonly room: () => DiskRoom | null;
   readonly replica: () => Replica;
   readonly machine: () => StoreMachine;
@@ -81,6 +83,7 @@ export class Monitor {
   #loss: Loss | null = null;
   #load = { atMs: performance.now(), calls: 0, perSecond: 0 };
   #own: Report | null = null;
+  #logged = { raised: false, enabled: false };
 
   constructor(of: Monitored) {
     this.of = of;
@@ -118,6 +121,7 @@ export class Monitor {
   }
 
   #onSecond(): void {
+    this.#logSwitches();
     if (this.#own !== null) this.samples = [...this.samples, this.#sample(this.#own)].slice(-SAMPLES_MAX);
     const [atMs, calls] = [performance.now(), this.calls.total('started')];
     this.#load = {
@@ -130,6 +134,25 @@ export class Monitor {
     const others = [...voters, ...learners].filter((node) => node !== this.of.host.node);
     for (const node of this.heard.keys()) if (!others.includes(node)) this.heard.delete(node);
     for (const node of others) this.#ping(node);
+  }
+
+  /** The machine says nothing when these change, by a command or a snapshot, so they are looked at. */
+  #logSwitches(): void {
+    const { onLog, machine } = this.of;
+    const [raised, enabled] = [machine().alarms.length > 0, machine().auth.state.isEnabled];
+    if (raised !== this.#logged.raised)
+      onLog?.(`the alarm NOSPACE ${raised ? 'stands' : 'is disarmed'}`, {
+        level: raised ? 'error' : 'info',
+        event: 'alarm',
+        raised,
+      });
+    if (enabled !== this.#logged.enabled)
+      onLog?.(`authentication is ${enabled ? 'on' : 'off'}`, {
+        level: enabled ? 'info' : 'warn',
+        event: 'auth',
+        enabled,
+      });
+    this.#logged = { raised, enabled };
   }
 
   #sample(own: Report): Sample {

@@ -95,7 +95,7 @@ function verdictOn(
   if (isFull)
     return {
       headline: 'The store is full',
-      advice: 'Writes are refused. Delete keys and compact, or give it more room.',
+      advice: 'Writes are refused. Delete keys and compact, or give it more room; then see <code>coterie alarm</code>.',
     };
   if (down.length === 0) return { headline: `${leader} leads`, advice: null };
   const [does, it] = down.length === 1 ? ['does', 'it'] : ['do', 'them'];

@@ -1,8 +1,15 @@
+import { countRefusal } from '../../../runtimes/host/refusals.ts';
 import type { Member } from '../api.ts';
+import { maySee } from '../guard.ts';
 import type { Site } from '../http.ts';
 import { probe } from './probes.ts';
 
 const PROMETHEUS_TEXT = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' };
+const WHO_ASKS = {
+  status: 401,
+  body: "this page is for the store's users: give a name and a password, or a certificate\n",
+  headers: { 'www-authenticate': 'Basic realm="Coterie", charset="UTF-8"' },
+};
 
 /** Anybody who reaches the port may read probes and metrics, as at etcd: they hold no names, addresses or keys. */
 export function publicSite(member: Member | null): Site {
@@ -18,6 +25,10 @@ export function clientSite(member: Member): Site {
   const others = publicSite(member);
   return async (request) => {
     if (request.url.pathname !== '/' || member.monitor === null) return others(request);
+    if (!(await maySee(member, request))) {
+      countRefusal('http', 'unauthenticated');
+      return WHO_ASKS;
+    }
     const { pageOf } = await import('./page.ts');
     return pageOf(member.status(), member.monitor);
   };
