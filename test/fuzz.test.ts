@@ -12,6 +12,13 @@ test('whatever comes to a port ends no more than its own connection', async () =
     /grpc: cannot read the headers/,
     /grpc: status 3/,
     /grpc: status 0/,
+    /native: closed/,
+    /native: reply, txn/,
+    /native: tell, status 0/,
+    /members: turned away/,
+    /members: answered, rejected/,
+    /request-reply: malformed/,
+    /request-reply: done/,
   ])
     assert.match(seen, layer);
 });

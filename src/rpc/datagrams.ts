@@ -1,6 +1,8 @@
 import { createHmac, createSecretKey, randomInt, timingSafeEqual } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { CodecError, decode, encode } from '../kernel/index.ts';
+import { countRefusal } from '../runtimes/host/refusals.ts';
+import { isWhole } from './message-codec.ts';
 import { OptionError } from './options.ts';
 
 /** Makes alterations of a datagram evident, by a tag at its end, over all before it. */
@@ -107,9 +109,9 @@ export class Reassembler {
   /** Returns the array of the message that is complete with this datagram; null if none is. */
   take(datagram: Buffer, from: string, nowMs: number): readonly unknown[] | null {
     const { tagBytes } = this.#seal;
-    if (datagram.length < tagBytes || !this.#seal.isIntact(datagram)) return this.#drop('corrupted');
+    if (datagram.length < tagBytes || !this.#seal.isIntact(datagram)) return this.drop('corrupted');
     const message = arrayIn(datagram.subarray(0, -tagBytes));
-    return message?.[0] === PART ? this.#takePart(message, from, nowMs) : (message ?? this.#drop('malformed'));
+    return message?.[0] === PART ? this.#takePart(message, from, nowMs) : (message ?? this.drop('malformed'));
   }
 
   #takePart(
@@ -117,23 +119,24 @@ export class Reassembler {
     from: string,
     nowMs: number,
   ): readonly unknown[] | null {
-    const isPart = part instanceof Uint8Array && Number(index) < Number(count) && Number(count) <= PARTS_MAX;
-    if (!isPart) return this.#drop('malformed');
+    const isPlaced = isWhole(number) && isWhole(index) && isWhole(count) && index < count && count <= PARTS_MAX;
+    if (!isPlaced || !(part instanceof Uint8Array) || part.length > PART_BYTES_MAX) return this.drop('malformed');
     this.#makeRoom(nowMs);
     const key = `${number} ${from}`;
     const message = this.#incomplete.get(key) ?? { parts: new Map<number, Uint8Array>(), sinceMs: nowMs };
     this.#incomplete.set(key, message);
-    if (message.parts.has(Number(index))) return null; // a duplicate
-    message.parts.set(Number(index), part);
+    if (message.parts.has(index)) return null; // a duplicate
+    message.parts.set(index, new Uint8Array(part)); // a view would keep all of the datagram
     this.#parts += 1;
-    if (message.parts.size < Number(count)) return null;
+    if (message.parts.size < count) return null;
     this.#forget(key, message);
     const parts = [...message.parts].sort(([a], [b]) => a - b);
-    return arrayIn(Buffer.concat(parts.map(([, each]) => each))) ?? this.#drop('malformed');
+    return arrayIn(Buffer.concat(parts.map(([, each]) => each))) ?? this.drop('malformed');
   }
 
-  #drop(why: keyof Reassembler['counters']): null {
+  drop(why: keyof Reassembler['counters']): null {
     this.counters[why] += 1;
+    countRefusal('requestReply', why === 'incomplete' ? 'tooSlow' : 'malformed');
     return null;
   }
 
@@ -141,7 +144,7 @@ export class Reassembler {
     for (const [key, message] of this.#incomplete) {
       if (this.#parts < INCOMPLETE_PARTS_MAX && nowMs - message.sinceMs <= INCOMPLETE_MS_MAX) return;
       this.#forget(key, message);
-      this.#drop('incomplete');
+      this.drop('incomplete');
     }
   }
 

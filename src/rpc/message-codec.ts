@@ -119,7 +119,7 @@ function isName(value: unknown): value is string {
   return typeof value === 'string' && Buffer.byteLength(value) <= NAME_BYTES_MAX;
 }
 
-function isWhole(value: unknown): value is number {
+export function isWhole(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 

@@ -1,6 +1,7 @@
 import { type Address, type AnyProcess, address, type Message, nodeOf } from '../kernel/index.ts';
 import type { requestReply as protocol } from '../protocols/index.ts';
 import { type Endpoint, Host, openUdpLink } from '../runtimes/host/index.ts';
+import { AddressValidation } from './address-validation.ts';
 import { cut, MESSAGE_BYTES_MAX, Reassembler, sealBy } from './datagrams.ts';
 import { encodeMessage, messageIn } from './message-codec.ts';
 
@@ -45,14 +46,15 @@ export async function openNode(options: NodeOptions): Promise<RpcNode> {
   const seal = sealBy(key);
   const reassembler = new Reassembler(seal);
   const traffic = { sent: 0, received: 0 };
+  const validation = new AddressValidation(transmit);
   let host: Host | null = null;
   const deliver = (message: Message, from?: Address): void => host?.deliver(name, message, from);
   const link = await openUdpLink(listen, (datagram, from) => {
     traffic.received += 1;
     const values = reassembler.take(datagram, from, performance.now());
-    if (values === null) return;
+    if (values === null || validation.take(values, from)) return;
     const message = messageIn(values);
-    if (message === null) reassembler.counters.malformed += 1;
+    if (message === null) reassembler.drop('malformed');
     else deliver(message, address(`udp:${from}`));
   });
 
@@ -62,9 +64,15 @@ export async function openNode(options: NodeOptions): Promise<RpcNode> {
       const told = `the reply has ${bytes.length} bytes, and at most ${MESSAGE_BYTES_MAX} are sent: ask for less`;
       return send(to, { ...message, result: { type: 'failed', message: told } });
     }
+    const at = nodeOf(to).slice('udp:'.length);
+    if (message.type === 'reply') validation.reply(at, bytes);
+    else transmit(at, bytes);
+  }
+
+  function transmit(at: string, bytes: Uint8Array): void {
     for (const datagram of cut(bytes, seal)) {
       traffic.sent += 1;
-      link.send(nodeOf(to).slice('udp:'.length), datagram);
+      link.send(at, datagram);
     }
   }
 

@@ -1,4 +1,5 @@
 import type { TestContext } from 'node:test';
+import type { requestReply as protocol } from '../protocols/index.ts';
 import type { Endpoint } from '../runtimes/host/index.ts';
 import { RpcClient, type RpcClientOptions } from './client.ts';
 import { RpcServer, type RpcServerOptions } from './server.ts';
@@ -31,4 +32,14 @@ export async function openClient(
   const client = await RpcClient.open({ server: server.endpoint('udp'), ...options });
   t.after(() => client.close());
   return client;
+}
+
+/** Makes a call that a server in its first life takes at any time, without having been asked for a stamp. */
+export function someCall(method: string, changes: Partial<protocol.Request> = {}): protocol.Request {
+  return {
+    ...{ type: 'request', id: { client: 'c', life: 1, sequence: 1 }, server: 1, semantics: 'atLeastOnce', method },
+    ...{ session: 0, acknowledged: 0, body: new Uint8Array(0), metadata: {}, patienceMs: 60_000, spanMs: 0 },
+    stamp: { atMs: Number.MAX_SAFE_INTEGER, heldMs: 0 },
+    ...changes,
+  };
 }

@@ -1,10 +1,18 @@
 import { Random } from '../../src/kernel/index.ts';
 import { fuzzGrpc } from './grpc.ts';
+import { fuzzMembers } from './members.ts';
+import { fuzzNative } from './native.ts';
+import { fuzzRequestReply } from './request-reply.ts';
 
 /** Sends what chance draws to a port of its own, throws if that does harm, and names what came of it. */
 type Fuzzer = (random: Random, saw: (outcome: string) => void) => Promise<void>;
 
-const FUZZERS: Readonly<Record<string, Fuzzer>> = { grpc: fuzzGrpc };
+const FUZZERS: Readonly<Record<string, Fuzzer>> = {
+  grpc: fuzzGrpc,
+  native: fuzzNative,
+  members: fuzzMembers,
+  'request-reply': fuzzRequestReply,
+};
 
 /** Runs one seed of every fuzzer, and adds to the counts of outcomes. */
 export async function fuzz(seed: number, outcomes: Map<string, number> = new Map()): Promise<void> {

@@ -84,7 +84,7 @@ export async function fuzzGrpc(random: Random, saw: (outcome: string) => void): 
 }
 
 /** Whatever it was sent, the server itself keeps the rules, and is surprised by nothing. */
-function outcomesOf({ frames, farewell }: RawCaller): string[] {
+export function outcomesOf({ frames, farewell }: RawCaller): string[] {
   const outcomes = farewell === null ? [] : [farewell.replace(/header \d+/, 'such header')];
   const reader = new HeaderReader();
   const states = new Map<number, 'begun' | 'ended'>();

@@ -29,3 +29,20 @@ export function cut(random: Random, bytes: Buffer): Buffer[] {
   }
   return pieces;
 }
+
+export const COUNTS: readonly number[] = [0, 1, 2, 3, 255, 65_536, 2 ** 31, 2 ** 32, 2 ** 48, Number.MAX_SAFE_INTEGER];
+const TEXTS = ['', '/', 'a/', '__proto__', 'constructor', '\u{1f4a5}', 'x'.repeat(300)];
+/** The last one throws when it is made a number or a text. */
+const ODD = [null, true, -1, 0.5, Number.NaN, Number.POSITIVE_INFINITY, 2n ** 64n, [], new Map(), { toString: 0 }];
+
+/** Changes plain data in one place, mostly deep down: to an extreme of its kind, or to something of another. */
+export function distort(random: Random, value: unknown): unknown {
+  if (random.chance(0.1)) return random.pick(ODD);
+  if (value instanceof Uint8Array) return mutate(random, value);
+  if (typeof value === 'number') return random.pick([...COUNTS, ...ODD]);
+  if (typeof value === 'string') return random.pick([...TEXTS, ...ODD]);
+  const entries = Object.entries(value ?? {});
+  if (entries.length === 0) return random.pick(ODD);
+  const [key, inner] = random.pick(entries);
+  return Object.assign(Array.isArray(value) ? [] : {}, value, { [key]: distort(random, inner) });
+}

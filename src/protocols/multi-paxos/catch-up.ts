@@ -131,7 +131,7 @@ export class CatchUp extends Role {
   private offerSnapshot(to: Address, least: Slot, { learner }: Replica): void {
     const { storage, machine, lowWater } = learner;
     if (this.receiving !== null || learner.adopting) return;
-    if (lowWater < least) return this.setTimer('flush', 0);
+    if (lowWater < least || lowWater === NO_SLOT) return this.setTimer('flush', 0);
     if (this.offer === null || this.offer.slot < lowWater) {
       storage.pin(OFFER);
       // It may be a flush whose end is not noted here yet, so the storage itself has to say what is pinned.

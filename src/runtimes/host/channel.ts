@@ -15,6 +15,10 @@ export interface ChannelOptions {
   readonly frameBytesMax: number;
   /** Is given the messages of a frame, which may be anything. What it throws closes the channel. */
   readonly onMessages: (messages: readonly unknown[]) => void;
+  /** Is asked before each frame. After a no, nothing is read until `readOn`. */
+  readonly mayRead?: () => boolean;
+  /** Is told how much memory the channel holds, for what is arriving and for what has not left. */
+  readonly onHolding?: (bytes: number) => void;
   /** Is called once, with the reason, or with null if either side just closed. */
   readonly onClosed: (reason: Error | null) => void;
 }
@@ -32,12 +36,15 @@ export class Channel<Sent extends readonly unknown[]> {
   #prefaceBytes = 0;
   #queue: Sent[] = [];
   #queuedBytes = 0;
+  /** These frames have come, and wait for `readOn`. */
+  #unread: { readonly first: Buffer; readonly rest: Iterator<Buffer, void> } | null = null;
   #isClosed = false;
 
   constructor(socket: Socket, options: ChannelOptions) {
     this.#socket = socket;
     this.#options = options;
-    socket.on('data', (chunk: Buffer) => this.#receive(chunk));
+    socket.on('data', (chunk: Buffer) => this.#receive(this.#payloadsOf(chunk)));
+    socket.on('drain', () => this.#tellHolding());
     socket.on('error', (error) => this.close(error));
     socket.on('close', () => this.close(null));
     socket.setNoDelay(true).resume().write(PREFACE);
@@ -60,32 +67,62 @@ export class Channel<Sent extends readonly unknown[]> {
     const messages = this.#queue;
     this.#queue = [];
     this.#queuedBytes = 0;
-    if (messages.length === 0 || this.#isClosed) return;
+    if (messages.length > 0) this.#write(messages);
+  }
+
+  /** Sends an empty frame, as a sign of life. */
+  ping(): void {
+    this.#write([]);
+  }
+
+  readOn(): void {
+    this.#tellHolding();
+    if (this.#unread === null) return;
+    const { first, rest } = this.#unread;
+    this.#unread = null;
+    this.#receive(rest, first);
+    if (this.#unread === null) this.#socket.resume();
+  }
+
+  #write(messages: readonly Sent[]): void {
+    if (this.#isClosed) return;
     this.#socket.cork();
     for (const part of sealFrame(encodeParts(messages, FRAME_HEAD_BYTES)).parts) this.#socket.write(part);
     this.#socket.uncork();
+    this.#tellHolding();
   }
 
   close(reason: Error | null): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#socket.destroy();
+    this.#tellHolding();
     this.#options.onClosed(reason);
   }
 
-  #receive(chunk: Buffer): void {
+  #receive(rest: Iterator<Buffer, void>, first?: Buffer): void {
     try {
-      for (const payload of this.#reader.read(this.#behindPreface(chunk), () => this.#options.frameBytesMax)) {
-        if (this.#isClosed) return;
-        const messages = decode(payload);
-        if (!Array.isArray(messages) || messages.length > FRAME_MESSAGES_MAX) {
-          throw new Error(`a frame is no list of at most ${FRAME_MESSAGES_MAX} messages`);
-        }
-        this.#options.onMessages(messages);
+      let payload = first ?? rest.next().value;
+      for (; payload && !this.#isClosed && this.#options.mayRead?.() !== false; payload = rest.next().value) {
+        this.#options.onMessages(messagesIn(payload));
+      }
+      if (payload) {
+        this.#unread = { first: payload, rest };
+        this.#socket.pause();
       }
     } catch (error) {
       this.close(error instanceof Error ? error : new Error(String(error)));
     }
+    this.#tellHolding();
+  }
+
+  #tellHolding(): void {
+    const arriving = this.#reader.heldBytes + (this.#unread?.first.length ?? 0);
+    this.#options.onHolding?.(this.#isClosed ? 0 : arriving + this.backlogBytes);
+  }
+
+  *#payloadsOf(chunk: Buffer): Iterator<Buffer, void> {
+    yield* this.#reader.read(this.#behindPreface(chunk), () => this.#options.frameBytesMax);
   }
 
   #behindPreface(chunk: Buffer): Buffer {
@@ -96,4 +133,10 @@ export class Channel<Sent extends readonly unknown[]> {
     this.#prefaceBytes += expected.length;
     return chunk.subarray(expected.length);
   }
+}
+
+function messagesIn(payload: Buffer): readonly unknown[] {
+  const messages = decode(payload);
+  if (Array.isArray(messages) && messages.length <= FRAME_MESSAGES_MAX) return messages;
+  throw new Error(`a frame is no list of at most ${FRAME_MESSAGES_MAX} messages`);
 }

@@ -174,7 +174,8 @@ export class Connection {
       return this.#giveAway(chunk, this.#options.onClient);
     }
     this.#hasReceived = true;
-    this.#lastReceived = performance.now();
+    // A greeting gains no time by coming a byte at a time.
+    if (this.#peer !== null) this.#lastReceived = performance.now();
     const bytesMax = (): number => (this.#peer === null ? GREETING_BYTES_MAX : this.#options.frameBytesMax);
     try {
       for (const payload of this.#reader.read(chunk, bytesMax)) {
@@ -211,6 +212,7 @@ export class Connection {
     this.#isDoubted = canCallBack && !knowsALife(greeting, this.#options);
     if (this.#isDoubted) return this.#options.onDoubted(greeting);
     this.#peer = greeting.from;
+    this.#lastReceived = performance.now();
     this.format = greeting.format ?? FORMAT_BEFORE;
     knownPeers?.met(greeting.from, greeting.lineage);
     if (dialled === null) this.#greet(greeting.from);

@@ -48,6 +48,11 @@ export class FrameReader {
   #payload: Buffer | null = null;
   #payloadBytes = 0;
 
+  /** The frame that is arriving takes so much memory. */
+  get heldBytes(): number {
+    return this.#payload?.length ?? 0;
+  }
+
   /**
    * The payloads that are complete with this chunk; each has memory of its own, so that what keeps a part of a message
    * keeps no more.

@@ -273,6 +273,11 @@ export class Host {
     return this.#transport.trafficWith(node);
   }
 
+  /** So many events wait to be handled. */
+  get queuedEvents(): number {
+    return this.#queue.length;
+  }
+
   /** A process's state, to be read and never to be changed. */
   inspect(process: string): AnyProcess {
     return this.#resident(process).process;

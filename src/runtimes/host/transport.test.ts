@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect, createServer, type Socket } from 'node:net';
+import { connect, createServer, Socket } from 'node:net';
 import { test } from 'node:test';
 import { address, type NodeId } from '../../kernel/address.ts';
 import type { Message } from '../../kernel/process.ts';
+import { Connection, type ConnectionOptions } from './connection.ts';
 import type { Endpoint } from './endpoint.ts';
+import { frameOf } from './frame.ts';
 import { Transport, type TransportOptions } from './transport.ts';
 
 const LOCAL: Endpoint = { host: '127.0.0.1', port: 0 };
@@ -47,6 +49,21 @@ test('without a connection messages are dropped and counted', async (t) => {
   const a = node(t, 'a');
   a.send('b', 'p', { number: 1 });
   assert.equal(a.transport.metrics.droppedUnconnected, 1);
+});
+
+test('a greeting that comes a byte at a time has no longer than any other', (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
+  const socket = new Socket();
+  const options: Partial<ConnectionOptions> = { dialled: null, onClosed: () => undefined };
+  const connection = new Connection(socket, options as ConnectionOptions);
+  for (const byte of frameOf(new Uint8Array(100)).subarray(0, 11)) {
+    assert(!socket.destroyed);
+    nowMs += 1_000;
+    socket.emit('data', Buffer.of(byte));
+    connection.check();
+  }
+  assert(socket.destroyed);
 });
 
 test('a lost connection is dialled again', async (t) => {

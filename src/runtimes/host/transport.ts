@@ -1,6 +1,7 @@
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { type Address, type NodeId, nodeOf, processOf } from '../../kernel/address.ts';
 import type { Message } from '../../kernel/process.ts';
+import { limitConnections } from './admission.ts';
 import { Connection, type Refusal } from './connection.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
 import { FORMAT } from './format.ts';
@@ -11,6 +12,7 @@ import { type Lineage, NO_LINEAGE } from './lineage.ts';
 import { ListenError } from './listen-error.ts';
 import type { Log } from './log.ts';
 import { type AddressedMessage, decodeMessageFrame, encodeMessageFrame } from './message-frame.ts';
+import { countRefusal } from './refusals.ts';
 import { dial, type ServerTls, TlsAcceptor } from './tls.ts';
 
 /** Whoever opens a host says this of its peers, too. */
@@ -163,6 +165,7 @@ export class Transport {
       const server = createServer({ noDelay: true }, (socket) => (acceptor ? acceptor.accept(socket) : take(socket)));
       this.#acceptor = acceptor;
       this.#server = server;
+      limitConnections(server, 'members');
       const fail = (error: Error): void =>
         reject(new ListenError(`for peers on ${formatEndpoint({ host, port })}`, error));
       server.once('error', fail);
@@ -380,6 +383,7 @@ export class Transport {
       // bytes that hold nothing
     }
     this.metrics.malformedMessages += 1;
+    countRefusal('members', 'malformed');
     this.#logCounted(`a malformed message from node "${node}"`, this.metrics.malformedMessages);
     return null;
   }
@@ -389,6 +393,7 @@ export class Transport {
     if (reason instanceof CorruptFrameError) this.metrics.corruptFrames += 1;
     if (this.#accepted.delete(connection)) {
       this.metrics.refusals += 1;
+      if (reason !== null) countRefusal('members', 'handshake');
       if (reason instanceof CorruptFrameError)
         this.#logCounted(`a connection: ${reason.message}`, this.metrics.corruptFrames);
       else if (reason !== null) this.#logRefusal(`a connection: ${reason.message}`);

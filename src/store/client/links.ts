@@ -172,6 +172,7 @@ export class Links {
   #look(link: Link): void {
     if (link.silentLooks >= SILENT_LOOKS_MAX) return link.channel?.close(null);
     link.silentLooks += 1;
+    if (link.member !== null) link.channel?.ping();
     link.stopWaiting = this.#clock.after(VIEW_MS, () => this.#look(link));
   }
 

@@ -92,7 +92,9 @@ export class Past {
     while (from < this.writes) {
       const to = Math.min(this.writes, from + SLICE_ROWS);
       const rows = this.versions.storage.entries(rowKey(this.revision + 1, from), rowKey(this.revision + 1, to));
+      let isEmpty = true;
       for (const [at, row] of rows) {
+        isEmpty = false;
         const { key, value: _, ...version } = KeyValue.decode(row);
         written.set(toByteString(key), {
           ...version,
@@ -101,6 +103,7 @@ export class Past {
           replacedAt: 0,
         });
       }
+      if (isEmpty) break; // a caller has made the number of writes up
       from = to;
       if (from < this.writes) yield* this.pause();
     }

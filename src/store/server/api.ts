@@ -110,6 +110,8 @@ export interface Guest {
   send(message: PaxosMessage): void;
   /** Tells whether the replica would hold up everything else, were it sent this as a read. */
   isLongToRead(request: StoreRequest): boolean;
+  /** Counts the events that the member has yet to handle, those of others too. */
+  queuedEvents(): number;
   leave(): void;
 }
 

@@ -1,9 +1,11 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
+import { limitConnections } from '../../runtimes/host/admission.ts';
 import { PREFACE } from '../../runtimes/host/channel.ts';
 import { type Endpoint, formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import { ListenError } from '../../runtimes/host/listen-error.ts';
+import { countRefusal } from '../../runtimes/host/refusals.ts';
 import { type ServerTls, TlsAcceptor } from '../../runtimes/host/tls.ts';
 import { authService } from '../api/auth_pb.ts';
 import { clusterService, MemberListResponse } from '../api/cluster_pb.ts';
@@ -137,7 +139,10 @@ function doorOf(
 }
 
 function peek(socket: Socket, then: (first: Buffer) => void): void {
-  const silent = setTimeout(() => socket.destroy(), FIRST_BYTES_MS_MAX).unref();
+  const silent = setTimeout(() => {
+    countRefusal('clients', 'tooSlow');
+    socket.destroy();
+  }, FIRST_BYTES_MS_MAX).unref();
   socket.on('error', () => socket.destroy());
   socket.once('close', () => clearTimeout(silent));
   socket.once('data', (first: Buffer) => {
@@ -184,6 +189,7 @@ async function listen(door: EtcdDoor, { host, port }: Endpoint, tls?: ServerTls)
   const listener = createServer({ noDelay: true }, (socket) =>
     acceptor ? acceptor.accept(socket) : door.take(socket),
   );
+  limitConnections(listener, 'clients');
   try {
     await once(listener.listen({ host, port, exclusive: true }), 'listening');
   } catch (error) {

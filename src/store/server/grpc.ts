@@ -1,13 +1,14 @@
 import type { Duplex } from 'node:stream';
 import { gunzipSync, inflateSync } from 'node:zlib';
-import { countRefusal } from '../../runtimes/host/refusals.ts';
+import { countRefusal, type RefusalReason } from '../../runtimes/host/refusals.ts';
 import { WRAP_BYTES } from '../api/codec.ts';
 import { status } from '../api/status-codes.ts';
 import { STRANGER } from '../machine/principal.ts';
+import { type Account, Accounts } from './accounts.ts';
 import { type Guard, type Origin, originOf } from './guard.ts';
 import type { HttpServer } from './http.ts';
-import { type Account, Accounts } from './http2/accounts.ts';
 import { Connection } from './http2/connection.ts';
+import { excess } from './http2/frames.ts';
 import { encodeHeaders, type Headers } from './http2/headers.ts';
 import type { Listener, Stream } from './http2/stream.ts';
 import type { CallCounts, MethodCounts } from './monitoring/call-counts.ts';
@@ -53,8 +54,6 @@ const NO_ROOM = new Failure(
 type Method = (call: Call) => void;
 
 export interface GrpcLimits {
-  /** More are closed at once, so that the log and the other members still get a file descriptor. */
-  readonly connectionsMax?: number;
   /** All calls together hold so much memory: headers, requests, and answers that are not taken yet. */
   readonly heldBytesMax?: number;
 }
@@ -68,14 +67,14 @@ export class GrpcServer {
   http: HttpServer | null = null;
   counts: CallCounts | null = null;
   readonly #methods = new Map<string, Method>();
-  readonly #accounts: Accounts;
   readonly #guard: Guard | null;
-  readonly #connectionsMax: number;
+  readonly #accounts: Accounts<Connection>;
 
-  constructor({ connectionsMax = 16_384, heldBytesMax = 1024 ** 3 }: GrpcLimits = {}, guard: Guard | null = null) {
+  constructor({ heldBytesMax = 1024 ** 3 }: GrpcLimits = {}, guard: Guard | null = null) {
     this.#guard = guard;
-    this.#connectionsMax = connectionsMax;
-    this.#accounts = new Accounts(heldBytesMax);
+    this.#accounts = new Accounts(heldBytesMax, (connection) =>
+      connection.cutOff(excess('the requests and answers of this connection hold too much memory', 'tooMuchMemory')),
+    );
   }
 
   /** Does nothing for a path that is served already. */
@@ -85,10 +84,6 @@ export class GrpcServer {
 
   serve(socket: Duplex): void {
     const { all } = this.#accounts;
-    if (all.size >= this.#connectionsMax) {
-      countRefusal('grpc', 'tooManyConnections');
-      return void socket.destroy();
-    }
     const origin = originOf(socket);
     const connection = new Connection(socket, (stream, headers) => {
       if (this.http === null || headers.get('content-type')?.startsWith('application/grpc'))
@@ -104,7 +99,7 @@ export class GrpcServer {
     for (const { connection } of this.#accounts.all) connection.end();
   }
 
-  #accept(stream: Stream, headers: Headers, account: Account, origin: Origin): void {
+  #accept(stream: Stream, headers: Headers, account: Account<Connection>, origin: Origin): void {
     const call = new Call(stream, headers, account, origin);
     if (call.isClosed) return; // it was one too many
     const path = headers.get(':path') ?? '';
@@ -136,7 +131,7 @@ export class Call implements Listener {
   onOver: () => void = () => undefined;
   readonly #stream: Stream;
   readonly #timer: NodeJS.Timeout | null = null;
-  readonly #account: Account;
+  readonly #account: Account<Connection>;
   /** The account has so much for this call, and so much of it for a large message that is arriving. */
   #held = 0;
   #reserved = 0;
@@ -144,6 +139,7 @@ export class Call implements Listener {
   #keptBytes = 0;
   #uncountedBytes = 0;
   #postponedBytes = 0;
+  #methodBytes = 0;
   #hasAnswered = false;
   /** So much of the head of the next message is here: whether it is compressed, and its length. */
   #headBytes = 0;
@@ -157,7 +153,7 @@ export class Call implements Listener {
   /** A call that is never ended was given up by its caller. */
   #status: status = status.CANCELLED;
 
-  constructor(stream: Stream, headers: Headers, account: Account, origin: Origin) {
+  constructor(stream: Stream, headers: Headers, account: Account<Connection>, origin: Origin) {
     this.#stream = stream;
     this.origin = origin;
     this.#account = account;
@@ -228,6 +224,16 @@ export class Call implements Listener {
     this.#count();
   }
 
+  /** Counts memory that the method keeps for this call, or gives up. The connection may be cut off by that. */
+  hold(bytes: number): void {
+    this.#methodBytes += bytes;
+    this.#count();
+  }
+
+  get connection(): Connection {
+    return this.#account.connection;
+  }
+
   /** Ends the call, well or with a failure; whatever comes after that is left out. */
   end(failure?: Failure): void {
     if (this.#stream.isOpen) this.#status = failure?.code ?? status.OK;
@@ -271,8 +277,8 @@ export class Call implements Listener {
         this.#missing = this.#length;
         at += 1;
       }
-      if (this.#length > MESSAGE_BYTES_MAX) return this.end(tooLarge(this.#length));
-      if (this.#length > SHORT_BYTES_MAX && !this.#reserve(this.#length)) return this.end(NO_ROOM);
+      if (this.#length > MESSAGE_BYTES_MAX) return this.#refuse(tooLarge(this.#length), 'tooLarge');
+      if (this.#length > SHORT_BYTES_MAX && !this.#reserve(this.#length)) return this.#refuse(NO_ROOM, 'tooMuchMemory');
       const message = this.#message ?? this.#allocate(this.#length);
       const copied = bytes.copy(message, this.#length - this.#missing, at);
       this.#missing -= copied;
@@ -284,11 +290,16 @@ export class Call implements Listener {
       this.#headBytes = 0;
       this.#length = 0;
       const plain = this.#isCompressed ? this.#decompress(message) : message;
-      if (plain instanceof Failure) return this.end(plain);
+      if (plain instanceof Failure) return this.#refuse(plain, 'malformed');
       // Thousands of messages fit into a frame.
       if (at < bytes.length) this.#account.connection.work(1);
       if (this.#stream.isOpen) this.onMessage(plain);
     }
+  }
+
+  #refuse(failure: Failure, reason: RefusalReason): void {
+    countRefusal('grpc', reason);
+    this.end(failure);
   }
 
   /** Takes room for a message of so many bytes, in the place of what was taken before; false if there is none. */
@@ -337,7 +348,8 @@ export class Call implements Listener {
   #count(): void {
     const unsent = Math.max(0, this.#stream.heldBytes - this.#uncountedBytes);
     const before = this.#held;
-    this.#held = this.isClosed ? 0 : CALL_BYTES + this.headers.bytes + this.#keptBytes + this.#postponedBytes + unsent;
+    const kept = this.#keptBytes + this.#postponedBytes + this.#methodBytes;
+    this.#held = this.isClosed ? 0 : CALL_BYTES + this.headers.bytes + kept + unsent;
     this.#account.hold(this.#held - before);
   }
 }

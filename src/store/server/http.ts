@@ -3,8 +3,8 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { countRefusal, type RefusalReason } from '../../runtimes/host/refusals.ts';
-import type { Account } from './http2/accounts.ts';
-import { FRAMES_PER_TURN } from './http2/connection.ts';
+import type { Account } from './accounts.ts';
+import { type Connection, FRAMES_PER_TURN } from './http2/connection.ts';
 import { NOTHING } from './http2/frames.ts';
 import { encodeHeaders, type Headers } from './http2/headers.ts';
 import type { Stream } from './http2/stream.ts';
@@ -52,7 +52,7 @@ export class HttpServer {
   }
 
   /** Serves a stream of HTTP/2. A few bytes ask for a long answer, so each request takes a whole turn of its connection. */
-  async serveStream(stream: Stream, asked: Headers, account: Account, socket: Duplex): Promise<void> {
+  async serveStream(stream: Stream, asked: Headers, account: Account<Connection>, socket: Duplex): Promise<void> {
     let held = REQUEST_BYTES + asked.bytes;
     stream.listener = { onData() {}, onEnd() {}, onTaken() {}, onClosed: () => account.hold(-held) };
     account.hold(held);

@@ -193,7 +193,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
       if (running === null || names.clusterId === '') return; // the peer comes again
       if (!running.counts(peer)) return;
       foreign.add(peer);
-      if (!running.hasBegun || 2 * foreign.size > voters.length) fail(new ForeignClusterError(name, peer, names));
+      if (!running.hasBegun || running.isMajority(foreign)) fail(new ForeignClusterError(name, peer, names));
     },
     ...(options.keepProcess === undefined ? {} : { keepProcess: options.keepProcess }),
     ...(options.onLog === undefined ? {} : { onLog: options.onLog }),
@@ -309,6 +309,11 @@ class RunningMember implements Member {
   /** Tells whether another node is a member, as far as is known here. */
   counts(node: NodeId): boolean {
     return isMember(this.#replica().learner.membership, node);
+  }
+
+  isMajority(nodes: ReadonlySet<NodeId>): boolean {
+    const { voters } = this.#replica().learner.membership;
+    return 2 * voters.filter((node) => nodes.has(node)).length > voters.length;
   }
 
   /** Has the replica keep little in memory, so that its state is soon written down. */
@@ -498,6 +503,7 @@ class RunningMember implements Member {
       // A member of the last release may have been the one to begin the cluster since.
       send: (message) => isUpgraded(learner.membership) && this.#fromGuest(from, message),
       isLongToRead: (request) => this.#machine().isLongToRead(request),
+      queuedEvents: () => this.#host.queuedEvents,
       leave: () => this.#guests.delete(name),
     };
   }

@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
-import { type Address, decode, nodeOf } from '../../kernel/index.ts';
-import { type PaxosMessage, SECRET_SESSION_MIN } from '../../protocols/index.ts';
-import { Channel } from '../../runtimes/host/channel.ts';
+import { type Address, CodecError, decode, nodeOf } from '../../kernel/index.ts';
+import { type Outcome, type PaxosMessage, SECRET_SESSION_MIN } from '../../protocols/index.ts';
 import { StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import { OperationResponse } from '../api/kv_pb.ts';
 import { nativeService } from '../api/native_pb.ts';
@@ -14,23 +13,15 @@ import type { Guest, Member } from './api.ts';
 import { encodeInSlices, lengthOf, Pieces } from './encode-slices.ts';
 import { type Guard, originOf } from './guard.ts';
 import { type CallCounts, OpenCalls, statusOf } from './monitoring/call-counts.ts';
+import { NativeConnection, NativeLimits } from './native-limits.ts';
 import { NativeLogin } from './native-login.ts';
-import {
-  type Answer,
-  FRAME_BYTES_MAX,
-  isCount,
-  isToMember,
-  type ToClient,
-  type ToMember,
-  VIEW_MS,
-  type View,
-} from './native-messages.ts';
+import { type Answer, isCount, type ToClient, type ToMember, VIEW_MS, type View } from './native-messages.ts';
 import { refusalFailure } from './status.ts';
 import { Turns } from './turns.ts';
 import { type FrontDoor, registerUnary } from './unary.ts';
 
-/** A client that has so much still to receive is sent nothing more: it asks again, as for any message that is lost. */
-const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
+/** No client is read while so many events wait for the member: a heartbeat would wait behind them all. */
+const QUEUED_EVENTS_MAX = 512;
 
 /**
  * Serves the native protocol. The door keeps only the time of a call: it checks what a client sends, gives it to the replica under
@@ -40,12 +31,13 @@ export class NativeDoor {
   readonly #member: Member;
   readonly #guard: Guard;
   readonly #visits = new Set<Visit>();
+  readonly #limits = new NativeLimits();
   readonly #views: NodeJS.Timeout;
 
   constructor(door: FrontDoor, guard: Guard) {
     this.#guard = guard;
     this.#member = door.member;
-    this.#views = setInterval(() => this.#showView(), VIEW_MS).unref();
+    this.#views = setInterval(() => this.#onSecond(), VIEW_MS).unref();
     serveLongAnswers(door);
   }
 
@@ -56,7 +48,9 @@ export class NativeDoor {
       onChange: () => visit.login.show(['view', viewOf(member)]),
     });
     if (guest === null || member.monitor === null) return void socket.destroy();
-    const visit = new Visit(socket, guest, member.monitor.calls, this.#guard, () => this.#visits.delete(visit));
+    const visit = new Visit(socket, this.#limits, guest, member.monitor.calls, this.#guard, () =>
+      this.#visits.delete(visit),
+    );
     this.#visits.add(visit);
     visit.login.show(['view', viewOf(member)]);
   }
@@ -64,13 +58,14 @@ export class NativeDoor {
   /** Nothing under way is waited for: its client sends it to another member, and its session has it executed once. */
   close(): void {
     clearInterval(this.#views);
-    for (const visit of this.#visits) visit.close();
+    for (const visit of this.#visits) visit.connection.close();
   }
 
-  #showView(): void {
+  #onSecond(): void {
     if (this.#visits.size === 0) return;
     const view = viewOf(this.#member);
     for (const visit of this.#visits) {
+      visit.connection.onSecond();
       visit.login.show(['view', view]);
       visit.writes.expire();
       visit.reads.expire();
@@ -83,19 +78,23 @@ class Visit {
   readonly login: NativeLogin;
   readonly writes: OpenCalls;
   readonly reads: OpenCalls;
-  readonly #channel: Channel<ToClient>;
+  readonly connection: NativeConnection;
   readonly #guest: Guest;
 
-  constructor(socket: Socket, guest: Guest, counts: CallCounts, guard: Guard, onClosed: () => void) {
+  constructor(
+    socket: Socket,
+    limits: NativeLimits,
+    guest: Guest,
+    counts: CallCounts,
+    guard: Guard,
+    onClosed: () => void,
+  ) {
     this.#guest = guest;
     this.writes = new OpenCalls(counts, 'writes');
     this.reads = new OpenCalls(counts, 'reads');
-    this.#channel = new Channel(socket, {
-      frameBytesMax: FRAME_BYTES_MAX,
-      onMessages: (messages) => {
-        if (!messages.every(isToMember)) throw new Error('a message is none of the native protocol');
-        for (const message of messages) this.#onClient(message);
-      },
+    this.connection = new NativeConnection(socket, limits, {
+      isMemberBusy: () => guest.queuedEvents() >= QUEUED_EVENTS_MAX,
+      onMessage: (message) => this.#onClient(message),
       onClosed: () => {
         guest.leave();
         this.writes.cancel();
@@ -103,7 +102,7 @@ class Visit {
         onClosed();
       },
     });
-    this.login = new NativeLogin(guard, originOf(socket), this);
+    this.login = new NativeLogin(guard, originOf(socket), this.connection);
   }
 
   #onClient(message: ToMember): void {
@@ -187,12 +186,7 @@ class Visit {
   }
 
   send(message: ToClient): void {
-    if (this.#channel.backlogBytes < BACKLOG_BYTES_MAX) this.#channel.send(message);
-  }
-
-  close(): void {
-    this.#channel.flush();
-    this.#channel.close(null);
+    this.connection.send(message);
   }
 }
 
@@ -216,9 +210,8 @@ function viewOf(member: Member): View {
 function serveLongAnswers(door: FrontDoor): void {
   const turns = new Turns();
   registerUnary(door, nativeService.tell, async ({ operation, outcome: encoded }, { signal, ended, principal }) => {
-    const outcome = decode(encoded);
-    const isOutcome = Array.isArray(outcome) && outcome.every(isCount);
-    if (operation === null || !isOutcome) return refusalFailure(refuse('malformedRequest'));
+    const outcome = outcomeIn(encoded);
+    if (operation === null || outcome === null) return refusalFailure(refuse('malformedRequest'));
     // The caller may have made both up, so this is judged as a read is: before the work, and by the state that it was read from.
     const denial = () => door.member.auth.judge(principal, operation);
     if (door.member.auth.state.isEnabled) await door.member.catchUp();
@@ -228,4 +221,14 @@ function serveLongAnswers(door: FrontDoor): void {
     const pieces = await turns.run(encodeInSlices(response), signal);
     return new Pieces([OperationResponse.encodeHead(response.type, lengthOf(pieces)), ...pieces]);
   });
+}
+
+function outcomeIn(bytes: Uint8Array): Outcome | null {
+  try {
+    const outcome = decode(bytes);
+    return Array.isArray(outcome) && outcome.every(isCount) ? outcome : null;
+  } catch (error) {
+    if (error instanceof CodecError) return null;
+    throw error;
+  }
 }

@@ -1,3 +1,4 @@
+import { countRefusal } from '../../runtimes/host/refusals.ts';
 import { status } from '../api/status-codes.ts';
 import { type Event, type WatchCreate, type WatchRequest, WatchResponse, watchService } from '../api/watch_pb.ts';
 import { WireError } from '../api/wire.ts';
@@ -21,11 +22,17 @@ const PROGRESS_MS = 60_000;
 const LEADER_MS = 1_500;
 /** A member that lags looks so often whether it has come as far as its caller. */
 const LAG_MS = 100;
+/** A connection may have so many watches in all its streams. */
+const WATCHES_MAX = 100_000;
+/** A watch takes about so much memory besides its keys. */
+const WATCH_BYTES = 1_024;
+const TOO_MANY = 'etcdserver: too many requests: this connection has too many watches; cancel some, or watch prefixes';
 const STOPPED = new Failure(status.UNAVAILABLE, 'etcdserver: server stopped');
 const NO_LEADER = new Failure(status.UNAVAILABLE, 'etcdserver: no leader');
 
 /** Serves etcd's Watch service. Returns what ends all streams, whose callers go on at another member. */
-export function serveWatch({ server, member }: FrontDoor): () => void {
+export function serveWatch({ server, member }: FrontDoor, watchesMax: number = WATCHES_MAX): () => void {
+  const rooms = new WeakMap<object, Room>();
   const streams = new Set<WatchStream>();
   const signature = new Signature(member);
   let hadLeader = true;
@@ -38,7 +45,9 @@ export function serveWatch({ server, member }: FrontDoor): () => void {
     for (const stream of streams) stream.notifyProgress();
   }, PROGRESS_MS).unref();
   server.register(watchService.watch.path, (call) => {
-    const stream = new WatchStream(call, member, signature);
+    const room = rooms.get(call.connection) ?? { watches: watchesMax };
+    rooms.set(call.connection, room);
+    const stream = new WatchStream(call, member, signature, room);
     streams.add(stream);
     call.onOver = () => {
       streams.delete(stream);
@@ -52,12 +61,18 @@ export function serveWatch({ server, member }: FrontDoor): () => void {
   };
 }
 
+/** A connection may have so many more. */
+interface Room {
+  watches: number;
+}
+
 /** Holds one caller's watches. One loop writes what they read, each in its turn, as fast as the caller takes it. */
 class WatchStream {
   readonly needsLeader: boolean;
   readonly #call: Call;
   readonly #member: Member;
   readonly #signature: Signature;
+  readonly #room: Room;
   readonly #watches = new Map<number, Watch>();
   /** These have something to read. */
   readonly #ready = new Set<number>();
@@ -69,7 +84,8 @@ class WatchStream {
   #isWriting = false;
   readonly #closing = new AbortController();
 
-  constructor(call: Call, member: Member, signature: Signature) {
+  constructor(call: Call, member: Member, signature: Signature, room: Room) {
+    this.#room = room;
     this.#call = call;
     call.sendHeaders();
     this.#member = member;
@@ -93,9 +109,7 @@ class WatchStream {
 
   close(): void {
     this.#closing.abort();
-    for (const watch of this.#watches.values()) this.#member.closeWatch(watch);
-    this.#watches.clear();
-    this.#ready.clear();
+    for (const id of this.#watches.keys()) this.#forget(id);
   }
 
   notifyProgress(): void {
@@ -169,6 +183,8 @@ class WatchStream {
       this.#start();
     });
     this.#watches.set(id, watch);
+    this.#room.watches -= 1;
+    this.#call.hold(bytesOf(request));
     this.#write({ watchId: id, revision, created: true });
     if (watch.isUp) return;
     this.#ready.add(id);
@@ -183,6 +199,10 @@ class WatchStream {
   }
 
   #refusalOf({ key, end, watchId }: WatchCreate): string | null {
+    if (this.#room.watches === 0) {
+      countRefusal('grpc', 'tooManyWatches');
+      return TOO_MANY;
+    }
     if (watchId !== 0 && this.#watches.has(watchId)) return 'mvcc: duplicate watch ID provided on the WatchStream';
     const isEmpty = end.length > 0 && !isUnbounded(end) && toByteString(key) >= toByteString(end);
     return isEmpty ? 'mvcc: watcher range is empty' : null;
@@ -198,7 +218,10 @@ class WatchStream {
     this.#member.closeWatch(watch);
     this.#ready.delete(id);
     this.#quiet.delete(id);
-    return this.#watches.delete(id);
+    this.#watches.delete(id);
+    this.#room.watches += 1;
+    this.#call.hold(-bytesOf(watch.request));
+    return true;
   }
 
   #start(): void {
@@ -270,9 +293,18 @@ class WatchStream {
   }
 }
 
-/** No key stands for the least one. */
+/** Keys are kept as bytes and as text. */
+function bytesOf({ key, end }: WatchCreate): number {
+  return WATCH_BYTES + 2 * (key.length + end.length);
+}
+
+/** No key stands for the least one. Keys are copied, as a view would keep all of a message, however it is padded. */
 function withKey(request: WatchCreate): WatchCreate {
-  return request.key.length > 0 ? request : { ...request, key: new Uint8Array(1) };
+  return {
+    ...request,
+    key: new Uint8Array(request.key.length > 0 ? request.key : [0]),
+    end: new Uint8Array(request.end),
+  };
 }
 
 function fragmentsOf(events: readonly Event[]): Event[][] {

@@ -1,13 +1,16 @@
 /** Every known attack on a server of HTTP/2 meets a limit. Time stands still here, unless a test moves it. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { leaseService } from '../../api/lease_pb.ts';
+import { WatchCreate, watchService } from '../../api/watch_pb.ts';
 import { FakeMember } from '../fake-member.fixture.ts';
 import { type GrpcLimits, GrpcServer } from '../grpc.ts';
 import { serveKeepAlive } from '../keep-alive.ts';
 import { receiveOne } from '../unary.ts';
+import { serveWatch } from '../watch.ts';
 import {
   CANCEL,
   CONTINUATION,
@@ -280,13 +283,23 @@ test('a flood of requests leaves turns of the event loop to others', async (t) =
   assert.equal(answers(), 3_000);
 });
 
-test('a connection too many is closed, until another has gone', async (t) => {
-  const { dial } = serve(t, { connectionsMax: 1 });
-  const first = await dial(GREETING);
-  assert.equal((await dial(GREETING)).farewell, 'without a word');
-  first.socket.destroy();
-  await setImmediate();
-  assert.equal((await dial(GREETING)).farewell, null);
+test('the watches of a connection are bounded over all its streams, and their memory counts', async (t) => {
+  const { server, dial } = serve(t, { heldBytesMax: 20_000 });
+  t.after(serveWatch({ server, member: new FakeMember(), open: new Set() }, 3));
+  const { path, request, response } = watchService.watch;
+  const create = (id: number, bytes = 1) =>
+    frame(DATA, 0, id, message(request.encode(WatchCreate.of({ key: Buffer.alloc(bytes) }))));
+  const open = (id: number) => begin(id, callHeaders(path));
+  const caller = await dial(GREETING, open(1), create(1), create(1), open(3), create(3), create(3));
+  await caller.send(numberFrame(RST_STREAM, 1, CANCEL), create(3));
+  const answers = caller.frames
+    .filter(({ type }) => type === DATA)
+    .map(({ content }) => response.decode(content.subarray(5)));
+  assert.deepEqual(
+    answers.map(({ canceled }) => canceled),
+    [false, false, false, true, false],
+  );
+  assert.match((await dial(GREETING, open(1), create(1, 4_000), create(1, 4_000))).farewell ?? '', MEMORY);
 });
 
 test('renewals of leases do not pile up without end', async (t) => {

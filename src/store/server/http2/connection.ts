@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { countRefusal } from '../../../runtimes/host/refusals.ts';
 import {
   ACK,
   CANCEL,
@@ -140,6 +141,7 @@ export class Connection implements Carrier {
   /** Ends at once. The caller is told why, if it takes anything. */
   cutOff(error: ProtocolError): void {
     if (this.#isBroken) return;
+    countRefusal('grpc', error.countedAs);
     this.#write(goAway(this.#lastStream, error.reason, error.message));
     this.#flush();
     if (this.#socket.writableLength > UNSENT_BYTES_MAX) this.#socket.destroy();
@@ -156,7 +158,7 @@ export class Connection implements Carrier {
   waste(frames: number): void {
     this.#credit -= frames;
     this.work(frames);
-    if (this.#credit < 0) this.cutOff(excess('too much is sent that leads to no answer'));
+    if (this.#credit < 0) this.cutOff(excess('too much is sent that leads to no answer', 'tooManyRequests'));
   }
 
   #earn(frames: number): void {
@@ -169,10 +171,12 @@ export class Connection implements Carrier {
     this.#earn(CREDIT_PER_SECOND);
     if (!this.#isGreeted || this.#rest.length > 0 || this.#data !== null || this.#underWay !== null)
       this.#arrivalSeconds += 1;
-    if (this.#arrivalSeconds > ARRIVAL_SECONDS_MAX) return this.cutOff(excess('a frame takes too long to arrive'));
+    if (this.#arrivalSeconds > ARRIVAL_SECONDS_MAX)
+      return this.cutOff(excess('a frame takes too long to arrive', 'tooSlow'));
     for (const stream of this.#streams.values()) {
       if (stream.trailers !== null) stream.stalledSeconds += 1;
       if (stream.stalledSeconds <= STALL_SECONDS_MAX) continue;
+      countRefusal('grpc', 'tooSlow');
       this.#write(numberFrame(RST_STREAM, stream.id, CANCEL));
       this.#forget(stream);
     }
@@ -197,7 +201,7 @@ export class Connection implements Carrier {
       const bytes = joined(this.#rest, chunk);
       const end = this.#readFrames(bytes);
       this.#rest = end === bytes.length ? NOTHING : bytes.subarray(end);
-      if (this.#socket.writableLength > UNTAKEN_BYTES_MAX) throw excess('what is sent is not taken');
+      if (this.#socket.writableLength > UNTAKEN_BYTES_MAX) throw excess('what is sent is not taken', 'tooSlow');
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       this.cutOff(error);
@@ -313,7 +317,7 @@ export class Connection implements Carrier {
         underWay.parts.push(content);
         underWay.bytes += content.length;
         if (underWay.bytes > HEADERS_BYTES_MAX || underWay.parts.length > HEADERS_PARTS_MAX) {
-          throw excess('the headers are too long');
+          throw excess('the headers are too long', 'tooLarge');
         }
         return this.#readHeaders(underWay, flags);
       }
@@ -351,6 +355,7 @@ export class Connection implements Carrier {
     if (id <= this.#lastStream) return this.waste(1); // trailers of a call that is over
     this.#lastStream = id;
     if (this.#isEnding || this.#isBroken || this.#streams.size === STREAMS_MAX) {
+      if (!this.#isEnding) countRefusal('grpc', 'tooManyRequests');
       this.#write(numberFrame(RST_STREAM, id, REFUSED_STREAM));
       return this.waste(1);
     }
@@ -362,7 +367,7 @@ export class Connection implements Carrier {
 
   #onSettings(content: Buffer): void {
     if (content.length % 6 !== 0) throw new ProtocolError('settings have 6 bytes each', FRAME_SIZE_ERROR);
-    if (content.length > 6 * SETTINGS_MAX) throw excess('there are too many settings');
+    if (content.length > 6 * SETTINGS_MAX) throw excess('there are too many settings', 'tooLarge');
     for (let at = 0; at < content.length; at += 6) {
       const value = content.readUInt32BE(at + 2);
       const setting = content.readUInt16BE(at);

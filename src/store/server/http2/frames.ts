@@ -1,3 +1,5 @@
+import type { RefusalReason } from '../../../runtimes/host/refusals.ts';
+
 /** The frames of HTTP/2, their flags and settings, and the reasons for an end (RFC 9113, sections 4, 6 and 7). */
 export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 export const FRAME_HEAD_BYTES = 9;
@@ -40,9 +42,11 @@ export const NOTHING: Buffer = Buffer.alloc(0);
 export class ProtocolError extends Error {
   /** RFC 9113, section 7, lists the reasons. */
   readonly reason: number;
+  readonly countedAs: RefusalReason;
 
-  constructor(message: string, reason: number) {
+  constructor(message: string, reason: number, countedAs: RefusalReason = 'malformed') {
     super(message);
+    this.countedAs = countedAs;
     this.reason = reason;
   }
 }
@@ -51,8 +55,8 @@ export function misplaced(what: string): ProtocolError {
   return new ProtocolError(`${what} has no place here`, PROTOCOL_ERROR);
 }
 
-export function excess(what: string): ProtocolError {
-  return new ProtocolError(what, ENHANCE_YOUR_CALM);
+export function excess(what: string, countedAs: RefusalReason): ProtocolError {
+  return new ProtocolError(what, ENHANCE_YOUR_CALM, countedAs);
 }
 
 export function unpadded(content: Buffer, flags: number): Buffer {

@@ -33,8 +33,12 @@ export class RawCaller {
     while (this.socket.isPaused() && !this.socket.destroyed);
   }
 
+  get heard(): Buffer {
+    return Buffer.concat(this.#heard);
+  }
+
   get frames(): Frame[] {
-    const bytes = Buffer.concat(this.#heard);
+    const bytes = this.heard;
     const frames: Frame[] = [];
     for (let at = 0, end = 0; at < bytes.length; at = end) {
       end = at + FRAME_HEAD_BYTES + bytes.readUIntBE(at, 3);

@@ -1,8 +1,5 @@
-import type { Connection } from './connection.ts';
-import { excess } from './frames.ts';
-
 /** Counts the memory that the requests of one connection hold. */
-export interface Account {
+export interface Account<Connection> {
   readonly connection: Connection;
   heldBytes: number;
   /** So much is for large messages that are not whole yet. */
@@ -15,27 +12,29 @@ export interface Account {
  * Bounds the memory that all callers hold. Beyond the bound the connection that holds most is cut off: to refuse whoever
  * comes next would let one caller shut out all others.
  */
-export class Accounts {
-  readonly all: Set<Account> = new Set();
+export class Accounts<Connection> {
+  readonly all: Set<Account<Connection>> = new Set();
+  readonly #cutOff: (connection: Connection) => void;
   #roomBytes: number;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, cutOff: (connection: Connection) => void) {
+    this.#cutOff = cutOff;
     this.#roomBytes = bytesMax;
   }
 
-  open(connection: Connection): Account {
+  open(connection: Connection): Account<Connection> {
     const hold = (bytes: number): void => {
       account.heldBytes += bytes;
       this.#roomBytes -= bytes;
       if (bytes > 0 && this.#roomBytes < 0) this.#makeRoom();
     };
-    const account: Account = { connection, heldBytes: 0, arrivingBytes: 0, hold };
+    const account: Account<Connection> = { connection, heldBytes: 0, arrivingBytes: 0, hold };
     this.all.add(account);
     return account;
   }
 
   #makeRoom(): void {
     const largest = this.all.values().reduce((a, b) => (b.heldBytes > a.heldBytes ? b : a));
-    largest.connection.cutOff(excess('the requests and answers of this connection hold too much memory'));
+    this.#cutOff(largest.connection);
   }
 }

@@ -1,0 +1,77 @@
+import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
+import { encode } from '../kernel/index.ts';
+import { countRefusal } from '../runtimes/host/refusals.ts';
+
+/** These stand where a message has its type. */
+const CHALLENGE = 'challenge';
+const PROOF = 'proof';
+const TOKEN_BYTES = 16;
+/** A reply of so many bytes goes to any address: it is about three times a short request. */
+const UNPROVEN_BYTES_MAX = 200;
+const HELD_MS_MAX = 2_000;
+const HELD_BYTES_MAX = 8 * 1024 * 1024;
+/** An address may pass to somebody else. */
+const PROVEN_MS_MAX = 600_000;
+const PROVEN_MAX = 100_000;
+
+type Send = (to: string, message: Uint8Array) => void;
+
+/**
+ * Anybody can write a victim's address on a request, or on a copy of one that is sealed with a key. So a long reply waits until
+ * its address has sent back a token that only it was told, as in QUIC (RFC 9000, section 8).
+ */
+export class AddressValidation {
+  readonly #send: Send;
+  readonly #secret = randomBytes(32);
+  /** Finds until when an address counts as proven. */
+  readonly #proven = new Map<string, number>();
+  readonly #held = new Map<string, { readonly replies: Uint8Array[]; readonly timer: NodeJS.Timeout }>();
+  #heldBytes = 0;
+
+  constructor(send: Send) {
+    this.#send = send;
+  }
+
+  reply(to: string, reply: Uint8Array): void {
+    if (reply.length <= UNPROVEN_BYTES_MAX || performance.now() < (this.#proven.get(to) ?? 0))
+      return this.#send(to, reply);
+    this.#send(to, encode([CHALLENGE, this.#tokenOf(to)]));
+    // Without room the reply is lost. The proof still counts, so the next copy of the call is answered.
+    if (this.#heldBytes + reply.length > HELD_BYTES_MAX) return countRefusal('requestReply', 'tooMuchMemory');
+    const held = this.#held.get(to) ?? { replies: [], timer: setTimeout(() => this.#giveUp(to), HELD_MS_MAX).unref() };
+    this.#held.set(to, held);
+    held.replies.push(reply);
+    this.#heldBytes += reply.length;
+  }
+
+  /** Handles a challenge or a true proof, and tells whether it was one. */
+  take([type, token]: readonly unknown[], from: string): boolean {
+    if (!(token instanceof Uint8Array) || token.length !== TOKEN_BYTES) return false;
+    if (type === CHALLENGE) this.#send(from, encode([PROOF, token]));
+    else if (type === PROOF && timingSafeEqual(token, this.#tokenOf(from))) this.#onProven(from);
+    else return false;
+    return true;
+  }
+
+  #onProven(at: string): void {
+    if (this.#proven.size >= PROVEN_MAX) this.#proven.clear();
+    this.#proven.set(at, performance.now() + PROVEN_MS_MAX);
+    for (const reply of this.#release(at)) this.#send(at, reply);
+  }
+
+  #giveUp(at: string): void {
+    for (const _ of this.#release(at)) countRefusal('requestReply', 'unprovenAddress');
+  }
+
+  #release(at: string): readonly Uint8Array[] {
+    const { replies = [], timer } = this.#held.get(at) ?? {};
+    clearTimeout(timer);
+    this.#held.delete(at);
+    for (const { length } of replies) this.#heldBytes -= length;
+    return replies;
+  }
+
+  #tokenOf(at: string): Buffer {
+    return createHmac('sha256', this.#secret).update(at).digest().subarray(0, TOKEN_BYTES);
+  }
+}
