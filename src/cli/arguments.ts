@@ -3,8 +3,10 @@ import { type Command, type Flag, UsageError } from './command.ts';
 import { nearest } from './nearest.ts';
 import { shellWord } from './shell-word.ts';
 
+export const JSON_FLAG: Flag = { help: 'print JSON' };
+
 export const COMMON_FLAGS: Readonly<Record<string, Flag>> = {
-  json: { help: 'print JSON' },
+  json: JSON_FLAG,
   help: { help: 'print this' },
 };
 
@@ -25,6 +27,7 @@ const UNITS = new Map([
 export class Arguments {
   readonly #positionals: readonly string[];
   readonly #flags: ReadonlyMap<string, string>;
+  #typed: ReadonlyMap<string, string>;
   /** Holds the command line behind `--`, for a command that passes one on. */
   readonly rest: readonly string[];
 
@@ -32,6 +35,14 @@ export class Arguments {
     this.rest = rest;
     this.#positionals = positionals;
     this.#flags = flags;
+    this.#typed = flags;
+  }
+
+  /** Adds values for flags that were not typed. They are never retyped, as they may be secrets. */
+  withSettings(settings: ReadonlyMap<string, string>): Arguments {
+    const all = new Arguments(this.#positionals, new Map([...settings, ...this.#flags]), this.rest);
+    all.#typed = this.#typed;
+    return all;
   }
 
   /** Returns the argument at an index that the command requires. */
@@ -56,7 +67,7 @@ export class Arguments {
 
   /** Types the command line again for a shell, with other values for some flags; null leaves one out. */
   retyped(changes: Readonly<Record<string, string | null>>): string {
-    const flags = Object.entries({ ...Object.fromEntries(this.#flags), ...changes });
+    const flags = Object.entries({ ...Object.fromEntries(this.#typed), ...changes });
     const words = flags.flatMap(([flag, value]) => {
       if (value === null) return [];
       if (flag === 'user') return ['--user', value.replace(/:.*/s, '')]; // the line may end up in a log

@@ -34,6 +34,18 @@ export interface Flag {
   /** Names its value in the help; a flag without one is a switch. */
   readonly value?: string;
   readonly help: string;
+  readonly isSetting?: boolean;
+}
+
+/**
+ * Lets flags come from the environment and from a file too (settings.ts). Flags that say what one command is to do are no
+ * settings: a forgotten variable must not turn `del` into `del --prefix`.
+ */
+export function settings(flags: Readonly<Record<string, Flag>>): Readonly<Record<string, Flag>> {
+  const config = { value: 'FILE', help: "read settings from this JSON file (see 'coterie --help')" };
+  return Object.fromEntries(
+    Object.entries({ ...flags, config }).map(([name, flag]) => [name, { ...flag, isSetting: true }]),
+  );
 }
 
 export interface Command {

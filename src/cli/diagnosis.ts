@@ -104,3 +104,52 @@ function acceptsConnections(endpoint: string): Promise<boolean> {
     socket.once('timeout', () => end(false));
   });
 }
+
+export interface MemberReport {
+  readonly name: string;
+  readonly address: string;
+  readonly peerAddress: string;
+  readonly learner: boolean;
+  readonly status: StoreStatus | null;
+  /** It lacks so many revisions that another member had before it was asked. */
+  readonly lag: number;
+}
+
+/** Asks the endpoints, and the other members that the one which is furthest knows of. Those of another cluster come last. */
+export async function survey(endpoints: readonly string[], options: ConnectOptions): Promise<MemberReport[]> {
+  const first = await probe(endpoints, options);
+  const [known] = [...first.values()].sort((a, b) => b.chosenSlot - a.chosenSlot);
+  if (known === undefined) throw await diagnose(new UnavailableError('nothing answers'), endpoints, options);
+  const others = known.members.filter(({ id }) => !first.values().some(({ memberId }) => memberId === id));
+  const unasked = others.map(({ clientAddress }) => clientAddress).filter((at) => at !== '' && !endpoints.includes(at));
+  const before = new Map([...first, ...(await probe(unasked, options))]);
+  // Under load whoever answers first seems to lag, so those are asked again.
+  const revision = Math.max(...before.values().map((status) => status.revision));
+  const behind = [...before].filter(([, status]) => status.revision < revision).map(([at]) => at);
+  const answers = [...new Map([...before, ...(await probe(behind, options))])];
+  const strays = answers.filter(([, { clusterId }]) => clusterId !== known.clusterId && clusterId !== 0n);
+  return [
+    ...known.members.map(({ name, clientAddress, peerAddress, learner }) => {
+      const [address, status] = answers.find((answer) => answer[1].name === name && !strays.includes(answer)) ?? [
+        clientAddress,
+        null,
+      ];
+      return {
+        name,
+        address,
+        peerAddress,
+        learner,
+        status,
+        lag: Math.max(0, revision - (status?.revision ?? revision)),
+      };
+    }),
+    ...strays.map(([address, status]) => ({
+      name: status.name,
+      address,
+      peerAddress: '',
+      learner: false,
+      status,
+      lag: 0,
+    })),
+  ];
+}

@@ -30,6 +30,9 @@ The commands that talk to a store find it at --endpoints host:port,…, or else 
 and 'serve' put it: at 127.0.0.1:2379, or 12379 or 22379 if nothing answers there. Before an argument that begins with
 '-', write --. With --json an error is a line of JSON too, on stderr: its code, and its message.
 
+The flags of 'serve', 'up' and 'doctor', and those that say how to reach a store, are settings: --record-to may also be
+$COTERIE_RECORD_TO, or "record-to" in the JSON file that --config names, and is looked for in this order.
+
 Exit codes: 0 done, 1 failed, 2 wrong use of the command line, 3 a write was sent and never answered: it may have
 been executed. Of 'coterie call' also: 4 no such key, 5 the server is overloaded, 6 it failed, 7 it refuses the call,
 8 no server answers.

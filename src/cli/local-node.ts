@@ -71,7 +71,9 @@ export class LocalNodeProcess {
   constructor(node: LocalNode, onLine: (line: string) => void) {
     const main = fileURLToPath(import.meta.url).replace(/local-node(\.[jt]s)$/, 'main$1');
     // The channel is how the member learns of our end: it is closed by the system, even after SIGKILL.
-    const child = fork(main, ['serve', ...node.serveFlags], { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
+    // The settings were read by `up`: a member that read them again would take what is meant for a single one.
+    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('COTERIE_')));
+    const child = fork(main, ['serve', ...node.serveFlags], { env, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
     this.node = node;
     this.pid = child.pid ?? 0;
     this.#child = child;

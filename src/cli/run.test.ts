@@ -334,7 +334,7 @@ describe('the commands', () => {
     await refused(
       ['copy', server.address],
       2,
-      `FROM, ${server.address}, is of the store that the keys are to be copied into: name that one with --endpoints`,
+      `FROM, ${server.address}, is of the store that the keys are to be copied into: name that one with --endpoints (--endpoints is set by $COTERIE_ENDPOINTS)`,
     );
   });
 
@@ -356,8 +356,10 @@ describe('the commands', () => {
   it('tell status and members', async () => {
     assert.equal(
       await printed(['status']),
-      `MEMBER  CLIENTS          ROLE    LEADER  ROUND  CHOSEN  APPLIED  REVISION  BYTES
-fake    ${server.address.padEnd(15)}  leader  fake    7      0       0        1         ${member.status().storageBytes}
+      `MEMBER  CLIENTS          ROLE    LEADER  ROUND  REVISION  SIZE
+fake    ${server.address.padEnd(15)}  leader  fake    7      1         0.0 MB
+
+healthy: every member answers, and none may fail
 `,
     );
     assert.equal(

@@ -6,6 +6,7 @@ import { allCommands, commandsOf } from './commands/index.ts';
 import { commandHelp, groupHelp, overview } from './help.ts';
 import { nearest } from './nearest.ts';
 import { programName, withPagesFromHere } from './program-name.ts';
+import { runWithSettings } from './settings.ts';
 import type { Terminal } from './terminal.ts';
 
 /** Runs a command line, and tells every failure in one line that says what to do. */
@@ -50,7 +51,7 @@ async function dispatch(typed: readonly string[], terminal: Terminal): Promise<n
     await terminal.write(commandHelp(command));
     return EXIT.ok;
   }
-  return command.run(given, terminal);
+  return runWithSettings(command, given, terminal);
 }
 
 async function helpAbout(about: readonly string[]): Promise<string> {

@@ -1,6 +1,6 @@
 import { type Bytes, type ConnectOptions, connect, type Selection, type Store } from '../store/client/index.ts';
 import type { Arguments } from './arguments.ts';
-import { type Flag, UsageError } from './command.ts';
+import { type Flag, settings, UsageError } from './command.ts';
 import { diagnose } from './diagnosis.ts';
 import type { Terminal } from './terminal.ts';
 import { TLS_FLAGS, tlsOptionsOf } from './tls-flags.ts';
@@ -10,14 +10,14 @@ export const DEFAULT_ENDPOINT = '127.0.0.1:2379';
 /** `serve` serves clients at the first of these, and `up` at all: commands ask whichever answers. */
 const DEFAULT_ENDPOINTS = `${DEFAULT_ENDPOINT},127.0.0.1:12379,127.0.0.1:22379`;
 
-export const ENDPOINT_FLAGS: Readonly<Record<string, Flag>> = {
+export const ENDPOINT_FLAGS: Readonly<Record<string, Flag>> = settings({
   endpoints: {
     value: 'HOST:PORT,…',
     help: "where members serve clients; any is enough (default: those of 'up')",
   },
   ...TLS_FLAGS,
   ...USER_FLAG,
-};
+});
 
 export const HEX_FLAG: Readonly<Record<string, Flag>> = {
   hex: { help: 'keys and values are written in hexadecimal, two digits a byte' },

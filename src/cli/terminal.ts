@@ -4,6 +4,7 @@ import { utf8Text } from './utf8-text.ts';
 /** Tests give a command another terminal. */
 export interface Terminal {
   readonly env: {
+    readonly [variable: string]: string | undefined;
     readonly COTERIE_ENDPOINTS?: string | undefined;
     readonly COTERIE_USER?: string | undefined;
     readonly COTERIE_PASSWORD?: string | undefined;

@@ -22,6 +22,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<readonly Command[]>> = new Map
   ['copy', async () => [(await import('./copy.ts')).copy]],
   ['status', async () => [(await import('./status.ts')).status]],
   ['alarm', async () => (await import('./alarm.ts')).alarm],
+  ['doctor', async () => [(await import('./doctor.ts')).doctor]],
   ['member', async () => (await import('./member.ts')).member],
   ['certs', async () => [(await import('./certs.ts')).certs]],
   ['user', async () => (await import('./auth.ts')).user],

@@ -8,9 +8,9 @@ import { join } from '../../store/client/join.ts';
 import { advertisedHosts } from '../../store/server/advertised-hosts.ts';
 import type { MemberOptions } from '../../store/server/index.ts';
 import { checkExposure, checkPeerPort, type Security, WITHOUT_TLS } from '../../store/server/security.ts';
-import type { Arguments } from '../arguments.ts';
+import { type Arguments, JSON_FLAG } from '../arguments.ts';
 import { checkPort } from '../check-port.ts';
-import { type Command, CommandFailure, EXIT, UsageError } from '../command.ts';
+import { type Command, CommandFailure, EXIT, settings, UsageError } from '../command.ts';
 import { diagnose } from '../diagnosis.ts';
 import { RECORDING } from '../files.ts';
 import { parseCluster, parseHostPort } from '../host-port.ts';
@@ -50,7 +50,7 @@ export const serve: Command = {
   name: 'serve',
   summary: 'Run a member of a store: the only one, or one of a cluster',
   arguments: [],
-  flags: {
+  flags: settings({
     name: { value: 'NAME', help: "the member's name, fixed with its data (default a)" },
     data: { value: 'DIR', help: 'where it keeps its data; made if it is not there (default ./coterie-data/NAME)' },
     client: { value: 'HOST:PORT', help: `where it serves clients (default ${DEFAULT_ENDPOINT})` },
@@ -67,7 +67,8 @@ export const serve: Command = {
     'record-to': { value: 'DIR', help: 'with --record: where (default: recording, below its data)' },
     'record-bytes': { value: 'BYTES', help: 'with --record: how much it keeps at most, the newest (default 256MiB)' },
     replace: { value: 'MEMBER', help: 'with --join: in the place of this one, as of one that lost its disk' },
-  },
+    json: JSON_FLAG, // it chooses the form of the log
+  }),
   notes: `
 Runs until it is interrupted. The first members of a cluster are given the same --cluster; later the cluster itself knows who
 they are. A store of one that listens with --peer becomes the first member of a cluster when others --join it. Example:

@@ -1,74 +1,53 @@
-import type { ConnectOptions, StoreStatus } from '../../store/client/index.ts';
-import { UnavailableError } from '../../store/client/index.ts';
 import { columns } from '../columns.ts';
-import { type Command, CommandFailure, EXIT } from '../command.ts';
-import { diagnose, probe } from '../diagnosis.ts';
-import { toJsonLine } from '../json.ts';
+import { type Command, EXIT } from '../command.ts';
+import { type MemberReport, survey } from '../diagnosis.ts';
+import { describeFindings, findingsOf, isWell, marginOf, megabytes } from '../findings.ts';
+import { answer } from '../json.ts';
 import { connectOptionsOf, ENDPOINT_FLAGS, endpointsOf } from '../store-access.ts';
 
 export const status: Command = {
   name: 'status',
-  summary: 'Tell how each member of the store is',
+  summary: 'Tell how the store is, what is wrong, and what to do',
   arguments: [],
   flags: ENDPOINT_FLAGS,
   notes: `
-Asks the endpoints, and through them every member that they know of. Fails if a member does not answer. Example:
+Asks the endpoints, and through them every member that they know of. Fails if there is a problem: a member does not answer,
+knows no leader or lags, or writes are refused. Example:
 
   $0 status
 `,
   async run(given, terminal) {
-    const members = await membersAt(endpointsOf(given, terminal.env), connectOptionsOf(given, terminal.env));
-    await terminal.write(given.has('json') ? toJsonLine({ members: members.map(toJson) }) : table(members));
-    return members.every(({ status }) => status !== null) ? EXIT.ok : EXIT.failed;
+    const members = await survey(endpointsOf(given, terminal.env), connectOptionsOf(given, terminal.env));
+    const findings = findingsOf(members);
+    const healthy = isWell(findings);
+    const verdict = healthy ? `healthy: every member answers, and ${marginOf(members) || 'none'} may fail\n` : '';
+    const text = `${table(members)}\n${verdict}${describeFindings(findings)}`;
+    await answer(given, terminal, { healthy, members: members.map(toJson), findings }, text);
+    return healthy ? EXIT.ok : EXIT.failed;
   },
 };
 
-interface MemberReport {
-  readonly name: string;
-  readonly address: string;
-  readonly status: StoreStatus | null;
-}
-
-async function membersAt(endpoints: readonly string[], options: ConnectOptions): Promise<MemberReport[]> {
-  const answers = await probe(endpoints, options);
-  const [known] = answers.values();
-  if (known === undefined) {
-    const why = await diagnose(new UnavailableError('nothing answers'), endpoints, options);
-    throw why instanceof Error ? why : new CommandFailure('nothing answers');
-  }
-  const byName = new Map([...answers].map(([address, status]) => [status.name, { address, status }]));
-  return Promise.all(
-    known.members.map(async ({ name, clientAddress }): Promise<MemberReport> => {
-      const answered = byName.get(name);
-      if (answered !== undefined) return { name, ...answered };
-      if (clientAddress === '') return { name, address: clientAddress, status: null };
-      return {
-        name,
-        address: clientAddress,
-        status: (await probe([clientAddress], options)).get(clientAddress) ?? null,
-      };
-    }),
-  );
-}
-
 function table(members: readonly MemberReport[]): string {
   return columns([
-    ['MEMBER', 'CLIENTS', 'ROLE', 'LEADER', 'ROUND', 'CHOSEN', 'APPLIED', 'REVISION', 'BYTES'],
-    ...members.map(({ name, address, status }) => {
-      if (status === null) return [name, address || '?', 'does not answer'];
-      const { leader, round, chosenSlot, appliedSlot, revision, storageBytes } = status;
-      return [name, address, roleOf(status), leader ?? 'none', round, chosenSlot, appliedSlot, revision, storageBytes];
+    ['MEMBER', 'CLIENTS', 'ROLE', 'LEADER', 'ROUND', 'REVISION', 'SIZE'],
+    ...members.map((member) => {
+      const row = [member.name, member.address || '?', roleOf(member)];
+      if (member.status === null) return row;
+      const { leader, round, revision, storageBytes } = member.status;
+      return [...row, leader ?? 'none', round, revision, megabytes(storageBytes)];
     }),
   ]);
 }
 
-function toJson({ name, address, status }: MemberReport): Record<string, unknown> {
+function toJson(member: MemberReport): Record<string, unknown> {
+  const { name, address, status, lag } = member;
   if (status === null) return { name, clientAddress: address, answers: false };
   const { members, leaderId, ...report } = status;
-  return { ...report, name, clientAddress: address, answers: true, role: roleOf(status) };
+  return { ...report, name, clientAddress: address, answers: true, role: roleOf(member), lag };
 }
 
-function roleOf({ memberId, leaderId, members }: StoreStatus): string {
-  if (leaderId === memberId) return 'leader';
-  return members.find(({ id }) => id === memberId)?.learner ? 'learner' : 'follower';
+function roleOf({ status, learner }: MemberReport): string {
+  if (status === null) return 'does not answer';
+  if (status.leaderId === status.memberId) return 'leader';
+  return learner ? 'learner' : 'follower';
 }

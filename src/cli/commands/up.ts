@@ -4,7 +4,7 @@ import type { ConnectOptions } from '../../store/client/index.ts';
 import { WITHOUT_TLS } from '../../store/server/security.ts';
 import type { Arguments } from '../arguments.ts';
 import { checkPort } from '../check-port.ts';
-import { type Command, CommandFailure, EXIT, UsageError } from '../command.ts';
+import { type Command, CommandFailure, EXIT, settings, UsageError } from '../command.ts';
 import { probe } from '../diagnosis.ts';
 import { parseHostPort } from '../host-port.ts';
 import { toJsonLine } from '../json.ts';
@@ -34,7 +34,7 @@ export const up: Command = {
   name: 'up',
   summary: 'Run a cluster on this machine, a process for each member',
   arguments: [],
-  flags: {
+  flags: settings({
     nodes: { value: 'N', help: 'how many members, 1 to 7 (default 3, any one of which may fail)' },
     data: { value: 'DIR', help: 'where they keep their data, each below its name (default ./coterie-data/up)' },
     'client-port': { value: 'PORT', help: 'where the first serves clients (default 2379)' },
@@ -42,7 +42,7 @@ export const up: Command = {
     ...SERVE_FLAGS,
     ...ADVERTISE_FLAG,
     ...UPKEEP_FLAGS,
-  },
+  }),
   notes: `
 More than half of the members must run: 3 survive the failure of one, 5 of two, 1 and 2 of none.
 Members are called a, b, c, …; member number i (from 0) serves clients on PORT + 10000·i and the others on

@@ -1,0 +1,76 @@
+import { UnavailableError } from '../../store/client/index.ts';
+import type { Arguments } from '../arguments.ts';
+import { columns } from '../columns.ts';
+import { type Command, EXIT, settings } from '../command.ts';
+import { survey } from '../diagnosis.ts';
+import { describeFindings, type Finding, isWell, note, problem } from '../findings.ts';
+import { answer } from '../json.ts';
+import { type Measurement, measureDisk, measureMember, measureSystem } from '../measurements.ts';
+import { connectOptionsOf, ENDPOINT_FLAGS, endpointsOf } from '../store-access.ts';
+import type { Terminal } from '../terminal.ts';
+
+export const doctor: Command = {
+  name: 'doctor',
+  summary: 'Measure disk and network, and tell what is too slow',
+  arguments: [],
+  flags: settings({
+    data: { value: 'DIR', help: "a member's data are there, or will be (default ./coterie-data)" },
+    ...ENDPOINT_FLAGS,
+  }),
+  notes: `
+Run it on a member's machine, also while the member serves. It writes 33 MB beside the data, leaves nothing, and changes no key.
+A time is the 99th percentile of up to 200 tries. Fails if something is too slow or cannot be reached. Example:
+
+  $0 doctor --data ./data
+`,
+  async run(given, terminal) {
+    const measurements: Measurement[] = [];
+    const findings: Finding[] = [];
+    for await (const result of examine(given, terminal)) {
+      terminal.progress(result.what);
+      if ('level' in result) findings.push(result);
+      else measurements.push(result);
+    }
+    terminal.progress(null);
+    findings.unshift(...measurements.filter((one) => !isEnough(one)).map(complaintOf));
+    const healthy = isWell(findings);
+    const json = { healthy, measurements: measurements.map(({ remedy, ...figures }) => figures), findings };
+    const verdict = healthy ? 'healthy: nothing is too slow\n' : '';
+    await answer(given, terminal, json, `${table(measurements)}\n${verdict}${describeFindings(findings)}`);
+    return healthy ? EXIT.ok : EXIT.failed;
+  },
+};
+
+/** One thing is measured at a time, so that none disturbs another. */
+async function* examine(given: Arguments, { env }: Terminal): AsyncGenerator<Measurement | Finding> {
+  const options = connectOptionsOf(given, env);
+  yield* measureDisk(given.text('data') ?? './coterie-data');
+  yield* measureSystem();
+  try {
+    for (const member of await survey(endpointsOf(given, env), options)) yield* measureMember(member, options);
+  } catch (error) {
+    if (!(error instanceof UnavailableError)) throw error;
+    yield (given.has('endpoints') ? problem : note)('unreachable', 'the network was not measured', error.message);
+  }
+}
+
+function isEnough({ value, unit, limit }: Measurement): boolean {
+  return unit === 'ms' ? value <= limit : value >= limit;
+}
+
+function complaintOf(one: Measurement): Finding {
+  return problem(one.code, `${one.what}: ${figure(one.value, one)}, and should be ${wanted(one)}`, one.remedy);
+}
+
+function table(measurements: readonly Measurement[]): string {
+  const rows = measurements.map((one) => [one.what, figure(one.median, one), figure(one.value, one), wanted(one)]);
+  return columns([['MEASURED', 'MEDIAN', 'RESULT', 'SHOULD BE'], ...rows]);
+}
+
+function wanted({ unit, limit }: Measurement): string {
+  return `${unit === 'ms' ? '<=' : '>='} ${limit} ${unit}`;
+}
+
+function figure(value: number | undefined, { unit }: Measurement): string {
+  return value === undefined ? '' : `${value.toFixed(unit === 'ms' ? 2 : 0)} ${unit}`;
+}

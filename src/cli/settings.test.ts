@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { type Arguments, parse } from './arguments.ts';
+import type { Command } from './command.ts';
+import { del } from './commands/del.ts';
+import { serve } from './commands/serve.ts';
+import { up } from './commands/up.ts';
+import { runRecorded } from './recorded-terminal.fixture.ts';
+import { runWithSettings } from './settings.ts';
+import { processTerminal, type Terminal } from './terminal.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'coterie-settings-'));
+const file = join(directory, 'coterie.json');
+after(() => rmSync(directory, { recursive: true }));
+
+/** Resolves with the flags that a command is given. */
+async function flagsOf(command: Command, typed: string[], env: Terminal['env']): Promise<object> {
+  let flags = {};
+  const run = async (given: Arguments): Promise<number> => {
+    const names = Object.keys(command.flags).filter((name) => name !== 'config' && given.has(name));
+    flags = Object.fromEntries(names.map((name) => [name, given.text(name)]));
+    assert.equal(
+      given.retyped({}),
+      typed.join(' '),
+      'a command line that is printed shows no settings, which may be secrets',
+    );
+    return 0;
+  };
+  await runWithSettings({ ...command, run }, parse(command, typed), { ...processTerminal, env, warn: assert.fail });
+  return flags;
+}
+
+test('a flag goes before the environment, and the environment before the file', async () => {
+  writeFileSync(file, '{ "name": "file", "data": "file", "record": true, /* two */ "cluster": ["a=a:1", "b=b:1"] }');
+  const env = { COTERIE_NAME: 'env', COTERIE_DATA: 'env', COTERIE_RECORD_TO: 'env', COTERIE_CLUSTER: '' };
+  const cluster = 'a=a:1,b=b:1';
+  assert.deepEqual(await flagsOf(serve, ['--name', 'flag', '--config', file], env), {
+    name: 'flag',
+    data: 'env',
+    cluster,
+    record: '',
+    'record-to': 'env',
+  });
+  assert.deepEqual(await flagsOf(serve, [], { COTERIE_CONFIG: file, COTERIE_RECORD: 'false' }), {
+    name: 'file',
+    data: 'file',
+    cluster,
+  });
+});
+
+test("a client takes from a member's settings where the store is, and never what to do there", async () => {
+  writeFileSync(file, '{ "name": "a", "endpoints": "a:1" }');
+  assert.deepEqual(await flagsOf(del, ['k'], { COTERIE_CONFIG: file, COTERIE_PREFIX: 'true' }), { endpoints: 'a:1' });
+});
+
+test('what Kubernetes says of services called coterie and coterie-client is no setting', async () => {
+  const link = 'tcp://10.0.0.1:2379';
+  const env = {
+    COTERIE_PORT: link,
+    COTERIE_CLIENT_PORT: link,
+    COTERIE_SERVICE_HOST: '10.0.0.1',
+    COTERIE_SERVICE_PORT: '2379',
+    COTERIE_PORT_2379_TCP_PORT: '2379',
+  };
+  for (const command of [serve, up]) assert.deepEqual(await flagsOf(command, [], env), {});
+});
+
+test('a wrong setting is told with the place where it stands', async () => {
+  for (const [text, env, told] of [
+    ['{\n"record-byts": 1 }', {}, /json:2: there is no setting 'record-byts': did you mean 'record-bytes'/],
+    ['name: a', {}, /json:1: .*settings are a JSON object/],
+    ['{ "data": false }', {}, /json:1: data is DIR: got false/],
+    ['{\n\n"client": "nowhere" }', {}, /--client is set by .*json:3/],
+    ['{}', { COTERIE_RECORD: 'maybe' }, /COTERIE_RECORD: record is true or false/],
+    ['{}', { COTERIE_CLUSTR: 'a', COTERIE_NAME: '/' }, /mean \$COTERIE_CLUSTER.*--name is set by \$COTERIE_NAME/s],
+  ] as const) {
+    writeFileSync(file, text);
+    const { code, stderr } = await runRecorded(['serve', '--config', file], { env });
+    assert.match(stderr, told);
+    assert.equal(code, 2);
+  }
+});

@@ -1,0 +1,104 @@
+/** A setting is a flag that may also come from the environment or from a file, under the same name. */
+
+import { readFile } from 'node:fs/promises';
+import { isObject, pathOf } from '../lab/located-json/parts.ts';
+import type { Arguments } from './arguments.ts';
+import { type Command, type Flag, UsageError } from './command.ts';
+import { allCommands, commandsOf } from './commands/index.ts';
+import { nearest } from './nearest.ts';
+import type { Terminal } from './terminal.ts';
+
+interface Setting {
+  readonly value: string;
+  /** Names the variable, or the file and its line. */
+  readonly source: string;
+}
+
+const SWITCH = new Map([
+  ['true', true],
+  ['1', true],
+  ['false', false],
+  ['0', false],
+]);
+/** Kubernetes and Docker's links set COTERIE_PORT and its like for a service whose name begins with coterie. */
+const SERVICE_LINK = /^(?:tcp|udp|sctp):\/\//;
+
+/** Runs a command. What is typed goes before the environment, and the environment before the file. */
+export async function runWithSettings(command: Command, typed: Arguments, terminal: Terminal): Promise<number> {
+  if (settingsOf([command]).length === 0) return command.run(typed, terminal);
+  const variables = await readEnvironment(command, terminal);
+  const file = typed.text('config') ?? variables.get('config')?.value;
+  const all = new Map([...(file === undefined ? [] : await readConfig(command, file)), ...variables]);
+  const used = [...all].filter(([name]) => command.flags[name]?.isSetting && !typed.has(name));
+  const values = used.flatMap(([name, setting]) => asFlag(name, command.flags[name], setting));
+  try {
+    return await command.run(typed.withSettings(new Map(values)), terminal);
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    const named = used.filter(([name]) => new RegExp(`--${name}(?![\\w-])`).test(error.message));
+    error.message += named.map(([name, { source }]) => ` (--${name} is set by ${source})`).join('');
+    throw error;
+  }
+}
+
+function asFlag(name: string, flag: Flag | undefined, { value, source }: Setting): [string, string][] {
+  if (flag?.value !== undefined) return [[name, value]];
+  if (!SWITCH.has(value)) throw new UsageError(`${source}: ${name} is true or false: got '${value}'`);
+  return SWITCH.get(value) ? [[name, '']] : [];
+}
+
+/** Unknown variables may be anybody's, so only one that looks like a slip is mentioned. */
+async function readEnvironment(command: Command, { env, warn }: Terminal): Promise<Map<string, Setting>> {
+  const found = new Map<string, Setting>();
+  for (const [variable, value] of Object.entries(env)) {
+    if (!variable.startsWith('COTERIE_') || !value || SERVICE_LINK.test(value)) continue;
+    const name = variable.slice('COTERIE_'.length).toLowerCase().replaceAll('_', '-');
+    found.set(name, { value, source: `$${variable}` });
+    const close = nearest(name, settingsOf([command]));
+    if (close === null || (await isSetting(name, command))) continue;
+    warn(`coterie: $${variable} is no setting: did you mean $COTERIE_${close.toUpperCase().replaceAll('-', '_')}?`);
+  }
+  return found;
+}
+
+async function readConfig(command: Command, file: string): Promise<Map<string, Setting>> {
+  const { readJson } = await import('../lab/located-json/read-json.ts');
+  const text = await readFile(file, 'utf8').catch((cause: Error) => {
+    throw new UsageError(`cannot read the settings in "${file}": ${cause.message}`, { cause });
+  });
+  const form = 'settings are a JSON object, as in { "data": "./data", "record": true }';
+  const { value: all, lines } = readJson(text, ({ line, what }) => new UsageError(`${file}:${line}: ${what}; ${form}`));
+  if (!isObject(all)) throw new UsageError(`${file}: ${form}`);
+  const found = new Map<string, Setting>();
+  for (const [name, value] of Object.entries(all)) {
+    const source = `${file}:${lines.get(pathOf('', name)) ?? 1}`;
+    if (name === 'config' || !(await isSetting(name, command))) throw unknownSetting(name, source, command);
+    const items: unknown[] = [value].flat();
+    if (items.some((item) => typeof item === 'object') || (typeof value === 'boolean' && command.flags[name]?.value))
+      throw new UsageError(
+        `${source}: ${name} is ${command.flags[name]?.value ?? 'what its flag takes'}: got ${JSON.stringify(value)}`,
+      );
+    found.set(name, { value: items.join(','), source });
+  }
+  return found;
+}
+
+function unknownSetting(name: string, source: string, command: Command): UsageError {
+  const close = nearest(
+    name,
+    settingsOf([command]).filter((other) => other !== 'config'),
+  );
+  const hint = close === null ? `see 'coterie ${command.name} --help'` : `did you mean '${close}'?`;
+  return new UsageError(`${source}: there is no setting '${name}': ${hint}`);
+}
+
+/** All commands may share a file. Most settings are a member's or a client's, and to load all commands takes long. */
+async function isSetting(name: string, command: Command): Promise<boolean> {
+  if (settingsOf([command]).includes(name)) return true;
+  for (const word of ['get', 'serve']) if (settingsOf(await commandsOf(word)).includes(name)) return true;
+  return settingsOf(await allCommands()).includes(name);
+}
+
+function settingsOf(commands: readonly Command[]): string[] {
+  return commands.flatMap(({ flags }) => Object.keys(flags).filter((name) => flags[name]?.isSetting));
+}
