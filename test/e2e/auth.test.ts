@@ -12,15 +12,16 @@ import { encode } from '../../src/kernel/index.ts';
 import { NameTable, namingService, RpcClient } from '../../src/rpc/index.ts';
 import { Channel } from '../../src/runtimes/host/channel.ts';
 import { authService } from '../../src/store/api/auth_pb.ts';
+import { clusterService } from '../../src/store/api/cluster_pb.ts';
 import type { Method } from '../../src/store/api/codec.ts';
-import { StoreRequest } from '../../src/store/api/command_pb.ts';
+import { AuthRequest, StoreRequest } from '../../src/store/api/command_pb.ts';
 import { electionService } from '../../src/store/api/election_pb.ts';
 import { kvService } from '../../src/store/api/kv_pb.ts';
 import { leaseService } from '../../src/store/api/lease_pb.ts';
 import { lockService } from '../../src/store/api/lock_pb.ts';
 import { maintenanceService } from '../../src/store/api/maintenance_pb.ts';
 import { nativeService } from '../../src/store/api/native_pb.ts';
-import { connect } from '../../src/store/client/index.ts';
+import { connect, open } from '../../src/store/client/index.ts';
 import { fromByteString as bytes } from '../../src/store/machine/byte-string.ts';
 import { put, range } from '../../src/store/machine/requests.ts';
 import { GrpcServer } from '../../src/store/server/grpc.ts';
@@ -157,6 +158,27 @@ describe('three members with authentication on', () => {
     await call(a, token, lockService.lock, { name: bytes('shop/lock') });
   });
 
+  it('the page is for users, and the probes for anybody', async () => {
+    const statusOf = async (path: string, user = '') =>
+      (await fetch(`http://${a.address}${path}`, { headers: user ? { authorization: `Basic ${btoa(user)}` } : {} }))
+        .status;
+    const asked = [statusOf('/'), statusOf('/', 'ann:wrong'), statusOf('/', `ann:${password}`), statusOf('/livez')];
+    assert.deepEqual(await Promise.all(asked), [401, 401, 200, 200]);
+  });
+
+  it('a restored store has the users and none of their tokens, and trusts the process that opens it', async () => {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-auth-'));
+    const [token, file, data] = [await tokenOf(a), join(directory.path, 'backup'), join(directory.path, 'data')];
+    await asRoot(a, `backup ${file}`, `restore ${file} --data ${data}`);
+    {
+      await using store = await open(data);
+      assert.notEqual(await store.get('secret'), null);
+    }
+    await using restored = await serveMember({ directory: data });
+    await assert.rejects(call(restored, await tokenOf(restored), kvService.range, { key: SECRET }), DENIED);
+    await assert.rejects(call(restored, token, kvService.range, { key: SECRET }), { code: 16 });
+  });
+
   it('request-reply refuses all but a ping', async () => {
     await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-auth-'));
     await using server = await serveRequestReply({
@@ -242,6 +264,20 @@ describe('three members with authentication on', () => {
     await using store = connect(a.address, ANN);
     assert.equal((await store.status()).name, 'a');
   });
+});
+
+it('a member that does not know yet that authentication is on neither changes the members nor gives a backup away', async (t) => {
+  await using served = await serveMember();
+  const { member } = served;
+  await asRoot(served, 'user add root --no-password', 'user grant root root');
+  const pin = member.pin.bind(member);
+  t.mock.method(member, 'catchUp', async () => false);
+  t.mock.method(member, 'pin', () => member.call(AuthRequest.of({ action: 'enable' })).then(() => pin()));
+  await assert.rejects(
+    call(served, '', clusterService.memberAdd, { peerUrls: ['http://127.0.0.1:1'] }),
+    /no leader answered/,
+  );
+  await assert.rejects(call(served, '', maintenanceService.snapshot, {}), /user name is empty/);
 });
 
 /** The server's tokens last a second. Each write makes one revision, so none is executed twice. */

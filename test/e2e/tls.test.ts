@@ -106,6 +106,26 @@ test('all certificates and their authority are replaced while a client writes, a
   }
 });
 
+test("a certificate's name is a user, whose role counts at the next request, and a password comes first", {
+  skip,
+}, async () => {
+  const asRoot = async (...lines: string[]): Promise<void> => {
+    for (const line of lines) {
+      const typed = [...line.split(' '), '--endpoints', a.client, '--user', 'root:secret', ...flagsOf(client)];
+      assert.equal((await runRecorded(typed, { input: async () => 'secret' })).stderr, '');
+    }
+  };
+  await asRoot('user add root', 'user grant root root', 'role add r', 'role grant r write key', 'auth enable');
+  await using store = connect(a.client, { ...client, timeoutMs: PATIENCE_MS });
+  await assert.rejects(store.put('key', 'of no user'), { code: 'permissionDenied' });
+  await asRoot('user add client --no-password', 'user grant client r', 'get key');
+  await store.put('key', 'allowed');
+  assert.equal((await etcdctl(client, 'put', 'key', 'allowed')).stdout, 'OK\n');
+  await asRoot('user revoke client r');
+  await assert.rejects(store.put('key', 'denied'), { code: 'permissionDenied' });
+  assert.match((await etcdctl(client, 'put', 'key', 'denied')).stderr, /permission denied/);
+});
+
 test('connect() speaks mutual TLS with a real etcd', { skip }, async (t) => {
   const etcd = await Etcd.start(filesOf('live/a'));
   t.after(() => etcd.stop());

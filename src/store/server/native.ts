@@ -11,7 +11,7 @@ import { isRefused, refuse } from '../machine/refusal.ts';
 import { REQUEST_BYTES_MAX, validate } from '../machine/validate.ts';
 import type { Guest, Member } from './api.ts';
 import { encodeInSlices, lengthOf, Pieces } from './encode-slices.ts';
-import { type Guard, originOf } from './guard.ts';
+import { counted, type Guard, originOf } from './guard.ts';
 import { type CallCounts, OpenCalls, statusOf } from './monitoring/call-counts.ts';
 import { NativeConnection, NativeLimits } from './native-limits.ts';
 import { NativeLogin } from './native-login.ts';
@@ -192,7 +192,7 @@ class Visit {
 
 /** Encodes an answer, and counts its call as ended. */
 function settle(calls: OpenCalls, number: number, told: Told | Unfinished): Answer {
-  const answer = answerOf(told);
+  const answer = answerOf(told.type === 'refused' ? counted('native', told) : told);
   calls.end(number, statusOf(told), answer instanceof Uint8Array ? answer.length : 0);
   return answer;
 }
