@@ -32,6 +32,7 @@ import { RULES } from '../../src/store/server/rules.ts';
 import { type Served, serveMember, serveMembers } from '../../src/store/server/served.fixture.ts';
 import { TestClient } from '../../src/store/server/test-client.fixture.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
+import { freePorts } from './ports.ts';
 
 const password = 'correct:horse';
 const ANN = { user: 'ann', password };
@@ -177,6 +178,12 @@ describe('three members with authentication on', () => {
     await using restored = await serveMember({ directory: data });
     await assert.rejects(call(restored, await tokenOf(restored), kvService.range, { key: SECRET }), DENIED);
     await assert.rejects(call(restored, token, kvService.range, { key: SECRET }), { code: 16 });
+  });
+
+  it('an instance that would join without a user is told so', async () => {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-auth-'));
+    const cluster = { a: a.address, d: `127.0.0.1:${await freePorts(1)}` };
+    await assert.rejects(open(directory.path, { name: 'd', cluster }), { code: 'noUser', message: /role root/ });
   });
 
   it('request-reply refuses all but a ping', async () => {

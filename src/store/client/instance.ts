@@ -5,7 +5,7 @@ import { type MemberOptions, startMember } from '../server/member.ts';
 import { checkPeerPort, type Security, type SecurityOptions, securityOf } from '../server/security.ts';
 import { localClock } from './clock.ts';
 import type { ConnectOptions } from './connect.ts';
-import { MemberError } from './errors.ts';
+import { MemberError, RefusedError } from './errors.ts';
 import { join } from './join.ts';
 import { Members } from './members.ts';
 
@@ -103,7 +103,7 @@ async function findPlace(options: InstanceOptions, here: Endpoint, others: Other
   const newcomer = await serveNobody(listen, tls);
   try {
     for (;;) {
-      const found = await others.clusters();
+      const found = await others.clusters(true);
       others.oneCluster(found);
       const through = found.flatMap(([other, id]) => (id ? [formatEndpoint(cluster.get(other) ?? here)] : []));
       if (through.length > 0) {
@@ -186,10 +186,17 @@ class Others implements AsyncDisposable {
     return why ? ` (${why})` : '';
   }
 
-  clusters(): Promise<Found[]> {
+  /** @param mustJoin  then it is of no use to wait for those who refuse this instance's user */
+  clusters(mustJoin = false): Promise<Found[]> {
     return Promise.all(
       [...this.#each].map(async ([name, members]): Promise<Found> => {
-        const listed = await members.list().catch(() => null);
+        const listed = await members.list().catch((error) => {
+          if (!(mustJoin && error instanceof RefusedError)) return null;
+          throw new RefusedError(
+            error.code,
+            `${error.message}: to join "${name}", give the user and password of one with the role root`,
+          );
+        });
         const id = listed?.clusterId ?? 0n;
         return [name, id === 0n && listed?.members.length !== 0 ? null : id];
       }),
