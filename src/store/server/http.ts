@@ -1,4 +1,4 @@
-/** Plain HTTP beside gRPC, in either version: under TLS curl, Prometheus and browsers choose HTTP/2. */
+/** Plain HTTP beside gRPC, in either version: a proxy in front of a member may speak nothing but HTTP/2. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
