@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { after, test } from 'node:test';
-import { execute } from '../../test/e2e/command.ts';
+import { coterie, execute } from '../../test/e2e/command.ts';
 import { Etcd, isEtcdMissing } from '../../test/e2e/etcd.ts';
 import { freePorts } from '../../test/e2e/ports.ts';
 import { until } from '../../test/e2e/until.ts';
@@ -166,7 +166,8 @@ test('keys and leases go from an etcd through directories and a server back to i
   await copy(etcd.address, served.address); // the lease is there already
   await etcdctl(etcd.address, 'lease', 'revoke', lease);
   await store.delete({ prefix: '' });
-  await copy(served.address, etcd.address);
+  // Between two servers nothing but the copy keeps a process going.
+  assert.equal((await coterie(['copy', served.address, etcd.address])).stdout, 'copied 2 keys and 1 lease\n');
   assert.deepEqual(await held(), before);
   assert.match(await etcdctl(etcd.address, 'lease', 'timetolive', lease), /granted with TTL\(600s\)/);
   await refused(/there is no store in/, 'copy', newPath(), one);
@@ -204,6 +205,31 @@ test(
     assert.equal((await restored.status()).isFull, false);
   },
 );
+
+test('users come along, and who was logged in and watched goes on', async () => {
+  const [file, directory] = [newPath(), newPath()];
+  await using old = await serveMember();
+  const at = ['--endpoints', old.address];
+  await runRecorded(['user', 'add', 'root', ...at], { input: async () => 'secret' });
+  await printed('user', 'grant', 'root', 'root', ...at);
+  await printed('auth', 'enable', ...at);
+  await using store = connect(old.address, { user: 'root', password: 'secret', timeoutMs: 60_000 });
+  await store.put('k', 'saved');
+  await refused(/^coterie: etcdserver: user name is empty/, 'backup', file, ...at);
+  await printed('backup', file, '--user', 'root:secret', ...at);
+  await store.put('k', 'lost');
+  const changes = store.watch('k', { initial: true })[Symbol.asyncIterator]();
+  const next = async () => (await changes.next()).value?.kv?.valueText;
+  assert.equal(await next(), 'lost');
+  await old[Symbol.asyncDispose]();
+  await printed('restore', file, '--data', directory);
+  await using _restored = await serveMember({ directory }, old.port);
+  assert.equal(await next(), 'saved');
+  await store.put('k', 'new');
+  assert.equal(await next(), 'new');
+  await refused(/user name is empty/, 'get', 'k', ...at);
+  assert.equal(await printed('copy', old.address, newPath(), '--from-user', 'root:secret'), 'copied 1 key\n');
+});
 
 test('a store that keeps two revisions compacts the others by itself', async () => {
   await using store = await open(':memory:', { keepHistory: { revisions: 2 } });

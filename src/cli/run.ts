@@ -129,7 +129,10 @@ const HINTS: ReadonlyMap<string, string> = new Map<ErrorCode, string>([
   ['duplicateKey', 'put each key once'],
   ['tooManyOperations', 'split the transaction'],
   ['requestTooLarge', 'split it, or store less in a key'],
-  ['noSpace', "make room on the members' disks; until then delete keys and run 'coterie compact', which still work"],
+  [
+    'noSpace',
+    "a quota is used up, or the disks are: delete keys, run 'coterie compact', and then 'coterie alarm disarm'",
+  ],
   ['damagedRow', 'write the key again, or restore the data directory from a backup'],
 ]);
 

@@ -3,23 +3,28 @@ import type { Backend, StoreStatus } from '../../store/client/backend.ts';
 import { type ConnectOptions, connectNatively } from '../../store/client/connect.ts';
 import { copyStore } from '../../store/client/copy.ts';
 import { EmbeddedBackend } from '../../store/client/embedded.ts';
+import { Arguments } from '../arguments.ts';
 import { type Command, UsageError } from '../command.ts';
 import { diagnose } from '../diagnosis.ts';
 import { answer } from '../json.ts';
 import { withLoneMember } from '../lone-member.ts';
 import { connectOptionsOf, ENDPOINT_FLAGS, endpointsOf } from '../store-access.ts';
 
+const OWN_TO_SOURCE = Object.entries(ENDPOINT_FLAGS).filter(([flag]) => flag !== 'endpoints');
+const SOURCE_FLAGS = OWN_TO_SOURCE.map(([flag, about]) => [`from-${flag}`, { ...about, help: `--${flag} for FROM` }]);
+
 export const copy: Command = {
   name: 'copy',
   summary: 'Copy all keys and leases between a directory, a cluster and an etcd',
   arguments: ['FROM'],
   more: 'TO',
-  flags: ENDPOINT_FLAGS,
+  flags: { ...ENDPOINT_FLAGS, ...Object.fromEntries(SOURCE_FLAGS) },
   notes: `
 FROM and TO are each where a cluster or an etcd serves clients, HOST:PORT,…, or the directory of a store that nobody has open;
 TO's is made if it is not there. Without TO it is the store of --endpoints. Copies the keys as they are at one moment, and the
 leases under their ids, each with its full time; neither history, revisions nor users. Keys that only TO has stay. Interrupted,
-it can be run again. Example:
+it can be run again. Both are asked with the same certificates and user, unless there is a --from-… flag: then FROM is asked with
+those alone. A side with http:// before it is asked without TLS. Example:
 
   $0 copy 127.0.0.1:2379 ./copied
 `,
@@ -32,7 +37,7 @@ it can be run again. Example:
     const same = new UsageError(`FROM, ${from}, is of the store that the keys are to be copied into: ${remedy}`);
     if (resolve(from) === resolve(to)) throw same;
     const access = connectOptionsOf(given, terminal.env);
-    const done = await withSide(from, { access, mayBeNew: false }, (source, one) =>
+    const done = await withSide(from, { access: sourceAccessOf(given) ?? access, mayBeNew: false }, (source, one) =>
       withSide(to, { access, mayBeNew: true }, (target, other) => {
         if (isSameStore(one, other)) throw same;
         return copyStore(source, target);
@@ -43,6 +48,14 @@ it can be run again. Example:
   },
 };
 
+function sourceAccessOf(given: Arguments): ConnectOptions | null {
+  const flags = OWN_TO_SOURCE.flatMap(([flag]) => {
+    const value = given.text(`from-${flag}`);
+    return value === undefined ? [] : [[flag, value] as const];
+  });
+  return flags.length === 0 ? null : connectOptionsOf(new Arguments([], new Map(flags)), {});
+}
+
 async function withSide<T>(
   typed: string,
   { access, mayBeNew }: { readonly access: ConnectOptions; readonly mayBeNew: boolean },
@@ -51,13 +64,14 @@ async function withSide<T>(
   const isServer = /^https?:\/\/|^[^/\\]*:\d/.test(typed);
   if (!isServer) return withLoneMember(typed, { mayBeNew }, (one) => use(new EmbeddedBackend(one), one.status()));
   const store = connectNatively(typed, access);
+  const letProcessEnd = store.clock.keepProcess();
   try {
     const status = await store.status(undefined).catch(async (error) => {
       throw await diagnose(error, typed.split(','), access);
     });
     return await use(store, status);
   } finally {
-    await store.close();
+    await store.close().finally(letProcessEnd);
   }
 }
 

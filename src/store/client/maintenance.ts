@@ -1,6 +1,8 @@
+import type { ServiceError } from '@grpc/grpc-js';
 import { formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import { type Alarm, AlarmRequest, maintenanceService } from '../api/maintenance_pb.ts';
 import { type Backup, BackupError, saveBackup } from '../server/backup-file.ts';
+import { toCallFailure } from './call-failure.ts';
 import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from './connect.ts';
 import { RefusedError } from './errors.ts';
 import { GrpcEndpoint } from './grpc-endpoint.ts';
@@ -27,13 +29,21 @@ export async function downloadBackup(
     } catch (error) {
       signal.throwIfAborted();
       if (error instanceof BackupError || error instanceof RefusedError || !(error instanceof Error)) throw error;
-      failures.push(`${address}: ${error.message}`);
+      failures.push(`${address}: ${reasonOf(error)}`);
     } finally {
       endpoint.close();
       await backend.close();
     }
   }
   throw noMember(failures);
+}
+
+/** @throws RefusedError  if every other member would say the same */
+function reasonOf(error: Error | ServiceError): string {
+  if (!('details' in error)) return error.message;
+  const failure = toCallFailure(error);
+  if (failure.type === 'refused') throw new RefusedError(failure.refusal.code, failure.refusal.message);
+  return failure.why;
 }
 
 /** Returns the alarms that stand, or that stood until they were disarmed. */
