@@ -49,9 +49,11 @@ test('a client is told what is wrong with a certificate, on either side', async 
     [plain.address, { ca }, /not speak TLS/],
   ] as const)
     await assert.rejects(put(address, options), { code: 'unavailable', message });
-  const typed = ['status', '--endpoints', mutual.address];
-  assert.match((await runRecorded(typed)).stderr, /speaks TLS: name its authority with --ca/);
-  assert.match((await runRecorded([...typed, '--ca', ca])).stderr, /give --cert and --key/);
+  for (const command of ['status', 'watch key', 'lock name -- true']) {
+    const typed = (...flags: string[]) => command.split(' ').toSpliced(1, 0, '--endpoints', mutual.address, ...flags);
+    assert.match((await runRecorded(typed())).stderr, /speaks TLS: name its authority with --ca/);
+    assert.match((await runRecorded(typed('--ca', ca))).stderr, /give --cert and --key/);
+  }
 });
 
 test('a member does not start with files that cannot work, nor open to a network by mistake', async () => {

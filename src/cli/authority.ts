@@ -1,6 +1,6 @@
 import 'reflect-metadata';
 import { createPrivateKey, KeyObject, randomBytes, subtle, type webcrypto } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
@@ -68,8 +68,11 @@ export class Authority {
   }
 
   async revoke(cert: string): Promise<void> {
-    const text = await readFile(cert, 'utf8');
-    const { issuer, serialNumber } = parsing({ cert }, 'cert', () => new x509.X509Certificate(text));
+    const { issuer, serialNumber } = parsing(
+      { cert },
+      'cert',
+      () => new x509.X509Certificate(readFileSync(cert, 'utf8')),
+    );
     if (issuer !== this.#own.subject) throw new CommandFailure(`"${cert}" was not signed by "${this.ca}"`);
     const { entries } = new x509.X509Crl(await readFile(this.crl, 'utf8'));
     await this.#list([...new Set([...entries.map((entry) => entry.serialNumber), serialNumber])]);

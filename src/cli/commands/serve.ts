@@ -209,7 +209,10 @@ async function joiningOptionsOf(
   security: Security,
 ): Promise<ServeOptions> {
   if (given.has('cluster')) throw new UsageError('--join asks the cluster who its members are: leave out --cluster');
-  const through = parseHostPort(given.text('join')?.replace(security.tls ? 'https://' : 'http://', '') ?? '', '--join');
+  const url = given.text('join') ?? '';
+  if (url.startsWith('https://') && !security.tls)
+    throw new UsageError('to join members with TLS, give --cert, --key and --ca');
+  const through = parseHostPort(url.replace(/^https?:\/\//, ''), '--join');
   const directory = given.text('data') ?? `./coterie-data/${typedName || 'joined'}`;
   const advertised = advertisedHost(given);
   const own = await addressTowards(through, (await ownerOf(directory)) !== null);

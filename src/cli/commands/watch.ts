@@ -33,6 +33,10 @@ says the revision, too. Goes on through failures of members, and misses nothing;
     };
     const line = given.has('json') ? jsonLineOf : (change: Change) => lineOf(change, given.has('hex'));
     await withStore(given, terminal, async (store) => {
+      // A watch waits for members that are away, but no waiting mends a certificate.
+      await store.status({ signal: interrupted.signal }).catch((error) => {
+        if (/cannot connect: .*(TLS|certificate)/.test(String(error))) throw error;
+      });
       try {
         for await (const change of store.watch(keys, options)) await terminal.write(line(change));
       } catch (error) {

@@ -106,8 +106,11 @@ export class Credentials {
     if (trust === null || isDeepStrictEqual(trust, this.#trust)) return;
     const authorities = authoritiesOf(trust, this.#options);
     this.#loaded = parsing(this.#options, 'crl', () => load(this.#identity, trust));
+    const { ca = [], crl = [] } = this.#trust ?? {};
     this.#trust = trust;
     this.onLog('has new authorities or revocation lists', { level: 'info', event: 'trustRenewed' });
+    const isWider = ca.every((block) => trust.ca.includes(block)) && isDeepStrictEqual(crl, trust.crl);
+    if (isWider) return;
     const lists = trust.crl.map((block) => Buffer.from(block.replaceAll(/-----.*-----/g, ''), 'base64'));
     for (const socket of this.#sockets)
       if (socket.authorized && isInDoubt(socket, authorities, lists)) socket.destroy();
@@ -120,7 +123,10 @@ function load(identity: Identity | null, trust: Trust | null): Loaded {
   return { settings, context: nodeTls().createSecureContext(settings) };
 }
 
-/** A serial number's bytes may be in a list by chance. That costs a new handshake, in which OpenSSL judges. */
+/**
+ * A serial number's bytes may be in a list by chance, and Node's server forgets the intermediate certificates that a caller has
+ * sent. Either costs a new handshake, in which OpenSSL judges.
+ */
 function isInDoubt(socket: TLSSocket, authorities: readonly X509Certificate[], lists: readonly Buffer[]): boolean {
   const chain = new Set<DetailedPeerCertificate>();
   for (let link = socket.getPeerCertificate(true); link?.raw && !chain.has(link); link = link.issuerCertificate)

@@ -153,7 +153,7 @@ export function onTlsFailure(socket: Socket, tell: (why: string | null) => void)
 
 /** Node hangs up on a bad certificate without an alert. */
 const TURNED_AWAY =
-  "it hung up on seeing this side's certificate, which may be revoked, or of an authority that it does not trust: its log says which";
+  "it hung up on seeing this side's certificate, which may be revoked, expired, or of an authority that it does not trust: its log says which";
 
 function explainTls(error: Error): string | null {
   const code = codeOf(error);
