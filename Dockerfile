@@ -1,0 +1,19 @@
+# docs/operations.md says how to run it.
+FROM node:24-slim AS build
+WORKDIR /build
+COPY . .
+RUN npm ci --ignore-scripts && npm pack --silent && tar xzf coterie-*.tgz && chmod +x package/bin/coterie.cjs
+RUN cp package-lock.json package/ && cd package && npm ci --omit=dev --omit=peer --ignore-scripts
+
+FROM node:24-slim
+COPY --from=build /build/package /opt/coterie
+RUN ln -s /opt/coterie/bin/coterie.cjs /usr/local/bin/coterie && install -d -o 1000 -g 1000 /var/lib/coterie
+# Kubernetes can tell only of a number that it is not root.
+USER 1000:1000
+WORKDIR /var/lib/coterie
+VOLUME /var/lib/coterie
+ENV COTERIE_DATA=/var/lib/coterie/data COTERIE_CLIENT=0.0.0.0:2379 COTERIE_METRICS=0.0.0.0:2381
+EXPOSE 2379 2380 2381
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["node", "-e", "fetch(`http://${process.env.COTERIE_METRICS}/readyz`).then(({ ok }) => process.exit(ok ? 0 : 1))"]
+ENTRYPOINT ["coterie"]
+CMD ["serve"]
