@@ -45,14 +45,25 @@ test('a busy member reads nobody, and then everybody in turn', async () => {
 test('a client with too much under way is read on when it is answered, or a second later', async () => {
   const { queue, connections, dial } = serve();
   const client = dial();
-  for (let frame = 0; frame < 110; frame += 1) await client.say(...Array.from({ length: 100 }, () => read(1)));
+  for (let frame = 0; frame < 110; frame += 1)
+    await client.say(...Array.from({ length: 100 }, (): ToMember => ['execute', 1, 1, 0, new Uint8Array(0)]));
   assert.equal(queue.length, 10_000);
-  connections[0]?.send(['readReply', 1, 0]);
+  connections[0]?.send(['reply', 1, 1, 0]);
   await setImmediate();
   assert.equal(queue.length, 10_100);
   connections[0]?.onSecond();
   await setImmediate();
   assert.equal(queue.length, 11_000);
+});
+
+test('the unanswered reads of all clients share one bound, and those of one that has gone do not count', async () => {
+  const { queue, connections, dial } = serve();
+  for (let count = 0; count < 20; count += 1) await dial().say(...Array.from({ length: 128 }, () => read(1)));
+  assert.equal(queue.length, 16 * 128);
+  connections[0]?.send(['readReply', 1, 0]);
+  connections[1]?.close();
+  await setImmediate();
+  assert.equal(queue.length, 18 * 128);
 });
 
 test('who is silent, dribbles a frame or takes no answer is cut off, and who is idle is not', async () => {

@@ -45,7 +45,10 @@ export class NativeDoor {
     const member = this.#member;
     const guest = member.admit({
       onMessage: (from, message) => visit.onReplica(message, from),
-      onChange: () => visit.login.show(['view', viewOf(member)]),
+      onChange: () => {
+        visit.connection.forgetReads();
+        visit.login.show(['view', viewOf(member)]);
+      },
     });
     if (guest === null || member.monitor === null) return void socket.destroy();
     const visit = new Visit(socket, this.#limits, guest, member.monitor.calls, this.#guard, () =>
