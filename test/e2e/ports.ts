@@ -1,11 +1,21 @@
 import { createServer, type Server } from 'node:net';
 
-/** Finds different ports that nobody listens on. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  const ports = await Promise.all(servers.map((server) => listen(server, 0)));
-  await Promise.all(servers.map(close));
-  return ports;
+// The system gives ports from 32,768 up to any socket, also the port of a member that is stopped for a moment.
+const PORTS = { first: 24_000, end: 32_000, perBlock: 100 };
+const own = ownPorts();
+
+/** Finds ports that nobody listens on, and that no other test gets while this process lives. */
+export function freePorts(count: number): Promise<number[]> {
+  return Promise.all(Array.from({ length: count }, async () => (await own.next()).value));
+}
+
+/** A process owns a block of ports by listening on the first of them. */
+async function* ownPorts(): AsyncGenerator<number, never> {
+  for (let block = PORTS.first; block < PORTS.end; block += PORTS.perBlock) {
+    if ((await listen(createServer().unref(), block).catch(() => null)) === null) continue;
+    for (let port = block + 1; port < block + PORTS.perBlock; port += 1) if (await isFree(port)) yield port;
+  }
+  throw new Error(`no port from ${PORTS.first} to ${PORTS.end} is left; end the tests that still run`);
 }
 
 export async function isFree(port: number): Promise<boolean> {
