@@ -53,7 +53,7 @@ test('a member of a cluster names a damaged row, and receives it from the others
     code: 'unavailable',
     message: /key "needle", revision 2: .*storage\//,
   });
-  await damaged.complaint(/found row 7a[0-9a-f]* \(revision 2\) damaged in storage\//);
+  await damaged.complaint(/found row 6b[0-9a-f]* \(revision 2\) damaged in storage\//);
   await damaged.complaint(/has received all rows/);
   assert.equal(await text(own), NEEDLE);
   assert.equal(await text(own, 'other'), 'whole');

@@ -20,11 +20,11 @@ describe('a program that forgets to close its store', () => {
   after(() => rm(directory, { recursive: true }));
 
   /** Returns what a program prints until it ends by itself, or until the test's time is over. */
-  async function run(program: string, signal: AbortSignal): Promise<string> {
+  async function run(program: string, signal: AbortSignal, warning = /^$/): Promise<string> {
     const index = JSON.stringify(join(import.meta.dirname, 'index.ts'));
     await writeFile(join(directory, 'program.mts'), `import { connect, open } from ${index};\n${program}`);
     const { stdout, stderr } = await promisify(execFile)(process.execPath, ['program.mts'], { cwd: directory, signal });
-    assert.equal(stderr, '');
+    assert.match(stderr, warning);
     return stdout;
   }
 
@@ -41,8 +41,9 @@ describe('a program that forgets to close its store', () => {
     const [port] = await freePorts(1);
     const program = `const store = await open('./member', { name: 'a', cluster: { a: '127.0.0.1:${port}' } });
       store.put('greeting', 'hello').then(() => console.log('acknowledged'));`;
-    assert.equal(await run(program, signal), 'acknowledged\n');
-    assert.equal(await run(program, signal), 'acknowledged\n');
+    const once = /^.* runs without TLS.*\n.*--trace-warnings.*\n$/;
+    assert.equal(await run(program, signal, once), 'acknowledged\n');
+    assert.equal(await run(program, signal, once), 'acknowledged\n');
   });
 
   it('ends when the calls under way are answered, waited for or not', async ({ signal }) => {

@@ -52,7 +52,9 @@ test('a member of a cluster listens where the others look for it, though it is s
     await Promise.all(members.map((member) => member.close()));
     await rm(directory, { recursive: true });
   });
-  await members[1].call(range(new Uint8Array([1]))); // answered when the cluster has begun
+  const key = new Uint8Array([1]);
+  await members[1].call(put(key, key));
+  await members[1].call(range(key)); // answered when this member knows that the cluster has begun
   await members[1].close();
   members[1] = await start('b', null);
   const socket = connect(other, '127.0.0.1');

@@ -2,7 +2,7 @@ import { address, type Message, type NodeId } from '../../../kernel/index.ts';
 import type { Replica, ReplicaOutput } from '../../../protocols/index.ts';
 import { FORMAT_BEFORE } from '../../../runtimes/host/format.ts';
 import { Histogram } from '../../../runtimes/host/histogram.ts';
-import type { Host } from '../../../runtimes/host/index.ts';
+import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
 import type { DiskRoom } from '../disk-room.ts';
