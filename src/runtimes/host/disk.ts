@@ -111,6 +111,9 @@ export function isMissing(error: unknown): boolean {
   return isError(error, 'ENOENT');
 }
 
+/** A flush waits for so much room, as the storage's pages may be half empty. */
+export const FLUSH_ROOM_PER_BYTE = 2;
+
 /** A write that finds the disk full tries again after this. */
 export const FULL_RETRY_MS = 1_000;
 

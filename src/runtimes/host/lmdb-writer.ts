@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { setImmediate as nextTurn, setTimeout as wait } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { FULL_RETRY_MS, localDisk } from './disk.ts';
+import { FLUSH_ROOM_PER_BYTE, FULL_RETRY_MS, localDisk } from './disk.ts';
 import { packWrites, type Write, type WriterInput, type WriterOutput } from './lmdb-writes.ts';
 
 /** The thread is this file's neighbour, as source or as compiled. */
@@ -36,7 +36,7 @@ export class LmdbWriter {
     const worker = this.#start();
     let neededBytes = PAGES_BYTES;
     for (const bytes of packWrites(writes)) {
-      neededBytes += 2 * bytes.length;
+      neededBytes += FLUSH_ROOM_PER_BYTE * bytes.length;
       post(worker, { type: 'slice', storage, bytes }, bytes);
       await nextTurn();
     }

@@ -1,9 +1,16 @@
 import { type StatsFs, statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
+import { setTimeout } from 'node:timers/promises';
 import type { Room } from '../../protocols/index.ts';
+import { FLUSH_ROOM_PER_BYTE } from '../../runtimes/host/disk.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 
-const LOOK_EVERY_MS = 100;
+const LOOK_MS_MAX = 100;
+const LOOK_MS_MIN = 5;
+/** The next look comes before writes at this rate have taken what is spare. */
+const BYTES_PER_MS = 1_000_000;
+/** The log never holds so much that the storage has yet to take. */
+const PLENTY_BYTES = 2 ** 30;
 /** This much is kept for what frees room: the log of deletions, and the flush that takes them in. */
 const RESERVE_BYTES = 64 * 1024 * 1024;
 /** On a small disk it is less. */
@@ -23,28 +30,36 @@ export class DiskRoom {
   readonly #directory: string;
   readonly #onRoom: (room: Room) => void;
   readonly #onLog: Log;
-  readonly #timer: NodeJS.Timeout;
+  readonly #unflushedBytes: () => number;
+  #isClosed = false;
   #isShort = false;
 
-  constructor(directory: string, onRoom: (room: Room) => void, onLog: Log) {
+  /** @param unflushedBytes  counts what is in the log alone: the room that its flush will need is not free */
+  constructor(directory: string, unflushedBytes: () => number, onRoom: (room: Room) => void, onLog: Log) {
     this.#directory = directory;
     this.#onRoom = onRoom;
     this.#onLog = onLog;
-    this.#timer = setInterval(() => this.#look(), LOOK_EVERY_MS).unref();
+    this.#unflushedBytes = unflushedBytes;
     this.#tell(statfsSync(directory)); // before anybody can write
+    void this.#keepLooking();
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#isClosed = true;
   }
 
-  async #look(): Promise<void> {
-    const disk = await statfs(this.#directory).catch(() => null); // whoever needs the disk finds out what is wrong with it
-    if (disk !== null) this.#tell(disk);
+  async #keepLooking(): Promise<void> {
+    while (!this.#isClosed) {
+      const fullInMs = this.#isShort ? LOOK_MS_MAX : Math.floor(this.spareBytes / BYTES_PER_MS);
+      await setTimeout(Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, fullInMs)), undefined, { ref: false });
+      const disk = await statfs(this.#directory).catch(() => null); // whoever needs the disk finds out what is wrong with it
+      if (disk !== null && !this.#isClosed) this.#tell(disk);
+    }
   }
 
   #tell(disk: StatsFs): void {
-    const left = disk.bavail * disk.bsize;
+    const free = disk.bavail * disk.bsize;
+    const left = free > PLENTY_BYTES ? free : Math.max(0, free - FLUSH_ROOM_PER_BYTE * this.#unflushedBytes());
     const reserve = Math.min(RESERVE_BYTES, disk.blocks * disk.bsize * RESERVE_SHARE_MAX);
     const isShort = left < reserve * (this.#isShort ? ENOUGH : 1);
     if (isShort !== this.#isShort)

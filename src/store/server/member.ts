@@ -298,7 +298,9 @@ class RunningMember implements Member {
     this.#turns = new Turns({ bytesMax: ANSWER_BYTES_MAX, patienceMs: ROOM_PATIENCE_MS });
     const { directory, onLog = () => undefined } = options;
     const tell = (room: Room): void => host.deliver(REPLICA, room);
-    this.#room = directory === null ? null : new DiskRoom(directory, tell, onLog);
+    const { acceptor, learner } = this.#replica();
+    const unflushed = (): number => acceptor.log.bytesAbove(learner.lowWater);
+    this.#room = directory === null ? null : new DiskRoom(directory, unflushed, tell, onLog);
   }
 
   /** Tells whether this member's cluster has an id. */
