@@ -213,7 +213,7 @@ export class Links {
 
   #onView(link: Link, view: View): void {
     if (view.clusterId !== this.#clusterId && !this.#adopt(link, view.clusterId)) return;
-    if (link.member === null) {
+    if (link.member === null || !link.isProven) {
       Object.assign(link, { member: address(view.name), isProven: true, failures: 0 });
       this.protocol = 'native';
       this.#changed();
