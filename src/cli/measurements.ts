@@ -23,7 +23,7 @@ export interface Measurement {
   readonly remedy: string;
 }
 
-/** What cannot be measured is a finding at once. */
+/** A measurement that fails is a finding at once. */
 type Results = AsyncGenerator<Measurement | Finding>;
 
 const SAMPLES_MAX = 200;

@@ -142,7 +142,7 @@ export class HandGroup {
     };
   }
 
-  /** What is on the network stays there. */
+  /** Messages on the network stay there. */
   crash(name: string): void {
     const { node, storage } = this.#node(name);
     node.crash();

@@ -57,7 +57,7 @@ describe('a run that nobody would draw', () => {
     assert.notDeepEqual(group.journal('e'), ['lost']);
   });
 
-  // What is pinned was labelled with the last flush that was noted, and held one that was written since.
+  // The pinned state was labelled with the last flush that was noted, and held one that was written since.
   test('passes no snapshot off as an older one', () => {
     const group = new HandGroup('abc', { retainedBytes: 0, batchBytesMax: 1 });
     group.begin('a');

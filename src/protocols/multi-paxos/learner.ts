@@ -35,7 +35,7 @@ export class Learner extends Role {
   readonly machine: StateMachine;
   readonly sessions: Sessions;
 
-  /** What the storage holds was chosen at this ballot or below: to know it is to promise this much. */
+  /** The storage's content was chosen at this ballot or below: to know it is to promise this much. */
   chosenBallot: Ballot = NO_BALLOT;
   /** The records of an earlier life say that all up to here is chosen. */
   recordedChosen: Slot = NO_SLOT;
@@ -243,7 +243,7 @@ export class Learner extends Role {
 
   // -------------------------------------------------------------------------------------- the low-water mark
 
-  /** What a first flush leaves above the low-water mark may be much, and what comes in during that flush is little. */
+  /** A first flush may leave much above the low-water mark, and little comes in during that flush. */
   onTrim(replica: Replica): void {
     this.flushesToTrim = 2;
     this.onFlushTimer(replica);

@@ -143,7 +143,7 @@ export function changed(membership: Membership, change: MembershipChange): Membe
     case 'move': {
       if (!isMember(membership, node)) return `${node} is not a member`;
       const known = addresses.get(node);
-      // What is not told stays as it was.
+      // An address that is not told stays as it was.
       const to = { peer: change.to.peer ?? known?.peer ?? null, client: change.to.client || (known?.client ?? '') };
       return equal(known, to) ? membership : { ...membership, addresses: new Map([...addresses, [node, to]]) };
     }

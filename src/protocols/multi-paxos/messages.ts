@@ -209,7 +209,7 @@ export type MembershipChanged = {
 /** The leadership is to be left to another, as before a planned stop; to this voter if one is named. */
 export type Abdicate = { readonly type: 'abdicate'; readonly heir?: NodeId };
 
-/** What is executed is to be in the storage now, as before a planned stop, so that the next start need not execute it again. */
+/** All that is executed is to be in the storage now, as before a planned stop, so that the next start need not execute it again. */
 export type Settle = { readonly type: 'settle' };
 
 /**

@@ -32,7 +32,7 @@ export function exactlyOnce(
   const intercept: ClientInterceptor = async (call, next) => {
     const method = METHODS.get(call.method);
     if (call.options.semantics !== 'exactlyOnce' || method === undefined) return next(call);
-    // What does not touch the keys may be asked any number of times.
+    // A method that does not touch the keys may be asked any number of times.
     const server: Caller = {
       call: (method, body) => next({ method, body, options: { ...call.options, semantics: 'atLeastOnce' } }),
     };

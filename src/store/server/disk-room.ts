@@ -17,7 +17,7 @@ const RESERVE_BYTES = 64 * 1024 * 1024;
 const RESERVE_SHARE_MAX = 1 / 4;
 /** Room has to grow by so much before there is enough again, or every write would change the answer. */
 const ENOUGH = 1.25;
-/** What is flushed at once takes no more of the room than this. */
+/** One flush takes no more of the room than this. */
 const FLUSH_SHARE_MAX = 1 / 4;
 
 const SHORT = { level: 'error', event: 'diskShort' } as const;

@@ -121,7 +121,7 @@ export interface MemberOptions extends Security, Omit<UpkeepOptions, 'onLog'> {
   readonly timing?: Partial<Timing>;
   /** The tokens that this member gives out expire after this time: five minutes by default. */
   readonly tokenTtlMs?: number | undefined;
-  /** What this member is given is recorded there, in no more than so many bytes, so that it can be repeated. */
+  /** This member's inputs are recorded there, in no more than so many bytes, so that they can be repeated. */
   readonly recording?: { readonly directory: string; readonly bytesMax: number };
   /**
    * False for a member that is there for this process only: it does not keep the process going. One that listens for

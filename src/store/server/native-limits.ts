@@ -53,7 +53,7 @@ export class NativeLimits {
 
 interface Listener {
   readonly isMemberBusy: () => boolean;
-  /** What it throws closes the connection. */
+  /** An error that it throws closes the connection. */
   readonly onMessage: (message: ToMember) => void;
   readonly onClosed: () => void;
 }

@@ -278,7 +278,7 @@ export class Connection implements Carrier {
     return bytes.length;
   }
 
-  /** What has come is used at once, so the caller may send as much again. */
+  /** Bytes that have come are used at once, so the caller may send as much again. */
   #acknowledge(stream: Stream | undefined, bytes: number): void {
     this.#received += bytes;
     if (this.#received > CONNECTION_WINDOW / 2) {

@@ -10,7 +10,7 @@ export interface Listener {
   onData(bytes: Buffer): void;
   /** The caller has said everything. */
   onEnd(): void;
-  /** What was to be sent is under way, as far as the caller takes it. */
+  /** All that was to be sent is under way, as far as the caller takes it. */
   onTaken(): void;
   /** The stream is over: answered, or the caller wants no more. */
   onClosed(): void;
