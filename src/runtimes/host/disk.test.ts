@@ -21,6 +21,11 @@ describe('making a directory', () => {
     assert((await stat(path)).isDirectory());
   });
 
+  it("keeps the machine's other users out", { skip: process.platform === 'win32' }, async () => {
+    await makeDirectory(join(parent, 'data'));
+    assert.equal((await stat(join(parent, 'data'))).mode & 0o077, 0);
+  });
+
   it('fails where a file is in the way', async () => {
     const file = join(parent, 'file');
     await writeFile(file, '');

@@ -83,7 +83,7 @@ export async function makeDirectory(path: string): Promise<void> {
  */
 async function madeDirectory(path: string): Promise<boolean> {
   try {
-    await mkdir(path);
+    await mkdir(path, { mode: 0o700 }); // whoever reads the files needs no permission of the store
   } catch (error) {
     if (isError(error, 'EEXIST') && (await stat(path)).isDirectory()) return true;
     if (isMissing(error) && path !== dirname(path)) return false;

@@ -63,7 +63,7 @@ export class RecordingRing {
   readonly #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
 
   constructor(directory: string, bytesMax: number) {
-    mkdirSync(directory, { recursive: true });
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
     this.#directory = directory;
     this.#bytesMax = bytesMax;
     const paths = recordingFiles(directory);
