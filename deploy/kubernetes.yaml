@@ -82,9 +82,8 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 900
-          # A member that is being sent a snapshot cannot read, and a restart would not help it.
           livenessProbe:
-            httpGet: { path: "/livez?exclude=serializable_read", port: metrics }
+            httpGet: { path: /livez, port: metrics }
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:

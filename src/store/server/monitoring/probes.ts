@@ -60,8 +60,10 @@ async function illness(member: Member | null, query: URLSearchParams): Promise<s
 }
 
 /** Whoever fails this is restarted, which would not help one that waits for its data. */
-function isAlive(member: Member | null): Promise<string | null> | null {
-  return member === null || member.monitor?.of.replica().catchUp.receiving ? null : read(member, true);
+async function isAlive(member: Member | null): Promise<string | null> {
+  const waits = () => member === null || typeof member.monitor?.of.replica().catchUp.receiving === 'number';
+  const wrong = waits() ? null : await read(member, true);
+  return waits() ? null : wrong;
 }
 
 /** A refusal, as for want of a permission, is an answer too. */
