@@ -238,6 +238,8 @@ async function joiningOptionsOf(
     ...{ through: [formatEndpoint(through)], directory, name: typedName, peer: peerAddress },
     ...{ access, replaces, isReserved: true, onLost },
   }).catch(async (error) => {
+    if (error.code === 'permissionDenied')
+      throw new CommandFailure(`${error.message}: to join, name one who has the role root with --user`);
     throw await diagnose(error, [formatEndpoint(through)], access);
   });
   const clientAddress = formatEndpoint({

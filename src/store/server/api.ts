@@ -31,6 +31,8 @@ export interface Member {
   readonly monitor: Monitor | null;
   /** Knows the users as far as this member has executed the log. */
   readonly auth: Pick<Auth, 'state' | 'tokens' | 'judge'>;
+  /** Is false while `auth` may be from before this member joined, or is not loaded: that it is off means nothing then. */
+  readonly knowsUsers: boolean;
   readonly tokenTtlMs?: number | undefined;
 
   /** Waits, a second by default, until this member has executed all that was answered anywhere; tells whether it has. */

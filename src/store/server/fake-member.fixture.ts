@@ -23,6 +23,7 @@ export class FakeMember implements Member {
 
   readonly #machine = new StoreMachine(new MemoryStorage());
   readonly auth: Member['auth'] = this.#machine.auth;
+  readonly knowsUsers = true;
   #slot = 0;
 
   async catchUp(): Promise<boolean> {

@@ -8,11 +8,11 @@ import { AuthRequest, type StoreRefusal } from '../api/command_pb.ts';
 import { status } from '../api/status-codes.ts';
 import { principalOf, STRANGER } from '../machine/principal.ts';
 import { isRefused, refuse } from '../machine/refusal.ts';
-import type { Member } from './api.ts';
+import { type Member, UnavailableError } from './api.ts';
 import type { Call } from './grpc.ts';
 import { isPassword } from './passwords.ts';
 import { type Rule, ruleOf } from './rules.ts';
-import { Failure, refusalFailure } from './status.ts';
+import { errorFailure, Failure, refusalFailure } from './status.ts';
 
 const TOKEN_TTL_MS = 300_000;
 /** A token that no leader knows of is for a look at what is wrong. */
@@ -22,6 +22,9 @@ const UNCONFIRMED = new Failure(
   status.FAILED_PRECONDITION,
   'etcdserver: unhealthy cluster: no leader answered in time',
 );
+const NO_USERS_YET = errorFailure(new UnavailableError('this member is being sent its data, and who may ask'), true);
+/** By these `status` shows a member that does not know the users yet. */
+const OF_STANDING = ['/etcdserverpb.Maintenance/Status', '/etcdserverpb.Cluster/MemberList'];
 
 /** A connection comes from this address, and is this principal's unless a token says otherwise. */
 export interface Origin {
@@ -51,7 +54,9 @@ export class Guard {
   /** Stands before every method of gRPC. */
   pass(call: Call, path: string, method: (call: Call) => void): void {
     const rule = ruleOf(path);
-    if (rule === 'anybody' || (rule === 'user' && this.#judge(call, 'user') === null)) method(call);
+    if (rule === 'anybody') method(call);
+    else if (!this.#member.knowsUsers && !OF_STANDING.includes(path)) void this.#passWhenUpToDate(call, rule, method);
+    else if (rule === 'user' && this.#judge(call, 'user') === null) method(call);
     else void this.#passWhenUpToDate(call, rule, method);
   }
 
@@ -87,12 +92,14 @@ export class Guard {
 
   async #passWhenUpToDate(call: Call, rule: Rule, method: (call: Call) => void): Promise<void> {
     const resume = call.postpone();
-    const isUpToDate = await this.#member.catchUp(rule === 'confirmedRoot' ? CONFIRM_MS_MAX : undefined);
+    const mustKnow = rule === 'confirmedRoot' || !this.#member.knowsUsers;
+    const isUpToDate = await this.#member.catchUp(mustKnow ? CONFIRM_MS_MAX : undefined);
+    if (!isUpToDate && !this.#member.knowsUsers) return call.end(NO_USERS_YET);
     const need = rule === 'user' ? 'user' : 'root';
     const refusal = this.#judge(call, need);
     if (refusal !== null) return call.end(refusalFailure(counted('grpc', refusal)));
     if (!isUpToDate && rule === 'confirmedRoot') return call.end(UNCONFIRMED);
-    // A new member takes authentication for off, until it gets the users together with all that they are to protect.
+    // A member that lags may take authentication for off, until it gets the users together with all that they are to protect.
     if (!isUpToDate) {
       call.veto = () => {
         const late = this.#member.auth.judge(call.principal, need);

@@ -261,6 +261,7 @@ class RunningMember implements Member {
   readonly #upkeep: Upkeep;
   readonly #stopUpgrade: () => void;
   #nextChange = 1;
+  #knowsUsers = false;
   readonly #turns: Turns;
   readonly #watchTurns: Turns = new Turns();
   #closing: Promise<void> | null = null;
@@ -306,6 +307,10 @@ class RunningMember implements Member {
   /** Tells whether this member's cluster has an id. */
   get hasBegun(): boolean {
     return this.#replica().learner.membership.cluster !== '';
+  }
+
+  get knowsUsers(): boolean {
+    return this.#knowsUsers;
   }
 
   /** Tells whether another node is a member, as far as is known here. */
@@ -362,6 +367,7 @@ class RunningMember implements Member {
   meet(): void {
     const { membership } = this.#replica().learner;
     const { cluster, addresses, removed } = membership;
+    this.#knowsUsers ||= isMember(membership, this.name) && this.#replica().catchUp.receiving === null;
     if (cluster !== '') this.#host.identify(cluster);
     if (cluster !== '' && isUpgraded(membership)) this.#host.upgrade();
     for (const [node, { peer }] of addresses) if (peer !== null) this.#peers.set(node, [peer]);
@@ -496,7 +502,7 @@ class RunningMember implements Member {
 
   admit(listener: GuestListener): Guest | null {
     const { learner } = this.#replica();
-    if (!isUpgraded(learner.membership)) return null;
+    if (!this.#knowsUsers || !isUpgraded(learner.membership)) return null;
     const name = randomBytes(6).toString('base64url'); // an answer may come for a guest of an earlier life
     const from = address(this.name, name);
     this.#guests.set(name, listener);

@@ -10,6 +10,7 @@ const WHO_ASKS = {
   body: "this page is for the store's users: give a name and a password, or a certificate\n",
   headers: { 'www-authenticate': 'Basic realm="Coterie", charset="UTF-8"' },
 };
+const NO_USERS_YET = { status: 503, body: "this member is being sent its data: open another member's page\n" };
 
 /** Anybody who reaches the port may read probes and metrics, as at etcd: they hold no names, addresses or keys. */
 export function publicSite(member: Member | null): Site {
@@ -25,6 +26,7 @@ export function clientSite(member: Member): Site {
   const others = publicSite(member);
   return async (request) => {
     if (request.url.pathname !== '/' || member.monitor === null) return others(request);
+    if (!member.knowsUsers) return NO_USERS_YET;
     if (!(await maySee(member, request))) {
       countRefusal('http', 'unauthenticated');
       return WHO_ASKS;
