@@ -7,6 +7,7 @@ import {
   type ClientInterceptor,
   createClient,
   KeyValue,
+  RejectedError,
   UnknownOutcomeError,
   UnreachableError,
 } from '../../rpc/index.ts';
@@ -43,6 +44,10 @@ export function exactlyOnce(
       const found = endpoints ?? (await endpointsOf(server, call.method));
       backend ??= connectNatively(found, options);
     }
+    // A call without a deadline would wait for ever for a certificate that it lacks.
+    const why = Number.isFinite(deadlineMs) ? null : await backend.findTlsFailure(call.options.signal);
+    if (why !== null)
+      throw new UnreachableError(`${call.method} was not executed: cannot connect to a member: ${why}`, false);
     const answer = await handler(fromBinary(method.input, call.body), { ...call.options, backend, deadlineMs }).catch(
       (error: unknown) => tell(error, call.method, call.options),
     );
@@ -63,6 +68,7 @@ async function endpointsOf(server: Caller, method: string): Promise<readonly str
   const { endpoints } = await createClient(KeyValue, server)
     .status({})
     .catch((cause: Error) => {
+      if (cause instanceof RejectedError) throw cause;
       throw new UnreachableError(`${method} was not executed: ${cause.message}`, false, { cause });
     });
   if (endpoints.length > 0) return endpoints;

@@ -104,6 +104,8 @@ export function toEndpoints(endpoints: string | readonly string[]): HostPort[] {
 
 export function toEndpoint(given: unknown): HostPort {
   const text = typeof given === 'string' ? given.trim().replace(/^https?:\/\/|\/$/g, '') : '';
+  if (text.includes('@'))
+    throw new InvalidArgumentError('an endpoint is host:port: give user and password by themselves');
   const endpoint = parseEndpoint(text);
   if (endpoint !== null) return endpoint;
   throw new InvalidArgumentError(`an endpoint is host:port, as in 127.0.0.1:2379: got ${describe(given)}`);

@@ -49,6 +49,8 @@ export interface LinksListener {
   onMessage(from: Address, message: ToSession): void;
   /** Other members are reachable than before, or it has turned out which protocol they speak. */
   onChange(): void;
+  /** The member at this address has stopped speaking, though its connection is open. */
+  onSilent(at: string): void;
   /** Another cluster has taken the place of the one that was there. */
   onReplaced(): void;
   /** No member is reachable, and one has said that this client is no user. */
@@ -170,7 +172,10 @@ export class Links {
   }
 
   #look(link: Link): void {
-    if (link.silentLooks >= SILENT_LOOKS_MAX) return link.channel?.close(null);
+    if (link.silentLooks >= SILENT_LOOKS_MAX) {
+      if (link.member !== null) this.#listener.onSilent(link.at);
+      return link.channel?.close(null);
+    }
     link.silentLooks += 1;
     if (link.member !== null) link.channel?.ping();
     link.stopWaiting = this.#clock.after(VIEW_MS, () => this.#look(link));

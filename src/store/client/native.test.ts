@@ -6,8 +6,10 @@ import { setTimeout } from 'node:timers/promises';
 import { listen } from '../../../test/e2e/ports.ts';
 import { Channel } from '../../runtimes/host/channel.ts';
 import { StoreRequest } from '../api/command_pb.ts';
+import { WatchCreate } from '../api/watch_pb.ts';
 import { put } from '../machine/requests.ts';
 import { serveMember, serveMembers } from '../server/served.fixture.ts';
+import { connectBackend } from './connect.ts';
 import { connect, op } from './index.ts';
 import { storeSuite } from './store.suite.ts';
 
@@ -61,6 +63,22 @@ test('a client that was told of the leader alone writes and watches on when that
   const revisions = new Set((await Promise.all(writes)).map(({ revision }) => revision));
   assert.deepEqual([revisions.size, (await store.get('k'))?.version], [3_000, 3_001]);
   for await (const { kv } of store.watch('k', { revision: 3_002 })) return assert.equal(kv?.version, 3_001);
+});
+
+test('a watch goes on at the next address when its own is avoided', async () => {
+  await using served = await serveMember();
+  const grpc = connectBackend([served.address, `localhost:${served.port}`], { timeoutMs: 60_000 });
+  for (const address of [served.address, `localhost:${served.port}`]) {
+    const watch = grpc.watch(WatchCreate.of({ key: Uint8Array.of(1) }), new AbortController().signal);
+    await watch.next();
+    grpc.avoid(address);
+    await assert.rejects(watch.next(), { code: 'unavailable', message: new RegExp(address) });
+  }
+  await grpc.close();
+});
+
+test('a password in an endpoint is not repeated', () => {
+  assert.throws(() => connect('https://ann:secret@host:2379'), { message: /^(?!.*secret)/ });
 });
 
 test('the long answer to a write is told whole', async () => {

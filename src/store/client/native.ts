@@ -49,6 +49,7 @@ export class NativeBackend implements Backend {
         this.#session.give({ type: 'reachable', replicas: this.#links.reachable });
         grpc.setAddresses(this.#links.addresses);
       },
+      onSilent: (at) => grpc.avoid(at),
       onRefused: (code) => {
         this.#refusal = refuse(code);
         this.#session.give({ type: 'giveUp' });
@@ -108,6 +109,16 @@ export class NativeBackend implements Backend {
 
   status(signal: AbortSignal | undefined): Promise<StoreStatus> {
     return this.#grpc.status(signal);
+  }
+
+  /** Says what TLS has to do with it that no member is reached, if anything. */
+  async findTlsFailure(signal: AbortSignal | undefined): Promise<string | null> {
+    if (this.#links.protocol === 'unknown') await this.#findProtocol();
+    if (this.#links.protocol !== 'grpc') return null;
+    return this.#grpc.status(signal).then(
+      () => null,
+      () => this.#grpc.tlsFailure,
+    );
   }
 
   close(): Promise<void> {

@@ -63,6 +63,8 @@ export class RemoteBackend implements Backend {
   #endpoints: readonly Endpoint[];
   readonly #reach: (address: string) => Endpoint;
   readonly #timeoutMs: number;
+  /** Finds the address at which each watch is. */
+  readonly #watches = new Map<AbortController, string>();
   #preferred = 0;
 
   constructor(
@@ -95,6 +97,13 @@ export class RemoteBackend implements Backend {
     for (const endpoint of before) if (!this.#endpoints.includes(endpoint)) endpoint.close();
   }
 
+  /** Has calls and watches go on at the next member. By itself gRPC takes up to 15 s to find that one is frozen. */
+  avoid(address: string): void {
+    if (this.#endpoints[this.#preferred]?.address === address)
+      this.#preferred = (this.#preferred + 1) % this.#endpoints.length;
+    for (const [watch, at] of this.#watches) if (at === address) watch.abort();
+  }
+
   async call<Request extends EtcdRequest>(
     request: Request,
     signal: AbortSignal | undefined,
@@ -123,8 +132,10 @@ export class RemoteBackend implements Backend {
     const token = this.login === null ? '' : await this.login.token(signal);
     const [index, endpoint] = await this.#connected();
     this.#preferred = index;
+    const cut = new AbortController();
+    this.#watches.set(cut, endpoint.address);
     try {
-      for await (const response of endpoint.watch(request, signal, token)) {
+      for await (const response of endpoint.watch(request, AbortSignal.any([signal, cut.signal]), token)) {
         if (isOfUser(response.cancelReason)) throw new Error(response.cancelReason);
         yield response;
       }
@@ -134,6 +145,8 @@ export class RemoteBackend implements Backend {
       if (isOfUser(String(error))) await this.call(range(request.key, { end: request.end, countOnly: true }), signal);
       this.#preferred = (index + 1) % this.#endpoints.length;
       throw new UnavailableError(`the watch was cut off: ${endpoint.address}: ${(error as Error).message}`);
+    } finally {
+      this.#watches.delete(cut);
     }
   }
 
