@@ -116,12 +116,15 @@ test('a second holder in the same process is refused', async (t) => {
 
 test('the lock of a living process is respected, that of a dead one is not', async (t) => {
   const path = await temporaryDirectory(t);
-  const holder = spawn(process.execPath, [TEST_HOST, 'hold', path], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const holder = spawn(process.execPath, [TEST_HOST, 'hold', path, '--user', 'root:secret'], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   t.after(() => holder.kill('SIGKILL'));
   await once(holder.stdout, 'data');
   await assert.rejects(DataDirectory.open(path, IDENTITY), (error) => {
     assert.ok(error instanceof DirectoryHeldError);
     assert.equal(error.pid, holder.pid);
+    assert.doesNotMatch(error.message, /secret/);
     assert.match(error.message, /in use by process \d+: ".*test-host.fixture.ts hold .*", since 20/);
     return true;
   });

@@ -112,8 +112,10 @@ function birthOf(pid: number): string | null {
   }
 }
 
+/** Flags are left out: one may hold a password, and this ends up in a file and in others' errors. */
 function describe(): string {
-  return `"${process.argv.join(' ')}", since ${new Date().toISOString()}`;
+  const [command] = process.argv.join(' ').split(' -');
+  return `"${command}", since ${new Date().toISOString()}`;
 }
 
 async function readDescription(path: string): Promise<string> {
