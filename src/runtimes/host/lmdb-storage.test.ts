@@ -271,6 +271,16 @@ test('who asks gets back what is free, however little, and flushes that come mea
   await again.close();
 });
 
+test('the first flush after a compaction may free many pages', async (t) => {
+  const engine = LmdbEngine.open(await temporaryDirectory(t));
+  const storage = engine.storage('kv');
+  for (let index = 0; index < 3_000; index += 1) storage.set(`${index}`, new Uint8Array(3_000));
+  await storage.flush();
+  await engine.reclaim();
+  for (let index = 0; index < 3_000; index += 4) storage.delete(`${index}`);
+  await storage.flush().finally(() => engine.close());
+});
+
 async function bytesIn(directory: string): Promise<number> {
   const files = await readdir(directory, { recursive: true });
   const sizes = await Promise.all(files.map(async (file) => (await stat(join(directory, file))).size));

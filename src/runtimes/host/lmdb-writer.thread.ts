@@ -35,12 +35,22 @@ function slicesOf(storage: string): Uint8Array[] {
 /** When it returns, all is on the disk: LMDB syncs the data, then the meta page that makes it the state. */
 function commit(storage: string): void {
   const database = databaseOf(storage);
+  root.transactionSync(beginFreeList);
   root.transactionSync(() => {
     for (const slice of slicesOf(storage)) {
       unpackWrites(slice, (key, value) => (value === null ? database.removeSync(key) : database.putSync(key, value)));
     }
   });
   gathered.delete(storage);
+}
+
+/**
+ * A compacted copy has no list of free pages, and lmdb 3.5.6 aborts the process, or fails, if the commit that begins one frees
+ * hundreds. This one frees a single page.
+ */
+function beginFreeList(): void {
+  const { free } = root.getStats() as { free: { entryCount: number } };
+  if (free.entryCount === 0) root.putSync('freeList', Buffer.alloc(1));
 }
 
 function answerTo(work: () => void): WriterOutput {
