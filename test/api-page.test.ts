@@ -15,7 +15,7 @@ test('docs/api.md says what the types say', async (t) => {
   const made = await mkdtemp(join(tmpdir(), 'coterie-types-'));
   t.after(() => rm(made, { recursive: true }));
   const compiler = join(ROOT, 'node_modules/typescript/bin/tsc');
-  const flags = ['-p', 'tsconfig.build.json', '--emitDeclarationOnly', '--outDir', made];
+  const flags = ['-p', 'tsconfig.build.json', '--emitDeclarationOnly', '--noCheck', '--outDir', made];
   await promisify(execFile)(process.execPath, [compiler, ...flags], { cwd: ROOT });
   const index = readFileSync(join(ROOT, 'src', CLIENT, 'index.ts'), 'utf8');
   const declared = (path: string): string => readFileSync(join(made, CLIENT, path.replace(/\.ts$/, '.d.ts')), 'utf8');

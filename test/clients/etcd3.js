@@ -118,8 +118,7 @@ test('an election is won by the first, then by the next, and observed', async ()
   assert.equal(await election.leader(), 'a');
   await first.proclaim('A');
   while (!changes.includes('A')) await once(observer, 'change');
-  await first.resign();
-  await second.wait();
+  await Promise.all([second.wait(), first.resign()]); // it may be elected before the answer comes
   while (!changes.includes('b')) await once(observer, 'change');
   await second.resign();
   while (changes.at(-1) !== undefined) await once(observer, 'change');
@@ -128,7 +127,8 @@ test('an election is won by the first, then by the next, and observed', async ()
 
 test('watches tell of changes, as they are wanted and from where', async () => {
   const { header } = await client.put('w/1').value('one');
-  const watcher = await client.watch().prefix('w/').startRevision(header.revision).withPreviousKV().create();
+  // The first event may come with the answer that the watch is made, so that answer is not waited for.
+  const watcher = client.watch().prefix('w/').startRevision(header.revision).withPreviousKV().watcher();
   const [first] = await once(watcher, 'put');
   assert.equal(first.value.toString(), 'one');
   const deletions = await client.watch().key('w/1').only('delete').create();

@@ -297,6 +297,7 @@ async function goOnThroughAllChanges(at: { address: string }): Promise<void> {
     do
       await setTimeout(2_100); // etcd's last as long as they are used
     while (await call(at, token, kvService.range, { key: bytes('shop/k') }).catch(({ code }) => code !== 16));
+    await setTimeout(50);
   };
   for (const lines of [SET_UP, null, ['user passwd ann'], ['auth disable'], ['auth enable']]) {
     await (lines === null ? expire() : asRoot(at, ...lines));

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { freePorts } from '../../src/cli/check-port.ts';
 import { entries } from '../../src/cli/commands/protocols.ts';
 import { protocolNamed } from '../../src/cli/protocol-named.ts';
 import {
@@ -26,6 +25,7 @@ import {
 import { type Protocol, protocolTrial } from '../../src/lab/scenarios/index.ts';
 import { Host } from '../../src/runtimes/host/index.ts';
 import { MAIN } from './cluster.ts';
+import { freePorts } from './ports.ts';
 import { PATIENCE_MS, until } from './until.ts';
 
 interface Told {

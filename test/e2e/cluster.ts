@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import type { Endpoint } from '../../src/runtimes/host/index.ts';
 import { connect, type StoreStatus } from '../../src/store/client/index.ts';
 import { Link } from './link.ts';
+import { starting } from './pace.ts';
 import { freePorts } from './ports.ts';
 import { until } from './until.ts';
 
@@ -21,9 +22,11 @@ process.on('exit', () => {
 
 /** Runs a member as a real process, started again as often as a test likes, on the same data. */
 export class TestNode {
+  /** A test file sets this if its members are to serve request-reply, which takes long to load. */
+  static servesCalls = false;
   readonly name: string;
   readonly client: string;
-  /** It serves request-reply here. */
+  /** It serves request-reply here, if at all. */
   readonly calls: Endpoint;
   readonly directory: string;
   /** It starts as this program, which may be of another version. */
@@ -38,7 +41,7 @@ export class TestNode {
     this.client = client;
     this.calls = { host: '127.0.0.1', port: calls };
     this.directory = directory;
-    const doors = ['--client', client, '--request-reply', `${calls}`];
+    const doors = ['--client', client, ...(TestNode.servesCalls ? ['--request-reply', `${calls}`] : [])];
     this.#flags = ['serve', '--name', name, '--data', directory, ...doors, ...flags];
   }
 
@@ -88,7 +91,7 @@ export class TestNode {
     const ended = this.#exited.then((code) => {
       throw new Error(`${this.name} ended with code ${code} before it served: ${this.#complaints}`);
     });
-    await Promise.race([new Promise((resolve) => child.once('message', resolve)), ended]);
+    await starting(Promise.race([new Promise((resolve) => child.once('message', resolve)), ended]));
   }
 
   /** Ends it as a crash of the process does: nothing is flushed or said. */

@@ -4,6 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import type { Codec, Method } from '../../src/store/api/codec.ts';
 import {
   CampaignRequest,
@@ -113,17 +114,17 @@ for (const { name, skip, start } of SERVERS) {
       assert.equal(text(again.key), text(key));
       const next = client.call(lockService.lock, LockRequest.of({ name: bytes('l'), lease: second }));
       await using store = connect(served.addresses);
-      while ((await store.count({ prefix: 'l/' })) < 2);
+      while ((await store.count({ prefix: 'l/' })) < 2) await setTimeout(10);
       await client.call(lockService.unlock, UnlockRequest.of({ key }));
       await client.call(lockService.unlock, UnlockRequest.of({ key }));
       assert.equal(text((await next).key), `l/${second.toString(16)}`);
 
       const impatient = new AbortController();
       const given = client.call(lockService.lock, LockRequest.of({ name: bytes('l'), lease: first }), impatient);
-      while ((await store.count({ prefix: 'l/' })) < 2);
+      while ((await store.count({ prefix: 'l/' })) < 2) await setTimeout(10);
       impatient.abort();
       await assert.rejects(given, { code: 1 });
-      while ((await store.count({ prefix: 'l/' })) > 1);
+      while ((await store.count({ prefix: 'l/' })) > 1) await setTimeout(10);
 
       const unleased = await client.call(lockService.lock, LockRequest.of({ name: bytes('m') }));
       assert.match(text(unleased.key), /^m\/[0-9a-f]+$/);
@@ -248,7 +249,7 @@ for (const { name, skip, start } of SERVERS) {
       await theirs.interrupt();
       await using _held = await ours;
       const next = new Running('etcdctl', ['lock', 'shared', '--endpoints', address, 'echo', 'mine']);
-      while ((await store.count({ prefix: 'shared/' })) < 2);
+      while ((await store.count({ prefix: 'shared/' })) < 2) await setTimeout(10);
       await _held.release();
       await next.printed(/^mine\n$/);
     });
@@ -308,7 +309,7 @@ async function leaseOf(client: TestClient): Promise<bigint> {
 }
 
 async function sees(seen: readonly string[], value: string): Promise<void> {
-  while (seen.at(-1) !== value) await new Promise(setImmediate);
+  while (seen.at(-1) !== value) await setTimeout(10);
 }
 
 function bytes(text: string): Uint8Array {

@@ -4,6 +4,7 @@ import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { connect, open, type Store } from '../../src/store/client/index.ts';
 import { Members } from '../../src/store/client/members.ts';
@@ -12,6 +13,7 @@ import { Instances } from './instances.ts';
 import { freePorts } from './ports.ts';
 import { until } from './until.ts';
 
+const WRITE_EVERY_MS = 10;
 const PROGRAM = fileURLToPath(new URL('./instance.ts', import.meta.url));
 
 /** A process of a service, started again as often as a test likes. */
@@ -131,7 +133,10 @@ describe('the instances of a service', () => {
     computed.then(() => {
       isDone = true;
     });
-    for (let written = 0; !isDone; written += 1) await store.put('meanwhile', String(written));
+    for (let written = 0; !isDone; written += 1) {
+      await store.put('meanwhile', String(written));
+      await setTimeout(WRITE_EVERY_MS);
+    }
     const status = await store.status();
     assert.deepEqual([status.leader, status.round], [leader, round]);
   });
@@ -149,6 +154,7 @@ describe('the instances of a service', () => {
           () => acknowledged.set(key, value),
           () => acknowledged.delete(key), // nobody knows
         );
+        await setTimeout(WRITE_EVERY_MS);
       }
     })();
     for (const instance of all) {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { compare, connect, op, type Store } from '../../src/store/client/index.ts';
+import { pace } from './pace.ts';
 import { until } from './until.ts';
 
 /**
@@ -99,6 +100,7 @@ export class Load {
   /** Tries until the store took the write; what is known not to be executed may be tried again. */
   async #untilExecuted<T>(write: () => Promise<T>): Promise<T | 'unknown' | 'stopped'> {
     while (!this.#stopped) {
+      await pace();
       try {
         return await write();
       } catch (error) {

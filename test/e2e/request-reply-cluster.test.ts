@@ -3,7 +3,10 @@ import { after, before, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { CallError, type Client, createClient, KeyValue, RpcClient } from '../../src/rpc/index.ts';
 import { exactlyOnce } from '../../src/store/adapters/request-reply.ts';
-import { TestCluster } from './cluster.ts';
+import { TestCluster, TestNode } from './cluster.ts';
+import { pace } from './pace.ts';
+
+TestNode.servesCalls = true;
 
 /** So long passes between two looks at how far the others are. */
 const LOOK_MS = 20;
@@ -31,6 +34,7 @@ class Increments {
       else if (!(error instanceof CallError)) throw error;
       else if (error.mayHaveBeenExecuted) this.counts.unknown += 1;
       else this.counts.notExecuted += 1;
+      await pace();
     }
   }
 

@@ -3,7 +3,10 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { connect } from '../../src/store/client/index.ts';
-import { TestCluster } from './cluster.ts';
+import { TestCluster, TestNode } from './cluster.ts';
+import { pace } from './pace.ts';
+
+TestNode.servesCalls = true;
 
 const run = promisify(execFile);
 
@@ -17,6 +20,7 @@ test('a rolling restart under load fails no request, of ours or of etcdctl', asy
     while (!isDone) {
       calls += 1;
       await call(calls);
+      await pace();
     }
   };
   const etcdctl = (...typed: string[]) => run('etcdctl', ['--endpoints', cluster.endpoints.join(','), ...typed]);

@@ -16,6 +16,8 @@ import { Etcd, isEtcdMissing } from './etcd.ts';
 import { freePorts } from './ports.ts';
 import { PATIENCE_MS } from './until.ts';
 
+TestNode.servesCalls = true;
+
 const directory = await mkdtemp(join(tmpdir(), 'coterie-tls-'));
 const path = (name: string): string => join(directory, name);
 const ca = path('trusted.pem');

@@ -5,9 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../src/store/client/index.ts';
-import { MAIN, TestCluster, type TestNode } from './cluster.ts';
+import { MAIN, TestCluster, TestNode } from './cluster.ts';
 import { Load } from './load.ts';
 import { until } from './until.ts';
+
+TestNode.servesCalls = true;
 
 /** A member that stops after so much has it in its storage, and no longer in its log. */
 const LARGE = new Uint8Array(300_000).fill(7);

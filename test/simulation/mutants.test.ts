@@ -124,6 +124,14 @@ const SCENARIOS: Readonly<Record<string, ReturnType<typeof scenarioOf>>> = {
   'two changes of the members at once': storeScenario(CHANGES, 'changes'),
 };
 
+/** These seeds caught a mutant when last looked at, so its search begins there. */
+const FIRST_SEEDS: Readonly<Record<string, number>> = {
+  'an acceptor that does not log its vote': 6,
+  'an acceptor that answers before its log is durable': 11,
+  'a candidate that ignores the votes reported to it': 3,
+  'a leader that one vote too few satisfies': 10,
+};
+
 const SEEDS_MAX = 60;
 
 test('elections among members that are behind harm nobody', () => {
@@ -141,7 +149,8 @@ for (const [name, roles] of Object.entries(MUTANTS)) {
     const trial = storeTrial(SCENARIOS[name] ?? scenarioOf('everything'), {
       node: (options) => storeNode({ ...options, replica: replicaWith(roles) }),
     });
-    for (let seed = 1; seed <= SEEDS_MAX; seed += 1) {
+    const first = FIRST_SEEDS[name] ?? 1;
+    for (let seed = first; seed < first + SEEDS_MAX; seed += 1) {
       const { failure } = trial.run(trial.plan(seed));
       if (failure === null) continue;
       t.diagnostic(`seed ${seed}: ${failure.property}: ${failure.what.split('\n')[0]}`);

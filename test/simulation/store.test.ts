@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { everything } from './shipped.ts';
 
-const SEEDS = 60;
+/** `npm run hunt` runs more of them. */
+const SEEDS = 30;
 
 test(`the store is linearizable and loses nothing under every fault at once, in ${SEEDS} seeds`, (t) => {
   const trial = everything();

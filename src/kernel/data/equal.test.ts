@@ -217,3 +217,9 @@ test('equality in order tells data apart by the order of insertion, and hashes a
     }),
   );
 });
+
+test('long bytes differ by any one byte, wherever they lie in their buffers', () => {
+  const bytes = new Uint8Array(1_030).subarray(3);
+  assert.ok(equal(bytes, bytes.slice()));
+  for (const at of bytes.keys()) assert.ok(!equal(bytes, bytes.with(at, 1)), `byte ${at}`);
+});

@@ -59,10 +59,22 @@ function equalArrays(a: readonly unknown[], b: readonly unknown[]): boolean {
 
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;
-  for (let index = 0; index < a.length; index += 1) {
+  for (let index = a.length < WORDS_FROM_BYTES ? 0 : skipEqualWords(a, b); index < a.length; index += 1) {
     if (a[index] !== b[index]) return false;
   }
   return true;
+}
+
+/** From this length on it pays to make views that read four bytes at once. */
+const WORDS_FROM_BYTES = 512;
+
+function skipEqualWords(a: Uint8Array, b: Uint8Array): number {
+  const one = new DataView(a.buffer, a.byteOffset);
+  const other = new DataView(b.buffer, b.byteOffset);
+  const last = a.length - 4;
+  let at = 0;
+  while (at <= last && one.getInt32(at, true) === other.getInt32(at, true)) at += 4;
+  return at;
 }
 
 function equalMaps(a: Map<unknown, unknown>, b: Map<unknown, unknown>): boolean {
