@@ -308,7 +308,7 @@ export class Leader extends Role {
   }
 
   onTellTimer(replica: Replica): void {
-    this.beat(everyone(replica.learner.membership), replica);
+    if (this.term?.proposals.size === 0) this.beat(everyone(replica.learner.membership), replica);
   }
 
   beat(nodes: Iterable<NodeId>, replica: Replica): void {
