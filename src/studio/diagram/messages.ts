@@ -21,6 +21,7 @@ const UNDER_WAY_AT = 0.5;
 /** One that is still under way reaches so far to the right, at most. */
 const REACH = 90;
 const HEAD = 7;
+const WIDE_MAX = 60;
 /** Room for the dots at both ends. */
 const GAP = 6;
 
@@ -81,7 +82,10 @@ export function drawMessages(
     const layer = layers[relation];
     if (layer !== undefined) drawMessage(layer, way, chart, flight, relation, isNear, theme);
   }
-  return layers.flatMap((layer) => layer.shapes());
+  // Many lines stand apart better when they are of one pixel, and such are painted much faster.
+  const thin = (shape: Shape): Shape =>
+    shape.type === 'lines' && last - first > WIDE_MAX ? { ...shape, width: 1 } : shape;
+  return layers.flatMap((layer, relation) => (relation === Relation.chain ? layer.shapes() : layer.shapes().map(thin)));
 }
 
 /** Draws from afar only those messages that led to where one is or came of it, and one of many in the same place. */
@@ -163,20 +167,25 @@ export function drawTraffic(
   const { left, right, scale, laneY } = frame;
   const columns = Math.ceil((right - left) / COLUMN);
   const kinds = theme.types.length + 1;
-  const crossings = new Uint32Array((nodes.length - 1) * columns * kinds);
+  const crossings = new Int32Array(nodes.length * columns * kinds);
   for (let flight = first; flight < last; flight += 1) {
     const column = Math.floor((((places[beginsIn[flight] ?? 0] ?? 0) - from) * scale) / COLUMN);
     if (column < 0 || column >= columns) continue;
-    const [one, other] = [flights.from[flight] ?? 0, flights.to[flight] ?? 0];
+    const one = flights.from[flight] ?? 0;
+    const other = flights.to[flight] ?? 0;
     // The last kind is all types that have no colour of their own.
     const kind = Math.min(rank[flights.type[flight] ?? 0] ?? 0, kinds - 1);
-    for (let gap = Math.min(one, other); gap < Math.max(one, other); gap += 1) {
-      const cell = (gap * columns + column) * kinds + kind;
-      crossings[cell] = (crossings[cell] ?? 0) + 1;
-    }
+    const upper = (Math.min(one, other) * columns + column) * kinds + kind;
+    const lower = (Math.max(one, other) * columns + column) * kinds + kind;
+    crossings[upper] = (crossings[upper] ?? 0) + 1;
+    crossings[lower] = (crossings[lower] ?? 0) - 1;
+  }
+  // Each line was noted where it begins and ends, so the sum of all above a gap is what crosses it.
+  for (let cell = columns * kinds; cell < crossings.length; cell += 1) {
+    crossings[cell] = (crossings[cell] ?? 0) + (crossings[cell - columns * kinds] ?? 0);
   }
   const usual = (2 * (last - first) * (nodes.length + 1)) / 3 / columns / Math.max(nodes.length - 1, 1);
-  const shades = new Uint8Array(crossings.length / kinds);
+  const shades = new Uint8Array((nodes.length - 1) * columns);
   for (const cell of shades.keys()) {
     let [all, most] = [0, 0];
     for (let kind = 0; kind < kinds; kind += 1) {
