@@ -134,6 +134,7 @@ export class GrpcEndpoint implements Endpoint {
   }
 
   async *#stream<Q, S>(method: Method<Q, S>, request: Q, signal: AbortSignal, token: string): AsyncGenerator<S> {
+    signal.throwIfAborted();
     const { path, response, streams } = method;
     // A member that is cut off from the others ends such a stream, instead of keeping silent.
     const needsLeader = metadataOf(token);

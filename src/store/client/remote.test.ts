@@ -3,10 +3,12 @@ import { createServer as createHttp2Server, constants as http2 } from 'node:http
 import { createServer, connect as dial, type Server } from 'node:net';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { WatchCreate } from '../api/watch_pb.ts';
 import { UnavailableError, UnknownOutcomeError } from '../server/api.ts';
 import { type EtcdServer, serveEtcd } from '../server/etcd.ts';
 import { FakeMember } from '../server/fake-member.fixture.ts';
 import { toEndpoints } from './connect.ts';
+import { GrpcEndpoint } from './grpc-endpoint.ts';
 import { connect, op, type Store } from './index.ts';
 import { storeSuite } from './store.suite.ts';
 
@@ -233,3 +235,12 @@ class Relay {
     await this.#back.close();
   }
 }
+
+it('a watch that was given up while its connection was made is not begun, where it would keep the process going', async (t) => {
+  const server = await serveEtcd({ member: new FakeMember(), host: '127.0.0.1', port: 0 });
+  const endpoint = new GrpcEndpoint(server.address, null);
+  t.after(() => Promise.all([endpoint.close(), server.close()]));
+  await endpoint.connected(60_000);
+  const responses = endpoint.watch(WatchCreate.of({ key: Buffer.from('k') }), AbortSignal.abort(), '');
+  await assert.rejects(responses.next(), { name: 'AbortError' });
+});

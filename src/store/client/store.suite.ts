@@ -431,7 +431,11 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       }
       assert.deepEqual(seen, ['2', '3', '4']);
       await store.compact(revision + 3);
-      await assert.rejects(iterate(store.watch('k', { revision })).next(), {
+      // The member that is watched may compact a moment after the one that has answered.
+      const watchUntilRefused = async (): Promise<never> => {
+        for (;;) for await (const _ of store.watch('k', { revision })) break;
+      };
+      await assert.rejects(watchUntilRefused, {
         code: 'compacted',
         message: /read what is there and watch from then on/,
       });
