@@ -4,7 +4,7 @@ import type { Credentials } from '../../runtimes/host/credentials.ts';
 import { parseEndpoint } from '../../runtimes/host/endpoint.ts';
 import { dial, onTlsFailure } from '../../runtimes/host/tls.ts';
 import type { StoreErrorCode } from '../api/command_pb.ts';
-import { type ToClient, type ToMember, type ToSession, VIEW_MS, type View } from '../server/native-messages.ts';
+import { type ToClient, type ToMember, type ToSession, VIEW_MS, type View } from '../server/native/messages.ts';
 import type { Clock } from './clock.ts';
 import { RefusedError } from './errors.ts';
 import type { Login } from './login.ts';

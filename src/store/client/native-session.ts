@@ -9,7 +9,7 @@ import {
   SessionClient,
   type SessionClientMessage,
 } from '../../protocols/multi-paxos/session-client.ts';
-import type { ToSession } from '../server/native-messages.ts';
+import type { ToSession } from '../server/native/messages.ts';
 import type { Clock } from './clock.ts';
 import type { Links } from './links.ts';
 

@@ -7,7 +7,7 @@ import { refuse } from '../machine/refusal.ts';
 import { isReadOnly, isRepeatable, isStale, toCommand } from '../machine/validate.ts';
 import { OverloadedError, type ResponseTo } from '../server/api.ts';
 import { Calls, withLeaseId } from '../server/calls.ts';
-import type { Answer } from '../server/native-messages.ts';
+import type { Answer } from '../server/native/messages.ts';
 import type { Backend, StoreStatus } from './backend.ts';
 import type { Clock } from './clock.ts';
 import { AnswerGoneError, UnavailableError } from './errors.ts';

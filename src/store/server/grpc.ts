@@ -4,8 +4,8 @@ import { countRefusal, type RefusalReason } from '../../runtimes/host/refusals.t
 import { WRAP_BYTES } from '../api/codec.ts';
 import { status } from '../api/status-codes.ts';
 import { STRANGER } from '../machine/principal.ts';
-import { type Account, Accounts } from './accounts.ts';
-import { type Guard, type Origin, originOf } from './guard.ts';
+import { type Account, Accounts } from './auth/accounts.ts';
+import { type Guard, type Origin, originOf } from './auth/guard.ts';
 import type { HttpServer } from './http.ts';
 import { Connection } from './http2/connection.ts';
 import { excess } from './http2/frames.ts';

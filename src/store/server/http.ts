@@ -3,7 +3,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { countRefusal, type RefusalReason } from '../../runtimes/host/refusals.ts';
-import type { Account } from './accounts.ts';
+import type { Account } from './auth/accounts.ts';
 import { type Connection, FRAMES_PER_TURN } from './http2/connection.ts';
 import { NOTHING } from './http2/frames.ts';
 import { encodeHeaders, type Headers } from './http2/headers.ts';

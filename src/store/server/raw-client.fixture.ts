@@ -5,7 +5,7 @@ import { decode, encode } from '../../kernel/index.ts';
 import { PREFACE } from '../../runtimes/host/channel.ts';
 import { FrameReader, frameOf } from '../../runtimes/host/frame.ts';
 import { RawCaller } from './http2/raw-caller.fixture.ts';
-import type { ToClient, ToMember } from './native-messages.ts';
+import type { ToClient, ToMember } from './native/messages.ts';
 
 /** A client of the native protocol that sends what ours would not. */
 export class RawClient extends RawCaller {

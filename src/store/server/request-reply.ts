@@ -13,8 +13,8 @@ import {
 import { countRefusal } from '../../runtimes/host/refusals.ts';
 import { advertisedHosts } from './advertised-hosts.ts';
 import type { Member } from './api.ts';
+import { ruleOf } from './auth/rules.ts';
 import { keyValueService } from './key-value-service.ts';
-import { ruleOf } from './rules.ts';
 
 type ServerOptions = Pick<RpcServerOptions, 'key' | 'cacheBytesMax' | 'interceptors' | 'onFailed'>;
 

@@ -6,7 +6,7 @@ import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
 import type { DiskRoom } from '../disk-room.ts';
-import { isCount } from '../native-messages.ts';
+import { isCount } from '../native/messages.ts';
 import { CallCounts } from './call-counts.ts';
 
 /** Monitors speak to each other under this name, which is no process's. */

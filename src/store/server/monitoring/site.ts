@@ -1,6 +1,6 @@
 import { countRefusal } from '../../../runtimes/host/refusals.ts';
 import type { Member } from '../api.ts';
-import { maySee } from '../guard.ts';
+import { maySee } from '../auth/guard.ts';
 import type { Site } from '../http.ts';
 import { probe } from './probes.ts';
 

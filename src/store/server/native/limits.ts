@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
-import { Channel } from '../../runtimes/host/channel.ts';
-import { countRefusal, type RefusalReason } from '../../runtimes/host/refusals.ts';
-import { type Account, Accounts } from './accounts.ts';
-import { FRAME_BYTES_MAX, isToMember, type ToClient, type ToMember } from './native-messages.ts';
+import { Channel } from '../../../runtimes/host/channel.ts';
+import { countRefusal, type RefusalReason } from '../../../runtimes/host/refusals.ts';
+import { type Account, Accounts } from '../auth/accounts.ts';
+import { FRAME_BYTES_MAX, isToMember, type ToClient, type ToMember } from './messages.ts';
 
 /** Frames that are arriving and answers that are not taken yet hold so much memory, for all clients together. */
 const HELD_BYTES_MAX = 512 * 1024 * 1024;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freePorts } from '../../../test/e2e/ports.ts';
-import { connect } from '../client/index.ts';
-import { serveMember } from './served.fixture.ts';
+import { freePorts } from '../../../../test/e2e/ports.ts';
+import { connect } from '../../client/index.ts';
+import { serveMember } from '../served.fixture.ts';
 
 // It executes the log from its start, so it has the keys that were written before authentication before it has the users.
 test('a member that joins shows nothing until it knows the users, and is alive', async (t) => {

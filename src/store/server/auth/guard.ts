@@ -1,18 +1,18 @@
 import { hash, randomBytes } from 'node:crypto';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { countRefusal, type Door } from '../../runtimes/host/refusals.ts';
-import { certifiedName } from '../../runtimes/host/tls.ts';
-import type { Credentials } from '../api/auth_pb.ts';
-import { AuthRequest, type StoreRefusal } from '../api/command_pb.ts';
-import { status } from '../api/status-codes.ts';
-import { principalOf, STRANGER } from '../machine/principal.ts';
-import { isRefused, refuse } from '../machine/refusal.ts';
-import { type Member, UnavailableError } from './api.ts';
-import type { Call } from './grpc.ts';
+import { countRefusal, type Door } from '../../../runtimes/host/refusals.ts';
+import { certifiedName } from '../../../runtimes/host/tls.ts';
+import type { Credentials } from '../../api/auth_pb.ts';
+import { AuthRequest, type StoreRefusal } from '../../api/command_pb.ts';
+import { status } from '../../api/status-codes.ts';
+import { principalOf, STRANGER } from '../../machine/principal.ts';
+import { isRefused, refuse } from '../../machine/refusal.ts';
+import { type Member, UnavailableError } from '../api.ts';
+import type { Call } from '../grpc.ts';
+import { errorFailure, Failure, refusalFailure } from '../status.ts';
 import { isPassword } from './passwords.ts';
 import { type Rule, ruleOf } from './rules.ts';
-import { errorFailure, Failure, refusalFailure } from './status.ts';
 
 const TOKEN_TTL_MS = 300_000;
 /** A token that no leader knows of is for a look at what is wrong. */

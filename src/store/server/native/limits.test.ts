@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { type RefusalReason, refusalCounts } from '../../runtimes/host/refusals.ts';
-import { NativeConnection, NativeLimits } from './native-limits.ts';
-import { FRAME_BYTES_MAX, type ToMember } from './native-messages.ts';
-import { RawClient } from './raw-client.fixture.ts';
+import { type RefusalReason, refusalCounts } from '../../../runtimes/host/refusals.ts';
+import { RawClient } from '../raw-client.fixture.ts';
+import { NativeConnection, NativeLimits } from './limits.ts';
+import { FRAME_BYTES_MAX, type ToMember } from './messages.ts';
 
 const MEBIBYTE = new Uint8Array(2 ** 20);
 const read = (id: number, bytes = new Uint8Array(0)): ToMember => ['read', id, bytes];

@@ -1,6 +1,6 @@
-import { countRefusal } from '../../runtimes/host/refusals.ts';
-import { counted, type Guard, type Origin } from './guard.ts';
-import type { ToClient } from './native-messages.ts';
+import { countRefusal } from '../../../runtimes/host/refusals.ts';
+import { counted, type Guard, type Origin } from '../auth/guard.ts';
+import type { ToClient } from './messages.ts';
 
 /** A stranger has so long to log in. */
 const STRANGER_MS_MAX = 10_000;

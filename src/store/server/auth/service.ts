@@ -1,17 +1,17 @@
-import { authService, type ChangePasswordRequest, Permission } from '../api/auth_pb.ts';
-import type { Method } from '../api/codec.ts';
-import { AuthRequest } from '../api/command_pb.ts';
-import type { Done } from '../api/header_pb.ts';
-import { status } from '../api/status-codes.ts';
-import { userOf } from '../machine/principal.ts';
-import { isRefused, refuse } from '../machine/refusal.ts';
-import { ROOT } from '../machine/users.ts';
-import type { Member } from './api.ts';
+import { authService, type ChangePasswordRequest, Permission } from '../../api/auth_pb.ts';
+import type { Method } from '../../api/codec.ts';
+import { AuthRequest } from '../../api/command_pb.ts';
+import type { Done } from '../../api/header_pb.ts';
+import { status } from '../../api/status-codes.ts';
+import { userOf } from '../../machine/principal.ts';
+import { isRefused, refuse } from '../../machine/refusal.ts';
+import { ROOT } from '../../machine/users.ts';
+import type { Member } from '../api.ts';
+import { identity } from '../header.ts';
+import { Failure, refusalFailure } from '../status.ts';
+import { type Caller, type FrontDoor, registerUnary } from '../unary.ts';
 import type { Guard } from './guard.ts';
-import { identity } from './header.ts';
 import { hashPassword, PASSWORD_LENGTH_MAX } from './passwords.ts';
-import { Failure, refusalFailure } from './status.ts';
-import { type Caller, type FrontDoor, registerUnary } from './unary.ts';
 
 const HASHED = new Failure(status.INVALID_ARGUMENT, 'coterie: members hash passwords themselves: give the password');
 const TOO_LONG = new Failure(

@@ -3,8 +3,8 @@
  * the door knows better. Messages are lists, as the names of fields would take longer to write and read than all else.
  */
 
-import type { Outcome, PaxosMessage } from '../../protocols/index.ts';
-import type { StoreErrorCode } from '../api/command_pb.ts';
+import type { Outcome, PaxosMessage } from '../../../protocols/index.ts';
+import type { StoreErrorCode } from '../../api/command_pb.ts';
 
 /** A request is an encoded `StoreRequest`. */
 export type ToMember =
