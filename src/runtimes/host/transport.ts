@@ -188,7 +188,10 @@ export class Transport {
       if (node === this.#options.node) continue;
       const endpoints = 'host' in place ? [place] : place;
       const peer = this.#peers.get(node) ?? this.#meet(node);
-      const isMoved = endpoints.map(formatEndpoint).join() !== peer.endpoints.map(formatEndpoint).join();
+      // A connection that works is not given up for one more place to try: its end would be taken for a leader's.
+      const counted = (all: readonly Endpoint[]) =>
+        (peer.connection === null ? all : all.slice(0, 1)).map(formatEndpoint).join();
+      const isMoved = counted(endpoints) !== counted(peer.endpoints);
       peer.endpoints = endpoints;
       if (isMoved && this.#options.node < node) this.#dial(peer);
     }
