@@ -1,9 +1,11 @@
 import { ownerOf } from '../../runtimes/host/directory.ts';
+import { parseEndpoint } from '../../runtimes/host/endpoint.ts';
 import type { ConnectOptions } from '../../store/client/index.ts';
 import { Members } from '../../store/client/members.ts';
 import type { MemberStatus } from '../../store/server/api.ts';
 import { type Command, CommandFailure } from '../command.ts';
 import { answer } from '../json.ts';
+import { addressTowards } from '../own-place.ts';
 import { connectOptionsOf } from '../store-access.ts';
 import { TLS_FLAGS } from '../tls-flags.ts';
 
@@ -50,17 +52,25 @@ It is refused while another of them answers. Example:
 
 /** Who still runs may have what this member lacks, and would go on as the old cluster beside the new one. */
 async function assertOthersGone({ name, clusterId, members }: MemberStatus, options: ConnectOptions): Promise<void> {
-  const others = members.filter((one) => one.name !== name && one.clientAddress !== '');
-  const answers = others.map(async ({ name: other, clientAddress }) => {
-    await using asked = new Members([clientAddress], { ...options, timeoutMs: ASK_MS_MAX });
-    const listed = await asked.list().catch(() => null);
+  const others = members.filter((one) => one.name !== name);
+  const answers = others.map(async ({ name: other, clientAddress, peerAddress }) => {
+    await using asked = new Members([clientAddress || peerAddress], { ...options, timeoutMs: ASK_MS_MAX });
+    const listed = clientAddress === '' ? null : await asked.list().catch(() => null);
     if (listed === null && asked.tlsFailure !== null) {
       const what = `cannot tell whether "${other}" still runs at ${clientAddress}: ${asked.tlsFailure}`;
       throw new CommandFailure(`${what}. Give --ca, --cert and --key, or stop what listens there`);
     }
-    if (listed?.clusterId !== clusterId) return;
+    // A member may not have said yet where it serves clients, or may list its members to users alone.
+    if (listed === null ? !(await isListening(peerAddress)) : listed.clusterId !== clusterId) return;
     const remedy = 'If a quorum is left, start this one and replace who is lost; if not, stop whoever else runs first';
-    throw new CommandFailure(`"${other}" of the same cluster answers at ${clientAddress}. ${remedy}`);
+    throw new CommandFailure(
+      `"${other}" of the same cluster answers at ${listed === null ? peerAddress : clientAddress}. ${remedy}`,
+    );
   });
   await Promise.all(answers);
+}
+
+async function isListening(address: string): Promise<boolean> {
+  const at = parseEndpoint(address);
+  return at !== null && (await addressTowards(at, false).catch(() => null)) !== null;
 }
