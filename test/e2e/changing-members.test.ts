@@ -113,6 +113,7 @@ test('the one member that is left goes on with all that it had, and no member of
   const [a, b, c] = nodes;
   assert(a !== undefined && b !== undefined && c !== undefined);
   const load = new Load([a.client, b.client, c.client], 8);
+  t.after(() => load.stop());
   await load.progress(100);
   const force = () => coterie(['member', 'force-new-cluster', c.directory]);
   await c.stop();

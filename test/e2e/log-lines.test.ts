@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { connect } from '../../src/store/client/index.ts';
 import { TestCluster } from './cluster.ts';
 
@@ -22,6 +23,7 @@ describe('the log of a member says', () => {
         node.complaint(new RegExp(` has heard nothing of "${first.name}", which led, for 250 ms`)),
       ),
     );
+    await setTimeout(2_000); // an election is over sooner than a pause is worth a line
     first.resume();
     await first.complaint(/ the event loop was held up for \d+ ms: /);
     await first.complaint(new RegExp(` follows "${second.name}"$`));

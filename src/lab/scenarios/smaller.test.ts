@@ -39,7 +39,9 @@ function failing(): { trial: Trial<StoreGroup>; found: FailingPlan<StoreGroup> }
   for (let seed = 1; seed <= 60; seed += 1) {
     const plan = trial.plan(seed);
     const found = failingPlan(plan, trial.run(plan));
-    if (found?.failure.property === 'noProcessThrows') return { trial, found };
+    // Only a run that fails before its end can be cut short.
+    if (found?.failure.property === 'noProcessThrows' && found.failure.atMs <= 0.7 * plan.durationMs)
+      return { trial, found };
   }
   throw new Error('no seed caught a candidate that ignores the votes reported to it');
 }
