@@ -27,8 +27,7 @@ process.env['NODE_COMPILE_CACHE'] ??= join(tmpdir(), 'node-compile-cache');
 process.env['NODE_OPTIONS'] =
   `${process.env['NODE_OPTIONS'] ?? ''} --require ${JSON.stringify(resolve('test/resolve-sources.cjs'))}`;
 compile([...files, ...globSync(['src/{cli,protocols,store,runtimes}/**/*.ts', 'test/e2e/*.ts'])]);
-// A test that fails may leave a load running, which would keep its file from ending.
-run({ files, forceExit: true, concurrency: FILES_AT_ONCE, execArgv: [`--test-timeout=${TIMEOUT_MS}`] })
+run({ files, concurrency: FILES_AT_ONCE, execArgv: [`--test-timeout=${TIMEOUT_MS}`] })
   .on('test:fail', () => {
     process.exitCode = 1;
   })

@@ -156,8 +156,11 @@ describe('the tour', () => {
       `b: pid ${await up.pidOf('b')}, clients on ${second}, peers on 127.0.0.1:${peers}, request-reply on ${calledAt}`,
     );
     await up.line(/^ready: leader [abc]$/);
-    const listed = await coterie(['member', 'list', '--json', '--endpoints', second]);
-    assert.match(listed.stdout, /"clientAddress":"db1.example:/);
+    const list = () => coterie(['member', 'list', '--json', '--endpoints', second]);
+    await until(
+      async () => (await list()).stdout.includes('"clientAddress":"db1.example:') || undefined,
+      () => 'no member has announced its address',
+    );
     const called = await coterie(['call', 'get', 'k', '--server', calledAt, '--key', keyFile]);
     assert.deepEqual(called, { code: 0, stdout: 'v\n', stderr: '' });
     const [typedPut, typedGet] = [await up.line(/put greeting/), await up.line(/-- get greeting/)];
