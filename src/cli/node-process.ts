@@ -3,6 +3,7 @@ import { flushCompileCache } from 'node:module';
 import {
   type AnyProcess,
   address,
+  type Boot,
   clone,
   type Message,
   type NodeId,
@@ -52,10 +53,13 @@ async function run({ subject, node, directory, places }: Extract<Order, { type: 
   const host = await Host.open({
     ...{ node, directory, listen, peers: places, connectMsMax: CONNECT_MS_MAX },
     cluster: [...places.keys()].join(','),
-    definition: (boot) => {
-      processes = processesOf(definition, boot);
-      return processes;
-    },
+    definition: Object.assign(
+      (boot: Boot) => {
+        processes = processesOf(definition, boot);
+        return processes;
+      },
+      { spawn: definition.spawn },
+    ),
     onOutput: (_process, output) => toParent({ type: 'output', output }),
     onFatal: fail,
   });

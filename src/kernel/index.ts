@@ -21,6 +21,7 @@ export * from './logarithm.ts';
 export * from './memory-storage.ts';
 export * from './node.ts';
 export { type FoundRow, ObservedStorage } from './observed-storage.ts';
+export * from './offspring.ts';
 export * from './own-storage.ts';
 export * from './process.ts';
 export * from './random.ts';

@@ -357,6 +357,85 @@ class Choosing extends Process<never, never, never, string> {
   override onMessage(): void {}
 }
 
+/** Writes its argument to its log and then to its storage when it is told to; after a crash it outputs what it finds. */
+class Child extends Process<Told, string, string, string> {
+  private readonly mark: string;
+  private readonly life: number;
+  private readonly storage: Storage;
+  private records = '';
+
+  constructor({ life, storage }: Boot, mark: string) {
+    super();
+    this.mark = mark;
+    this.life = life;
+    this.storage = storage();
+  }
+
+  override onRecord(record: string): void {
+    this.records += record;
+  }
+
+  override onStart(): void {
+    const rows = [...this.storage.entries('', MAX_KEY)].map(([key]) => key).join('');
+    if (this.life > 1 || rows !== '') this.output(`${this.mark}:${this.records}:${rows}`);
+  }
+
+  override onMessage(_from: Address, { type }: Told): void {
+    if (type === 'write') {
+      this.checkpoint([this.mark]);
+      this.send(this.self, { type: 'written' });
+    } else if (type === 'written' || type === 'hurry') {
+      this.storage.set(this.mark, Uint8Array.of(1));
+      this.flush({ type: 'flushed' });
+    } else if (type === 'flushed') this.send(address('n', 'parent'), { type: 'next' });
+    else if (type === 'leave') this.leave();
+    else this.output(`${this.mark}-${type}`);
+  }
+
+  private leave(): void {
+    this.setTimer('late', 1);
+    this.flush({ type: 'late' });
+    this.send(this.self, { type: 'late' });
+    this.send(address('n', 'parent'), { type: 'next' });
+    this.retire('child/1');
+  }
+
+  override onTimer(timer: string): void {
+    this.output(timer);
+  }
+}
+
+/** Follows a line of its script at its start, and the next at each message: `+` spawns, `-` retires, `>` sends. */
+class Parent extends Process<Told, never, never, string> {
+  private script: readonly string[];
+
+  constructor(script: readonly string[]) {
+    super();
+    this.script = script;
+  }
+
+  override onStart(): void {
+    this.onMessage();
+  }
+
+  override onMessage(): void {
+    for (const word of this.script[0]?.split(' ') ?? []) {
+      if (word.startsWith('+')) this.spawn('child/1', word.slice(1));
+      else if (word === '-') this.retire('child/1');
+      else if (word.startsWith('>')) this.send(address('n', 'child/1'), { type: word.slice(1) }, { early: true });
+      else this.output(word);
+    }
+    this.script = this.script.slice(1);
+  }
+}
+
+/** The parent has a script for each life. */
+function family(...scripts: (readonly string[])[]): NodeDefinition {
+  return Object.assign(({ life }: Boot) => together({ parent: new Parent(scripts[life - 1] ?? []) }), {
+    spawn: (boot: Boot, _name: string, mark: unknown) => new Child(boot, String(mark)),
+  });
+}
+
 function together(processes: Readonly<Record<string, AnyProcess>>): ReadonlyMap<string, AnyProcess> {
   return new Map(Object.entries(processes));
 }
@@ -442,6 +521,26 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     definition: (boot) => new Mortal(boot),
     crashes: true,
     outcomes: ['again', 'message again', 'timer again', 'message timer again', 'timer message again'],
+  },
+  'a spawned process is there once, and after a crash again if anybody has heard of it': {
+    definition: family(['>lost +a +b >write spawned', 'kept']),
+    crashes: true,
+    outcomes: ['', 'a::', 'a:a:', 'spawned a::', 'spawned a:a:', 'spawned a:a:a', 'spawned kept a:a:a'],
+  },
+  'a retired process is whole or gone after a crash, and the next of its name finds nothing of it': {
+    definition: family(['+a >write', '- gone +b >hurry']),
+    crashes: true,
+    outcomes: ['', 'a::', 'a:a:', 'a:a:a', 'b::', 'b::b', 'gone', 'gone b::', 'gone b::b'],
+  },
+  'the storage of a process whose birth was lost is not given to another': {
+    definition: family(['+a >hurry'], ['+b']),
+    crashes: true,
+    outcomes: ['b::', 'a::', 'a::a'],
+  },
+  'timers, flushes and messages of a process that retires reach nobody': {
+    definition: family(['+a >write', '>leave', '+b >hello']),
+    crashes: false,
+    outcomes: ['b-hello'],
   },
   'a choice is one of the options': {
     definition: () => new Choosing(),

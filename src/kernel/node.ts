@@ -1,5 +1,16 @@
 import { type Address, address, type NodeId } from './address.ts';
+import { clone } from './data/clone.ts';
 import { hashHex } from './data/hash.ts';
+import {
+  type Birth,
+  cannotSpawn,
+  isBirth,
+  numberedStorage,
+  type Offspring,
+  offspringOf,
+  processOfBirth,
+  storageNumber,
+} from './offspring.ts';
 import {
   type AnyProcess,
   type Effect,
@@ -38,19 +49,30 @@ export class Resident<A extends ArmedTimer = ArmedTimer> {
   readonly name: string;
   readonly address: Address;
   process: AnyProcess;
+  /** Is null unless the process was spawned. */
+  readonly birth: Birth | null;
+  /** So many came to the node before it. */
+  readonly rank: number;
   /** Each timer is found by its key; they are in the order in which they were set. */
   readonly timers: Map<string, A> = new Map();
   /** These wait, in order, until the log's entry of that number is durable. */
   held: { readonly after: number; readonly effect: Departing }[] = [];
   /** This process's last entry in the log has this number. */
   written = 0;
-  /** Is false when the life that it belongs to is over. */
+  /** Is false when the life that it belongs to is over, or it is retired. */
   isAlive = true;
 
-  constructor(name: string, at: Address, process: AnyProcess) {
+  constructor(name: string, at: Address, process: AnyProcess, birth: Birth | null, rank: number) {
     this.name = name;
     this.address = at;
     this.process = process;
+    this.birth = birth;
+    this.rank = rank;
+  }
+
+  /** Names the process's storage on the node's disk. */
+  get storage(): string {
+    return this.birth?.storage ?? this.name;
   }
 }
 
@@ -86,18 +108,39 @@ export interface Runtime<A extends ArmedTimer = ArmedTimer> {
   output(resident: Resident<A>, output: unknown): void;
 }
 
+/** A runtime lends this, too, to a node whose processes come and go. */
+export interface Nursery<A extends ArmedTimer = ArmedTimer> {
+  readonly definition: NodeDefinition;
+  readonly storage: (process: string, storage: string) => Storage;
+  /** Names the storages on the disk; at least the numbered ones. */
+  storages(): Iterable<string>;
+  /** Nobody will use this storage again. It may outlive a crash. */
+  erase(storage: string): void;
+  /** The process was made, for the first time or after a crash, and has had no event yet. */
+  onSpawned(resident: Resident<A>, birth: Birth, isNew: boolean): void;
+  /** Nothing that is under way to the process within the node may reach a later one of its name. */
+  onRetired(resident: Resident<A>): void;
+}
+
 /** Runs the processes of a node and performs their effects, by the same rules on every runtime. */
 export class Node<A extends ArmedTimer = ArmedTimer> {
   readonly id: NodeId;
   /** Finds the processes by name; there are none while the node is down. */
   readonly residents: Map<string, Resident<A>> = new Map();
+  /** Is null while the node is down, or if its definition spawns nothing. */
+  offspring: Offspring | null = null;
   readonly #runtime: Runtime<A>;
+  readonly #nursery: Nursery<A> | null;
+  /** Only these hold something for the disk, however many processes there are. */
+  #holders: Resident<A>[] = [];
+  #settled = 0;
   /** The node knows the log to be durable up to the entry of this number. */
   #durable = 0;
 
-  constructor(id: NodeId, runtime: Runtime<A>) {
+  constructor(id: NodeId, runtime: Runtime<A>, nursery: Nursery<A> | null = null) {
     this.id = id;
     this.#runtime = runtime;
+    this.#nursery = nursery;
   }
 
   /**
@@ -118,32 +161,34 @@ export class Node<A extends ArmedTimer = ArmedTimer> {
       },
     });
     this.#checkNames(processes, owners, 'its definition asks for the storage');
-    this.#checkNames(processes, found.records.keys(), 'its log has records');
     for (const [name, process] of processes) this.settle(name, process);
+    const records = definition.spawn === undefined ? found.records : this.#revive(found);
+    this.#checkNames(this.residents, records.keys(), 'its log has records');
     for (const resident of this.residents.values()) {
-      for (const record of found.records.get(resident.name) ?? []) {
+      for (const record of records.get(resident.name) ?? []) {
         this.#runtime.handle(resident, { type: 'recover', record });
       }
     }
   }
 
   settle(name: string, process: AnyProcess): Resident<A> {
-    const resident = new Resident<A>(name, address(this.id, name), process);
+    const birth = this.offspring?.births.get(name) ?? null;
+    const resident = new Resident<A>(name, address(this.id, name), process, birth, this.#settled);
+    this.#settled += 1;
     this.residents.set(name, resident);
     return resident;
   }
 
   /** Ends this life: what was held is not sent any more, and no timer fires. */
   crash(): void {
-    for (const resident of this.residents.values()) {
-      resident.isAlive = false;
-      for (const armed of resident.timers.values()) this.#runtime.disarm(armed);
-    }
-    this.residents.clear();
+    for (const resident of this.residents.values()) this.#end(resident);
+    this.#holders = [];
+    this.offspring = null;
   }
 
   /** Gives a process an event, and performs what it asks for, in order. */
   give(resident: Resident<A>, event: Event): void {
+    if (!resident.isAlive) return;
     const effects = this.#runtime.handle(resident, event);
     for (let index = 0; index < effects.length && resident.isAlive; index += 1) {
       this.#perform(resident, effects[index] as Effect);
@@ -155,14 +200,31 @@ export class Node<A extends ArmedTimer = ArmedTimer> {
     return resident.timers.get(armed.key) === armed && resident.timers.delete(armed.key);
   }
 
+  get holders(): readonly Resident<A>[] {
+    return this.#holders;
+  }
+
+  /** Keeps an effect back until the log's entry of that number is durable. */
+  hold(resident: Resident<A>, after: number, effect: Departing): void {
+    if (resident.held.push({ after, effect }) === 1) this.#holders.push(resident);
+  }
+
   /** The log is durable up to the entry of this number: what waited for it leaves. */
   release(durable: number): void {
     this.#durable = durable;
-    for (const resident of this.residents.values()) {
+    const remains = this.offspring?.remains;
+    while (remains?.[0] !== undefined && remains[0].after <= durable) {
+      this.#nursery?.erase(remains[0].storage);
+      remains.shift();
+    }
+    const holders = this.#holders;
+    this.#holders = [];
+    if (holders.length > 1) holders.sort((a, b) => a.rank - b.rank);
+    for (const resident of holders) {
       const { held } = resident;
-      if (held.length === 0) continue;
       const kept = held.findIndex(({ after }) => after > durable);
       resident.held = kept === -1 ? [] : held.splice(kept);
+      if (kept !== -1) this.#holders.push(resident);
       for (const { effect } of held) if (resident.isAlive) this.#depart(resident, effect);
     }
   }
@@ -172,11 +234,20 @@ export class Node<A extends ArmedTimer = ArmedTimer> {
       case 'send':
       case 'output':
         if (effect.early || resident.written <= this.#durable) this.#depart(resident, effect);
-        else resident.held.push({ after: resident.written, effect });
+        else this.hold(resident, resident.written, effect);
         return;
       case 'persist':
-      case 'checkpoint':
         resident.written = this.#runtime.write(resident, effect);
+        return;
+      case 'checkpoint': {
+        const { birth } = resident;
+        const entry = birth === null ? effect : { ...effect, records: [birth, ...effect.records] };
+        resident.written = this.#runtime.write(resident, entry);
+        return;
+      }
+      case 'spawn':
+      case 'retire':
+        this.#change(resident, effect);
         return;
       case 'setTimer':
         this.#arm(resident, effect);
@@ -190,6 +261,70 @@ export class Node<A extends ArmedTimer = ArmedTimer> {
       default:
         effect satisfies never;
     }
+  }
+
+  /** Makes the processes that earlier lives have spawned. Returns the records of all, without births. */
+  #revive(found: Found): Found['records'] {
+    const nursery = this.#nursery;
+    if (nursery === null) return found.records;
+    const records = new Map<string, Iterable<unknown>>();
+    const births: Birth[] = [];
+    for (const [name, all] of found.records) {
+      const [first, ...later] = this.residents.has(name) ? [null] : all;
+      if (isBirth(first)) births.push(first);
+      if (first !== undefined) records.set(name, isBirth(first) ? later : all);
+    }
+    const storages = new Set(nursery.storages());
+    this.offspring = offspringOf(found.life(), births, storages);
+    for (const birth of births) {
+      storages.delete(birth.storage);
+      nursery.onSpawned(this.#make(birth, this.offspring, nursery), birth, false);
+    }
+    for (const storage of storages) if (storageNumber(storage) !== null) nursery.erase(storage);
+    return records;
+  }
+
+  #change(caller: Resident<A>, effect: Extract<Effect, { type: 'spawn' | 'retire' }>): void {
+    const [offspring, nursery] = [this.offspring, this.#nursery];
+    if (offspring === null || nursery === null) throw cannotSpawn(this.id, effect.name);
+    const resident = this.residents.get(effect.name);
+    if (resident?.birth === null) {
+      throw new Error(`${caller.address} cannot ${effect.type} '${effect.name}', which its node always runs`);
+    }
+    if (effect.type === 'spawn' && resident === undefined) this.#spawn(effect, offspring, nursery);
+    if (effect.type === 'retire' && resident !== undefined) this.#retire(resident, offspring, nursery);
+    // If another has done it just before, that may not be durable yet.
+    caller.written = Math.max(caller.written, offspring.written);
+  }
+
+  #spawn({ name, argument }: Pick<Birth, 'name' | 'argument'>, offspring: Offspring, nursery: Nursery<A>): void {
+    offspring.count += 1;
+    const birth: Birth = { type: 'birth', name, argument: clone(argument), storage: numberedStorage(offspring.count) };
+    offspring.births.set(name, birth);
+    const resident = this.#make(birth, offspring, nursery);
+    this.#perform(resident, { type: 'checkpoint', records: [] });
+    offspring.written = resident.written;
+    nursery.onSpawned(resident, birth, true);
+    this.give(resident, { type: 'start' });
+  }
+
+  #make(birth: Birth, { life }: Offspring, { definition, storage }: Nursery<A>): Resident<A> {
+    return this.settle(birth.name, processOfBirth(definition, birth, { node: this.id, life }, storage));
+  }
+
+  #retire(resident: Resident<A>, offspring: Offspring, nursery: Nursery<A>): void {
+    offspring.births.delete(resident.name);
+    offspring.written = this.#runtime.write(resident, { type: 'checkpoint', records: [] });
+    this.#end(resident);
+    nursery.onRetired(resident);
+    if (offspring.written <= this.#durable) nursery.erase(resident.storage);
+    else offspring.remains.push({ after: offspring.written, storage: resident.storage });
+  }
+
+  #end(resident: Resident<A>): void {
+    resident.isAlive = false;
+    for (const armed of resident.timers.values()) this.#runtime.disarm(armed);
+    this.residents.delete(resident.name);
   }
 
   #depart(resident: Resident<A>, effect: Departing): void {
@@ -212,7 +347,7 @@ export class Node<A extends ArmedTimer = ArmedTimer> {
     this.#runtime.disarm(armed);
   }
 
-  #checkNames(processes: ReadonlyMap<string, AnyProcess>, names: Iterable<string>, what: string): void {
+  #checkNames(processes: ReadonlyMap<string, unknown>, names: Iterable<string>, what: string): void {
     for (const name of names) {
       if (processes.has(name)) continue;
       const known = [...processes.keys()].map((process) => `'${process}'`).join(', ');

@@ -88,8 +88,16 @@ export function withStorages<T>(finder: FindStorage, use: () => T): T {
  * stored, and processes of a node that share a storage still share it in the copy.
  */
 export class StorageHandle extends OwnStorage {
+  /** The storage of a spawned process has a name of its own. */
+  declare private readonly place?: Address;
+
+  constructor(owner: Address, place: Address = owner) {
+    super(owner);
+    if (place !== owner) this.place = place;
+  }
+
   protected override find(use: 'read' | 'write'): Storage {
     if (find === null) throw new Error(`the storage of ${this.owner} is used outside of any step`);
-    return find(this.owner, use);
+    return find(this.place ?? this.owner, use);
   }
 }

@@ -25,6 +25,8 @@ export type Effect<M = Message, T = Timer, R = unknown, O = unknown> =
   | { readonly type: 'persist'; readonly record: R }
   | { readonly type: 'checkpoint'; readonly records: readonly R[] }
   | { readonly type: 'flush'; readonly done: M }
+  | { readonly type: 'spawn'; readonly name: string; readonly argument: unknown }
+  | { readonly type: 'retire'; readonly name: string }
   | { readonly type: 'output'; readonly output: O; readonly early: boolean };
 
 /** A runtime lends a process this for the length of one step. */
@@ -55,7 +57,14 @@ export interface Boot {
  * Makes what a node runs, at its first start and again after each crash: its processes by name, or the only one, whose
  * address is the node's name.
  */
-export type NodeDefinition = (boot: Boot) => AnyProcess | ReadonlyMap<string, AnyProcess>;
+export interface NodeDefinition {
+  (boot: Boot): AnyProcess | ReadonlyMap<string, AnyProcess>;
+  /**
+   * Makes a process that another has spawned: then, and at each start of the node until it is retired. `boot.storage()`
+   * is its own, which no other process can read.
+   */
+  readonly spawn?: ((boot: Boot, name: string, argument: unknown) => AnyProcess) | undefined;
+}
 
 /** Returns the processes of a node that boots, by name; the name of an only one is empty. */
 export function processesOf(definition: NodeDefinition, boot: Boot): ReadonlyMap<string, AnyProcess> {
@@ -191,6 +200,24 @@ export abstract class Part<M extends Message, T extends Timer = never, R = never
    */
   protected flush(done: M): void {
     during().effects.push({ type: 'flush', done });
+  }
+
+  /**
+   * Adds a process to this node, unless one of that name is there. The `spawn` of the node's definition makes it from the
+   * argument, which is plain data. It starts at once, without records and with an empty storage, and again after each
+   * crash. For the output rule this counts as a record of both processes.
+   */
+  protected spawn(name: string, argument: unknown): void {
+    during().effects.push({ type: 'spawn', name, argument });
+  }
+
+  /**
+   * Ends a spawned process of this node at once, if it is there, and lets its records and its storage go. This counts as
+   * a record of the caller: a crash before it is durable brings the process back whole. A process may retire itself;
+   * messages that it holds for the disk are lost, and its later effects are not performed.
+   */
+  protected retire(name: string): void {
+    during().effects.push({ type: 'retire', name });
   }
 
   /** Tells the world outside the protocol something: a reply to a caller, a note to an observer. Held like `send`. */

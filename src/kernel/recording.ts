@@ -63,14 +63,14 @@ export class RecordingReplay extends Replay {
     const storages = Array.from(this.#observed, ([owner, storage]) => [processOf(owner), storage.begin()]);
     this.#isCut = true;
     const state = { processes: Object.fromEntries(processes), storages: Object.fromEntries(storages) };
-    return { at: this.nowMs, node, type: 'boot', state };
+    return { at: this.nowMs, node, type: 'boot', state: { ...state, births: this.births(node) } };
   }
 
   /** Repeats the next step, and returns it with its effects. */
   next(recorded: RecordedStep | NodeStep): { readonly step: TraceStep; readonly divergence: Divergence | null } {
     if (!('process' in recorded)) {
       this.take(recorded);
-      if (recorded.type === 'boot') this.#observe(recorded);
+      if (recorded.type === 'boot' || recorded.type === 'spawn') this.#observe(recorded);
       return { step: recorded, divergence: null };
     }
     this.#steps += 1;
@@ -94,12 +94,17 @@ export class RecordingReplay extends Replay {
     };
   }
 
-  #observe({ node, state }: Extract<NodeStep, { type: 'boot' }>): void {
-    this.#isCut = false;
-    this.#observed.clear();
+  #observe({ type, node, state }: Extract<NodeStep, { type: 'boot' | 'spawn' }>): void {
+    if (type === 'boot') {
+      this.#isCut = false;
+      this.#observed.clear();
+    }
     for (const [name, each] of Object.entries(state?.storages ?? {})) {
       const storage = this.storages.get(address(node, name));
-      if (storage !== undefined) this.#observed.set(address(node, name), new ObservedStorage(name, storage, each));
+      if (storage === undefined) continue;
+      const observed = new ObservedStorage(name, storage, each);
+      if (this.#isCut) observed.begin();
+      this.#observed.set(address(node, name), observed);
     }
   }
 

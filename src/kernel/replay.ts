@@ -5,13 +5,14 @@ import { equalBytes } from './data/equal.ts';
 import { print } from './data/print.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import type { FoundRow } from './observed-storage.ts';
+import { type Birth, processOfBirth } from './offspring.ts';
 import { StorageHandle, withStorages } from './own-storage.ts';
 import { type AnyProcess, type Effect, type NodeDefinition, processesOf, step } from './process.ts';
 import { RecalledStorage } from './recalled-storage.ts';
 import { restoreState } from './saved-state.ts';
 import { World } from './spec.ts';
 import type { Storage } from './storage.ts';
-import type { NodeStep, ProcessStep, Trace, TraceStep } from './trace.ts';
+import type { NodeState, NodeStep, ProcessStep, Trace, TraceStep } from './trace.ts';
 
 /** A node's storages held this when the trace began, by the storage's name. */
 export type InitialStorages = ReadonlyMap<NodeId, ReadonlyMap<string, MemoryStorage>>;
@@ -81,6 +82,7 @@ export class Replay extends World {
   readonly #definitions: ReadonlyMap<NodeId, NodeDefinition>;
   readonly #processes = new Map<Address, AnyProcess>();
   readonly #storages = new Map<Address, MemoryStorage>();
+  readonly #births = new Map<Address, Birth>();
   readonly #lives = new Map<NodeId, number>();
   /** Each clock was ahead of the run's time by so much when it was last read. */
   readonly #clocks = new Map<NodeId, number>();
@@ -100,6 +102,7 @@ export class Replay extends World {
     copy.nowMs = this.nowMs;
     for (const [at, process] of this.#processes) copy.#processes.set(at, process);
     for (const [at, storage] of this.#storages) copy.#storages.set(at, storage);
+    for (const [at, birth] of this.#births) copy.#births.set(at, birth);
     for (const [node, life] of this.#lives) copy.#lives.set(node, life);
     for (const [node, ahead] of this.#clocks) copy.#clocks.set(node, ahead);
     this.#own = new WeakSet();
@@ -117,6 +120,11 @@ export class Replay extends World {
   /** Finds what each process that ever wrote has stored. */
   get storages(): ReadonlyMap<Address, MemoryStorage> {
     return this.#storages;
+  }
+
+  /** Lists the spawned processes that a node has, or had when it crashed. */
+  births(node: NodeId): Birth[] {
+    return [...this.#births].filter(([at]) => nodeOf(at) === node).map(([, birth]) => birth);
   }
 
   /** Counts the starts of a node. */
@@ -186,6 +194,15 @@ export class Replay extends World {
       case 'crash':
         this.#crash(traced.node);
         break;
+      case 'spawn':
+        if (traced.isNew) this.#storages.delete(address(traced.node, traced.birth.storage));
+        this.#recall(traced.node, traced.state);
+        this.#spawn(traced.node, traced.birth, traced.state);
+        break;
+      case 'retire':
+        this.#processes.delete(address(traced.node, traced.name));
+        this.#births.delete(address(traced.node, traced.name));
+        break;
       case 'beginFlush':
         this.#owned(address(traced.node, traced.storage)).beginFlush();
         break;
@@ -203,20 +220,39 @@ export class Replay extends World {
   }
 
   #boot({ node, state }: Extract<NodeStep, { type: 'boot' }>): void {
-    const definition = this.#definitions.get(node);
-    if (definition === undefined) throw new Error(`the trace boots node '${node}', of which no definition was given`);
     const life = this.life(node) + 1;
     this.#lives.set(node, life);
+    this.#recall(node, state);
+    const storage = (of = ''): Storage => new StorageHandle(address(node, of));
+    const processes = this.during(() => processesOf(this.#definition(node), { node, life, storage }));
+    for (const [name, made] of processes) this.#settle(address(node, name), made, state?.processes[name]);
+    for (const { name } of this.births(node)) this.#births.delete(address(node, name));
+    for (const birth of state?.births ?? []) this.#spawn(node, birth, state);
+  }
+
+  #spawn(node: NodeId, birth: Birth, state: NodeState | undefined): void {
+    const find = (of: string, storage: string): Storage => new StorageHandle(address(node, of), address(node, storage));
+    const made = this.during(() =>
+      processOfBirth(this.#definition(node), birth, { node, life: this.life(node) }, find),
+    );
+    this.#births.set(address(node, birth.name), birth);
+    this.#settle(address(node, birth.name), made, state?.processes[birth.name]);
+  }
+
+  #definition(node: NodeId): NodeDefinition {
+    const definition = this.#definitions.get(node);
+    if (definition === undefined) throw new Error(`the trace boots node '${node}', of which no definition was given`);
+    return definition;
+  }
+
+  #recall(node: NodeId, state: NodeState | undefined): void {
     for (const [name, each] of Object.entries(state?.storages ?? {})) {
       this.#storages.set(address(node, name), this.#keep(new RecalledStorage(each)));
     }
-    const storage = (of = ''): Storage => new StorageHandle(address(node, of));
-    const processes = this.during(() => processesOf(definition, { node, life, storage }));
-    for (const [name, made] of processes) {
-      const saved = state?.processes[name];
-      const process = saved === undefined ? made : restoreState(made, saved);
-      this.#processes.set(address(node, name), this.#keep(process));
-    }
+  }
+
+  #settle(at: Address, made: AnyProcess, saved: unknown): void {
+    this.#processes.set(at, this.#keep(saved === undefined ? made : restoreState(made, saved)));
   }
 
   #crash(node: NodeId): void {

@@ -1,6 +1,7 @@
 import type { Address, NodeId } from './address.ts';
 import { fromJson, type Json, toJson } from './data/json.ts';
 import type { FoundRow, StorageState } from './observed-storage.ts';
+import type { Birth } from './offspring.ts';
 import type { Effect, Event, Message } from './process.ts';
 
 /**
@@ -56,8 +57,21 @@ export interface ProcessStep {
 export type NodeStep =
   | { readonly at: number; readonly node: NodeId; readonly type: 'boot'; readonly state?: NodeState }
   | { readonly at: number; readonly node: NodeId; readonly type: 'crash' }
+  | SpawnStep
+  | { readonly at: number; readonly node: NodeId; readonly type: 'retire'; readonly name: string }
   | { readonly at: number; readonly node: NodeId; readonly type: 'beginFlush'; readonly storage: string }
   | { readonly at: number; readonly node: NodeId; readonly type: 'completeFlush'; readonly storage: string };
+
+/** A spawned process is made: for the first time, or again after a boot. */
+export interface SpawnStep {
+  readonly at: number;
+  readonly node: NodeId;
+  readonly type: 'spawn';
+  readonly birth: Birth;
+  readonly isNew: boolean;
+  /** A recording has the process as it was made. */
+  readonly state?: NodeState;
+}
 
 /** A node was running when its trace began: this is what it had in memory. */
 export interface NodeState {
@@ -65,6 +79,7 @@ export interface NodeState {
   readonly processes: Readonly<Record<string, unknown>>;
   /** They are found by the name of the process that has them. */
   readonly storages: Readonly<Record<string, StorageState>>;
+  readonly births?: readonly Birth[];
 }
 
 /** Tells why a message did not arrive once, and in time. A replay passes over it. */
@@ -161,7 +176,7 @@ function parseStep(line: Fields, number: number): TraceStep {
 
 /** Says what a line lacks to be a step; null if nothing. */
 function missingIn(line: Fields): string | null {
-  const { at, type, node, storage, text } = line;
+  const { at, type, node, storage, text, birth, name } = line;
   if (typeof at !== 'number') return 'a step needs a number "at"';
   if ('process' in line) return missingInProcessStep(line);
   switch (type) {
@@ -174,13 +189,17 @@ function missingIn(line: Fields): string | null {
     case 'boot':
     case 'crash':
       return typeof node === 'string' ? null : `a ${type} needs a string "node"`;
+    case 'spawn':
+      return typeof node === 'string' && isFields(birth) ? null : 'a spawn needs a string "node" and a "birth"';
+    case 'retire':
+      return typeof node === 'string' && typeof name === 'string' ? null : 'a retire needs strings "node" and "name"';
     case 'beginFlush':
     case 'completeFlush':
       return typeof node === 'string' && typeof storage === 'string'
         ? null
         : `a ${type} needs strings "node" and "storage"`;
     default:
-      return 'expected a "process", or a "type" of boot, crash, beginFlush, completeFlush, lost, duplicated, delayed or note';
+      return 'expected a "process", or a "type" of boot, crash, spawn, retire, beginFlush, completeFlush, lost, duplicated, delayed or note';
   }
 }
 

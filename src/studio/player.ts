@@ -58,10 +58,14 @@ export class Scene {
   }
 
   take(step: TraceStep): void {
+    if ('node' in step && step.type === 'boot') {
+      for (const { name } of this.replay.births(step.node)) this.#forget(address(step.node, name));
+    }
     this.replay.take(step);
     if ('process' in step) this.#heed(step);
     else if ('node' in step && step.type === 'crash') this.#crash(step.node);
-    else if ('node' in step && step.type === 'completeFlush') this.#completeFlush(address(step.node, step.storage));
+    else if ('node' in step && step.type === 'completeFlush') this.#completeFlush(step.node, step.storage);
+    else if ('node' in step && step.type === 'retire') this.#forget(address(step.node, step.name));
   }
 
   #heed({ process, event, effects }: ProcessStep): void {
@@ -73,14 +77,19 @@ export class Scene {
       // A process that stores nothing is told at once.
       else if (event.from === process) this.flushes.set(process, (this.flushes.get(process) ?? []).slice(1));
     }
+    // A spawned process has the records that it is given: a crash may have undone its retirement.
+    if (event.type === 'recover' && this.replay.births(node).some(({ name }) => address(node, name) === process)) {
+      this.#perform(process, { type: 'persist', record: event.record }, []);
+    }
     if (event.type === 'timer') this.#stop(process, event.timer);
-    for (const effect of effects) this.#perform(process, effect);
+    for (const effect of effects) this.#perform(process, effect, effects);
   }
 
-  #perform(process: Address, effect: Effect): void {
+  #perform(process: Address, effect: Effect, all: readonly Effect[]): void {
     switch (effect.type) {
       case 'send':
-        if (nodeOf(effect.to) === nodeOf(process)) this.#send(process, effect.to, effect.message);
+        if (nodeOf(effect.to) === nodeOf(process) && this.#isThere(effect.to, all))
+          this.#send(process, effect.to, effect.message);
         return;
       case 'setTimer': {
         this.#stop(process, effect.timer);
@@ -105,20 +114,33 @@ export class Scene {
         this.flushes.set(process, [...(this.flushes.get(process) ?? []), effect.done]);
         return;
       case 'output':
+      case 'spawn':
+      case 'retire':
         return;
       default:
         effect satisfies never;
     }
   }
 
+  /** On a real machine, some of a node's addresses are those of the program around it. */
+  #isThere(at: Address, effects: readonly Effect[]): boolean {
+    const isSpawned = (effect: Effect): boolean => effect.type === 'spawn' && address(nodeOf(at), effect.name) === at;
+    return this.replay.process(at) !== undefined || effects.some(isSpawned);
+  }
+
+  #forget(process: Address): void {
+    for (const kept of [this.timers, this.flushes, this.written]) kept.delete(process);
+    const node = nodeOf(process);
+    this.local.set(node, this.local.get(node)?.filter(({ to }) => to !== process) ?? []);
+  }
+
   #send(from: Address, to: Address, message: Message): void {
-    // On a real machine, some of a node's addresses are those of the program around it.
-    if (this.replay.process(to) === undefined) return;
     const node = nodeOf(to);
     this.local.set(node, [...(this.local.get(node) ?? []), { from, to, message }]);
   }
 
-  #completeFlush(process: Address): void {
+  #completeFlush(node: NodeId, storage: string): void {
+    const process = address(node, this.replay.births(node).find((birth) => birth.storage === storage)?.name ?? storage);
     const [done, ...later] = this.flushes.get(process) ?? [];
     this.flushes.set(process, later);
     if (done !== undefined) this.#send(process, process, done);

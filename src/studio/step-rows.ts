@@ -129,6 +129,8 @@ export function briefOf(step: TraceStep): Brief {
 const NODE_STEPS = {
   boot: 'boots',
   crash: 'crashes',
+  spawn: 'gains a process',
+  retire: 'loses a process',
   beginFlush: 'begins to flush',
   completeFlush: 'has flushed',
 } as const;

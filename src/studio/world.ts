@@ -4,6 +4,7 @@ import {
   equal,
   type NodeId,
   nodeOf,
+  offspringOf,
   processOf,
   type SentMessage,
   type TraceStep,
@@ -19,7 +20,12 @@ import type { StudioModel } from './system.ts';
  * not tell how far a disk was, so it holds all that was written by then.
  */
 export function stateAt(model: StudioModel, scene: Scene, inFlight: readonly SentMessage[]): WorldState {
-  const nodes = new Map(model.cache.nodes.map((node) => [node, nodeAt(node, scene)]));
+  const nodes = new Map(
+    model.cache.around.map(({ node, definition }) => {
+      const state = nodeAt(node, scene);
+      return [node, definition.spawn === undefined ? state : withOffspring(state, node, scene)];
+    }),
+  );
   return model.stateOf({ nodes, inFlight, history: null, inputs: 0, cut: 0 });
 }
 
@@ -80,6 +86,17 @@ function nodeAt(node: NodeId, { replay, timers, local, written, flushes }: Scene
     flushes: own(flushes).flatMap(([process, waiting]) => waiting.map((done) => ({ process, done }))),
     storages: new Map(own(replay.storages)),
   };
+}
+
+function withOffspring(state: NodeState, node: NodeId, { replay }: Scene): NodeState {
+  const offspring = offspringOf(replay.life(node), replay.births(node), state.storages.keys());
+  const records = new Map(state.records);
+  for (const [name, birth] of offspring.births) records.set(name, [birth, ...(records.get(name) ?? [])]);
+  const flushes = state.flushes.map((flush) => {
+    const birth = offspring.births.get(flush.process);
+    return birth === undefined ? flush : { ...flush, storage: birth.storage };
+  });
+  return { ...state, records, flushes, ...(state.up && { offspring }) };
 }
 
 function recordsOf(last: Written | null): readonly unknown[] {

@@ -1,5 +1,6 @@
 import {
   type Address,
+  address,
   equal,
   type NodeId,
   nodeOf,
@@ -79,6 +80,7 @@ class Causes {
   /** Finds the last crash of each node: whatever is missing at the end, or has forgotten, is so because of it. */
   readonly #lastCrashes = new Map<NodeId, number>();
   readonly #timers = new Map<string, number>();
+  readonly #spawns = new Map<Address, number>();
   readonly #records = new Map<string, number>();
 
   constructor(steps: readonly TraceStep[], changed: ReadonlySet<number>) {
@@ -108,6 +110,7 @@ class Causes {
   #onStep(index: number, { process, event, effects }: ProcessStep): void {
     const causes = [this.lastChanges.get(process)];
     if (event.type === 'message') causes.push(this.#take(keyOf(event.from, process, event.message)));
+    if (event.type === 'start') causes.push(this.#spawns.get(process));
     if (event.type === 'timer') causes.push(this.#timers.get(keyOf(process, event.timer)));
     if (event.type === 'recover') causes.push(this.#records.get(keyOf(process, event.record)));
     this.#causes.set(
@@ -116,6 +119,7 @@ class Causes {
     );
     for (const effect of effects) {
       if (effect.type === 'send') this.#put(keyOf(process, effect.to, effect.message), index);
+      if (effect.type === 'spawn') this.#spawns.set(address(nodeOf(process), effect.name), index);
       if (effect.type === 'persist') this.#records.set(keyOf(process, effect.record), index);
       if (effect.type === 'checkpoint')
         for (const record of effect.records) this.#records.set(keyOf(process, record), index);

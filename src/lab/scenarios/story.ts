@@ -110,6 +110,10 @@ function describeNodeStep(step: Exclude<TraceStep, ProcessStep>): string {
       return step.state === undefined ? `${step.node} boots` : `${step.node} is running`;
     case 'crash':
       return `${step.node} crashes`;
+    case 'spawn':
+      return `${step.node} runs '${step.birth.name}'${step.isNew ? '' : ' again'}, with the storage '${step.birth.storage}'`;
+    case 'retire':
+      return `${step.node} runs '${step.name}' no more`;
     case 'beginFlush':
       return `${step.node} begins to flush its storage '${step.storage}'`;
     case 'completeFlush':

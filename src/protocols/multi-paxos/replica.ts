@@ -434,7 +434,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   private follow(leader: NodeId): void {
     const { election } = this;
     if (leader === this.node || (election.leader === leader && !this.isLeader && election.candidacy === null)) return;
-    this.retire();
+    this.standDown();
     election.setLeader(leader, this);
     election.awaitLeader(this);
   }
@@ -446,12 +446,12 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
 
   /** Neither leads nor stands any more, and waits for another to lead. */
   resign(why: LeaderLoss): void {
-    this.retire();
+    this.standDown();
     this.election.loseLeader(why);
     this.election.awaitLeader(this);
   }
 
-  private retire(): void {
+  private standDown(): void {
     this.election.withdraw();
     if (!this.isLeader) return;
     this.leader.stepDown();

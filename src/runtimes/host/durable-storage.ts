@@ -9,6 +9,10 @@ export interface DurableStorage extends Storage {
 export interface StorageEngine {
   /** Every call with one name gives the same object. */
   storage(name: string): DurableStorage;
+  /** Names the storages that hold something; at least the numbered ones, of spawned processes. */
+  storages(): Iterable<string>;
+  /** Removes a numbered storage, after its flushes under way. */
+  erase(name: string): Promise<void>;
   /** Gives the room that is free within the files back to the disk, however little it is; an engine does it by itself if it is much. */
   reclaim(): Promise<void>;
   /** Waits for flushes under way; what was not flushed is lost. */

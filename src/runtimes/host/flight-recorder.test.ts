@@ -3,7 +3,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type Address, address } from '../../kernel/address.ts';
-import { type AnyProcess, type NodeDefinition, Process } from '../../kernel/process.ts';
+import { type AnyProcess, type Boot, type NodeDefinition, Process } from '../../kernel/process.ts';
 import { RecordingReplay } from '../../kernel/recording.ts';
 import { replayTrace } from '../../kernel/replay.ts';
 import type { Storage } from '../../kernel/storage.ts';
@@ -66,11 +66,24 @@ class Auditor extends Process<Sum, never, never, string> {
   }
 }
 
-const definition: NodeDefinition = ({ storage }) =>
-  new Map<string, AnyProcess>([
-    ['bank', new Bank(storage('bank'), () => undefined)],
-    ['auditor', new Auditor()],
-  ]);
+/** Replaces the bank `branch` by a new one. */
+class Founder extends Process<Add> {
+  override onMessage(_from: Address, add: Add): void {
+    this.retire('branch');
+    this.spawn('branch', null);
+    for (let index = 0; index < 3; index += 1) this.send(address('a', 'branch'), { ...add });
+  }
+}
+
+const definition: NodeDefinition = Object.assign(
+  ({ storage }: Boot) =>
+    new Map<string, AnyProcess>([
+      ['bank', new Bank(storage('bank'), () => undefined)],
+      ['auditor', new Auditor()],
+      ['founder', new Founder()],
+    ]),
+  { spawn: ({ storage }: Boot) => new Bank(storage(), () => undefined) },
+);
 
 const definitions = new Map([['a', definition]]);
 
@@ -121,6 +134,29 @@ test('a recording repeats every step of two lives, on a storage that was filled 
   assert.ok(repeated.length >= outputs.length);
   assert.deepEqual(repeated.slice(0, 300), outputs.slice(0, 300));
   assert.equal(steps.filter((step) => 'node' in step && step.type === 'boot').length, 2);
+});
+
+test('a recording repeats processes that come and go, over two lives', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const recording = { directory: join(directory, 'recording'), bytesMax: 1 << 20, subject: 'bank' };
+  for (const receivers of [
+    ['founder', 'founder', 'branch'],
+    ['branch', 'founder', 'branch'],
+  ]) {
+    let flushed = Promise.withResolvers<void>();
+    const onOutput = (_: string, output: unknown) => String(output).includes('flushed') && flushed.resolve();
+    const host = await openHost(directory, { definition, recording, onOutput });
+    for (const receiver of receivers) {
+      flushed = Promise.withResolvers();
+      host.deliver(receiver, { type: 'add', amount: 1 });
+      await flushed.promise;
+      if (receiver === 'branch') host.record();
+    }
+    await host.close();
+  }
+  const steps = await stepsIn(recording.directory);
+  assert.equal(steps.filter((step) => 'node' in step && step.type === 'spawn').length, 3);
+  assert.ok(outputsIn(steps).filter((output) => String(output).startsWith('a/branch flushed')).length >= 6);
 });
 
 test('a recording stays within its bound, and a trace can be cut out of what is left', async (t) => {

@@ -1,6 +1,7 @@
 import type { Address, NodeId } from '../../kernel/address.ts';
 import type { Resident } from '../../kernel/node.ts';
 import { type FoundRow, ObservedStorage } from '../../kernel/observed-storage.ts';
+import type { Birth } from '../../kernel/offspring.ts';
 import { type Effect, type Event, type Message, type StepContext, step } from '../../kernel/process.ts';
 import { digestOf } from '../../kernel/recording.ts';
 import { saveState } from '../../kernel/saved-state.ts';
@@ -39,8 +40,11 @@ export class FlightRecorder {
   readonly #onLog: Log;
   readonly #ring: RecordingRing;
   readonly #storages = new Map<string, ObservedStorage>();
-  /** These are recorded, and known in a file by their places in its beginning. */
-  #processes: ReadonlyMap<Address, number> = new Map();
+  /** Every process may read these; the storage of a spawned process is read by that alone. */
+  readonly #shared: ObservedStorage[] = [];
+  /** These are recorded, and known in a file by their places in its beginning; those spawned later follow. */
+  #processes = new Map<Address, number>();
+  #places = 0;
   /** Processes of this node sent these to each other, in the step of this number: whoever repeats that step has them. */
   readonly #underWay = new Map<Message, readonly [step: number, effect: number]>();
   #isRecording = false;
@@ -61,10 +65,13 @@ export class FlightRecorder {
   }
 
   /** Returns a storage as the processes are to see it. */
-  observe(process: string, storage: Storage): Storage {
+  observe(process: string, name: string, storage: Storage): Storage {
     if (!this.#records(process)) return storage;
-    const observed = new ObservedStorage(process, storage);
-    this.#storages.set(process, observed);
+    const known = this.#storages.get(name);
+    if (known !== undefined) return known;
+    const observed = new ObservedStorage(name, storage);
+    this.#storages.set(name, observed);
+    if (name === process) this.#shared.push(observed);
     return observed;
   }
 
@@ -74,11 +81,13 @@ export class FlightRecorder {
     const recorded = [...residents].filter(({ name }) => this.#records(name));
     const processes = Object.fromEntries(recorded.map(({ name, process }) => [name, saveState(process)]));
     const storages = Object.fromEntries(Array.from(this.#storages, ([name, storage]) => [name, storage.begin()]));
-    const boot: NodeStep = { at, node: this.#node, type: 'boot', state: { processes, storages } };
+    const births = recorded.flatMap(({ birth }) => birth ?? []);
+    const boot: NodeStep = { at, node: this.#node, type: 'boot', state: { processes, storages, births } };
     const { subject } = this.#options;
     const head = { format: 'coterie-recording', version: 1, node: this.#node, subject, boot } as const;
     const continues = this.#isRecording;
     this.#processes = new Map(recorded.map((resident, index) => [resident.address, index]));
+    this.#places = recorded.length;
     this.#underWay.clear();
     this.#isAsked = false;
     this.#isRecording = true;
@@ -86,21 +95,36 @@ export class FlightRecorder {
     this.#fullBytes = Math.max(this.#options.bytesMax / FILES, 2 * this.#ring.bytes);
   }
 
+  onSpawned(at: number, { name, address, process }: Resident, birth: Birth): void {
+    if (!this.#isRecording || !this.#records(name)) return;
+    const begun = this.#storages.get(birth.storage)?.begin();
+    const state = { processes: { [name]: saveState(process) }, storages: begun ? { [birth.storage]: begun } : {} };
+    this.#processes.set(address, this.#places);
+    this.#places += 1;
+    this.#add({ at, node: this.#node, type: 'spawn', birth, isNew: true, state });
+  }
+
+  onRetired(at: number, { name, address, storage }: Resident): void {
+    this.#storages.delete(storage);
+    if (this.#processes.delete(address)) this.onNode({ at, node: this.#node, type: 'retire', name });
+  }
+
   onChoice(choice: number): void {
     if (this.#isRecording) this.#choices.push(choice);
   }
 
   /** Has a process handle an event. */
-  step({ address, process }: Resident, event: Event, context: StepContext): Effect[] {
+  step({ address, process, birth }: Resident, event: Event, context: StepContext): Effect[] {
     const index = this.#isRecording ? this.#processes.get(address) : undefined;
     if (index === undefined) return step(process, event, context);
+    if (this.#choices.length > 0) this.#choices = []; // of a process that is not recorded
     const packed = this.#pack(event);
     try {
       const effects = step(process, event, context);
-      this.#note(index, context.now, packed, effects);
+      this.#note(index, birth, context.now, packed, effects);
       return effects;
     } catch (error) {
-      this.#note(index, context.now, packed, [], error instanceof Error ? error.message : String(error));
+      this.#note(index, birth, context.now, packed, [], error instanceof Error ? error.message : String(error));
       this.#write();
       throw error;
     }
@@ -128,7 +152,14 @@ export class FlightRecorder {
     return [this.#steps + 1 - sent[0], sent[1]];
   }
 
-  #note(process: number, at: number, event: PackedStep[2], effects: readonly Effect[], error?: string): void {
+  #note(
+    process: number,
+    birth: Birth | null,
+    at: number,
+    event: PackedStep[2],
+    effects: readonly Effect[],
+    error?: string,
+  ): void {
     this.#steps += 1;
     for (let index = 0; index < effects.length; index += 1) {
       const effect = effects[index] as Effect;
@@ -136,8 +167,8 @@ export class FlightRecorder {
         this.#underWay.set(effect.message, [this.#steps, index]);
       }
     }
-    let found: readonly FoundRow[] = NONE;
-    for (const storage of this.#storages.values()) {
+    let found: readonly FoundRow[] = (birth && this.#storages.get(birth.storage)?.take()) ?? NONE;
+    for (const storage of this.#shared) {
       const rows = storage.take();
       if (rows.length > 0) found = found.length === 0 ? rows : [...found, ...rows];
     }

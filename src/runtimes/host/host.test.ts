@@ -347,7 +347,13 @@ test('a flush that fails stops the node', async (t) => {
   const outputs: unknown[] = [];
   const storage = Object.assign(new MemoryStorage(), { flush: () => Promise.reject(new Error('MDB_MAP_FULL')) });
   const host = await openHost(await temporaryDirectory(t), {
-    openStorage: () => ({ storage: () => storage, reclaim: async () => undefined, close: async () => undefined }),
+    openStorage: () => ({
+      storage: () => storage,
+      storages: () => [],
+      erase: async () => undefined,
+      reclaim: async () => undefined,
+      close: async () => undefined,
+    }),
     definition: (boot) => new Map([['keeper', new Keeper(boot.storage('keeper'))]]),
     onOutput: (_process, output) => outputs.push(output),
     onFatal: fatal.resolve,

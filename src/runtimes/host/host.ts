@@ -4,7 +4,7 @@ import { type Address, address, type NodeId, nodeOf, processOf } from '../../ker
 import { decode } from '../../kernel/data/decode.ts';
 import { encodeParts } from '../../kernel/data/encode.ts';
 import { MemoryStorage } from '../../kernel/memory-storage.ts';
-import { Node, type Resident, type Runtime, type Writing } from '../../kernel/node.ts';
+import { Node, type Nursery, type Resident, type Runtime, type Writing } from '../../kernel/node.ts';
 import { HeldStorage } from '../../kernel/own-storage.ts';
 import { type AnyProcess, type Event, type Message, type NodeDefinition, step } from '../../kernel/process.ts';
 import { Random } from '../../kernel/random.ts';
@@ -146,6 +146,8 @@ export class Host {
   static async #openInMemory(options: HostOptions): Promise<Host> {
     const storage = new LazyEngine(() => ({
       storage: () => new VolatileStorage(),
+      storages: () => [],
+      erase: async () => {},
       reclaim: async () => {},
       close: async () => {},
     }));
@@ -225,7 +227,7 @@ export class Host {
     this.#timers = new Timers(this.#alarm, (armed) =>
       this.#enqueue(armed.resident, { type: 'timer', timer: armed.timer }, armed),
     );
-    this.#node = new Node(options.node, this.#runtime());
+    this.#node = new Node(options.node, this.#runtime(), this.#nursery());
     this.#transport = new Transport({
       ...options,
       cluster: kept?.directory.cluster ?? options.cluster,
@@ -260,6 +262,7 @@ export class Host {
    * before this returns.
    */
   deliver<M extends Message>(process: string, message: M, from: Address = this.#outside): void {
+    if (this.#node.offspring !== null && !this.runs(process)) return;
     this.#enqueue(this.#resident(process), { type: 'message', from, message });
   }
 
@@ -278,6 +281,11 @@ export class Host {
     return this.#queue.length;
   }
 
+  /** Tells whether a process of that name is there now. */
+  runs(process: string): boolean {
+    return this.#node.residents.has(process);
+  }
+
   /** A process's state, to be read and never to be changed. */
   inspect(process: string): AnyProcess {
     return this.#resident(process).process;
@@ -285,7 +293,7 @@ export class Host {
 
   /** Lets those outside read a flushed state of a process's storage. Neither the process nor a recording knows of it. */
   pinsOf(process: string): Pick<DurableStorage, 'pin' | 'pinned' | 'unpin'> {
-    return this.#storage.storage(process);
+    return this.#storage.storage(this.#resident(process).storage);
   }
 
   /** Has the recording begin a file, with the state that the processes have after the next step, or the one under way. */
@@ -349,13 +357,9 @@ export class Host {
   }
 
   async #start(records: ReadonlyMap<string, readonly Uint8Array[]>): Promise<void> {
-    const { node, definition } = this.#options;
-    this.#node.boot(definition, {
+    this.#node.boot(this.#options.definition, {
       life: () => this.#kept?.directory.lineage.starts ?? 1,
-      storage: (process) => {
-        const storage = this.#storage.storage(process);
-        return new HeldStorage(address(node, process), this.#recorder?.observe(process, storage) ?? storage);
-      },
+      storage: (process) => this.#storageOf(process, process),
       records: new Map([...records].map(([process, written]) => [process, written.values().map(decode)])),
     });
     const { recording } = this.#options;
@@ -409,6 +413,22 @@ export class Host {
     };
   }
 
+  #nursery(): Nursery<PendingTimer> {
+    return {
+      definition: this.#options.definition,
+      storage: (process, storage) => this.#storageOf(process, storage),
+      storages: () => this.#storage.storages(),
+      erase: (storage) => void this.#storage.erase(storage).catch(() => undefined), // the next start tries again
+      onSpawned: (resident, birth) => this.#recorder?.onSpawned(now(), resident, birth),
+      onRetired: (resident) => this.#recorder?.onRetired(now(), resident),
+    };
+  }
+
+  #storageOf(process: string, name: string): HeldStorage {
+    const storage = this.#storage.storage(name);
+    return new HeldStorage(address(this.node, process), this.#recorder?.observe(process, name, storage) ?? storage);
+  }
+
   #resident(name: string): Resident<PendingTimer> {
     const resident = this.#node.residents.get(name);
     if (resident === undefined) throw new Error(`node "${this.node}" has no process "${name}"`);
@@ -419,7 +439,7 @@ export class Host {
     const resident = this.#node.residents.get(to);
     if (resident !== undefined) this.#enqueue(resident, { type: 'message', from, message });
     else if (this.#options.onGuest !== undefined) this.#options.onGuest(to, from, message);
-    else
+    else if (this.#node.offspring === null)
       this.#options.onLog?.(`a message '${message.type}' from ${from} is for no process: "${to}"`, {
         level: 'warn',
         event: 'messageLost',
@@ -510,14 +530,14 @@ export class Host {
   }
 
   #flush(resident: Resident<PendingTimer>, done: Message): void {
-    const { name, address: from } = resident;
+    const { name, storage, address: from } = resident;
     const { node } = this;
-    this.#recorder?.onNode({ at: now(), node, type: 'beginFlush', storage: name });
+    this.#recorder?.onNode({ at: now(), node, type: 'beginFlush', storage });
     const begunMs = now();
-    this.#storage.flush(name).then(
+    this.#storage.flush(storage).then(
       () => {
         this.flushes.observe(now() - begunMs);
-        this.#recorder?.onNode({ at: now(), node, type: 'completeFlush', storage: name });
+        this.#recorder?.onNode({ at: now(), node, type: 'completeFlush', storage });
         this.#enqueue(resident, { type: 'message', from, message: done });
       },
       (error) => this.#fail(new Error(`cannot flush the storage of "${name}": ${String(error)}`, { cause: error })),
@@ -582,6 +602,16 @@ class LazyEngine {
       this.#storages.set(name, storage);
     }
     return storage;
+  }
+
+  storages(): Iterable<string> {
+    this.#engine ??= this.#open();
+    return this.#engine.storages();
+  }
+
+  async erase(name: string): Promise<void> {
+    this.#storages.delete(name);
+    await this.#engine?.erase(name);
   }
 
   async reclaim(): Promise<void> {

@@ -1,6 +1,7 @@
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { Database, RootDatabase } from 'lmdb';
+import { numberedStorage, storageNumber } from '../../kernel/offspring.ts';
 import type { StorageEngine } from './durable-storage.ts';
 import { faultOfDataFile } from './lmdb-check.ts';
 import {
@@ -10,7 +11,7 @@ import {
   removeEnvironment,
   syncDirectoryNow,
 } from './lmdb-compaction.ts';
-import { openEnvironment, storageDatabaseName } from './lmdb-environment.ts';
+import { openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './lmdb-environment.ts';
 import { LmdbStorage } from './lmdb-storage.ts';
 import { LmdbWriter } from './lmdb-writer.ts';
 import type { Write } from './lmdb-writes.ts';
@@ -43,8 +44,13 @@ export class LmdbEngine implements StorageEngine {
   #root: RootDatabase<Buffer, string>;
   #writer: LmdbWriter;
   readonly #storages = new Map<string, LmdbStorage>();
-  #flushes = 0; // under way, or waiting for a compaction
+  readonly #databases = new Map<string, Database<Buffer, string>>();
+  readonly #flushes = new Set<Promise<void>>(); // under way, or waiting for a compaction
+  /** These flushes of numbered storages wait for the transaction under way, and share the next. */
+  readonly #gathered: Iterable<Write>[] = [];
+  #lastShared: Promise<void> = Promise.resolve();
   #compaction: Promise<void> = Promise.resolve();
+  #reclaims = 0;
   #isClosing = false;
 
   /**
@@ -73,41 +79,75 @@ export class LmdbEngine implements StorageEngine {
   storage(name: string): LmdbStorage {
     let storage = this.#storages.get(name);
     if (storage === undefined) {
-      storage = new LmdbStorage(openDatabase(this.#root, name), (writes) => this.#flush(name, writes));
+      const number = storageNumber(name);
+      storage =
+        number === null
+          ? new LmdbStorage(this.#database(name), (writes) => this.#flush(name, writes))
+          : new LmdbStorage(this.#database(name), (writes) => this.#flushShared(writes), prefixOf(number));
       this.#storages.set(name, storage);
     }
     return storage;
+  }
+
+  *storages(): Iterable<string> {
+    for (let number = 0; ; ) {
+      const [key] = this.#database(SHARED).getKeys({ start: prefixOf(number + 1), limit: 1 });
+      if (key === undefined) return;
+      number = Buffer.from(key, 'latin1').readUInt32BE();
+      yield numberedStorage(number);
+    }
+  }
+
+  async erase(name: string): Promise<void> {
+    const number = storageNumber(name);
+    await this.#storages.get(name)?.close();
+    this.#storages.delete(name);
+    if (number !== null && !this.#isClosing) await this.#flushShared([[prefixOf(number), null]]);
   }
 
   async close(): Promise<void> {
     this.#isClosing = true;
     this.#writer.prepareToClose();
     for (const storage of this.#storages.values()) await storage.close();
+    await this.#lastShared.catch(() => undefined);
     await this.#compaction;
     await this.#writer.close();
     await this.#root.close();
   }
 
+  #database(storage: string): Database<Buffer, string> {
+    const name = storageNumber(storage) === null ? storage : SHARED;
+    const database = this.#databases.get(name) ?? openDatabase(this.#root, name);
+    this.#databases.set(name, database);
+    return database;
+  }
+
+  #flushShared(writes: Iterable<Write>): Promise<void> {
+    if (this.#gathered.push(writes) > 1) return this.#lastShared;
+    this.#lastShared = this.#lastShared.then(() => this.#flush(SHARED, joined(this.#gathered.splice(0))));
+    return this.#lastShared;
+  }
+
   async #flush(name: string, writes: Iterable<Write>): Promise<void> {
-    this.#flushes += 1;
-    try {
-      await this.#compaction;
-      await this.#writer.write(name, writes);
-    } finally {
-      this.#flushes -= 1;
-    }
-    const databases = [...this.#storages.values()].map(({ database }) => database);
-    if (this.#flushes > 0 || this.#isPinned || !isMostlyFree(this.#root, databases)) return;
+    const flush = this.#compaction.then(() => this.#writer.write(name, writes));
+    this.#flushes.add(flush);
+    await flush.finally(() => this.#flushes.delete(flush));
+    if (this.#flushes.size > 0 || this.#reclaims > 0) return;
+    if (!isMostlyFree(this.#root, [...this.#databases.values()]) || this.#isPinned) return;
     this.#compaction = this.#compact().catch(() => undefined); // the old environment stays, and a later flush tries again
   }
 
   /** @throws Error  there is no room for a copy */
   async reclaim(): Promise<void> {
-    while (this.#flushes > 0 || this.#isPinned) await setTimeout(LOOK_MS);
+    while (this.#isPinned) await setTimeout(LOOK_MS);
     if (this.#isClosing) return;
-    const compaction = this.#compaction.then(() => this.#compact());
+    // Among many storages some flush is always under way: later ones wait.
+    this.#reclaims += 1;
+    const compaction = Promise.allSettled([this.#compaction, ...this.#flushes]).then(() => this.#compact());
     this.#compaction = compaction.catch(() => undefined);
-    await compaction;
+    await compaction.finally(() => {
+      this.#reclaims -= 1;
+    });
   }
 
   /** A pinned state is read from the old environment, which has to stay for it. */
@@ -122,11 +162,22 @@ export class LmdbEngine implements StorageEngine {
     this.#root = openEnvironment(copy);
     this.#writer = new LmdbWriter(copy, this.#onFull);
     this.#environment = copy;
-    for (const [name, storage] of this.#storages) storage.moveTo(openDatabase(this.#root, name));
+    for (const name of this.#databases.keys()) this.#databases.set(name, openDatabase(this.#root, name));
+    for (const [name, storage] of this.#storages) storage.moveTo(this.#database(name));
     await writer.close();
     await root.close();
     await removeEnvironment(environment);
   }
+}
+
+function* joined(flushes: readonly Iterable<Write>[]): Iterable<Write> {
+  for (const writes of flushes) yield* writes;
+}
+
+function prefixOf(number: number): string {
+  const prefix = Buffer.alloc(PREFIX_BYTES);
+  prefix.writeUInt32BE(number);
+  return prefix.toString('latin1');
 }
 
 function openDatabase(root: RootDatabase<Buffer, string>, storage: string): Database<Buffer, string> {

@@ -1,8 +1,9 @@
 import { open, type RootDatabase } from 'lmdb';
 
+/** The storages of spawned processes count as one. */
 const STORAGES_MAX = 64;
 /** Pinned states are read transactions. */
-const READERS_MAX = 512;
+const READERS_MAX = 8192;
 
 /**
  * Opens the environment of a node's storages: one file, one writer, a named database each. Threads of one process that
@@ -21,6 +22,13 @@ export function openEnvironment(directory: string): RootDatabase<Buffer, string>
     encoding: 'binary',
   });
 }
+
+/**
+ * The storages of spawned processes share this database, each under its number as a prefix of its keys: every transaction
+ * pays for each named database, and to make one would wait for the disk.
+ */
+export const SHARED = '#';
+export const PREFIX_BYTES = 4;
 
 export function storageDatabaseName(storage: string): string {
   return `storage/${storage}`;

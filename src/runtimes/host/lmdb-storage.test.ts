@@ -3,34 +3,60 @@ import { cp, mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import type { KeyOrder } from '../../kernel/data/sorted-map.ts';
 import { storageSuite } from '../../kernel/storage.suite.ts';
 import { MAX_KEY } from '../../kernel/storage.ts';
 import { LmdbEngine } from './lmdb-engine.ts';
 import { type LmdbStorage, STORAGE_KEY_BYTES_MAX } from './lmdb-storage.ts';
 
-storageSuite('in LMDB', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-lmdb-'));
-  let engine = LmdbEngine.open(directory);
-  let storage = engine.storage('kv');
-  return {
-    storage,
-    flush: () => storage.flush(),
-    crash: async () => {
-      await engine.close();
-      engine = LmdbEngine.open(directory);
-      storage = engine.storage('kv');
-      return storage;
-    },
-    close: async () => {
-      await engine.close();
-      await rm(directory, { recursive: true });
-    },
-  };
-});
+for (const name of ['kv', '#255'])
+  storageSuite(`'${name}' in LMDB`, async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'coterie-lmdb-'));
+    let engine = LmdbEngine.open(directory);
+    let storage = engine.storage(name);
+    return {
+      storage,
+      flush: () => storage.flush(),
+      crash: async () => {
+        await engine.close();
+        engine = LmdbEngine.open(directory);
+        storage = engine.storage(name);
+        return storage;
+      },
+      close: async () => {
+        await engine.close();
+        await rm(directory, { recursive: true });
+      },
+    };
+  });
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 const content = (storage: LmdbStorage): [string, number[]][] =>
   [...storage.entries('', MAX_KEY)].map(([key, value]) => [key, [...value]]);
+
+test('thousands of numbered storages keep apart, also when pinned, erased and copied', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const first = LmdbEngine.open(directory);
+  const names = Array.from({ length: 2_000 }, (_, index) => `#${index + 1}`);
+  const keysOf = (name: string): string[] => ['\x00', name, '\xff'];
+  for (const name of names) for (const key of keysOf(name)) first.storage(name).set(key, bytes(1));
+  await Promise.all(names.map((name) => first.storage(name).flush()));
+  for (const name of names) first.storage(name).pin('all');
+  for (const name of names) assert.deepEqual(first.storage(name).pinned('all')?.get(name), bytes(1));
+  for (const name of names) first.storage(name).unpin('all');
+  for (let row = 0; row < 5_000; row += 1) first.storage('#255').set(`${row}`, bytes());
+  await Promise.all([first.storage('#255').flush(), first.erase('#255'), first.reclaim()]);
+  await first.close();
+
+  const second = LmdbEngine.open(directory);
+  const left = names.filter((name) => name !== '#255');
+  assert.deepEqual([...second.storages()], left);
+  for (const name of left) {
+    const keys = (order: KeyOrder) => Array.from(second.storage(name).entries('', MAX_KEY, order), ([key]) => key);
+    assert.deepEqual([keys('ascending'), keys('descending').reverse()], [keysOf(name), keysOf(name)]);
+  }
+  await second.close();
+});
 
 test('what was flushed outlives the engine, what was not is lost', async (t) => {
   const directory = await temporaryDirectory(t);

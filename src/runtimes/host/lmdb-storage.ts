@@ -1,11 +1,11 @@
 import type { Database, Transaction } from 'lmdb';
 import { type KeyOrder, SortedMap } from '../../kernel/data/sorted-map.ts';
 import { entriesThrough, getThrough, type Layer } from '../../kernel/layers.ts';
-import { DamagedRowError, MAX_KEY, type View } from '../../kernel/storage.ts';
+import { afterPrefix, DamagedRowError, MAX_KEY, type View } from '../../kernel/storage.ts';
 import type { DurableStorage } from './durable-storage.ts';
 import { openValue, type Write } from './lmdb-writes.ts';
 
-/** LMDB has this limit at the page size of 4,096 bytes. */
+/** LMDB has this limit at the page size of 4,096 bytes. The keys of a spawned process have four bytes less. */
 export const STORAGE_KEY_BYTES_MAX = 1978;
 
 export class StorageKeyError extends Error {
@@ -28,20 +28,18 @@ export class LmdbStorage implements DurableStorage {
   #database: Database<Buffer, string>;
   readonly #writeDurably: (writes: Iterable<Write>) => Promise<void>;
   #flushed: LmdbView;
+  readonly #prefix: string;
   readonly #pins = new Map<string, Pin>();
   /** LMDB does not have these yet: the last layer takes the writes, those before it are being written. */
   #layers: Layer[] = [new SortedMap()];
   #lastFlush: Promise<void> = Promise.resolve();
 
-  /** `write` makes writes durable, as one. */
-  constructor(database: Database<Buffer, string>, write: (writes: Iterable<Write>) => Promise<void>) {
+  /** `write` makes writes durable, as one. In the database each key has the prefix before it. */
+  constructor(database: Database<Buffer, string>, write: (writes: Iterable<Write>) => Promise<void>, prefix = '') {
+    this.#prefix = prefix;
     this.#database = database;
     this.#writeDurably = write;
-    this.#flushed = new LmdbView(database, null);
-  }
-
-  get database(): Database<Buffer, string> {
-    return this.#database;
+    this.#flushed = new LmdbView(database, null, prefix);
   }
 
   get isPinned(): boolean {
@@ -51,7 +49,7 @@ export class LmdbStorage implements DurableStorage {
   /** Goes on with another database of the same content. */
   moveTo(database: Database<Buffer, string>): void {
     this.#database = database;
-    this.#flushed = new LmdbView(database, null);
+    this.#flushed = new LmdbView(database, null, this.#prefix);
   }
 
   get(key: string): Uint8Array | undefined {
@@ -71,12 +69,12 @@ export class LmdbStorage implements DurableStorage {
   }
 
   set(key: string, value: Uint8Array): void {
-    checkKey(key);
+    checkKey(key, this.#prefix);
     this.#written.set(key, value);
   }
 
   delete(key: string): void {
-    checkKey(key);
+    checkKey(key, this.#prefix);
     this.#written.set(key, null);
   }
 
@@ -84,7 +82,7 @@ export class LmdbStorage implements DurableStorage {
     this.unpin(name);
     this.#database.resetReadTxn(); // else it might be an older state, kept for reads of this turn
     const transaction = this.#database.useReadTransaction();
-    this.#pins.set(name, { transaction, view: new LmdbView(this.#database, transaction) });
+    this.#pins.set(name, { transaction, view: new LmdbView(this.#database, transaction, this.#prefix) });
   }
 
   pinned(name: string): View | undefined {
@@ -115,7 +113,9 @@ export class LmdbStorage implements DurableStorage {
   }
 
   async #write(layer: Layer): Promise<void> {
-    await this.#writeDurably(layer.entries());
+    const prefix = this.#prefix;
+    const writes = Iterator.from(layer.entries());
+    await this.#writeDurably(prefix === '' ? writes : writes.map(([key, value]) => [prefix + key, value]));
     this.#database.resetReadTxn(); // from here on reads have to see it in LMDB
     this.#layers.shift();
   }
@@ -125,29 +125,35 @@ export class LmdbStorage implements DurableStorage {
 class LmdbView implements View {
   readonly #database: Database<Buffer, string>;
   readonly #options: { readonly transaction?: Transaction };
+  readonly #prefix: string;
 
-  constructor(database: Database<Buffer, string>, transaction: Transaction | null) {
+  constructor(database: Database<Buffer, string>, transaction: Transaction | null, prefix: string) {
+    this.#prefix = prefix;
     this.#database = database;
     this.#options = transaction === null ? {} : { transaction };
   }
 
   get(key: string): Uint8Array | undefined {
-    if (key === '' || key.length > STORAGE_KEY_BYTES_MAX) return undefined;
-    const value = this.#database.get(key, this.#options);
+    const row = this.#prefix + key;
+    if (key === '' || isLong(row)) return undefined;
+    const value = this.#database.get(row, this.#options);
     if (value === undefined) return undefined;
-    const whole = openValue(key, value);
+    const whole = openValue(row, value);
     if (whole === null) throw damagedRow(key);
     return whole;
   }
 
   /** @param isReplaced  whatever is wrong with such a row, nobody is to see it */
   *entries(
-    from: string,
-    to: string,
+    low: string,
+    high: string,
     order: KeyOrder = 'ascending',
     isReplaced: (key: string) => boolean = () => false,
   ): Iterable<Entry> {
-    if (from >= to || from >= MAX_KEY) return;
+    if (low >= high || low >= MAX_KEY) return;
+    const prefix = this.#prefix;
+    const from = prefix + low;
+    const to = high < MAX_KEY ? prefix + high : afterPrefix(prefix);
     // The lower bound is always given: without one lmdb-js leaves out keys below byte 5.
     const range =
       order === 'ascending'
@@ -162,8 +168,9 @@ class LmdbView implements View {
             inclusiveEnd: !isLong(from),
             ...(to < MAX_KEY && { start: cut(to), exclusiveStart: !isLong(to) }),
           };
-    for (const { key, value } of this.#database.getRange({ ...this.#options, ...range })) {
-      const whole = openValue(key, value);
+    for (const { key: row, value } of this.#database.getRange({ ...this.#options, ...range })) {
+      const key = row.slice(prefix.length);
+      const whole = openValue(row, value);
       if (whole !== null) yield [key, whole];
       else if (!isReplaced(key)) throw damagedRow(key);
     }
@@ -179,9 +186,10 @@ function isLong(bound: string): boolean {
   return bound.length > STORAGE_KEY_BYTES_MAX;
 }
 
-function checkKey(key: string): void {
-  if (key !== '' && key.length <= STORAGE_KEY_BYTES_MAX) return;
-  throw new StorageKeyError(`a storage's key has 1 to ${STORAGE_KEY_BYTES_MAX} bytes: got ${key.length}`);
+function checkKey(key: string, prefix: string): void {
+  const bytesMax = STORAGE_KEY_BYTES_MAX - prefix.length;
+  if (key !== '' && key.length <= bytesMax) return;
+  throw new StorageKeyError(`a storage's key has 1 to ${bytesMax} bytes: got ${key.length}`);
 }
 
 function damagedRow(key: string): DamagedRowError {

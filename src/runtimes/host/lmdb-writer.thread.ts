@@ -1,10 +1,11 @@
 /** Writes to LMDB in a thread of its own: a flush is gathered slice by slice, and written as one transaction. */
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Database } from 'lmdb';
-import { openEnvironment, storageDatabaseName } from './lmdb-environment.ts';
+import { openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './lmdb-environment.ts';
 import { unpackWrites, type WriterInput, type WriterOutput } from './lmdb-writes.ts';
 
 if (parentPort === null || typeof workerData !== 'string') throw new Error('this file is for a thread of LmdbWriter');
+const ERASED_AT_ONCE = 4096;
 const port = parentPort;
 const root = openEnvironment(workerData);
 const databases = new Map<string, Database<Uint8Array, Uint8Array>>();
@@ -38,10 +39,25 @@ function commit(storage: string): void {
   root.transactionSync(beginFreeList);
   root.transactionSync(() => {
     for (const slice of slicesOf(storage)) {
-      unpackWrites(slice, (key, value) => (value === null ? database.removeSync(key) : database.putSync(key, value)));
+      unpackWrites(slice, (key, value) => {
+        if (value !== null) database.putSync(key, value);
+        else if (storage === SHARED && key.length === PREFIX_BYTES) erase(database, key);
+        else database.removeSync(key);
+      });
     }
   });
   gathered.delete(storage);
+}
+
+/** To delete a bare prefix is to delete all keys that have it. */
+function erase(database: Database<Uint8Array, Uint8Array>, start: Uint8Array): void {
+  const end = Buffer.from(start);
+  end.writeUInt32BE(end.readUInt32BE() + 1);
+  for (;;) {
+    const keys = Array.from(database.getKeys({ start, end, limit: ERASED_AT_ONCE }), (key) => Buffer.from(key));
+    if (keys.length === 0) return;
+    for (const key of keys) database.removeSync(key);
+  }
 }
 
 /**

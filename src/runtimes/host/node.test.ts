@@ -88,6 +88,10 @@ class Run {
         };
         return Object.assign(storage, { flush });
       },
+      storages: () => this.#storages.keys(),
+      erase: async (name) => {
+        if (this.#life === life) this.#storages.delete(name);
+      },
       reclaim: async () => undefined,
       close: async () => undefined,
     };

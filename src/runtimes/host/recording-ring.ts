@@ -25,7 +25,7 @@ export interface RecordingHead {
 /** A recorded step in few bytes. A message is there itself, or the step and the effect by which this node sent it. */
 export type PackedStep = readonly [
   at: number,
-  /** An index into the processes of `boot.state`. */
+  /** An index into the processes of `boot.state`, and behind them those that were spawned since. */
   process: number,
   event:
     | Exclude<Event, { type: 'message' }>
@@ -163,6 +163,7 @@ export async function* readRecording(directory: string): AsyncIterable<RecordedS
   let before: RecordingHead | null = null;
   for (const path of recordingFiles(directory)) {
     let head: RecordingHead | null = null;
+    const names: string[] = [];
     for await (const value of readValues(path)) {
       if (head === null) {
         head = value as RecordingHead;
@@ -170,17 +171,23 @@ export async function* readRecording(directory: string): AsyncIterable<RecordedS
         if (before !== null && !continues) yield { at: boot.at, node, type: 'crash' };
         if (before === null || !continues) yield boot;
         before = head;
+        names.push(...namesIn(boot));
       } else {
         const step = value as PackedStep | NodeStep;
-        yield 'type' in step ? step : unpack(head, step);
+        if ('type' in step) names.push(...namesIn(step));
+        yield 'type' in step ? step : unpack(head, names, step);
       }
     }
   }
 }
 
-function unpack({ node, boot }: RecordingHead, packed: PackedStep): RecordedStep {
+function namesIn(step: NodeStep): string[] {
+  return Object.keys(('state' in step && step.state?.processes) || {});
+}
+
+function unpack({ node }: RecordingHead, names: readonly string[], packed: PackedStep): RecordedStep {
   const [at, index, event, digest, choices = [], found = [], error] = packed;
-  const process = address(node, Object.keys(('state' in boot && boot.state?.processes) || {})[index]);
+  const process = address(node, names[index]);
   const step = { at, process, event: unpackEvent(event), choices, digest };
   return { ...step, ...(found.length > 0 && { found }), ...(error !== undefined && { error }) };
 }

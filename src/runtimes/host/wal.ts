@@ -279,9 +279,11 @@ export class Wal {
   }
 
   /** Notes in which segment a process's first record in force is. */
-  #place({ process, kind }: NewRecord, segment: number): void {
+  #place({ process, kind, parts }: NewRecord, segment: number): void {
     const live = this.#liveOf(process);
     if (kind === 'checkpoint' || segment < live.firstSegment) live.firstSegment = segment;
+    // A process without records, as a retired one, needs no segment: the older ones, which have its records, go first.
+    if (kind === 'checkpoint' && parts.length === 0 && live.carried?.length === 0) this.#live.delete(process);
   }
 
   /** Every segment keeps room for its seal. */

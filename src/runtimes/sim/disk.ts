@@ -23,7 +23,7 @@ export class Disk {
   readonly #node: string;
   readonly #engine: Engine;
   readonly #log = new WriteAheadLog();
-  readonly #storages = new Map<string, MemoryStorage>();
+  readonly storages: Map<string, MemoryStorage> = new Map();
   readonly #slownesses = new Map<object, number>();
   readonly #fillings = new Set<object>();
   #isRotten = false;
@@ -59,10 +59,10 @@ export class Disk {
   }
 
   storage(name: string): MemoryStorage {
-    let storage = this.#storages.get(name);
+    let storage = this.storages.get(name);
     if (storage === undefined) {
       storage = new MemoryStorage();
-      this.#storages.set(name, storage);
+      this.storages.set(name, storage);
     }
     return storage;
   }
@@ -95,7 +95,7 @@ export class Disk {
     this.#syncs.clear();
     this.#log.crash({ survivors: surviving, torn });
     this.#flushes = [];
-    for (const storage of this.#storages.values()) storage.crash();
+    for (const storage of this.storages.values()) storage.crash();
   }
 
   recover(): void {
@@ -172,7 +172,7 @@ export class Disk {
       if (this.#flushes[0] !== flush) return;
       this.#flushes.shift();
       this.#record('completeFlush', flush.process);
-      this.storage(flush.process).completeFlush();
+      this.storages.get(flush.process)?.completeFlush();
       this.#hasFlushed = true;
       // Nobody hears of it at once: meanwhile what is read of the storage is newer than what its process knows of.
       this.#engine.at(this.#engine.nowUs + this.#engine.random.disk.integer(FLUSH_NOTE_US_MAX), flush.done);

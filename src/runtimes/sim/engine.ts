@@ -137,7 +137,7 @@ export class Engine {
     if (resident === null) return this.#loseAtReceiver(message);
     this.at(this.nowUs + 1, () => {
       if (resident.isAlive) this.receive(message);
-      else this.lose(message, 'its node crashed');
+      else this.lose(message, resident.birth === null ? 'its node crashed' : 'its process has ended');
     });
   }
 
@@ -168,7 +168,7 @@ export class Engine {
     if (machine.isPaused) {
       const crashed = (): void => this.lose(message, `${machine.id} crashed before it looked at it`);
       machine.whenRunning(
-        () => this.receive(message),
+        () => (resident.isAlive ? this.receive(message) : this.#loseAtReceiver(message)),
         crashed,
         () => bytesOf(message),
       );
@@ -220,7 +220,8 @@ export class Engine {
 
   #loseAtReceiver(message: NetworkMessage): void {
     this.statistics.undeliverable += 1;
-    this.lose(message, `${message.endpoint.node} is down`);
+    const { node, machine } = message.endpoint;
+    this.lose(message, machine?.isUp ? `${message.to} was retired` : `${node} is down`);
   }
 
   #arrive(message: NetworkMessage, link: Link, breaks: number): void {

@@ -9,6 +9,7 @@ import {
   Node,
   type NodeDefinition,
   type NodeId,
+  type Nursery,
   type PendingTimer,
   type Resident,
   type Runtime,
@@ -78,9 +79,9 @@ export class Machine implements Runtime<PendingTimer> {
     this.id = id;
     this.clock = clock;
     this.disk = new Disk(id, engine);
-    this.node = new Node(id, this);
     this.#definition = definition;
     this.#engine = engine;
+    this.node = new Node(id, this, this.#nursery());
     this.#timers = new Timers(timeOf(clock, engine), (armed) => this.#onTimerDue(armed));
     this.#context = { self: address(id), now: 0, choose: engine.choose };
   }
@@ -101,12 +102,38 @@ export class Machine implements Runtime<PendingTimer> {
     this.clock.reboot();
     this.disk.recover();
     this.#record('boot');
-    const storage = (name: string): HeldStorage => new HeldStorage(address(this.id, name), this.disk.storage(name));
+    const storage = (name: string): HeldStorage => this.#storage(name, name);
     this.node.boot(this.#definition, { life: () => this.life, storage, records: this.disk.records() });
     const started = [...this.node.residents.values()];
-    for (const resident of started) Object.assign(this.#engine.endpoint(resident.address), { resident, machine: this });
+    for (const resident of started) this.#connect(resident);
     for (const resident of started) if (resident.isAlive) this.step(resident, { type: 'start' });
     if (this.disk.isFull) this.#engine.onRoom?.(this.id, false);
+  }
+
+  #storage(process: string, storage: string): HeldStorage {
+    return new HeldStorage(address(this.id, process), this.disk.storage(storage));
+  }
+
+  #connect(resident: Resident<PendingTimer>): void {
+    Object.assign(this.#engine.endpoint(resident.address), { resident, machine: this });
+  }
+
+  #nursery(): Nursery<PendingTimer> {
+    const [engine, node] = [this.#engine, this.id];
+    return {
+      definition: this.#definition,
+      storage: (process, storage) => this.#storage(process, storage),
+      storages: () => this.disk.storages.keys(),
+      erase: (storage) => this.disk.storages.delete(storage),
+      onSpawned: (resident, birth, isNew) => {
+        this.#connect(resident);
+        engine.recorder?.onNode({ at: engine.nowUs / 1000, node, type: 'spawn', birth, isNew });
+      },
+      onRetired: ({ address: at, name }) => {
+        engine.endpoint(at).resident = null;
+        engine.recorder?.onNode({ at: engine.nowUs / 1000, node, type: 'retire', name });
+      },
+    };
   }
 
   /** Ends this life: memory is gone, and of what was not yet durable, some may be. */
@@ -171,8 +198,9 @@ export class Machine implements Runtime<PendingTimer> {
   /** Has a process take an event, and the world go on from there. */
   step(resident: Resident<PendingTimer>, event: Event): void {
     this.#engine.statistics.steps += 1;
+    const { life } = this;
     this.node.give(resident, event);
-    if (resident.isAlive) {
+    if (this.isUp && this.life === life) {
       if (!this.#isSyncing && this.disk.hasUnsynced) this.#sync();
       if (this.#slownesses.size > 0) this.#beBusyWith(event);
       if (this.#memoryLimits.size > 0) this.#checkMemory();
@@ -193,7 +221,7 @@ export class Machine implements Runtime<PendingTimer> {
   #checkMemory(): void {
     const bytesMax = Math.min(...this.#memoryLimits.values());
     let bytes = this.#backlogBytes + this.#engine.network.queuedBytes(this.id, this.#engine.nowUs);
-    for (const { held } of this.node.residents.values()) {
+    for (const { held } of this.node.holders) {
       for (const { effect } of held) bytes += effect.type === 'send' ? encode(effect.message).length : 0;
     }
     if (bytes > bytesMax) this.#stopForMemory(bytes);
@@ -227,8 +255,10 @@ export class Machine implements Runtime<PendingTimer> {
   }
 
   flush(resident: Resident<PendingTimer>, done: Message): void {
-    const notify = (): void => this.send(resident, resident.address, done);
-    this.disk.flush(resident.name, () => {
+    const notify = (): void => {
+      if (resident.isAlive) this.send(resident, resident.address, done);
+    };
+    this.disk.flush(resident.storage, () => {
       if (resident.isAlive) this.whenRunning(notify);
     });
   }

@@ -1,5 +1,7 @@
+import assert from 'node:assert/strict';
 import { nodeSuite } from '../../kernel/node.suite.ts';
 import { Random } from '../../kernel/random.ts';
+import { replayTrace } from '../../kernel/replay.ts';
 import { ProcessFailure, Simulation } from './index.ts';
 
 const SEEDS = 200;
@@ -14,6 +16,7 @@ nodeSuite(
       const random = new Random(seed);
       const sim = new Simulation({
         seed,
+        record: true,
         nodes: new Map([['n', definition]]),
         onOutput: (output) => seen.push(output),
       });
@@ -29,6 +32,7 @@ nodeSuite(
       } catch (error) {
         throw error instanceof ProcessFailure ? error.cause : error;
       }
+      assert.equal(replayTrace(sim.trace, new Map([['n', definition]])).type, 'same');
       return seen.join(' ');
     }),
   { isExhaustive: false },

@@ -4,6 +4,7 @@ import type {
   Departing,
   MemoryStorage,
   Message,
+  Offspring,
   SentMessage,
   Timer,
   Writing,
@@ -31,6 +32,10 @@ export interface NodeState {
   readonly flushes: readonly Flush[];
   /** Each belongs to a process, by whose name it is found. */
   readonly storages: ReadonlyMap<string, MemoryStorage>;
+  /** Is there while a node is up whose definition spawns. */
+  readonly offspring?: Offspring;
+  /** Each process of such a node waits for so many entries of the log, which need not be its own. */
+  readonly written?: ReadonlyMap<string, number>;
 }
 
 export interface SetTimer {
@@ -54,6 +59,8 @@ export interface Held {
 }
 
 export interface Flush {
+  /** The storage of a spawned process has this name. */
+  readonly storage?: string;
   readonly process: string;
   readonly done: Message;
 }

@@ -14,7 +14,9 @@ import {
   Node,
   type NodeDefinition,
   type NodeId,
+  type Nursery,
   nodeOf,
+  type Offspring,
   print,
   processOf,
   type Resident,
@@ -167,21 +169,44 @@ class NodeStep implements Runtime<Armed> {
     this.#unsynced = state.unsynced;
     this.#flushes = state.flushes;
     this.#storages = state.storages;
-    this.#node = new Node(around.node, this);
+    this.#node = new Node(around.node, this, around.definition.spawn === undefined ? null : this.#nursery());
+    if (state.offspring !== undefined) this.#node.offspring = clone(state.offspring);
     for (const [name, process] of state.processes) this.#node.settle(name, process);
     for (const set of state.timers) {
       const key = keyOf(set.timer);
       this.#resident(set.process)?.timers.set(key, { key, timer: set.timer, set });
     }
-    for (const { process, ...held } of state.held) this.#resident(process)?.held.push(held);
+    for (const { process, after, effect } of state.held) {
+      const resident = this.#resident(process);
+      if (resident !== undefined) this.#node.hold(resident, after, effect);
+    }
     for (const [index, { process }] of state.unsynced.entries()) {
       const resident = this.#resident(process);
       if (resident !== undefined) resident.written = index + 1;
     }
+    if (state.written === undefined) return;
+    for (const resident of this.#node.residents.values()) resident.written = state.written.get(resident.name) ?? 0;
+  }
+
+  #nursery(): Nursery<Armed> {
+    const { node, definition } = this.#around;
+    return {
+      definition,
+      storage: (process, storage) => new StorageHandle(address(node, process), address(node, storage)),
+      storages: () => this.#storages.keys(),
+      erase: (storage) => {
+        this.#storages = new Map([...this.#storages].filter(([name]) => name !== storage));
+      },
+      onSpawned: (_, birth, isNew) => this.#record?.({ at: 0, node, type: 'spawn', birth, isNew }),
+      onRetired: ({ name, address: at }) => {
+        this.#local = this.#local.filter(({ to }) => to !== at);
+        this.#record?.({ at: 0, node, type: 'retire', name });
+      },
+    };
   }
 
   run(event: NodeEvent): Branch {
-    const synced = this.#happen(event);
+    const synced = this.#withStorages(() => this.#happen(event));
     return { state: this.#state(synced), sent: this.#sent, seen: this.#seen, chosen: this.#draw.chosen };
   }
 
@@ -239,6 +264,17 @@ class NodeStep implements Runtime<Armed> {
       held,
       flushes: this.#flushes,
       storages: this.#storages,
+      ...(this.#node.offspring !== null && this.#offspring(this.#node.offspring, synced)),
+    };
+  }
+
+  /** A state counts the entries of the log from the first that is not durable. */
+  #offspring(offspring: Offspring, synced: number): Pick<NodeState, 'offspring' | 'written'> {
+    const left = (entry: number): number => Math.max(0, entry - synced);
+    const remains = offspring.remains.map(({ after, storage }) => ({ after: left(after), storage }));
+    return {
+      offspring: { ...offspring, written: left(offspring.written), remains },
+      written: new Map(this.#node.residents.values().map(({ name, written }) => [name, left(written)])),
     };
   }
 
@@ -253,7 +289,7 @@ class NodeStep implements Runtime<Armed> {
       storage: (process: string) => new StorageHandle(address(node, process)),
       records: new Map([...this.#records].map(([name, records]) => [name, clone(records)])),
     };
-    this.#withStorages(() => this.#node.boot(definition, found));
+    this.#node.boot(definition, found);
     for (const resident of [...this.#node.residents.values()]) this.#node.give(resident, { type: 'start' });
   }
 
@@ -295,7 +331,7 @@ class NodeStep implements Runtime<Armed> {
     const traced = { at: 0, now: this.#now, process: context.self, event };
     try {
       const given = event.type === 'message' ? { ...event, message: clone(event.message) } : event;
-      const effects = this.#withStorages(() => step(resident.process, given, context));
+      const effects = step(resident.process, given, context);
       if (event.type === 'message' && given.type === 'message' && !equalInOrder(given.message, event.message)) {
         throw new Error(
           `${context.self} changes the message that it receives, which its sender and others share: into ${print(given.message)}; have it change a copy`,
@@ -317,11 +353,11 @@ class NodeStep implements Runtime<Armed> {
     return 0;
   }
 
-  flush({ name }: Resident<Armed>, done: Message): void {
-    const flush = { process: name, done };
-    if (this.#storages.has(name)) {
-      this.#record?.({ at: 0, node: this.#around.node, type: 'beginFlush', storage: name });
-      this.#storage(name).beginFlush();
+  flush({ name, storage }: Resident<Armed>, done: Message): void {
+    const flush = { process: name, done, ...(storage !== name && { storage }) };
+    if (this.#storages.has(storage)) {
+      this.#record?.({ at: 0, node: this.#around.node, type: 'beginFlush', storage });
+      this.#storage(storage).beginFlush();
     }
     if (this.#around.disk === 'explicit') this.#flushes = [...this.#flushes, flush];
     else this.#completeFlush(flush);
@@ -345,8 +381,10 @@ class NodeStep implements Runtime<Armed> {
   disarm(): void {}
 
   send({ address: from }: Resident<Armed>, to: Address, message: Message): void {
-    if (nodeOf(to) === this.#around.node) this.#local = [...this.#local, { from, to, message }];
-    else this.#sent.push({ from, to, message });
+    if (nodeOf(to) !== this.#around.node) this.#sent.push({ from, to, message });
+    else if (this.#node.offspring === null || this.#node.residents.has(processOf(to))) {
+      this.#local = [...this.#local, { from, to, message }];
+    }
   }
 
   output({ address: at }: Resident<Armed>, output: unknown): void {
@@ -364,11 +402,12 @@ class NodeStep implements Runtime<Armed> {
     this.#records = withEntry(this.#records, process, after);
   }
 
-  #completeFlush({ process, done }: Flush): void {
-    if (this.#storages.has(process)) {
-      this.#record?.({ at: 0, node: this.#around.node, type: 'completeFlush', storage: process });
-      this.#storage(process).completeFlush();
+  #completeFlush({ process, done, storage = process }: Flush): void {
+    if (this.#storages.has(storage)) {
+      this.#record?.({ at: 0, node: this.#around.node, type: 'completeFlush', storage });
+      this.#storage(storage).completeFlush();
     }
+    if (this.#resident(process)?.storage !== storage) return;
     const self = address(this.#around.node, process);
     this.#local = [...this.#local, { from: self, to: self, message: done }];
   }

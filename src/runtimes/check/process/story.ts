@@ -91,6 +91,10 @@ export function describeEffect(effect: Effect): string {
       return `replaces its records by ${print(effect.records)}`;
     case 'flush':
       return `flushes its storage, to be told ${print(effect.done)}`;
+    case 'spawn':
+      return `spawns '${effect.name}' from ${print(effect.argument)}`;
+    case 'retire':
+      return `retires '${effect.name}'`;
     case 'output':
       return `outputs ${print(effect.output)}${effect.early ? ', early' : ''}`;
     default:
