@@ -77,6 +77,7 @@ test('a member that lost its disk is told the command that puts another in its p
   assert.ok(existsSync(`${join(directory, 'b')}-2`));
 
   await coterie(['member', 'remove', 'b.2', '--endpoints', a.client]);
+  await pasted.kill(); // it has b's ports until it has ended
   await b.start();
   await b.complaint(/ member "b" has stopped: it was removed from its cluster/);
 });
