@@ -17,7 +17,7 @@ const ON_NODE = { packages: [], node: true, pure: false };
 const GRPC = ['@grpc/grpc-js'];
 const PROTOBUF = ['@bufbuild/protobuf', '@bufbuild/protobuf/codegenv2', '@bufbuild/protobuf/wkt'];
 
-const LAB = ['kernel', 'protocols', 'runtimes/sim', 'runtimes/check', 'store/api', 'store/machine'];
+const LAB = ['kernel', 'protocols', 'runtimes/sim', 'runtimes/check', 'store/api', 'store/machine', 'store/groups'];
 
 /**
  * The hourglass: protocols and runtimes meet in the kernel only; what stands on them knows both. A folder is known by its
@@ -32,10 +32,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   rpc: { ...ON_NODE, packages: PROTOBUF, folders: ['kernel', 'protocols', 'runtimes/host'] },
   'store/api': { ...PURE, folders: ['kernel'] },
   'store/machine': { ...PURE, folders: ['kernel', 'protocols', 'store/api'] },
+  'store/groups': { ...PURE, folders: ['kernel', 'protocols', 'store/api', 'store/machine'] },
   'store/server': {
     ...ON_NODE,
     packages: GRPC,
-    folders: ['kernel', 'protocols', 'runtimes/host', 'rpc', 'store/api', 'store/machine'],
+    folders: ['kernel', 'protocols', 'runtimes/host', 'rpc', 'store/api', 'store/machine', 'store/groups'],
   },
   'store/client': {
     ...ON_NODE,

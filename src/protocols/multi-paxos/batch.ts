@@ -1,6 +1,6 @@
 import { type Address, CodecError, decode, encode } from '../../kernel/index.ts';
 import type { Command, Execute, Value } from './messages.ts';
-import { SECRET_SESSION_MIN } from './sessions.ts';
+import { NO_SESSION, SECRET_SESSION_MIN } from './sessions.ts';
 
 /** Fewer commands gain nothing by being packed, and larger ones would be copied for it. */
 const PACKED_COMMANDS_MIN = 8;
@@ -12,11 +12,11 @@ type Run = [client: Address, session: number, principal: string, ...each: (numbe
 /**
  * Makes the value of a slot. Many small commands are packed into bytes: as objects they would be encoded for each link and
  * each disk, and be walked by the garbage collector for as long as the log has them. Only batches with a native client's
- * commands are packed, as members that know of no such clients can't read them.
+ * or a router's commands are packed, as members that know of no such clients can't read them.
  */
 export function batchOf(commands: readonly Command[], timeMs: number): Value {
   const isPacked = commands.length >= PACKED_COMMANDS_MIN && commands.every(isSmall);
-  if (!isPacked || commands.every(({ session }) => session < SECRET_SESSION_MIN))
+  if (!isPacked || commands.every(({ session }) => session !== NO_SESSION && session < SECRET_SESSION_MIN))
     return { type: 'commands', timeMs, commands };
   const runs: Run[] = [];
   let run: Run | null = null;
@@ -81,7 +81,7 @@ export class CommandSet {
 }
 
 function ownerOf(command: Command): number | string {
-  return command.type === 'open' ? command.client : command.session;
+  return command.type === 'open' || command.session === NO_SESSION ? command.client : command.session;
 }
 
 function numberOf(command: Command): number | string {

@@ -5,7 +5,7 @@
 export { type Ballot, compareBallots, formatBallot, NO_BALLOT } from './ballot.ts';
 export { batchOf, commandsOf } from './batch.ts';
 export { foundOn } from './learner.ts';
-export { Log, NO_SLOT, type Slot, slotAfter, type Vote } from './log.ts';
+export { commandBytes, Log, NO_SLOT, type Slot, slotAfter, type Vote } from './log.ts';
 export {
   changed,
   everyone,
@@ -17,9 +17,20 @@ export {
   type NodeAddresses,
   type QuorumSizes,
 } from './membership.ts';
-export type { Command, PaxosMessage, ReplicaOutput, ReplicaRecord, Room, Value } from './messages.ts';
+export type {
+  Command,
+  Consult,
+  Execute,
+  PaxosMessage,
+  ReplicaOutput,
+  ReplicaRecord,
+  ReplicaTimer,
+  Room,
+  Value,
+} from './messages.ts';
 export { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from './options.ts';
-export { Replica } from './replica.ts';
+export { Replica, type ReplicaOptions } from './replica.ts';
+export { EARLY } from './role.ts';
 export { isPeerMessage } from './schema.ts';
 export {
   type Call,
@@ -30,5 +41,5 @@ export {
   SessionClient,
   type SessionClientMessage,
 } from './session-client.ts';
-export { SECRET_SESSION_MIN, Sessions } from './sessions.ts';
+export { NO_SESSION, SECRET_SESSION_MIN, Sessions } from './sessions.ts';
 export { ChosenValues, type ClockedWorld, multiPaxosSpec, oneLeaseholder } from './spec.ts';

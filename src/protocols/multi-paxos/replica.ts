@@ -391,7 +391,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   }
 
   /** Whatever a damaged row was needed for is left undone: with the row, all that it would have led to is received. */
-  private withSoundRows(step: () => void, afterwards: () => void = () => undefined): void {
+  protected withSoundRows(step: () => void, afterwards: () => void = () => undefined): void {
     for (let next = step; ; ) {
       try {
         return next();

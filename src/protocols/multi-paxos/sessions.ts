@@ -12,6 +12,9 @@ export type Execution =
 /** Secret sessions have numbers from here on. Those below are counted up, and are for the members' own gateways. */
 export const SECRET_SESSION_MIN: number = 2 ** 52;
 
+/** A command without a session is executed as often as the log has it: its state machine knows copies by itself. */
+export const NO_SESSION = 0;
+
 interface Session {
   activeAtMs: number;
   acknowledged: number;
@@ -58,6 +61,10 @@ export class Sessions {
     timeMs: number,
     run: () => Outcome | null,
   ): Execution {
+    if (command.session === NO_SESSION) {
+      const outcome = run();
+      return outcome === null ? { type: 'unfinished' } : { type: 'executed', outcome };
+    }
     const session = this.sessions.get(command.session);
     if (session === undefined) return { type: 'refused', reason: 'sessionExpired' };
     this.unsaved.add(command.session);

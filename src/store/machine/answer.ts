@@ -2,7 +2,6 @@ import type { Outcome } from '../../protocols/state-machine.ts';
 import type {
   DeleteRequest,
   DeleteResponse,
-  KeyValue,
   Operation,
   OperationResponse,
   PutRequest,
@@ -12,11 +11,24 @@ import type {
   TxnRequest,
   TxnResponse,
 } from '../api/kv_pb.ts';
-import { toByteString } from './byte-string.ts';
-import { LATEST } from './index-nodes.ts';
 import type { Past, Slices } from './past.ts';
 import { readRange } from './range.ts';
-import { spanOf } from './span.ts';
+import { range } from './requests.ts';
+
+/** Reads a range as it was at a revision and so many writes of the next one. The answer says that the store is at `current`. */
+export type Reader = (
+  request: RangeRequest,
+  revision: number,
+  writes: number,
+  current: number,
+) => Slices<RangeResponse>;
+
+export function readerOf(past: Past): Reader {
+  return (request, revision, writes, current) => {
+    past.stand(revision, writes);
+    return readRange(request, past, current);
+  };
+}
 
 /**
  * Tells the answer to an operation that was executed, from what it did and from the past: the same answer whenever it is
@@ -24,7 +36,7 @@ import { spanOf } from './span.ts';
  * transaction took and how many keys each deletion found.
  */
 export class Answer {
-  private readonly past: Past;
+  private readonly read: Reader;
   private readonly outcome: Outcome;
   private readonly revision: number;
   /** All the writes of the operation, and those that came before where the answer is. */
@@ -32,10 +44,10 @@ export class Answer {
   private written = 0;
   private next = 2;
 
-  constructor(outcome: Outcome, past: Past) {
+  constructor(outcome: Outcome, read: Reader) {
     [this.revision = 0, this.writes = 0] = outcome;
     this.outcome = outcome;
-    this.past = past;
+    this.read = read;
   }
 
   /** @throws CompactedError */
@@ -54,31 +66,24 @@ export class Answer {
     }
   }
 
-  private *range(request: RangeRequest): Slices<RangeResponse> {
-    const { current } = this;
-    if (request.revision > 0) this.past.stand(request.revision, 0);
-    else this.stand();
-    return yield* readRange(request, this.past, current);
+  private range(request: RangeRequest): Slices<RangeResponse> {
+    const { current, revision, written } = this;
+    if (request.revision > 0) return this.read(request, request.revision, 0, current);
+    return written === this.writes
+      ? this.read(request, revision, 0, current)
+      : this.read(request, revision - 1, written, current);
   }
 
   private *put({ key, previous }: PutRequest): Slices<PutResponse> {
-    let before: KeyValue | null = null;
-    if (previous) {
-      this.stand();
-      before = yield* this.past.get(toByteString(key));
-    }
+    const [before = null] = previous ? (yield* this.range(range(key))).kvs : [];
     this.written += 1;
     return { type: 'put', revision: this.current, previous: before };
   }
 
   private *delete(request: DeleteRequest): Slices<DeleteResponse> {
     const deleted = this.take();
-    let previous: KeyValue[] = [];
-    if (request.previous && deleted > 0) {
-      this.stand();
-      const found = yield* this.past.find(spanOf(request), false, LATEST, () => true);
-      previous = yield* this.past.read(found);
-    }
+    const isRead = request.previous && deleted > 0;
+    const previous = isRead ? (yield* this.range(range(request.key, { end: request.end }))).kvs : [];
     this.written += deleted;
     return { type: 'delete', revision: this.current, deleted, previous };
   }
@@ -93,11 +98,6 @@ export class Answer {
   /** Returns the store's revision as the operation saw it: its first write made the next one. */
   private get current(): number {
     return this.written === 0 && this.writes > 0 ? this.revision - 1 : this.revision;
-  }
-
-  private stand(): void {
-    if (this.written === this.writes) this.past.stand(this.revision, 0);
-    else this.past.stand(this.revision - 1, this.written);
   }
 
   private take(): number {

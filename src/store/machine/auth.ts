@@ -5,7 +5,7 @@ import type { Leases } from './leases.ts';
 import { principalOf, STRANGER, TRUSTED, userOf } from './principal.ts';
 import { refuse } from './refusal.ts';
 import { type LeaseJudge, permits, type Rights, rightsOf } from './rights.ts';
-import { includes } from './span.ts';
+import { includes, type Span } from './span.ts';
 import { Tokens } from './tokens.ts';
 import type { Change } from './transaction.ts';
 import { change, noUsers, ROOT, type Users } from './users.ts';
@@ -16,6 +16,11 @@ const WRITERS_MAX = 100_000;
 
 /** A principal has to be some user, or root, or to be permitted this request. */
 export type Need = 'user' | 'root' | StoreRequest;
+
+export interface LeaseCondition {
+  readonly lease: bigint | 'all';
+  readonly within: readonly Span[];
+}
 
 interface LeasedState {
   readonly versions: Versions;
@@ -43,6 +48,16 @@ export class Auth {
     if (need === 'user') return null;
     const leased = store === undefined ? () => true : this.leaseJudge(principal, rights, store);
     return need !== 'root' && permits(rights, need, leased) ? null : refuse('permissionDenied');
+  }
+
+  /** Lists what `judge` leaves open without a store: all keys of each of these leases have to lie within the spans. */
+  leaseConditions(principal: string, request: StoreRequest): LeaseCondition[] {
+    if (!this.state.isEnabled || principal === TRUSTED) return [];
+    const rights = this.rights.get(principal) ?? this.findRights(principal);
+    if (typeof rights === 'string') return [];
+    const conditions = new Map<bigint | 'all', LeaseCondition>();
+    permits(rights, request, (lease, use) => conditions.set(lease, { lease, within: rights[use] }).has(lease));
+    return [...conditions.values()];
   }
 
   execute(request: AuthRequest, at: Moment, storage: Storage): StoreRefusal | null {

@@ -1,7 +1,7 @@
-import type { View } from '../../kernel/storage.ts';
+import { afterPrefix, type View } from '../../kernel/storage.ts';
 import { CompactionProgress } from '../api/command_pb.ts';
 import { fromByteString, toByteString } from './byte-string.ts';
-import { rowAfter, rowKey } from './row.ts';
+import { ROWS, rowAfter, rowKey } from './row.ts';
 import type { Versions } from './versions.ts';
 
 type Entry = readonly [key: string, row: Uint8Array];
@@ -23,6 +23,8 @@ export class Compaction {
   revision = -1;
   /** The time by the replicated clock at which the sweep goes on though nobody writes. */
   wakeAtMs = 0;
+  /** No row goes while the rows are copied to another group. */
+  isPaused = false;
   /** The sweep goes on at the row of this key. */
   private cursor: string = rowKey(0, 0);
   private end: string = rowKey(0, 0);
@@ -39,7 +41,7 @@ export class Compaction {
   }
 
   get isSweeping(): boolean {
-    return this.cursor < this.end;
+    return this.cursor < this.end && !this.isPaused;
   }
 
   /** Goes on through at most `share.rows` rows, until it has read and removed `share.bytes`. */
@@ -112,8 +114,21 @@ function endOf({ revision }: Compaction): string {
 /** Rows below this key may have been removed, in this state of the storage: a sweep forgets none from its cursor on. */
 export function sweptBelow(storage: View): string {
   const saved = storage.get(SAVED);
-  return saved === undefined ? '' : toByteString(CompactionProgress.decode(saved).cursor);
+  const cursor = saved === undefined ? '' : toByteString(CompactionProgress.decode(saved).cursor);
+  const disorder = storage.get(DISORDER);
+  return disorder === undefined ? cursor : afterPrefix(ROWS) + toByteString(disorder) + cursor;
 }
+
+/**
+ * In this slot a row was written below others, or removed by no sweep. So a replica that is sent a snapshot compares all
+ * rows, and keeps no index from before.
+ */
+export function noteDisorder(versions: Versions, slot: number): void {
+  versions.storage.set(DISORDER, fromByteString(String(slot)));
+  versions.noteChange();
+}
+
+const DISORDER = 'gdisorder';
 
 /** The first letter is the prefix of all that the store keeps beside its rows. */
 const SAVED = 'mcompaction';

@@ -27,13 +27,24 @@ export function holds(compare: Compare, versions: Versions, look: Look): boolean
     }
     look.keysLeft -= 1;
     empty = false;
-    if (relates(compare.relation, difference(compare, version, versions))) continue;
+    if (holdsFor(compare, version, versions)) continue;
     look.from = null;
     return false;
   }
   look.from = null;
-  if (!empty) return true;
-  return compare.target !== 'value' && relates(compare.relation, difference(compare, NEVER_WRITTEN, versions));
+  return !empty || holdsForNone(compare);
+}
+
+export function holdsFor(compare: Compare, version: Version, versions: Versions): boolean {
+  const { relation, target, value } = compare;
+  return relates(
+    relation,
+    target === 'value' ? compareBytes(versions.read(version).value, value) : difference(compare, target, version),
+  );
+}
+
+export function holdsForNone(compare: Compare): boolean {
+  return compare.target !== 'value' && relates(compare.relation, difference(compare, compare.target, NEVER_WRITTEN));
 }
 
 const NEVER_WRITTEN: Version = {
@@ -47,8 +58,8 @@ const NEVER_WRITTEN: Version = {
 };
 
 /** Returns a negative number, zero or a positive one as the version's field is less than, equal to or greater than the other. */
-function difference(compare: Compare, version: Version, versions: Versions): number {
-  switch (compare.target) {
+function difference(compare: Compare, target: Exclude<Compare['target'], 'value'>, version: Version): number {
+  switch (target) {
     case 'version':
       return version.version - compare.version;
     case 'create':
@@ -57,10 +68,8 @@ function difference(compare: Compare, version: Version, versions: Versions): num
       return version.modRevision - compare.modRevision;
     case 'lease':
       return version.lease < compare.lease ? -1 : Number(version.lease > compare.lease);
-    case 'value':
-      return compareBytes(versions.read(version).value, compare.value);
     default:
-      return compare.target satisfies never;
+      return target satisfies never;
   }
 }
 

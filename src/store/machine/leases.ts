@@ -28,6 +28,10 @@ export class Leases {
     return this.granted.has(id);
   }
 
+  get all(): ReadonlyMap<bigint, GrantedLease> {
+    return this.granted;
+  }
+
   grant(id: bigint, ttlSeconds: number, grantedAt: number, storage: Storage): void {
     this.add(id, { ttlSeconds, grantedAt });
     storage.set(leaseKey(id), GrantedLease.encode({ ttlSeconds, grantedAt }));

@@ -8,7 +8,7 @@ import {
   StoreRequest,
   type StoreResponse,
 } from '../api/command_pb.ts';
-import type { CompactRequest } from '../api/kv_pb.ts';
+import type { CompactRequest, Operation } from '../api/kv_pb.ts';
 import type {
   LeaseGrantRequest,
   LeaseRevokeRequest,
@@ -18,21 +18,21 @@ import type {
 import type { WatchCreate } from '../api/watch_pb.ts';
 import { WireError } from '../api/wire.ts';
 import { alarmsIn, setAlarm } from './alarms.ts';
-import { Answer } from './answer.ts';
+import { Answer, readerOf } from './answer.ts';
 import { Auth } from './auth.ts';
 import { fromByteString, toByteString } from './byte-string.ts';
 import { Compaction, sweptBelow } from './compaction.ts';
 import { decimalIn, isInt64, toDecimal } from './decimal.ts';
 import { INDEX, LATEST } from './index-nodes.ts';
 import { LEASES_MAX, Leases, TTL_SECONDS_MIN } from './leases.ts';
-import { CompactedError, Past, type Slices } from './past.ts';
+import { CompactedError, finish, Past, type Slices } from './past.ts';
 import { TRUSTED } from './principal.ts';
 import { refuse, refuseDamaged } from './refusal.ts';
 import { put } from './requests.ts';
 import { ROWS } from './row.ts';
 import { spanOf } from './span.ts';
 import { type Change, LeasedKeys, type Rules, Transaction } from './transaction.ts';
-import { isReadOnly, takesRoom } from './validate.ts';
+import { isOperation, isReadOnly, takesRoom } from './validate.ts';
 import { EMPTY, Versions } from './versions.ts';
 import { type Watch, Watches, type WatchPart } from './watches.ts';
 
@@ -78,9 +78,9 @@ export interface StoreStats {
 /**
  * The store as a deterministic state machine: a key-value store of many versions with etcd's semantics. Its state is
  * the rows in the storage, under its own prefixes; the rest is a function of them. Commands and queries were validated by
- * whoever let them in: `toCommand` and `validate`.
+ * whoever let them in: `toCommand` and `validate`. A machine that is one group's among many gives `More` answers.
  */
-export class StoreMachine implements StateMachine {
+export class StoreMachine<More = StoreResponse> implements StateMachine {
   readonly rows: string = ROWS;
   readonly derived: string = INDEX;
   readonly versions: Versions;
@@ -88,7 +88,7 @@ export class StoreMachine implements StateMachine {
   /** These members have raised NOSPACE. */
   alarms: readonly bigint[] = [];
   readonly auth: Auth = new Auth();
-  private readonly compaction: Compaction = new Compaction();
+  readonly compaction: Compaction = new Compaction();
   private readonly watches: Watches = new Watches();
   /** Each part of a command deletes or compares so many keys, in about two milliseconds. All replicas need the same number. */
   protected readonly keysAtOnceMax: number = 500;
@@ -119,19 +119,19 @@ export class StoreMachine implements StateMachine {
     this.watches.onChanges(changes, outcome !== null);
     this.sweep(SWEEP_ROWS_MIN + SWEEP_ROWS_PER_WRITE * changes.length, at, command.length);
     if (outcome === null) return null;
-    const told = 'type' in outcome ? [REFUSED, StoreErrorCode.indexOf(outcome.code)] : outcome;
+    const told = 'type' in outcome ? refusedOutcome(outcome.code) : outcome;
     // To copy the consequences costs as much as to look for the key.
     return this.damaged === null ? { outcome: told, messages: NO_MESSAGES } : { outcome: told, ...this.consequences() };
   }
 
-  answer(command: Uint8Array, outcome: Outcome, principal: string = TRUSTED): Told | Unfinished {
-    const [first = 0, code = 0] = outcome;
-    if (first === REFUSED) return refuse(StoreErrorCode[code] ?? 'malformedRequest');
+  answer(command: Uint8Array, outcome: Outcome, principal: string = TRUSTED): Told | Unfinished | More {
+    const refusal = refusalIn(outcome);
+    if (refusal !== null) return refusal;
     const request = decoded(command);
     if (request === null) return refuse('malformedRequest');
     // This may not be the command that was judged. If it is, and a role was lost since, it was executed all the same.
     if (readsKeys(request) && this.auth.judge(principal, request) !== null)
-      return { type: 'answerGone', revision: first };
+      return { type: 'answerGone', revision: outcome[0] ?? 0 };
     return this.begin(request, outcome);
   }
 
@@ -195,10 +195,13 @@ export class StoreMachine implements StateMachine {
   }
 
   /** Answers questions about leases. */
-  consult(question: Uint8Array, nowMs: number): StoreResponse {
+  consult(question: Uint8Array, nowMs: number): StoreResponse | More {
     const request = decoded(question);
     const refusal = request && this.auth.judge(Asker.decode(question).principal, request, this);
-    if (refusal !== null) return refusal;
+    return refusal ?? this.askOfLease(request, nowMs);
+  }
+
+  askOfLease(request: StoreRequest | null, nowMs: number): StoreResponse {
     const { revision } = this.versions;
     switch (request?.type) {
       case 'leaseKeepAlive':
@@ -233,35 +236,16 @@ export class StoreMachine implements StateMachine {
 
   /** Tells the answer to a request that was executed, as it was then, in slices between which the store may go on. */
   *tell(request: StoreRequest, outcome: Outcome): Slices<Told> {
-    const [revision = 0, high = 0, low = 0] = outcome;
-    switch (request.type) {
-      case 'auth':
-        return { type: 'auth', revision };
-      case 'compact':
-        return { type: 'compact', revision };
-      case 'setAlarm':
-        return { type: 'setAlarm', revision };
-      case 'increment':
-        return { type: 'increment', revision, value: BigInt(high) * HIGH_UNIT + BigInt(low) };
-      case 'leaseGrant':
-        return { type: 'leaseGrant', revision, id: request.id, ttlSeconds: ttlOf(request), error: '' };
-      case 'leaseRevoke':
-        return { type: 'leaseRevoke', revision };
-      case 'leaseKeepAlive':
-      case 'leaseTimeToLive':
-      case 'leases':
-        return refuse('malformedRequest'); // no command
-      default:
-        try {
-          return yield* new Answer(outcome, new Past(this.versions, this.compaction)).tell(request);
-        } catch (error) {
-          if (error instanceof CompactedError) return { type: 'answerGone', revision };
-          throw error;
-        }
+    if (!isOperation(request)) return briefAnswer(request, outcome);
+    try {
+      return yield* new Answer(outcome, readerOf(new Past(this.versions, this.compaction))).tell(request);
+    } catch (error) {
+      if (error instanceof CompactedError) return { type: 'answerGone', revision: outcome[0] ?? 0 };
+      throw error;
     }
   }
 
-  private begin(request: StoreRequest, outcome: Outcome): Told | Unfinished {
+  protected begin(request: StoreRequest, outcome: Outcome): Told | Unfinished {
     // Most commands are such puts, of which there is nothing to read.
     if (request.type === 'put' && !request.previous) {
       return { type: 'put', revision: outcome[0] ?? 0, previous: null };
@@ -366,11 +350,21 @@ export class StoreMachine implements StateMachine {
     return unlessDamaged(again, (other) => refusedAlone(other, at));
   }
 
+  /** Does work that can be done again, and does so if it meets a damaged index. */
+  protected mended<T>(work: () => T): T {
+    return unlessDamaged(work, (error) => {
+      if (!isDerived(error)) throw error;
+      this.damaged = error.row;
+      this.versions.reindex();
+      return work();
+    });
+  }
+
   derive(): void {
     this.versions.reindex();
   }
 
-  private execute(command: Uint8Array, changes: Change[], at: Moment): Outcome | StoreRefusal | null {
+  protected execute(command: Uint8Array, changes: Change[], at: Moment): Outcome | StoreRefusal | null {
     const request = decoded(command);
     if (request === null) return refuse('malformedRequest');
     const refusal = this.auth.judge(at.principal, request, this);
@@ -400,11 +394,11 @@ export class StoreMachine implements StateMachine {
     }
   }
 
-  private get rules(): Rules {
+  protected get rules(): Rules {
     return { leases: this.leases, compacted: this.compaction.revision };
   }
 
-  private executeOn(transaction: Transaction, changes: Change[]): Outcome | StoreRefusal | null {
+  protected executeOn(transaction: Transaction, changes: Change[]): Outcome | StoreRefusal | null {
     this.transaction = transaction;
     return transaction.execute(this.versions, this.rules, changes, this.keysAtOnceMax);
   }
@@ -441,6 +435,32 @@ export class StoreMachine implements StateMachine {
   }
 }
 
+/** Tells an answer that reads no keys. */
+export function briefAnswer(request: Exclude<StoreRequest, Operation>, outcome: Outcome): StoreResponse {
+  const [revision = 0, high = 0, low = 0] = outcome;
+  switch (request.type) {
+    case 'auth':
+    case 'compact':
+    case 'setAlarm':
+    case 'leaseRevoke':
+      return { type: request.type, revision };
+    case 'increment':
+      return { type: 'increment', revision, value: BigInt(high) * HIGH_UNIT + BigInt(low) };
+    case 'leaseGrant':
+      return { type: 'leaseGrant', revision, id: request.id, ttlSeconds: ttlOf(request), error: '' };
+    default:
+      return refuse('malformedRequest'); // no command
+  }
+}
+
+export function refusedOutcome(code: StoreErrorCode): Outcome {
+  return [REFUSED, StoreErrorCode.indexOf(code)];
+}
+
+export function refusalIn(outcome: Outcome): StoreRefusal | null {
+  return outcome[0] === REFUSED ? refuse(StoreErrorCode[outcome[1] ?? 0] ?? 'malformedRequest') : null;
+}
+
 function unlessDamaged<X, Y>(work: () => X, otherwise: (error: DamagedRowError) => Y): X | Y {
   try {
     return work();
@@ -461,13 +481,6 @@ function refusedAlone(error: DamagedRowError, { isAlone = false }: Pick<Moment, 
   throw error;
 }
 
-function finish<T>(slices: Slices<T>): T {
-  for (;;) {
-    const { done, value } = slices.next();
-    if (done) return value;
-  }
-}
-
 /** Another member than the one that was asked may have what is damaged here. */
 const UNTOLD = { done: false, value: 0 } as const;
 
@@ -478,7 +491,7 @@ const UNTOLD = { done: false, value: 0 } as const;
 let lastCommand: Uint8Array | null = null;
 let lastRequest: StoreRequest | null = null;
 
-function decoded(command: Uint8Array): StoreRequest | null {
+export function decoded(command: Uint8Array): StoreRequest | null {
   if (command === lastCommand) return lastRequest;
   lastCommand = null;
   try {
@@ -492,7 +505,7 @@ function decoded(command: Uint8Array): StoreRequest | null {
 }
 
 /** Tells whether the answer is read from the store, and not from the outcome alone. */
-function readsKeys(request: StoreRequest): boolean {
+export function readsKeys(request: StoreRequest): boolean {
   if (request.type === 'put' || request.type === 'delete') return request.previous;
   if (request.type === 'txn') return request.success.some(readsKeys) || request.failure.some(readsKeys);
   return request.type === 'range';

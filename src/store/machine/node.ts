@@ -28,8 +28,9 @@ export interface StoreNodeOptions extends StoreMachineOptions {
   readonly forceNewCluster?: boolean;
   readonly timing?: Partial<Timing>;
   readonly limits?: Partial<Limits>;
-  /** Tests break this class on purpose. */
+  /** A store that can grow has classes of its own, and tests break them on purpose. */
   readonly replica?: typeof Replica;
+  readonly machine?: typeof StoreMachine<unknown>;
 }
 
 /** Makes a node of the store, for any runtime. */
@@ -39,13 +40,14 @@ export function storeNode({
   timing,
   limits,
   replica: ReplicaClass = Replica,
+  machine: Machine = StoreMachine,
   ...options
 }: StoreNodeOptions): NodeDefinition {
   const time = { ...DEFAULT_TIMING, ...timing };
   const limit = { ...DEFAULT_LIMITS, ...limits };
   return ({ node, life, storage: storageOf }: Boot): ReadonlyMap<string, AnyProcess> => {
     const storage = storageOf(REPLICA);
-    const machine = new StoreMachine(storage, options);
+    const machine = new Machine(storage, options);
     const common = { node, life, timing: time, limits: limit };
     const replica = new ReplicaClass({ ...common, initial, forceNewCluster, storage, machine });
     const gateway = new SessionClient({

@@ -2,8 +2,8 @@ import { KeyValue } from '../api/kv_pb.ts';
 import { toByteString } from './byte-string.ts';
 import type { Compaction } from './compaction.ts';
 import { LATEST, type Version } from './index-nodes.ts';
-import { rowKey, rowPosition } from './row.ts';
-import { includes, justAfter, type Span } from './span.ts';
+import { rowAfter, rowKey, rowPosition } from './row.ts';
+import { includes, type Span } from './span.ts';
 import type { Versions } from './versions.ts';
 
 /**
@@ -11,6 +11,14 @@ import type { Versions } from './versions.ts';
  * how many bytes the slice has read.
  */
 export type Slices<T> = Generator<number, T, void>;
+
+/** Does all slices at once. */
+export function finish<T>(slices: Slices<T>): T {
+  for (;;) {
+    const { done, value } = slices.next();
+    if (done) return value;
+  }
+}
 
 const SLICE_ROWS = 250;
 const SLICE_BYTES = 64 * 1024;
@@ -45,12 +53,6 @@ export class Past {
     this.revision = revision;
     this.writes = writes;
     if (revision < this.compaction.revision) throw new CompactedError();
-  }
-
-  /** Reads what a key held, if it was there. */
-  *get(key: string): Slices<KeyValue | null> {
-    const found = yield* this.find({ single: true, from: key, to: justAfter(key) }, false, 1, () => true);
-    return (yield* this.read(found))[0] ?? null;
   }
 
   *read(found: readonly Version[]): Slices<KeyValue[]> {
@@ -88,26 +90,19 @@ export class Past {
   /** The writes of the next revision left this of their keys, as far as the reader sees them. */
   private *readWritten(): Slices<ReadonlyMap<string, Version>> {
     const written = new Map<string, Version>();
-    let from = 0;
-    while (from < this.writes) {
-      const to = Math.min(this.writes, from + SLICE_ROWS);
-      const rows = this.versions.storage.entries(rowKey(this.revision + 1, from), rowKey(this.revision + 1, to));
-      let isEmpty = true;
-      for (const [at, row] of rows) {
-        isEmpty = false;
-        const { key, value: _, ...version } = KeyValue.decode(row);
-        written.set(toByteString(key), {
-          ...version,
-          key: toByteString(key),
-          sub: rowPosition(at).sub,
-          replacedAt: 0,
-        });
+    const end = rowKey(this.revision + 1, this.writes);
+    for (let from = rowKey(this.revision + 1, 0); ; yield* this.pause()) {
+      let rows = 0;
+      for (const [at, row] of this.versions.storage.entries(from, end)) {
+        const { key: bytes, value: _, ...version } = KeyValue.decode(row);
+        const key = toByteString(bytes);
+        written.set(key, { ...version, key, sub: rowPosition(at).sub, replacedAt: 0 });
+        from = rowAfter(at);
+        rows += 1;
+        if (rows === SLICE_ROWS) break;
       }
-      if (isEmpty) break; // a caller has made the number of writes up
-      from = to;
-      if (from < this.writes) yield* this.pause();
+      if (rows < SLICE_ROWS) return written;
     }
-    return written;
   }
 
   /** Counts the keys of a span, if nobody has written since, or little; null if they have to be visited. */

@@ -25,12 +25,16 @@ export function* statePages(view: () => View): Generator<Page> {
   }
 }
 
-function pageOf(entries: Iterable<Page[number]>): Page {
+export function pageOf(
+  entries: Iterable<Page[number]>,
+  rowsMax: number = PAGE_ROWS,
+  bytesMax: number = PAGE_BYTES,
+): Page {
   const page: Page[number][] = [];
   let bytes = 0;
   for (const entry of entries) {
     bytes += entry[1].length;
-    if (page.push(entry) === PAGE_ROWS || bytes >= PAGE_BYTES) break;
+    if (page.push(entry) === rowsMax || bytes >= bytesMax) break;
   }
   return page;
 }

@@ -1,4 +1,4 @@
-import type { RangeRequest, RangeResponse, SortTarget } from '../api/kv_pb.ts';
+import type { KeyValue, RangeRequest, RangeResponse, SortTarget } from '../api/kv_pb.ts';
 import { compareBytes } from './byte-string.ts';
 import type { Version } from './index-nodes.ts';
 import type { Past, Slices } from './past.ts';
@@ -10,13 +10,12 @@ import { withoutValue } from './versions.ts';
  * order of the keys, either way, no more is fetched than is returned. Values are read last, for what is left.
  */
 export function* readRange(request: RangeRequest, past: Past, revision: number): Slices<RangeResponse> {
-  const { countOnly, uncounted, limit, order, sortBy, keysOnly } = request;
+  const { countOnly, limit, order, sortBy, keysOnly } = request;
   const span = spanOf(request);
   // To count is cheap as long as nobody has written since.
-  const isCounted = countOnly || (!uncounted && (limit > 0 || isFiltered(request)));
-  const count = isCounted ? (past.countAtOnce(span) ?? (yield* past.countOneByOne(span))) : null;
+  const count = isCounted(request) ? (past.countAtOnce(span) ?? (yield* past.countOneByOne(span))) : null;
   if (countOnly) return { type: 'range', revision, kvs: [], more: false, count: count ?? 0 };
-  const keysFetched = limit > 0 && isCutBeforeSorted(request) ? limit + 1 : Number.POSITIVE_INFINITY;
+  const keysFetched = keysToFetch(request);
   const found = yield* past.find(span, sortBy === 'key' && order === 'descend', keysFetched, passes(request));
   const sorted = yield* sort(found, request, past);
   const more = limit > 0 && sorted.length > limit;
@@ -24,6 +23,15 @@ export function* readRange(request: RangeRequest, past: Past, revision: number):
   const kvs = keysOnly ? sorted.map(withoutValue) : yield* past.read(sorted);
   const isWhole = found.length < keysFetched && !isFiltered(request);
   return { type: 'range', revision, kvs, more, count: count ?? (isWhole ? found.length : 0) };
+}
+
+/** Tells whether the keys have to be counted apart from those that are fetched. */
+export function isCounted(request: RangeRequest): boolean {
+  return request.countOnly || (!request.uncounted && (request.limit > 0 || isFiltered(request)));
+}
+
+export function keysToFetch(request: RangeRequest): number {
+  return request.limit > 0 && isCutBeforeSorted(request) ? request.limit + 1 : Number.POSITIVE_INFINITY;
 }
 
 /** etcd does not take a target without an order for a sort, here; so the limit chooses first, and one key more is sorted. */
@@ -40,7 +48,7 @@ export function isFiltered(request: RangeRequest): boolean {
   );
 }
 
-function passes(request: RangeRequest): (found: Version) => boolean {
+export function passes(request: RangeRequest): (found: Version) => boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   return ({ modRevision, createRevision }) =>
     (maxModRevision === 0 || modRevision <= maxModRevision) &&
@@ -62,7 +70,9 @@ function* sort(found: Version[], { order, sortBy }: RangeRequest, past: Past): S
   return yield* past.sort(found, (a, b) => direction * (rank(a) - rank(b)));
 }
 
-const RANKS: { readonly [Target in Exclude<SortTarget, 'key' | 'value'>]: (found: Version) => number } = {
+export const RANKS: {
+  readonly [Target in Exclude<SortTarget, 'key' | 'value'>]: (found: Version | KeyValue) => number;
+} = {
   version: ({ version }) => version,
   create: ({ createRevision }) => createRevision,
   mod: ({ modRevision }) => modRevision,

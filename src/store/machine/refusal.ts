@@ -38,6 +38,7 @@ export const MESSAGES: { readonly [Code in StoreErrorCode]: string } = {
   noRootUser: 'etcdserver: root user does not exist',
   noRootRole: 'etcdserver: root user does not have root role',
   rootNeeded: 'etcdserver: invalid auth management',
+  moved: 'coterie: the store is growing into many groups: ask again',
 };
 
 export function isRefused(response: StoreResponse): response is StoreRefusal {

@@ -26,7 +26,7 @@ export interface Change {
 
 /** Says when a transaction has to be refused: reads below `compacted` are. */
 export interface Rules {
-  readonly leases: Leases;
+  readonly leases: Pick<Leases, 'has'>;
   readonly compacted: number;
 }
 
@@ -42,7 +42,7 @@ export class Transaction {
   /** Is null while no choice was needed. */
   private choices: Choices | null = null;
   /** They are in the order of execution; null until all are known. */
-  private steps: readonly Step[] | null = null;
+  private steps: readonly Step[] | null;
   private next = 0;
   /** A deletion that was begun goes on with this key. */
   private from: string | null = null;
@@ -53,7 +53,9 @@ export class Transaction {
   private readonly outcome: number[] = [0, 0];
   private writes = 0;
 
-  constructor(operation: Operation | LeasedKeys) {
+  /** @param steps  they are given if several groups have chosen and checked them together */
+  constructor(operation: Operation | LeasedKeys, steps: readonly Step[] | null = null) {
+    this.steps = steps;
     this.operation = operation;
   }
 
@@ -73,6 +75,7 @@ export class Transaction {
     for (let step = this.steps[this.next]; step !== undefined; step = this.steps[this.next]) {
       if (step.type === 'chosen') this.outcome.push(Number(step.succeeded));
       else if (step.type === 'put') this.put(step, versions, changes);
+      else if (step.type === 'place') this.writes = step.sub;
       else if (step.type !== 'range') {
         keysLeft -= this.delete(step, versions, changes, keysLeft);
         if (this.from !== null) return null;
@@ -154,7 +157,7 @@ export class LeasedKeys {
   }
 
   /** Finds so many more; whether that was all. */
-  find(versions: Versions, keysMax: number): boolean {
+  find(versions: Pick<Versions, 'leasedKeys'>, keysMax: number): boolean {
     let left = keysMax;
     for (const [at, key] of versions.leasedKeys(this.lease, this.through)) {
       if (left === 0) return false;
@@ -175,8 +178,12 @@ export class LeasedKeys {
 
 type Deletion = DeleteRequest | LeasedKeys;
 
-/** One operation with all choices made, or the choice that a transaction made. */
-type Step = Exclude<Operation, TxnRequest> | Deletion | { readonly type: 'chosen'; readonly succeeded: boolean };
+/** One operation with all choices made; the choice that a transaction made; or the place of the next write, behind other groups'. */
+export type Step =
+  | Exclude<Operation, TxnRequest>
+  | Deletion
+  | { readonly type: 'chosen'; readonly succeeded: boolean }
+  | { readonly type: 'place'; readonly sub: number };
 
 /**
  * The lists that transactions take, nested ones too: all by the state before the first write, as etcd does. Compares that

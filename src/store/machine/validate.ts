@@ -31,6 +31,10 @@ export function toCommand(request: StoreRequest, encoded?: Uint8Array): Uint8Arr
   return command.length > REQUEST_BYTES_MAX ? refuse('requestTooLarge') : command;
 }
 
+export function isOperation(request: StoreRequest): request is Operation {
+  return request.type === 'range' || request.type === 'put' || request.type === 'delete' || request.type === 'txn';
+}
+
 /** The machine's `read` answers such a request, without the log. */
 export function isReadOnly(request: StoreRequest): request is RangeRequest | TxnRequest {
   if (request.type === 'txn') return request.success.every(isReadOnly) && request.failure.every(isReadOnly);

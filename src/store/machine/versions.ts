@@ -59,8 +59,8 @@ export class Versions {
   }
 
   /** Gives the keys that live by a lease, in the order in which they were tied to it, from behind a place, each with its own. */
-  *leasedKeys(lease: bigint, behind = ''): Iterable<readonly [place: string, key: string]> {
-    const prefix = leasedKey(lease);
+  *leasedKeys(lease: bigint | 'all', behind = ''): Iterable<readonly [place: string, key: string]> {
+    const prefix = lease === 'all' ? LEASED : leasedKey(lease);
     const from = behind === '' ? prefix : `${behind}\0`;
     for (const [place, key] of this.storage.entries(from, afterPrefix(prefix))) yield [place, toByteString(key)];
   }
@@ -148,7 +148,7 @@ export class Versions {
     if (before !== undefined && before.lease !== 0n) this.storage.delete(leasedKey(before.lease, before));
     if (lease !== 0n) this.storage.set(leasedKey(lease, { modRevision, sub }), kv.key);
     this.index.append({ key, modRevision, sub, createRevision, version, lease, replacedAt: 0 });
-    this.written = modRevision;
+    if (modRevision > this.written) this.written = modRevision;
     this.sum(1, ROW_KEY_BYTES + row.length);
   }
 
@@ -187,6 +187,14 @@ export class Versions {
       count += Number(this.index.find(key, at) !== undefined) - Number(this.index.find(key, LATEST) !== undefined);
     }
     return count;
+  }
+
+  /** Forgets the oldest version of a key that another group holds now, though it be the last. */
+  disown(key: string): void {
+    const oldest = this.index.oldest(key);
+    if (oldest === undefined) return;
+    if (oldest.lease !== 0n) this.storage.delete(leasedKey(oldest.lease, oldest));
+    this.forget(oldest);
   }
 
   private forget(oldest: Version): void {

@@ -57,6 +57,7 @@ const REFUSAL_STATUS: { readonly [Code in StoreErrorCode]: status } = {
   permissionNotGranted: status.FAILED_PRECONDITION,
   noRootUser: status.FAILED_PRECONDITION,
   noRootRole: status.FAILED_PRECONDITION,
+  moved: status.UNAVAILABLE,
   rootNeeded: status.INVALID_ARGUMENT,
 };
 

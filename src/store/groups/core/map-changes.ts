@@ -1,0 +1,48 @@
+import { equal, MAX_KEY, type NodeId } from '../../../kernel/index.ts';
+import { CORE, inOrder, LEASES, type Shard, type Split, type StoreMap } from '../map.ts';
+import type { MapChange } from '../messages.ts';
+
+/** Returns the map after a change; the same one if the change does not fit it, as a late copy does not. */
+export function changedMap(map: StoreMap, change: MapChange): StoreMap {
+  const fields = changedFields(map, change);
+  return fields === null ? map : { ...map, ...fields, version: map.version + 1 };
+}
+
+function changedFields(map: StoreMap, change: MapChange): Partial<StoreMap> | null {
+  switch (change.type) {
+    case 'grow': {
+      if (map.groups.size > 0) return null;
+      const heirs = [LEASES, ...firstShards(change.bounds, change.replicas.length - 1)];
+      return begin(map, { kept: { ...LEASES, group: CORE }, heirs }, change.replicas);
+    }
+    case 'split': {
+      const { shard, at, replicas } = change;
+      const isFree =
+        map.shards.some((one) => equal(one, shard)) && map.splits.every(({ kept }) => kept.group !== shard.group);
+      if (!isFree || shard.partition !== null || at <= shard.from || at >= shard.to) return null;
+      const heir = { ...shard, group: map.groups.size + 1, epoch: 1, from: at };
+      return begin(map, { kept: { ...shard, epoch: shard.epoch + 1, to: at }, heirs: [heir] }, [replicas]);
+    }
+    case 'splitDone': {
+      const split = map.splits.find(({ kept }) => equal(kept, change.kept));
+      if (split === undefined) return null;
+      const shards = inOrder([...map.shards, split.kept, ...split.heirs]).filter(({ from, to }) => from < to);
+      return { shards, splits: map.splits.filter((other) => other !== split) };
+    }
+    default:
+      return change satisfies never;
+  }
+}
+
+function firstShards(bounds: readonly string[] | 'hashed', count: number): Shard[] {
+  return Array.from({ length: count }, (_, index) => {
+    const shard = { group: LEASES.group + 1 + index, epoch: 1 };
+    if (bounds === 'hashed') return { ...shard, from: '', to: MAX_KEY, partition: { index, count } };
+    return { ...shard, from: bounds[index - 1] ?? '', to: bounds[index] ?? MAX_KEY, partition: null };
+  });
+}
+
+function begin(map: StoreMap, split: Split, replicas: readonly (readonly NodeId[])[]): Partial<StoreMap> {
+  const placed = split.heirs.map(({ group }, at) => [group, { replicas: replicas[at] ?? [] }] as const);
+  return { groups: new Map([...map.groups, ...placed]), splits: [...map.splits, split] };
+}

@@ -1,0 +1,53 @@
+import { type Address, clone } from '../../../kernel/index.ts';
+import { type PaxosMessage, Replica, type ReplicaTimer } from '../../../protocols/index.ts';
+import { ROUTER, STEWARD } from '../map.ts';
+import { Neighbour } from '../neighbour.ts';
+import { CoreMachine } from './machine.ts';
+
+/** The core's replica, which keeps its node's router and steward up to date from the moment that the store is asked to grow. */
+export class CoreReplica extends Replica {
+  readonly neighbour: Neighbour = new Neighbour();
+  told = '';
+
+  get machine(): CoreMachine {
+    const { machine } = this.learner;
+    if (machine instanceof CoreMachine) return machine;
+    throw new Error("the core's replica executes the core's machine");
+  }
+
+  override onStart(): void {
+    super.onStart();
+    this.tellNews();
+  }
+
+  override onMessage(from: Address, message: PaxosMessage): void {
+    super.onMessage(from, message);
+    this.tellNews();
+  }
+
+  override onTimer(timer: ReplicaTimer): void {
+    super.onTimer(timer);
+    this.tellNews();
+  }
+
+  private tellNews(): void {
+    const { state, auth, alarms } = this.machine;
+    const { map, edition } = state;
+    if (map.version === 0) return;
+    const { voters } = this.learner.membership;
+    const { leader } = this.election;
+    const told = `${map.version} ${edition} ${leader} ${voters}`;
+    if (told === this.told) return;
+    this.told = told;
+    const news = {
+      type: 'core',
+      map,
+      edition,
+      users: clone(auth.state),
+      hasAlarm: alarms.length > 0,
+      voters,
+      leader,
+    } as const;
+    for (const process of [STEWARD, ROUTER]) this.neighbour.tell(process, news);
+  }
+}

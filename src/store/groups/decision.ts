@@ -1,0 +1,141 @@
+/**
+ * What becomes of a request follows from the votes of its participants alone, so the coordinator, each group, and whoever
+ * finishes for a dead coordinator all decide the same ("Parallel Commits", CockroachDB, 2018). The outcome, and the place of
+ * each write within the revision, are those that a store of one group would have come to.
+ */
+import type { Outcome } from '../../protocols/index.ts';
+import type { StoreErrorCode } from '../api/command_pb.ts';
+import type { Compare, DeleteRequest, Operation, PutRequest } from '../api/kv_pb.ts';
+import type { LeaseRevokeRequest } from '../api/lease_pb.ts';
+import { holdsForNone } from '../machine/compare.ts';
+import { refusedOutcome } from '../machine/machine.ts';
+import type { Span } from '../machine/span.ts';
+import { type Footprint, footprintOf, keysOf } from './footprint.ts';
+import { owns, type Shard } from './map.ts';
+import type { Vote } from './messages.ts';
+
+/** Only these can touch several groups. */
+export type Divisible = Operation | LeaseRevokeRequest;
+type Writing = PutRequest | DeleteRequest | LeaseRevokeRequest;
+
+export interface Decision {
+  readonly revision: number;
+  readonly outcome: Outcome;
+  /** The group executes its part of the request from this place within the revision on. */
+  readonly writes: readonly { readonly shard: Shard; readonly sub: number; readonly request: Writing }[];
+}
+
+/** The votes are in the order of the participants. */
+export function decide(request: Divisible, participants: readonly Shard[], votes: readonly Vote[]): Decision {
+  const tally = new Tally(footprintOf(request), participants, votes);
+  tally.follow(request);
+  const { revision, written, told, writes } = tally;
+  const refusal = votes.find((vote) => vote.refusal !== null)?.refusal ?? tally.writeRefusal ?? tally.readRefusal;
+  if (refusal !== null) return { revision, outcome: refusedOutcome(refusal), writes: [] };
+  return { revision, outcome: [revision, written, ...told], writes };
+}
+
+/**
+ * Cuts the keys at the bounds of all writes. A vote counts the keys of each piece, which tells what any deletion finds after
+ * any other writes. Plain puts need none of that.
+ */
+export function piecesOf({ writes }: Footprint): Span[] {
+  if (writes.every((write) => write.type === 'put' && !write.ignoreValue && !write.ignoreLease)) return [];
+  const bounds = [...new Set(writes.map(keysOf).flatMap(({ from, to }) => [from, to]))].sort();
+  return bounds.slice(1).map((to, at) => ({ single: false, from: bounds[at] ?? '', to }));
+}
+
+/** Goes through a request as its execution would, with counts in the place of keys. */
+class Tally {
+  readonly revision: number;
+  written = 0;
+  readonly told: number[] = [];
+  readonly writes: Decision['writes'][number][] = [];
+  writeRefusal: StoreErrorCode | null = null;
+  readRefusal: StoreErrorCode | null = null;
+
+  private readonly votes: readonly Vote[];
+  private readonly compares: readonly Compare[];
+  private readonly pieces: readonly Span[];
+  private readonly left: readonly { readonly shard: Shard; readonly counts: number[] }[];
+
+  constructor(footprint: Footprint, participants: readonly Shard[], votes: readonly Vote[]) {
+    this.revision = Math.max(...votes.map(({ number }) => number));
+    this.votes = votes;
+    this.compares = footprint.compares;
+    this.pieces = piecesOf(footprint);
+    this.left = participants.map((shard, at) => ({ shard, counts: [...(votes[at]?.counts ?? [])] }));
+  }
+
+  follow(request: Divisible): void {
+    switch (request.type) {
+      case 'txn': {
+        const succeeded = request.compares.every((compare) => this.holds(compare));
+        this.told.push(Number(succeeded));
+        for (const operation of succeeded ? request.success : request.failure) this.follow(operation);
+        return;
+      }
+      case 'range':
+        return this.read(request.revision);
+      case 'put':
+        return this.put(request);
+      case 'delete':
+        return this.delete(request, this.piecesIn(keysOf(request)));
+      case 'leaseRevoke':
+        this.need(request.id);
+        return this.delete(request, [0]);
+      default:
+        return request satisfies never;
+    }
+  }
+
+  private holds(compare: Compare): boolean {
+    const at = this.compares.indexOf(compare);
+    const results = this.votes.flatMap(({ compares }) => compares[at] ?? []);
+    return results.length === 0 ? holdsForNone(compare) : !results.includes(false);
+  }
+
+  private read(revision: number): void {
+    if (revision > this.revision) this.readRefusal ??= 'futureRevision';
+    if (revision > 0 && this.votes.some(({ compacted }) => revision < compacted)) this.readRefusal ??= 'compacted';
+  }
+
+  private need(lease: bigint): void {
+    if (this.votes.some(({ missingLeases }) => missingLeases.includes(lease))) this.writeRefusal ??= 'leaseNotFound';
+  }
+
+  private put(request: PutRequest): void {
+    const span = keysOf(request);
+    const [piece = 0] = this.piecesIn(span);
+    this.need(request.lease);
+    if ((request.ignoreValue || request.ignoreLease) && !this.votes.some(({ counts }) => counts[piece] === 1))
+      this.writeRefusal ??= 'keyNotFound';
+    for (const { shard, counts } of this.left) {
+      if (!owns(shard, span.from)) continue;
+      counts[piece] = 1;
+      this.write(shard, request, 1);
+    }
+  }
+
+  private delete(request: Writing, pieces: readonly number[]): void {
+    const before = this.written;
+    for (const { shard, counts } of this.left) {
+      this.write(
+        shard,
+        request,
+        pieces.reduce((sum, piece) => sum + (counts[piece] ?? 0), 0),
+      );
+      for (const piece of pieces) counts[piece] = 0;
+    }
+    this.told.push(this.written - before);
+  }
+
+  private write(shard: Shard, request: Writing, keys: number): void {
+    if (keys > 0) this.writes.push({ shard, sub: this.written, request });
+    this.written += keys;
+  }
+
+  private piecesIn({ from, to }: Span): number[] {
+    return this.pieces.flatMap((piece, at) => (from <= piece.from && piece.to <= to ? [at] : []));
+  }
+}

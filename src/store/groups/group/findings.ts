@@ -1,0 +1,72 @@
+/** What a group finds among its own keys. Rows of keys that it has given away may still be there, and never count. */
+import type { StoreRequest } from '../../api/command_pb.ts';
+import type { Compare } from '../../api/kv_pb.ts';
+import type { LeaseCondition } from '../../machine/auth.ts';
+import { holdsFor } from '../../machine/compare.ts';
+import { includes, spanOf } from '../../machine/span.ts';
+import type { Versions } from '../../machine/versions.ts';
+import { piecesOf } from '../decision.ts';
+import { footprintOf, type Lock, leaseSpan, only } from '../footprint.ts';
+import { ALL_KEYS, clip, owns, type Shard } from '../map.ts';
+import type { Vote } from '../messages.ts';
+
+/** The revocation of a lease with more keys here locks them all at once, and the others with them. */
+const KEYS_LOCKED_MAX = 64;
+
+export interface OwnKeys {
+  readonly versions: Versions;
+  readonly shard: Shard;
+}
+
+export function locksOf(request: StoreRequest, own: OwnKeys): Lock[] {
+  const { keys, leases } = footprintOf(request);
+  const isExclusive = request.type === 'leaseRevoke';
+  const leased = isExclusive
+    ? leasedIn(own, request.id)
+        .take(KEYS_LOCKED_MAX + 1)
+        .map(([, key]) => only(key))
+        .toArray()
+    : [];
+  const spans = [...leases.map(leaseSpan), ...(leased.length > KEYS_LOCKED_MAX ? [ALL_KEYS] : leased)];
+  return [
+    ...keys.filter(({ span }) => clip(span, own.shard) !== null),
+    ...spans.map((span) => ({ span, isExclusive })),
+  ];
+}
+
+export function* leasedIn(
+  { versions, shard }: OwnKeys,
+  lease: bigint | 'all',
+): Generator<readonly [place: string, key: string]> {
+  for (const leased of versions.leasedKeys(lease)) if (owns(shard, leased[1])) yield leased;
+}
+
+/** Finds keys of the lease outside of the spans, so many at most. */
+export function breaking({ lease, within }: LeaseCondition, own: OwnKeys, keysMax: number): string[] {
+  const keys = leasedIn(own, lease).map(([, key]) => key);
+  return keys
+    .filter((key) => !within.some((span) => includes(span, key)))
+    .take(keysMax)
+    .toArray();
+}
+
+/** Compares are of the given revision. Counts are of now, and only requests that write have any. */
+export function findingsOn(request: StoreRequest, own: OwnKeys, revision: number): Pick<Vote, 'compares' | 'counts'> {
+  if (request.type === 'leaseRevoke') return { compares: [], counts: [leasedIn(own, request.id).toArray().length] };
+  const footprint = footprintOf(request);
+  const pieces = piecesOf(footprint).map((piece) => clip(piece, own.shard));
+  return {
+    compares: footprint.compares.map((compare) => resultOf(compare, own, revision)),
+    counts: pieces.map((piece) => (piece === null ? 0 : own.versions.index.count(piece))),
+  };
+}
+
+function resultOf(compare: Compare, { versions, shard }: OwnKeys, revision: number): boolean | null {
+  const span = clip(spanOf(compare), shard);
+  let result: true | null = null;
+  for (const version of span === null ? [] : versions.index.within(span, revision)) {
+    if (!holdsFor(compare, version, versions)) return false;
+    result = true;
+  }
+  return result;
+}

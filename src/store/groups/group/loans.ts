@@ -1,0 +1,30 @@
+import { decode, encode, MAX_KEY, type Storage } from '../../../kernel/index.ts';
+import { leaseDigits } from '../../machine/leases.ts';
+import { CORE, type Shard } from '../map.ts';
+
+/** Keys of a lease that was granted before the store grew may be anywhere. */
+export const ANYWHERE: Shard = { group: CORE, epoch: 0, from: '', to: MAX_KEY, partition: null };
+
+/**
+ * A lease is lent to the shards in which keys were tied to it, and their successors take part in its revocation. So a group
+ * that has a key of a lease knows that the lease is there, and ties more keys to it without asking.
+ */
+export function loansOf(storage: Storage, lease: bigint): readonly Shard[] {
+  const row = storage.get(rowOf(lease));
+  return row === undefined ? [] : (decode(row) as readonly Shard[]);
+}
+
+/** Shards only shrink, so the first loan to a group covers all later ones. */
+export function lend(storage: Storage, lease: bigint, shards: readonly Shard[]): void {
+  const loans = loansOf(storage, lease);
+  const more = shards.filter(({ group, from, to }) => from < to && loans.every((loan) => loan.group !== group));
+  if (more.length > 0) storage.set(rowOf(lease), encode([...loans, ...more]));
+}
+
+export function endLoans(storage: Storage, lease: bigint): void {
+  storage.delete(rowOf(lease));
+}
+
+function rowOf(lease: bigint): string {
+  return `gloans${leaseDigits(lease)}`;
+}

@@ -1,0 +1,118 @@
+import { conflict, type Lock } from '../footprint.ts';
+import type { Attempt, Intent, Prepare, Vote } from '../messages.ts';
+
+/** An attempt that is not finished after so long has probably lost its coordinator. */
+export const PATIENCE_MS = 1_000;
+/** All that is prepared travels in one message to a replica that lags. */
+const PREPARED_BYTES_MAX = 8 * 1024 * 1024;
+
+/** A request holds these locks, or waits for them. */
+export interface Claim {
+  /** Names the request by its ticket. */
+  readonly holder: string;
+  readonly age: number;
+  readonly locks: readonly Lock[];
+  readonly sinceMs: number;
+}
+
+export interface Prepared extends Claim {
+  readonly prepare: Prepare;
+  readonly vote: Vote;
+}
+
+/**
+ * A group's side of transactions over groups: who holds which locks, and what it has said of each attempt. It never says
+ * both `prepared` and `refused` of one until all have finished, so an attempt that is prepared everywhere is committed.
+ *
+ * Conflicts go by wait-die (Rosenkrantz, Stearns, Lewis, 1978): the older waits, and the younger is refused.
+ */
+export class Participant {
+  /** Finds an attempt by its id. The lowest number is first. */
+  prepared: Map<string, Prepared> = new Map();
+  /** These keep younger attempts from taking what they wait for; by holder. */
+  waiting: Map<string, Claim & { readonly id: string | null }> = new Map();
+  /** Others may not have committed yet, and whoever finishes for them needs the vote. */
+  committed: Map<string, { readonly attempt: Attempt; readonly vote: Vote; readonly sinceMs: number }> = new Map();
+  refused: Map<string, { readonly begun: number; readonly sinceMs: number }> = new Map();
+  /** Attempts that began below this position are refused, so their refusals can be forgotten. */
+  horizon = 0;
+
+  /** A commit may still land at this number or above. */
+  get lowestPrepared(): number {
+    for (const { vote } of this.prepared.values()) return vote.number;
+    return Number.POSITIVE_INFINITY;
+  }
+
+  get isIdle(): boolean {
+    return this.prepared.size + this.waiting.size + this.committed.size + this.refused.size === 0;
+  }
+
+  voteOn(id: string): Vote | undefined {
+    return (this.prepared.get(id) ?? this.committed.get(id))?.vote;
+  }
+
+  isRefused({ id, begun }: Attempt): boolean {
+    return begun < this.horizon || this.refused.has(id);
+  }
+
+  refuse({ id, begun }: Pick<Attempt, 'id' | 'begun'>, sinceMs: number): void {
+    this.refused.set(id, { begun, sinceMs });
+    for (const [holder, claim] of this.waiting) if (claim.id === id) this.waiting.delete(holder);
+  }
+
+  drop(attempt: Pick<Attempt, 'id' | 'begun'>, timeMs: number): void {
+    if (this.committed.delete(attempt.id)) return; // a late prepare meets the receipt
+    this.prepared.delete(attempt.id);
+    this.refuse(attempt, timeMs);
+  }
+
+  /** Finds who holds a lock that the claim needs. Two attempts of one request exclude each other, whatever their keys. */
+  holdersAgainst({ holder, locks }: Claim): Claim[] {
+    return [...this.prepared.values()].filter((other) => other.holder === holder || conflict(locks, other.locks));
+  }
+
+  /** Finds those behind whom an attempt has to go. */
+  rivalsOf(claim: Claim): Claim[] {
+    let bytes = 0;
+    for (const { prepare } of this.prepared.values()) bytes += prepare.body.length;
+    const holders = bytes > PREPARED_BYTES_MAX ? [...this.prepared.values()] : this.holdersAgainst(claim);
+    return [
+      ...holders,
+      ...[...this.waiting.values()].filter((other) => isOlder(other, claim) && conflict(claim.locks, other.locks)),
+    ];
+  }
+
+  /** Tells whether something that is prepared may commit at or below the position, on what these locks read. */
+  mayChange(locks: readonly Lock[], position: number): boolean {
+    for (const other of this.prepared.values()) {
+      if (other.vote.number > position) return false;
+      if (conflict(locks, other.locks)) return true;
+    }
+    return false;
+  }
+
+  isClaiming(holder: string): boolean {
+    return this.waiting.has(holder) || this.prepared.values().some((other) => other.holder === holder);
+  }
+
+  /** Forgets old claims and refusals, and returns the attempts that somebody should finish. */
+  review(timeMs: number): Attempt[] {
+    const isOld = ({ sinceMs }: { readonly sinceMs: number }) => timeMs - sinceMs >= PATIENCE_MS;
+    for (const [holder, claim] of this.waiting) if (isOld(claim)) this.waiting.delete(holder);
+    for (const [id, refusal] of this.refused) {
+      if (!isOld(refusal)) continue;
+      this.horizon = Math.max(this.horizon, refusal.begun + 1);
+      this.refused.delete(id);
+    }
+    const unfinished = [...this.prepared.values(), ...this.committed.values()].filter(isOld);
+    return unfinished.map((one) => ('prepare' in one ? one.prepare : one).attempt);
+  }
+}
+
+export function holderOf({ ticket }: Intent): string {
+  return `${ticket.client} ${ticket.sequence}`;
+}
+
+export function isOlder(a: Claim, b: Claim): boolean {
+  return a.age < b.age || (a.age === b.age && a.holder < b.holder);
+}

@@ -1,0 +1,116 @@
+import { clone, MAX_KEY } from '../../../kernel/index.ts';
+import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
+import { finish, Past } from '../../machine/past.ts';
+import { isFiltered, passes } from '../../machine/range.ts';
+import { justAfter } from '../../machine/span.ts';
+import { withoutValue } from '../../machine/versions.ts';
+import { footprintOf, leaseSpan } from '../footprint.ts';
+import { rowsOf } from '../holding.ts';
+import type { Answers, GroupQuestion } from '../messages.ts';
+import { isBackward, shortlist } from '../sorting.ts';
+import { breaking, findingsOn } from './findings.ts';
+import { loansOf } from './loans.ts';
+import { type GroupMachine, requestIn } from './machine.ts';
+
+/** One answer takes a few milliseconds at most. */
+const PAGE_KEYS = 1_000;
+const PAGE_BYTES = 512 * 1024;
+const ALL_LEASES = { single: false, from: MAX_KEY, to: MAX_KEY + MAX_KEY };
+
+/** All orders up to this number have to be executed before the question is answered. */
+export function positionOf(question: GroupQuestion): number {
+  if ('writes' in question && question.writes > 0) return question.revision + 1;
+  return 'revision' in question ? question.revision : 0;
+}
+
+/** Tells whether a transaction that is prepared, and so may have been acknowledged, could still change the answer. */
+export function isHeldUp(question: GroupQuestion, { participant }: GroupMachine): boolean {
+  switch (question.type) {
+    case 'released':
+      return participant.isClaiming(question.holder);
+    case 'bequest':
+      return participant.lowestPrepared <= question.revision;
+    case 'loans':
+    case 'watermark':
+      return false;
+    case 'vote':
+      return participant.mayChange(footprintOf(requestIn(question.body)).keys, question.revision);
+    case 'lease': {
+      const request = requestIn(question.body);
+      if ('id' in request)
+        return participant.mayChange([{ span: leaseSpan(request.id), isExclusive: false }], Number.POSITIVE_INFINITY);
+      return participant.mayChange([{ span: ALL_LEASES, isExclusive: false }], question.through);
+    }
+    default:
+      return participant.mayChange([{ span: question.span, isExclusive: false }], positionOf(question));
+  }
+}
+
+export function answerTo(question: GroupQuestion, machine: GroupMachine, nowMs: number): Answers[keyof Answers] {
+  if ('epoch' in question && question.epoch !== null && question.epoch !== machine.shard.epoch) return 'outdated';
+  switch (question.type) {
+    case 'keys':
+    case 'count':
+    case 'vote':
+      return question.revision < machine.compaction.revision ? 'compacted' : readPast(question, machine);
+    case 'rows':
+      return rowsOf(machine, question);
+    case 'leased':
+      return breaking(question.condition, machine, question.keysMax);
+    case 'bequest':
+      return { through: machine.state.number, receipts: clone(machine.receipts.accounts), leases: [] };
+    case 'lease': {
+      const request = requestIn(question.body);
+      if (request.type === 'leaseKeepAlive' && machine.state.expired.has(request.id))
+        return { ...request, revision: 0, ttlSeconds: 0 };
+      return machine.askOfLease(request, nowMs);
+    }
+    case 'loans':
+      return loansOf(machine.versions.storage, question.lease);
+    case 'released':
+      return true;
+    case 'watermark':
+      return machine.watermark;
+    default:
+      return question satisfies never;
+  }
+}
+
+function readPast(
+  question: GroupQuestion & { type: 'keys' | 'count' | 'vote' },
+  machine: GroupMachine,
+): Answers[keyof Answers] {
+  const { revision, writes, span } = question;
+  if (question.type === 'vote') {
+    const findings = findingsOn(requestIn(question.body), machine, revision);
+    return { number: revision, compacted: -1, ...findings, missingLeases: [], refusal: null };
+  }
+  const past = new Past(machine.versions, machine.compaction);
+  past.stand(revision, writes);
+  return question.type === 'keys'
+    ? pageOfKeys(question, past, machine)
+    : (past.countAtOnce(span) ?? finish(past.countOneByOne(span)));
+}
+
+function pageOfKeys(
+  { span, range, keysMax }: GroupQuestion & { type: 'keys' },
+  past: Past,
+  { versions }: GroupMachine,
+): Answers['keys'] {
+  const request = RangeRequest.decode(range);
+  const visitsMax = isFiltered(request) ? PAGE_KEYS : Math.min(keysMax, PAGE_KEYS);
+  const isWanted = passes(request);
+  const kvs: KeyValue[] = [];
+  let bytes = 0;
+  for (const [at, version] of finish(past.find(span, isBackward(request), visitsMax, () => true)).entries()) {
+    if (isWanted(version)) {
+      const kv = request.keysOnly && request.sortBy !== 'value' ? withoutValue(version) : versions.read(version);
+      kvs.push(kv);
+      bytes += kv.key.length + kv.value.length;
+    }
+    if (span.single || (at + 1 < visitsMax && kvs.length < keysMax && bytes < PAGE_BYTES)) continue;
+    const rest = isBackward(request) ? { ...span, to: version.key } : { ...span, from: justAfter(version.key) };
+    return { found: kvs.length, kvs: shortlist(kvs, request), rest };
+  }
+  return { found: kvs.length, kvs: shortlist(kvs, request), rest: null };
+}

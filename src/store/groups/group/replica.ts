@@ -1,0 +1,219 @@
+import type { Address } from '../../../kernel/index.ts';
+import {
+  type Ballot,
+  type Consult,
+  commandBytes,
+  compareBallots,
+  EARLY,
+  type Execute,
+  NO_SESSION,
+  type PaxosMessage,
+  Replica,
+  type ReplicaTimer,
+} from '../../../protocols/index.ts';
+import { NO_BYTES } from '../../api/wire.ts';
+import { ROUTER } from '../map.ts';
+import { type GroupOrder, type GroupQuestion, type Numbered, seal, unseal } from '../messages.ts';
+import { Neighbour } from '../neighbour.ts';
+import { GroupMachine, type Stamped } from './machine.ts';
+import { answerTo, isHeldUp, positionOf } from './questions.ts';
+
+/** A router that still wants an answer has asked again by then. */
+const QUESTION_MS_MAX = 5_000;
+
+interface Asked {
+  readonly client: Address;
+  readonly id: number;
+  readonly question: GroupQuestion;
+  /** It is the leader's count of questions. */
+  readonly turn: number;
+  readonly atMs: number;
+}
+
+/** A leader knows this for the length of its term. */
+interface Office {
+  readonly ballot: Ballot;
+  /** These orders came after the last fetch of numbers had left, so its answer is not for them. */
+  arrived: Execute[];
+  fetch: { readonly id: number; readonly orders: readonly Execute[] } | null;
+  /** The last order that was numbered has this number. */
+  numbered: number;
+  readonly asked: Map<string, Asked>;
+  /** This replica was certain to lead after the questions up to this turn had come; and is finding out for these. */
+  confirmed: number;
+  confirming: number;
+}
+
+/**
+ * A replica of one group among many. Its leader gives each order a number before it proposes it, and answers a question about
+ * a position when nothing more can happen at or below it.
+ *
+ * Strict serializability rests on one fact: a number is fetched after its order has arrived. So an order that begins after
+ * another has ended, in whichever group, has the higher one.
+ */
+export class GroupReplica extends Replica {
+  readonly neighbour: Neighbour = new Neighbour();
+  office: Office | null = null;
+  /** Counts questions and fetches, over all terms. */
+  turns = 0;
+
+  get machine(): GroupMachine {
+    const { machine } = this.learner;
+    if (machine instanceof GroupMachine) return machine;
+    throw new Error("a group's replica executes a group's machine");
+  }
+
+  override onMessage(from: Address, message: PaxosMessage | Numbered): void {
+    const { office } = this;
+    if (message.type === 'numbered') this.onNumbered(message);
+    else if (message.type === 'consult') this.withSoundRows(() => this.onQuestion(from, message));
+    else if (office !== null && message.type === 'request' && message.command.type === 'execute')
+      this.onOrder(message.command, office);
+    else if (office !== null && message.type === 'readReply' && from === this.self)
+      office.confirmed = Math.max(office.confirmed, message.id);
+    else super.onMessage(from, message);
+    if (message.type !== 'request' && message.type !== 'consult') this.attend();
+  }
+
+  override onTimer(timer: ReplicaTimer): void {
+    super.onTimer(timer);
+    this.attend();
+  }
+
+  private attend(): void {
+    const { term } = this.leader;
+    if (this.office !== null && (term === null || compareBallots(term.ballot, this.office.ballot) !== 0))
+      this.leaveOffice(this.office);
+    if (term === null) return;
+    const office = this.office ?? this.takeOffice(term.ballot);
+    if (this.mayFetch && office.fetch === null && office.arrived.length > 0) this.fetchNumbers(office);
+    if (office.asked.size > 0) this.withSoundRows(() => this.answerAsked(office));
+  }
+
+  /** The first order of a term shuts out those of earlier leaders that phase 1 has not found. */
+  private takeOffice(ballot: Ballot): Office {
+    const office = {
+      ballot,
+      arrived: [],
+      fetch: null,
+      numbered: Number.POSITIVE_INFINITY,
+      asked: new Map(),
+      confirmed: 0,
+      confirming: 0,
+    };
+    this.office = office;
+    const body = seal({ type: 'noop' } satisfies GroupOrder);
+    this.onOrder(
+      { type: 'execute', client: this.self, session: NO_SESSION, sequence: 0, acknowledged: 0, principal: '', body },
+      office,
+    );
+    return office;
+  }
+
+  private leaveOffice({ arrived, fetch, asked }: Office): void {
+    this.office = null;
+    for (const order of [...(fetch?.orders ?? []), ...arrived]) this.leader.refuse(order, 'noLeader', true);
+    for (const { client, id } of asked.values())
+      this.send(client, { type: 'refused', of: id, session: NO_SESSION, reason: 'noLeader', definite: true }, EARLY);
+  }
+
+  // ------------------------------------------------------------------------------------------------------ orders
+
+  private onOrder(order: Execute, office: Office): void {
+    const { term } = this.leader;
+    if (term === null || order.session !== NO_SESSION || term.underWay.has(order)) return;
+    if (term.queueBytes >= this.limits.queueBytesMax) return this.leader.refuse(order, 'overloaded', true);
+    term.underWay.add(order);
+    term.queueBytes += commandBytes(order);
+    if (office.arrived.push(order) === 1) this.setTimer('propose', 0); // all that arrives meanwhile shares a fetch
+  }
+
+  /** While an earlier leader may hold its lease, it may tell readers that nothing is to come up to any position. */
+  protected get mayFetch(): boolean {
+    return this.leader.term?.isWaiting === false;
+  }
+
+  /** One fetch is under way at a time, so the order of the log is that of the numbers. */
+  private fetchNumbers(office: Office): void {
+    this.turns += 1;
+    office.fetch = { id: this.turns, orders: office.arrived };
+    this.neighbour.tell(ROUTER, {
+      type: 'needNumbers',
+      group: this.machine.shard.group,
+      id: this.turns,
+      count: office.arrived.length,
+    });
+    office.arrived = [];
+  }
+
+  protected onNumbered({ id, numbers: { position, edition, compacted } }: Numbered): void {
+    const { office } = this;
+    const { term } = this.leader;
+    if (term === null || office?.fetch?.id !== id) return;
+    office.numbered = position;
+    for (const order of office.fetch.orders) {
+      office.numbered += 1;
+      const body = seal([
+        office.numbered,
+        office.ballot,
+        edition,
+        compacted,
+        this.isFull,
+        order.body,
+      ] satisfies Stamped);
+      term.queue.push({ ...order, body });
+      term.queueBytes += body.length - order.body.length;
+    }
+    office.fetch = null;
+    this.leader.propose(this);
+  }
+
+  // --------------------------------------------------------------------------------------------------- questions
+
+  /** What is no question, or none that this follower can answer, goes the way of any consultation: to the leader. */
+  private onQuestion(from: Address, consult: Consult): void {
+    const { office } = this;
+    const question = unseal<GroupQuestion>(consult.question);
+    if (question === null) return super.onMessage(from, consult);
+    this.turns += 1;
+    const asked = { client: consult.client, id: consult.id, question, turn: this.turns, atMs: this.now() };
+    if (office !== null && this.holdsLease(this.now())) office.confirmed = asked.turn;
+    if (this.answer(asked)) return;
+    if (office === null) return super.onMessage(from, consult);
+    const key = `${asked.client} ${asked.id}`;
+    office.asked.set(key, { ...(office.asked.get(key) ?? asked), atMs: asked.atMs });
+    this.confirm(office);
+  }
+
+  private answerAsked(office: Office): void {
+    for (const [key, asked] of office.asked)
+      if (this.answer(asked) || this.now() - asked.atMs > QUESTION_MS_MAX) office.asked.delete(key);
+    if (office.asked.values().some(({ turn }) => turn > office.confirmed)) this.confirm(office);
+  }
+
+  /** The replica consults itself, and is answered when a quorum has acknowledged a heartbeat. */
+  private confirm(office: Office): void {
+    if (office.confirmed === this.turns || office.confirming > office.confirmed) return;
+    office.confirming = this.turns;
+    super.onMessage(this.self, { type: 'consult', client: this.self, id: this.turns, question: NO_BYTES });
+  }
+
+  private answer(asked: Asked): boolean {
+    const { client, id, question } = asked;
+    if (this.catchUp.receiving !== null || !this.isComplete(asked) || isHeldUp(question, this.machine)) return false;
+    this.send(client, { type: 'readReply', id, reply: answerTo(question, this.machine, this.now()) }, EARLY);
+    return true;
+  }
+
+  /**
+   * Any replica that has executed a higher number has all up to the position. Else a leader knows it, without a write, if it
+   * has no number under way and still led after the position was given out: whatever it or a successor fetches is above.
+   */
+  protected isComplete({ question, turn }: Asked): boolean {
+    const { office } = this;
+    const { number, ballot } = this.machine.state;
+    if ((question.type === 'watermark' || 'revision' in question) && positionOf(question) <= number) return true;
+    if (office === null || office.confirmed < turn || compareBallots(ballot, office.ballot) !== 0) return false;
+    return !('revision' in question) || (office.fetch === null && office.numbered <= number);
+  }
+}

@@ -1,0 +1,98 @@
+import { afterPrefix, decode, encode, type Storage } from '../../kernel/index.ts';
+import type { Moment } from '../../protocols/index.ts';
+import { KeyValue } from '../api/kv_pb.ts';
+import { toByteString } from '../machine/byte-string.ts';
+import { noteDisorder } from '../machine/compaction.ts';
+import type { StoreMachine } from '../machine/machine.ts';
+import { pageOf } from '../machine/portable-state.ts';
+import { ROWS, rowAfter, rowKey } from '../machine/row.ts';
+import { includes, type Span } from '../machine/span.ts';
+import { owns, type Shard } from './map.ts';
+import type { Answers, SplitOrder } from './messages.ts';
+
+/** A page takes a few milliseconds to read, and to load. */
+const COPIED_ROWS = 1_000;
+const COPIED_BYTES = 1024 * 1024;
+const PURGE_PAUSE_MS = 10;
+
+/** Says which keys a group holds, and how far it is in giving some away. The core gives all of its own away so. */
+export class Holding {
+  shard: Shard;
+  phase: 'loading' | 'settled' | 'held' | 'ceded' | 'purging';
+  /** The rows below this key are loaded, or purged. */
+  cursor: string = ROWS;
+  purgeAtMs = 0;
+
+  constructor(shard: Shard, phase: 'loading' | 'settled') {
+    this.shard = shard;
+    this.phase = phase;
+  }
+
+  /** No row may go now: a copy could get a put, and miss the deletion that followed it. */
+  get keepsRows(): boolean {
+    return this.phase !== 'settled' && this.phase !== 'purging';
+  }
+
+  get wakeAtMs(): number {
+    return this.phase === 'purging' ? this.purgeAtMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** Tells whether it was the order's turn. Its epoch makes a late copy harmless, also during the next split. */
+  execute({ type, kept }: SplitOrder): boolean {
+    const { phase } = this;
+    const isAhead = kept.epoch === this.shard.epoch + 1;
+    if (type === 'hold' && isAhead) this.phase = 'held';
+    if (type === 'cede' && isAhead) [this.phase, this.shard] = ['ceded', kept];
+    if (type === 'purge' && kept.epoch === this.shard.epoch && phase === 'ceded')
+      [this.phase, this.cursor] = ['purging', ROWS];
+    return this.phase !== phase;
+  }
+
+  /** Removes some rows of keys that were given away. They are met oldest first, as the index wants them. */
+  wake({ versions }: StoreMachine<unknown>, { slot, timeMs }: Moment): void {
+    if (timeMs < this.wakeAtMs) return;
+    const page = pageOf(versions.storage.entries(this.cursor, afterPrefix(ROWS)), COPIED_ROWS, COPIED_BYTES);
+    for (const [at, row] of page) {
+      const key = keyIn(row);
+      if (!owns(this.shard, key)) versions.disown(key);
+      this.cursor = rowAfter(at);
+    }
+    noteDisorder(versions, slot);
+    this.purgeAtMs = timeMs + PURGE_PAUSE_MS;
+    if (isEmpty(versions.storage, this.cursor, afterPrefix(ROWS))) this.phase = 'settled';
+  }
+}
+
+/** Reads a page of history: the rows of a span, from a row on and up to a revision. */
+export function rowsOf(
+  { versions: { storage }, compaction }: StoreMachine<unknown>,
+  { span, from, revision }: { readonly span: Span; readonly from: string; readonly revision: number },
+): Answers['rows'] {
+  const end = rowKey(revision + 1, 0);
+  const page = pageOf(storage.entries(from, end), COPIED_ROWS, COPIED_BYTES);
+  const [last] = page.at(-1) ?? [];
+  const to = last === undefined || isEmpty(storage, rowAfter(last), end) ? end : rowAfter(last);
+  return { rows: page.filter(([, row]) => includes(span, keyIn(row))), to, compacted: compaction.revision };
+}
+
+function isEmpty(storage: Storage, from: string, to: string): boolean {
+  return pageOf(storage.entries(from, to), 1).length === 0;
+}
+
+export function keyIn(row: Uint8Array): string {
+  return toByteString(KeyValue.decode(row).key);
+}
+
+/** All that has to do with groups is under the prefix `g`, which backups leave out. */
+const PARTS = 'gparts';
+
+/** Writes the fields of a machine's small parts into its storage. */
+export function saveParts(storage: Storage, parts: readonly object[]): void {
+  storage.set(PARTS, encode(parts.map((part) => ({ ...part }))));
+}
+
+export function reloadParts(storage: Storage, parts: readonly object[]): void {
+  const row = storage.get(PARTS);
+  const saved = row === undefined ? [] : (decode(Uint8Array.from(row)) as readonly object[]);
+  for (const [at, part] of parts.entries()) Object.assign(part, saved[at]);
+}

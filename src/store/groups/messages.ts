@@ -1,0 +1,225 @@
+/**
+ * What routers ask of groups. An *order* goes through a group's log, and a *question* does not. Both travel as the bytes of
+ * Multi-Paxos's own `request` and `consult`, and both may be repeated at any time without harm.
+ */
+import { CodecError, decode, encode, type NodeId } from '../../kernel/index.ts';
+import type { Outcome } from '../../protocols/index.ts';
+import type { StoreErrorCode, StoreResponse } from '../api/command_pb.ts';
+import type { KeyValue } from '../api/kv_pb.ts';
+import type { LeaseCondition } from '../machine/auth.ts';
+import type { Page } from '../machine/portable-state.ts';
+import type { Span } from '../machine/span.ts';
+import type { Users } from '../machine/users.ts';
+import type { GroupId, Shard, StoreMap } from './map.ts';
+
+/** Names a client's request, through whichever routers and in however many attempts it comes: it is executed once. */
+export interface Ticket {
+  readonly client: string;
+  readonly sequence: number;
+  /** The client asks for this number and those below no more. */
+  readonly acknowledged: number;
+}
+
+export interface Intent {
+  readonly ticket: Ticket;
+  /** The first attempt began at this position. Of two that want one key, the lower goes first. */
+  readonly age: number;
+  /** The router has judged the request by this edition of users and alarms. */
+  readonly edition: number;
+  /** It is an encoded `StoreRequest`. */
+  readonly body: Uint8Array;
+}
+
+/** One try to commit a request in several groups. */
+export interface Attempt {
+  readonly id: string;
+  /** The sequencer had reached this position before any group heard of the attempt. */
+  readonly begun: number;
+  readonly participants: readonly Shard[];
+}
+
+export interface Write extends Intent {
+  readonly type: 'write';
+  readonly epoch: number;
+  /** The router refuses the request for this reason, unless it was executed before. */
+  readonly denial: StoreErrorCode | null;
+}
+
+export interface Prepare extends Intent {
+  readonly type: 'prepare';
+  readonly attempt: Attempt;
+  /** The participants of a revocation follow from these loans of its lease. */
+  readonly loans: readonly Shard[];
+  readonly conditions: readonly LeaseCondition[];
+}
+
+/** A group has found this of a request, and its locks keep it true. */
+export interface Vote {
+  readonly number: number;
+  readonly compacted: number;
+  /** Says for each compare, nested ones too, whether it holds for the keys here; null if there are none. */
+  readonly compares: readonly (boolean | null)[];
+  /** Counts the keys here between each two bounds of what the request writes, or those of a revoked lease. */
+  readonly counts: readonly number[];
+  readonly missingLeases: readonly bigint[];
+  readonly refusal: StoreErrorCode | null;
+}
+
+/** A group that opens goes on with this from the one whose keys it takes. */
+export interface Bequest {
+  /** No row of the ceded keys is above it. What was prepared before the cession may have committed far above that. */
+  readonly through: number;
+  readonly receipts: ReadonlyMap<
+    string,
+    { readonly acknowledged: number; readonly outcomes: ReadonlyMap<number, Outcome> }
+  >;
+  readonly leases: readonly (readonly [id: bigint, ttlSeconds: number])[];
+}
+
+/** The group that splits stops removing rows, then gives up the keys, and at last removes their rows. */
+export type SplitOrder = { readonly type: 'hold' | 'cede' | 'purge'; readonly kept: Shard };
+
+export type GroupOrder =
+  | Write
+  | Prepare
+  | { readonly type: 'inquire'; readonly attempt: Attempt } // prepared, or else refused from now on
+  | { readonly type: 'commit'; readonly id: string; readonly votes: readonly Vote[] }
+  | { readonly type: 'drop'; readonly id: string; readonly begun: number } // some group has refused, or all have committed
+  | SplitOrder
+  | { readonly type: 'load'; readonly from: string; readonly to: string; readonly rows: Page }
+  | { readonly type: 'open'; readonly shard: Shard; readonly bequest: Bequest }
+  | { readonly type: 'noop' };
+
+export type MapChange =
+  /** The first replicas are those of the leases. Each further list is a partition's, or that of the range up to the next bound. */
+  | {
+      readonly type: 'grow';
+      readonly bounds: readonly string[] | 'hashed';
+      readonly replicas: readonly (readonly NodeId[])[];
+    }
+  | { readonly type: 'split'; readonly shard: Shard; readonly at: string; readonly replicas: readonly NodeId[] }
+  | { readonly type: 'splitDone'; readonly kept: Shard };
+
+export type CoreOrder =
+  | SplitOrder
+  | MapChange
+  | { readonly type: 'reserve'; readonly limit: number }
+  | { readonly type: 'compact'; readonly revision: number };
+
+export type Verdict =
+  /** The response is there if it was quick to tell. */
+  | { readonly type: 'executed'; readonly outcome: Outcome; readonly response: StoreResponse | null }
+  | { readonly type: 'prepared'; readonly vote: Vote }
+  /** That request holds or awaits a lock that this one needs. An attempt that is refused is so for ever; the other may go on. */
+  | { readonly type: 'waiting' | 'refused'; readonly number: number; readonly behind: string | null }
+  /** No key here lives by the lease, so its group has to take part. */
+  | { readonly type: 'unlent' }
+  /** The order's number had lost its turn: it has to be sent again. */
+  | { readonly type: 'skipped' }
+  | { readonly type: 'loaded'; readonly below: string }
+  | { readonly type: 'done'; readonly number: number };
+
+/** The sequencer had come at least so far when the verdict was given. */
+export function numberIn(verdict: Verdict): number {
+  if (verdict.type === 'executed') return verdict.outcome[0] ?? 0;
+  if (verdict.type === 'prepared') return verdict.vote.number;
+  return 'number' in verdict ? verdict.number : 0;
+}
+
+/** A reader sees everything up to the revision, and so many writes of the next one. */
+export interface Point {
+  readonly revision: number;
+  readonly writes: number;
+}
+
+interface Reading extends Point {
+  /** It is null for whoever copies what the group has ceded. */
+  readonly epoch: number | null;
+  /** The answer waits for what may still commit on these keys up to the point. */
+  readonly span: Span;
+}
+
+export type GroupQuestion =
+  | (Reading & { readonly type: 'keys'; readonly range: Uint8Array; readonly keysMax: number })
+  | (Reading & { readonly type: 'count' })
+  | (Reading & { readonly type: 'vote'; readonly body: Uint8Array })
+  | (Reading & { readonly type: 'rows'; readonly from: string })
+  | (Reading & { readonly type: 'leased'; readonly condition: LeaseCondition; readonly keysMax: number })
+  | { readonly type: 'bequest'; readonly revision: number }
+  /** A list of all leases waits for the revocations that were prepared up to a position. */
+  | { readonly type: 'lease'; readonly body: Uint8Array; readonly through: number }
+  | { readonly type: 'loans'; readonly lease: bigint }
+  | { readonly type: 'released'; readonly holder: string }
+  | { readonly type: 'watermark'; readonly epoch: number };
+
+export type Question = GroupQuestion | { readonly type: 'numbers'; readonly count: number };
+
+/** The asker's map is of another epoch, or the history that it asks for is gone. */
+export type Miss = 'outdated' | 'compacted';
+
+export interface Answers {
+  /** So many keys were `found`, of which those are left out that the limit would cut anyway. */
+  readonly keys: { readonly kvs: readonly KeyValue[]; readonly found: number; readonly rest: Span | null } | Miss;
+  readonly count: number | Miss;
+  readonly vote: Vote | Miss;
+  /** These are all rows of the span below `to`. Revisions below `compacted` may lack some. */
+  readonly rows: { readonly rows: Page; readonly to: string; readonly compacted: number } | 'outdated';
+  /** These keys break the condition. */
+  readonly leased: readonly string[] | 'outdated';
+  readonly bequest: Bequest;
+  readonly lease: StoreResponse;
+  readonly loans: readonly Shard[];
+  readonly released: true;
+  readonly watermark: number | 'outdated';
+  /** It is null while the sequencer has none to give. */
+  readonly numbers: Numbers | null;
+}
+
+/** The numbers up to `position` were given out before, and those asked for follow it. The rest held at that moment. */
+export interface Numbers {
+  readonly position: number;
+  /** Counts the changes of users and alarms. */
+  readonly edition: number;
+  readonly compacted: number;
+}
+
+/** The core's replica tells the processes of its node what it has learned. */
+export interface CoreNews {
+  readonly type: 'core';
+  readonly map: StoreMap;
+  readonly edition: number;
+  readonly users: Users;
+  readonly hasAlarm: boolean;
+  readonly voters: readonly NodeId[];
+  readonly leader: NodeId | null;
+}
+
+/** A group's leader says these to the router on its node. */
+export type GroupRequest =
+  | { readonly type: 'needNumbers'; readonly group: GroupId; readonly id: number; readonly count: number }
+  | { readonly type: 'recover'; readonly attempt: Attempt }
+  | { readonly type: 'expired'; readonly lease: bigint; readonly grantedAt: number };
+
+export type Numbered = { readonly type: 'numbered'; readonly id: number; readonly numbers: Numbers };
+
+/** No `StoreRequest` begins so, as no field has the number 0. */
+const MARK = Uint8Array.of(0, 0x67, 0x72, 0x70);
+
+export function seal(content: unknown): Uint8Array {
+  const encoded = encode(content);
+  const bytes = new Uint8Array(MARK.length + encoded.length);
+  bytes.set(MARK);
+  bytes.set(encoded, MARK.length);
+  return bytes;
+}
+
+/** Returns null for bytes that were not sealed. Only members seal, so the content is taken for what it should be. */
+export function unseal<Content>(bytes: Uint8Array): Content | null {
+  for (let at = 0; at < MARK.length; at += 1) if (bytes[at] !== MARK[at]) return null;
+  try {
+    return decode(bytes.subarray(MARK.length)) as Content;
+  } catch (error) {
+    if (error instanceof CodecError) return null;
+    throw error;
+  }
+}

@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { clone, MemoryStorage, print } from '../../kernel/index.ts';
+import type { StoreRequest } from '../api/command_pb.ts';
+import { execute } from '../machine/ask.fixture.ts';
+import { StoreMachine } from '../machine/machine.ts';
+import { someRequest } from '../machine/some-request.fixture.ts';
+import { SimulatedCluster } from './cluster.fixture.ts';
+
+const SEEDS = Number(process.env['SEEDS'] ?? 3);
+const FUTURE = 2 ** 40;
+
+/** Has the revisions that a request names count back through those that were seen, as many groups leave gaps. */
+function among<Request extends StoreRequest>(seen: readonly number[], request: Request): Request {
+  if (request.type === 'txn') {
+    const [success, failure] = [request.success, request.failure].map((list) => list.map((one) => among(seen, one)));
+    return { ...request, success, failure };
+  }
+  if (!('revision' in request) || request.revision === 0) return request;
+  return { ...request, revision: request.revision > 38 ? FUTURE : (seen.at(-request.revision) ?? 1) };
+}
+
+function compareWithOneGroup(
+  seed: number,
+  changes: Readonly<Record<number, (cluster: SimulatedCluster) => void>>,
+): void {
+  const cluster = new SimulatedCluster({ seed, network: { loss: 0.002, duplication: 0.05 }, paranoid: seed === 1 });
+  const one = new StoreMachine(new MemoryStorage());
+  const seen: number[] = [];
+  for (const [at, drawn] of fc.sample(someRequest(), { seed, numRuns: 300 }).entries()) {
+    changes[at]?.(cluster);
+    const request = among(seen, drawn);
+    const response = cluster.call(request, 'abc'[at % 3]);
+    if (response.type !== 'refused') {
+      const trial = clone(one);
+      execute(trial, request);
+      const step = trial.versions.revision - one.versions.revision;
+      assert(
+        response.revision >= one.versions.revision + step,
+        `seed ${seed}: ${print(response)} follows ${seen.at(-1)}`,
+      );
+      one.versions.revision = response.revision - step;
+      seen.push(response.revision);
+    }
+    assert.deepEqual([seed, print(request), response], [seed, print(request), execute(one, request)]);
+  }
+}
+
+test('a store that grows and splits answers every request as one group would at the same revisions', () => {
+  for (let seed = 1; seed <= SEEDS; seed += 1) {
+    compareWithOneGroup(seed, {
+      40: (cluster) => cluster.grow(['b']),
+      120: (cluster) => cluster.split('a\0'),
+      170: (cluster) => cluster.split('\xff\x01'),
+      220: (cluster) => cluster.split('c'),
+    });
+  }
+});
+
+test('so does a store of hashed partitions', () => {
+  for (let seed = 1; seed <= SEEDS; seed += 1) compareWithOneGroup(seed, { 40: (cluster) => cluster.grow(3) });
+});
