@@ -440,7 +440,7 @@ function together(processes: Readonly<Record<string, AnyProcess>>): ReadonlyMap<
   return new Map(Object.entries(processes));
 }
 
-const SCENARIOS: Readonly<Record<string, Scenario>> = {
+export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'every process has its records before any starts, and learns which life this is': {
     definition: (boot) => together({ first: new Booting('first', boot), second: new Booting('second', boot) }),
     crashes: true,

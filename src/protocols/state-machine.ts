@@ -84,6 +84,9 @@ export interface StateMachine {
    */
   due(nowMs: number): readonly Uint8Array[];
 
+  /** Says no while something may become `due`, which a leader that rests does not ask. Yes by default. */
+  mayRest?(): boolean;
+
   /** Answers a question that only a leader can answer, who is certain to be it still. */
   consult(question: Uint8Array, nowMs: number): unknown;
 

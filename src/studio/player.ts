@@ -88,7 +88,7 @@ export class Scene {
   #perform(process: Address, effect: Effect, all: readonly Effect[]): void {
     switch (effect.type) {
       case 'send':
-        if (nodeOf(effect.to) === nodeOf(process) && this.#isThere(effect.to, all))
+        if (nodeOf(effect.to) === nodeOf(process) && this.#isThere(effect, all))
           this.#send(process, effect.to, effect.message);
         return;
       case 'setTimer': {
@@ -113,9 +113,13 @@ export class Scene {
       case 'flush':
         this.flushes.set(process, [...(this.flushes.get(process) ?? []), effect.done]);
         return;
+      case 'retire': {
+        const node = nodeOf(process);
+        this.local.set(node, this.local.get(node)?.filter(({ to }) => to !== address(node, effect.name)) ?? []);
+        return;
+      }
       case 'output':
       case 'spawn':
-      case 'retire':
         return;
       default:
         effect satisfies never;
@@ -123,15 +127,15 @@ export class Scene {
   }
 
   /** On a real machine, some of a node's addresses are those of the program around it. */
-  #isThere(at: Address, effects: readonly Effect[]): boolean {
-    const isSpawned = (effect: Effect): boolean => effect.type === 'spawn' && address(nodeOf(at), effect.name) === at;
-    return this.replay.process(at) !== undefined || effects.some(isSpawned);
+  #isThere(send: Extract<Effect, { type: 'send' }>, effects: readonly Effect[]): boolean {
+    const { to } = send;
+    const before = effects.slice(0, effects.indexOf(send));
+    const change = before.findLast((effect) => 'name' in effect && address(nodeOf(to), effect.name) === to);
+    return change === undefined ? this.replay.process(to) !== undefined : change.type === 'spawn';
   }
 
   #forget(process: Address): void {
     for (const kept of [this.timers, this.flushes, this.written]) kept.delete(process);
-    const node = nodeOf(process);
-    this.local.set(node, this.local.get(node)?.filter(({ to }) => to !== process) ?? []);
   }
 
   #send(from: Address, to: Address, message: Message): void {

@@ -13,7 +13,8 @@ import {
 import { type Membership, type MembershipChange, membershipOf } from '../../src/protocols/multi-paxos/membership.ts';
 import type { PaxosMessage } from '../../src/protocols/multi-paxos/messages.ts';
 import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../src/protocols/multi-paxos/options.ts';
-import { Replica } from '../../src/protocols/multi-paxos/replica.ts';
+import { PULSE, Pulse } from '../../src/protocols/multi-paxos/pulse.ts';
+import { Replica, type ReplicaOptions } from '../../src/protocols/multi-paxos/replica.ts';
 import {
   type Call,
   type CallOutcome,
@@ -97,7 +98,7 @@ class Asker extends Process<PaxosMessage> {
   }
 }
 
-export interface GroupOptions {
+export interface GroupOptions extends Pick<ReplicaOptions, 'rests' | 'audienceFrom'> {
   readonly initial?: Membership;
   readonly timing?: Partial<Timing>;
   readonly limits?: Partial<Limits>;
@@ -137,9 +138,10 @@ export class Group {
       const storage = storageOf('replica');
       const options = { node, life, timing: time, limits: { ...DEFAULT_LIMITS, ...limits }, initial, storage };
       return new Map<string, AnyProcess>([
-        ['replica', new ReplicaClass({ ...options, machine: new Machine(storage) })],
+        ['replica', new ReplicaClass({ ...this.#options, ...options, machine: new Machine(storage) })],
         ['asker', new Asker()],
         ['client', new SessionClient({ node, life, replica: address(node, 'replica'), retryMs: time.retryMs })],
+        ...(this.#options.rests ? [[PULSE, new Pulse(options)] as const] : []),
       ]);
     };
   }

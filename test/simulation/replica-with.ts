@@ -1,6 +1,9 @@
 import { Replica } from '../../src/protocols/index.ts';
 
-type Roles = Pick<Replica, 'acceptor' | 'learner' | 'catchUp' | 'election' | 'leader' | 'reader' | 'reconfiguration'>;
+type Roles = Pick<
+  Replica,
+  'acceptor' | 'learner' | 'catchUp' | 'election' | 'leader' | 'reader' | 'reconfiguration' | 'rest'
+>;
 
 /** Makes a replica that plays some of its roles otherwise: each is given as a subclass, which breaks a rule on purpose. */
 export function replicaWith(

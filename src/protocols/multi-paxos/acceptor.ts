@@ -1,7 +1,7 @@
 import { type Address, equal } from '../../kernel/index.ts';
 import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
 import { Log, NO_SLOT, sizeOf, slotAfter, type Vote } from './log.ts';
-import type { Accept, Heartbeat, Prepare, PreVote, ReplicaRecord } from './messages.ts';
+import type { Accept, Heartbeat, News, Prepare, PreVote, ReplicaRecord } from './messages.ts';
 import { LEASE_MS_MAX } from './options.ts';
 import type { Replica } from './replica.ts';
 import { Role } from './role.ts';
@@ -66,6 +66,15 @@ export class Acceptor extends Role {
     return true;
   }
 
+  /** Keeps chosen values as votes at the ballot of the leader that tells of them, which could propose no others. */
+  onNews(leader: Address, { ballot, from, values }: News, replica: Replica): boolean {
+    if (this.isStale(leader, ballot)) return false;
+    this.promise(ballot);
+    if (replica.catchUp.isOverfull(replica)) return true;
+    for (const [index, value] of values.entries()) this.vote({ slot: slotAfter(from, index), ballot, value }, replica);
+    return true;
+  }
+
   promise(ballot: Ballot): void {
     if (compareBallots(ballot, this.promised) <= 0) return;
     this.promised = ballot;
@@ -97,11 +106,11 @@ export class Acceptor extends Role {
    * Begins the write-ahead log anew: the promise, and the votes above the low-water mark. These are written once more, so
    * it waits for a later flush while they are much beside what goes.
    */
-  writeBase({ learner }: Replica): void {
+  writeBase({ learner }: Replica, { isForced = false }: { readonly isForced?: boolean } = {}): void {
     const { lowWater, chosen, membership } = learner;
     const { votes } = this.log.from(slotAfter(lowWater), Number.POSITIVE_INFINITY);
     const bytes = votes.reduce((sum, { value }) => sum + sizeOf(value), 0);
-    if (bytes > REWRITTEN_BYTES_FREE && bytes > this.bytesRecorded * REWRITTEN_SHARE_MAX) return;
+    if (!isForced && bytes > REWRITTEN_BYTES_FREE && bytes > this.bytesRecorded * REWRITTEN_SHARE_MAX) return;
     this.bytesRecorded = bytes;
     this.checkpoint([
       { type: 'base', ballot: this.promised, base: lowWater, chosen, membership },

@@ -1,8 +1,8 @@
 import { type Address, type NodeId, nodeOf } from '../../kernel/index.ts';
 import { type Ballot, compareBallots, isSameBallot } from './ballot.ts';
 import { type Slot, slotAfter, type Vote } from './log.ts';
-import { isPrepareQuorum, isVoter, type Membership } from './membership.ts';
-import type { Disconnected, LeaderLoss, PreVoteGranted, Promised, Rejected } from './messages.ts';
+import { isMember, isPrepareQuorum, isVoter, type Membership } from './membership.ts';
+import type { LeaderLoss, PreVoteGranted, Promised, Rejected } from './messages.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 
@@ -50,7 +50,8 @@ export class Election extends Role {
   /** The timeout came late, and this replica listens once more before it believes it. */
   listensAgain = false;
 
-  awaitLeader({ detector: { timeoutMs } }: Replica): void {
+  awaitLeader(replica: Replica): void {
+    const timeoutMs = replica.detector.timeoutMs + (replica.audience?.patienceMs(replica) ?? 0);
     this.listensAgain = false;
     this.setTimer('election', timeoutMs, SPREAD * timeoutMs);
   }
@@ -62,10 +63,11 @@ export class Election extends Role {
   }
 
   /** The leader's process has probably ended. If it has not, those who still hear it refuse their pre-votes. */
-  onDisconnected({ node }: Disconnected, { timing }: Replica): void {
+  suspect(node: NodeId, why: LeaderLoss, replica: Replica): void {
     if (node !== this.leader) return;
-    this.loseLeader('disconnected');
-    this.setTimer('election', 0, timing.heartbeatMs);
+    replica.rest?.wake(replica);
+    this.loseLeader(why);
+    this.setTimer('election', 0, replica.timing.heartbeatMs);
   }
 
   setLeader(leader: NodeId, { reader }: Replica): void {
@@ -91,9 +93,15 @@ export class Election extends Role {
     replica.detector.onTimeout(replica.acceptor.promised, replica.timing);
     this.loseLeader('silence');
     this.awaitLeader(replica);
-    if (!isVoter(replica.learner.membership, replica.node)) return;
+    if (!isVoter(replica.learner.membership, replica.node)) return this.askForLeader(replica);
     this.candidacy = { type: 'preCandidate', ballot: this.nextBallot(replica), promises: new Set() };
     this.onRetryTimer(replica);
+  }
+
+  /** A learner sends no pre-vote, by which a leader that does not beat for it would hear that it is missed. */
+  private askForLeader({ audience, learner: { membership }, node, rest }: Replica): void {
+    if ((rest === null && !audience?.listens(node, membership)) || !isMember(membership, node)) return;
+    for (const voter of membership.voters) this.send(this.peer(voter), { type: 'wake' }, EARLY);
   }
 
   /** A timer that comes late shows that this node stood still: heartbeats may be waiting to be read. */

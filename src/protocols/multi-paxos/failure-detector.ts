@@ -26,7 +26,12 @@ export class FailureDetector {
   }
 
   /** One gap doubles the timeout at most, as it may have been an outage. */
-  onHeartbeat({ ballot, leaseMs = LEASE_MS_MAX }: Heartbeat, isOwn: boolean, nowMs: number, timing: Timing): void {
+  onHeartbeat(
+    { ballot, leaseMs = LEASE_MS_MAX }: Pick<Heartbeat, 'ballot' | 'leaseMs'>,
+    isOwn: boolean,
+    nowMs: number,
+    timing: Timing,
+  ): void {
     const gapMs = isSameBallot(ballot, this.ballot) ? nowMs - this.heardAtMs : 0;
     const narrowedMs = this.timeoutMs / (1 + gapMs / NARROWING_MS);
     const widenedMs = isOwn ? 0 : Math.min(GAPS * gapMs, 2 * this.timeoutMs);

@@ -29,6 +29,7 @@ export type {
   Value,
 } from './messages.ts';
 export { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from './options.ts';
+export { PULSE, Pulse } from './pulse.ts';
 export { Replica, type ReplicaOptions } from './replica.ts';
 export { EARLY } from './role.ts';
 export { isPeerMessage } from './schema.ts';

@@ -3,9 +3,10 @@ import { type Ballot, isSameBallot } from './ballot.ts';
 import { batchOf, CommandSet, commandsOf } from './batch.ts';
 import type { Candidate } from './election.ts';
 import { commandBytes, NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
-import { everyone, isAcceptQuorum, type Membership } from './membership.ts';
+import { isAcceptQuorum, type Membership } from './membership.ts';
 import type { Abdicate, Accept, Accepted, Command, Heartbeat, HeartbeatAck, Request, Value } from './messages.ts';
 import { LEASE_MS_MAX } from './options.ts';
+import { untilBeatMs } from './pulse.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 
@@ -127,6 +128,7 @@ export class Leader extends Role {
     replica.learner.machine.lead();
     this.output({ type: 'leading', ballot }, EARLY);
     this.onHeartbeatTimer(replica);
+    replica.audience?.lead(replica);
     this.propose(replica);
   }
 
@@ -185,7 +187,7 @@ export class Leader extends Role {
       const bytes = sizeOf(value);
       term.proposedBytes += bytes;
       term.proposals.set(slot, { value, votes: new Set(), bytes, sentAtMs: this.now(), copies: 1 });
-      this.sendAccept(everyone(learner.membership), slot, value, term.ballot, learner.chosen);
+      this.sendAccept(replica.participants(), slot, value, term.ballot, learner.chosen);
     }
   }
 
@@ -281,8 +283,10 @@ export class Leader extends Role {
     term.beatAtMs = this.now();
     if (!this.isHeard(replica)) return replica.resign('noQuorum');
     if (replica.isShort && this.hasHeirWithRoom(term, replica)) return this.handOver(replica);
+    replica.reconfiguration.resume(replica);
+    if (replica.rest?.begins(term, replica)) return;
     term.leaseMs = this.nextLeaseMs(term, replica);
-    this.beat(everyone(learner.membership), replica);
+    this.beat(replica.participants(), replica);
     for (const [slot, proposal] of term.proposals) {
       if (this.now() - proposal.sentAtMs < timing.retryMs * 2 ** Math.min(proposal.copies - 1, DOUBLINGS_MAX)) continue;
       proposal.sentAtMs = this.now();
@@ -292,7 +296,7 @@ export class Leader extends Role {
     }
     if (term.due.length === 0 && replica.holdsLease(this.now())) term.due = learner.machine.due(this.now());
     if (term.due.length > 0) this.propose(replica);
-    this.setTimer('heartbeat', timing.heartbeatMs);
+    this.setTimer('heartbeat', replica.rest === null ? timing.heartbeatMs : untilBeatMs(this.now(), timing));
   }
 
   /** A lease that ran out before it was renewed is too short for these links or event loops. */
@@ -303,12 +307,13 @@ export class Leader extends Role {
   }
 
   /** The next proposal tells the others what is chosen. If none comes, a heartbeat does: clients watch at followers, too. */
-  tellSoon({ learner }: Replica): void {
-    if (this.term?.proposals.size === 0 && everyone(learner.membership).length > 1) this.setTimer('tell', TELL_MS);
+  tellSoon(replica: Replica): void {
+    replica.audience?.onChosen(replica);
+    if (this.term?.proposals.size === 0 && replica.participants().length > 1) this.setTimer('tell', TELL_MS);
   }
 
   onTellTimer(replica: Replica): void {
-    if (this.term?.proposals.size === 0) this.beat(everyone(replica.learner.membership), replica);
+    if (this.term?.proposals.size === 0) this.beat(replica.participants(), replica);
   }
 
   beat(nodes: Iterable<NodeId>, replica: Replica): void {
@@ -327,6 +332,7 @@ export class Leader extends Role {
       hasWaited: !term.isWaiting,
       chosen,
       isFull,
+      ...(replica.rest !== null && replica.rest.proposedFrom !== null && { rests: true }),
     };
     for (const node of nodes) this.send(this.peer(node), heartbeat, EARLY);
   }

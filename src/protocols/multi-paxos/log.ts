@@ -88,10 +88,14 @@ export class Log {
   }
 }
 
+/** Beyond so many, learners are most of the size of a membership. */
+const FEW_LEARNERS = 8;
+
 /** A value takes about so many bytes on the wire. */
 export function sizeOf(value: Value): number {
   let bytes = 64;
   if (value.type === 'packed') bytes += value.bytes.length;
+  if (value.type === 'membership') bytes += 64 * Math.max(0, value.membership.learners.length - FEW_LEARNERS);
   if (value.type === 'due') for (const command of value.commands) bytes += command.length;
   if (value.type !== 'commands') return bytes;
   for (const command of value.commands) bytes += commandBytes(command);

@@ -91,6 +91,8 @@ export type Heartbeat = {
   readonly chosen: Slot;
   /** No quorum of the members has room on its disk: only what frees some should be asked for. */
   readonly isFull: boolean;
+  /** The leader has nothing to do, and proposes that the group rests. */
+  readonly rests?: boolean;
 };
 export type HeartbeatAck = {
   readonly type: 'heartbeatAck';
@@ -102,11 +104,32 @@ export type HeartbeatAck = {
   readonly chosen: Slot;
   /** The acceptor's disk has little room left. */
   readonly isShort: boolean;
+  /** The follower expects no more heartbeats. */
+  readonly rests?: boolean;
 };
 /** Sent to itself behind a promise, it comes when that is durable. */
 export type PromiseKept = { readonly type: 'promiseKept'; readonly ballot: Ballot };
 /** A leader that goes asks the most advanced voter to take over without waiting for the lease to run out. */
 export type TakeOver = { readonly type: 'takeOver'; readonly released: Ballot };
+
+// Resting: see `rest.ts`.
+/** The sender wants to hear of a leader. Anybody on a replica's node may send it, too. */
+export type Wake = { readonly type: 'wake' };
+/** A replica that rests asks its node's pulse to listen for these nodes, in place of those that it named before. */
+export type Vigil = {
+  readonly type: 'vigil';
+  readonly leader?: NodeId;
+  readonly followers?: readonly NodeId[];
+  /** These followers did not answer, and may lack something. */
+  readonly missing?: readonly NodeId[];
+};
+/** One pulse tells another that its node runs. If it `asks`, it wants to hear the same for a while. */
+export type Alive = { readonly type: 'alive'; readonly life: number; readonly asks: boolean };
+/** The pulse has not heard this node for an election timeout, or has heard that it started again. */
+export type Silent = { readonly type: 'silent'; readonly node: NodeId };
+
+/** The leader of the ballot tells those who only listen what is chosen: see `audience.ts`. */
+export type News = Omit<Learn, 'type'> & { readonly type: 'news'; readonly isFull: boolean };
 
 // Catching up: by the log while it is there, by the rows of a snapshot when it is not.
 export type Fetch = {
@@ -248,6 +271,11 @@ export type PaxosMessage =
   | HeartbeatAck
   | PromiseKept
   | TakeOver
+  | Wake
+  | Vigil
+  | Alive
+  | Silent
+  | News
   | Fetch
   | Learn
   | Snapshot
@@ -280,6 +308,7 @@ export type ReplicaTimer =
   | 'tell' // no proposal tells the others what is chosen
   | 'execute' // an entry takes several steps, or what a snapshot brought
   | 'propose' // everything that arrived meanwhile becomes one batch
+  | 'news'
   | 'fetch'
   | 'askIndex'
   | 'flush';

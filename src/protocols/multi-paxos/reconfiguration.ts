@@ -20,13 +20,38 @@ export class Reconfiguration extends Role {
   asked: ChangeMembership | null = null;
   /** The change in this slot is proposed, and not settled. */
   slot: Slot = NO_SLOT;
+  /** This change waits until members that were sent no heartbeats have answered one, or had the time to. */
+  held: { readonly message: ChangeMembership; readonly untilMs: number } | null = null;
 
   onChangeMembership(message: ChangeMembership, replica: Replica): void {
-    const { election, leader, node } = replica;
+    const { audience, detector, election, leader, learner, node, rest } = replica;
     if (!replica.isLeader) {
       if (election.leader !== null && election.leader !== node) return this.send(this.peer(election.leader), message);
       return this.answer(message, 'there is no leader now: ask again');
     }
+    const wereAsked = rest === null && !audience?.listens(message.change.node, learner.membership);
+    const unheard = wereAsked || this.held !== null ? [] : this.unheard(message.change, replica);
+    if (unheard.length === 0) return this.begin(message, replica);
+    this.held = { message, untilMs: this.now() + detector.timeoutMs };
+    leader.beat(unheard, replica);
+  }
+
+  resume(replica: Replica): void {
+    const { held } = this;
+    if (held === null || (this.now() < held.untilMs && this.unheard(held.message.change, replica).length > 0)) return;
+    this.held = null;
+    this.begin(held.message, replica);
+  }
+
+  /** Lists the members whose silence speaks against a change. */
+  private unheard({ type, node }: MembershipChange, replica: Replica): NodeId[] {
+    const { voters, learners } = replica.learner.membership;
+    const promoted = type === 'promote' && learners.includes(node) ? [node] : [];
+    const needed = type === 'remove' ? voters.filter((voter) => voter !== node) : promoted;
+    return needed.filter((each) => !replica.leader.isAlive(each, replica));
+  }
+
+  private begin(message: ChangeMembership, replica: Replica): void {
     const { membership } = replica.learner;
     // The first value chosen may be another's, who knows less of this change.
     const hasBegun = membership.cluster !== '';
@@ -34,7 +59,7 @@ export class Reconfiguration extends Role {
     const refused = this.objectionTo(message.change, replica);
     if (refused !== null) return this.answer(message, refused);
     this.asked = message;
-    leader.propose(replica);
+    replica.leader.propose(replica);
   }
 
   /** Promotes who has caught up, and removes whose place was taken: a change at a time. */
@@ -129,6 +154,8 @@ export class Reconfiguration extends Role {
   /** @param refused why the change is not made; null if it is */
   finish(refused: string | null): void {
     if (this.asked !== null) this.answer(this.asked, refused);
+    if (this.held !== null) this.answer(this.held.message, refused ?? 'another change was under way: ask again');
+    this.held = null;
     this.asked = null;
     this.slot = NO_SLOT;
   }

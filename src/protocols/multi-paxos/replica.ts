@@ -10,6 +10,7 @@ import {
 } from '../../kernel/index.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { Acceptor } from './acceptor.ts';
+import { Audience } from './audience.ts';
 import { type Ballot, compareBallots, isSameBallot } from './ballot.ts';
 import { CatchUp } from './catch-up.ts';
 import { Election } from './election.ts';
@@ -23,6 +24,7 @@ import type {
   Heartbeat,
   HeartbeatAck,
   LeaderLoss,
+  News,
   PaxosMessage,
   Prepare,
   PreVote,
@@ -39,6 +41,7 @@ import type {
 import { LEASE_MS_MAX, type Limits, type Timing } from './options.ts';
 import { Reader } from './reader.ts';
 import { Reconfiguration } from './reconfiguration.ts';
+import { Rest } from './rest.ts';
 import { EARLY } from './role.ts';
 
 export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
@@ -48,6 +51,10 @@ export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
   readonly initial: Membership | null;
   /** The others are lost for good: this one begins a new cluster with what it has. */
   readonly forceNewCluster?: boolean;
+  /** The group rests while it has nothing to do. All of its replicas say so, and their nodes run a `Pulse`. */
+  readonly rests?: boolean;
+  /** From so many learners on, those that are not joining only listen. It is for a group that does not rest. */
+  readonly audienceFrom?: number;
   readonly storage: Storage;
   readonly machine: StateMachine;
 }
@@ -73,6 +80,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   readonly reconfiguration: Reconfiguration = new Reconfiguration();
   readonly reader: Reader;
   readonly detector: FailureDetector;
+  readonly rest: Rest | null;
+  readonly audience: Audience | null;
 
   readonly forcesNewCluster: boolean;
   /** This node's disk has little room left. */
@@ -89,6 +98,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.learner = new Learner(options);
     this.reader = new Reader(options);
     this.detector = new FailureDetector(options.timing);
+    this.rest = options.rests ? new Rest() : null;
+    this.audience = options.audienceFrom === undefined ? null : new Audience(options.audienceFrom);
   }
 
   override onMessage(from: Address, message: PaxosMessage): void {
@@ -97,6 +108,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
 
   private handle(from: Address, message: PaxosMessage): void {
     const { chosen, membership } = this.learner;
+    this.rest?.onMessage(from, message, this);
     this.dispatch(from, message);
     if (this.learner.chosen !== chosen) this.advanced(membership);
   }
@@ -104,7 +116,13 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   private dispatch(from: Address, message: PaxosMessage): void {
     switch (message.type) {
       case 'disconnected':
-        return this.election.onDisconnected(message, this);
+        return this.election.suspect(message.node, 'disconnected', this);
+      case 'silent':
+        return this.rest?.onSilent(message, this);
+      case 'wake':
+        return this.audience?.tell([nodeOf(from)], this);
+      case 'news':
+        return this.onNews(from, message);
       case 'preVote':
         return this.onPreVote(from, message);
       case 'preVoteGranted':
@@ -128,6 +146,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
         return;
       case 'heartbeatAck':
         this.leader.onHeartbeatAck(from, message);
+        this.rest?.onHeartbeatAck(from, message, this);
         this.reader.answerConfirmed(this);
         this.reconfiguration.settle(this);
         return this.reconfiguration.advance(this);
@@ -155,7 +174,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
         return this.catchUp.onSnapshotRows(message, nodeOf(from), this);
       case 'flushed':
         this.learner.onFlushed(message, this);
-        return this.catchUp.onFlushed(this);
+        this.catchUp.onFlushed(this);
+        return this.rest?.shed(this);
       case 'changeMembership':
         return this.reconfiguration.onChangeMembership(message, this);
       case 'room':
@@ -175,7 +195,9 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
       case 'refused':
       case 'readReply':
       case 'membershipChanged':
-        return; // for clients
+      case 'vigil':
+      case 'alive':
+        return; // for clients, and for the pulse
       default:
         return message satisfies never;
     }
@@ -186,6 +208,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   }
 
   private handleTimer(timer: ReplicaTimer): void {
+    this.rest?.onTimer(timer, this);
     switch (timer) {
       case 'election':
         return this.election.onElectionTimer(this);
@@ -197,6 +220,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
         return this.leader.onWaitTimer(this);
       case 'tell':
         return this.leader.onTellTimer(this);
+      case 'news':
+        return this.audience?.onNewsTimer(this);
       case 'execute':
         return this.onExecuteTimer();
       case 'propose':
@@ -207,7 +232,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
         return this.reader.onAskIndexTimer(this);
       case 'flush':
         this.learner.onFlushTimer(this);
-        return this.catchUp.onFlushTimer(this);
+        this.catchUp.onFlushTimer(this);
+        return this.rest?.shed(this);
       default:
         return timer satisfies never;
     }
@@ -245,6 +271,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   }
 
   private start(): void {
+    this.rest?.keepVigil({});
     this.acceptor.recoverGrant();
     this.catchUp.recover(this);
     this.learner.recover(this);
@@ -318,6 +345,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   private onHeartbeat(from: Address, heartbeat: Heartbeat): void {
     if (!this.acceptor.onHeartbeat(from, heartbeat)) return;
     const { ballot, beat, sentAtMs, leaseMs = LEASE_MS_MAX, chosen } = heartbeat;
+    if (ballot.node !== this.node) this.rest?.wake(this, true);
     this.detector.onHeartbeat(heartbeat, ballot.node === this.node, this.now(), this.timing);
     this.isFull = heartbeat.isFull;
     this.follow(nodeOf(from));
@@ -333,9 +361,18 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
       leaseMs,
       chosen: learner.chosen,
       isShort,
+      ...(this.rest?.agrees(heartbeat, this) && { rests: true }),
     };
     this.send(from, ack, { early: isKept });
     if (!isKept) this.send(this.self, { type: 'promiseKept', ballot });
+  }
+
+  private onNews(from: Address, news: News): void {
+    if (!this.acceptor.onNews(from, news, this)) return;
+    this.isFull = news.isFull;
+    this.follow(nodeOf(from));
+    this.learnThrough(news.ballot, news.chosen, nodeOf(from));
+    this.election.awaitLeader(this);
   }
 
   private onReadIndexReply(from: Address, reply: ReadIndexReply): void {
@@ -368,16 +405,23 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     if (!this.isLeader) return;
     this.leader.forgetThrough(chosen);
     // A new member hears of its leader at once, and a former one, a last time, that it is none any more.
-    if (isOther) this.leader.beat(new Set([...everyone(before), ...everyone(membership)]), this);
+    if (isOther) this.leader.beat(this.concernedBy(before, membership), this);
     this.leader.propose(this);
     this.leader.tellSoon(this);
     this.reader.answerConfirmed(this);
+  }
+
+  private concernedBy(before: Membership, after: Membership): Set<NodeId> {
+    const staying = new Set(after.learners);
+    const gone = before.learners.filter((node) => !staying.has(node));
+    return new Set([...this.participants(before), ...this.participants(after), ...gone]);
   }
 
   private onRoom({ isShort, flushBytesMax }: Room): void {
     this.learner.flushBytesMax = flushBytesMax;
     if (isShort === this.isShort) return;
     this.isShort = isShort;
+    this.rest?.wake(this);
     if (this.isLeader)
       this.setTimer('heartbeat', 0); // all should know at once
     else if (this.election.leader === null) this.isFull = isShort; // until a leader knows better
@@ -423,6 +467,16 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
 
   get isLeader(): boolean {
     return this.leader.term !== null;
+  }
+
+  /** Lists the members that are sent proposals and heartbeats. */
+  participants(membership: Membership = this.learner.membership): NodeId[] {
+    return this.audience?.others(membership) ?? everyone(membership);
+  }
+
+  /** A subclass says no while it has work that needs heartbeats, and calls `rest.wake` when such work comes. */
+  mayRest(): boolean {
+    return this.learner.machine.mayRest?.() ?? true;
   }
 
   /** Tells whether this replica may read without asking, at `nowMs` of its own clock. */

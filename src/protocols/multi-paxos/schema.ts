@@ -16,6 +16,8 @@ type InnerMessage = Extract<
       | 'flushed'
       | 'promiseKept'
       | 'room'
+      | 'vigil'
+      | 'silent'
       | 'read';
   }
 >;
@@ -133,8 +135,20 @@ const message = union<PeerMessage>({
     hasWaited: optional(flag),
     chosen: count,
     isFull: flag,
+    rests: optional(flag),
   },
-  heartbeatAck: { ballot, beat: count, sentAtMs: time, leaseMs: optional(count), chosen: count, isShort: flag },
+  heartbeatAck: {
+    ballot,
+    beat: count,
+    sentAtMs: time,
+    leaseMs: optional(count),
+    chosen: count,
+    isShort: flag,
+    rests: optional(flag),
+  },
+  wake: {},
+  alive: { life: count, asks: flag },
+  news: { ballot, from: count, values: list(value), chosen: count, isFull: flag },
   takeOver: { released: ballot },
   fetch: { from: count, needsSnapshot: flag },
   learn: { ballot, from: count, values: list(value), chosen: count },

@@ -57,6 +57,23 @@ test('a log goes on over many segments and many lives', async () => {
   assert.deepEqual((await open(disk)).records, { a: expected });
 });
 
+test('a process whose records were replaced by none keeps no segment, and its name goes', async () => {
+  const disk = new MemoryDisk();
+  const { log, wal } = await open(disk);
+  for (const name of ['gone', 'again']) {
+    log.append(name, 'x'.repeat(200));
+    log.checkpoint(name, []);
+  }
+  log.append('again', 'new');
+  for (let index = 0; index < 60; index += 1) {
+    log.checkpoint('busy', ['y'.repeat(200)]);
+    await log.durable();
+  }
+  await wal.close();
+  assert.ok(disk.files.size <= 3);
+  assert.deepEqual((await open(disk)).records, { again: ['new'], busy: ['y'.repeat(200)] });
+});
+
 test('large records are written once, without zeros ahead of them', async () => {
   const disk = new MemoryDisk();
   const { log } = await open(disk, { segmentBytes: 16 << 20 });

@@ -79,6 +79,8 @@ export class Wal {
   readonly #owner: number;
   readonly #carriedBytesMax: number;
   readonly #live = new Map<string, Live>();
+  /** So many processes have their first record in force in each segment. */
+  readonly #firsts = new Map<number, number>();
   #segment: Segment;
   #next: Promise<Segment> | null = null; // prepared ahead of need
   #firstSegment: number;
@@ -138,6 +140,7 @@ export class Wal {
       const bytes = records.reduce((sum, record) => sum + record.length, 0);
       const carried = bytes <= this.#carriedBytesMax ? records.map((record) => record.slice()) : null;
       this.#live.set(process, { firstSegment, ordinal, bytes, carried });
+      this.#countFirst(firstSegment, 1);
     }
     if (start.next !== null) this.#next = Promise.resolve(start.next);
   }
@@ -281,9 +284,18 @@ export class Wal {
   /** Notes in which segment a process's first record in force is. */
   #place({ process, kind, parts }: NewRecord, segment: number): void {
     const live = this.#liveOf(process);
-    if (kind === 'checkpoint' || segment < live.firstSegment) live.firstSegment = segment;
+    if (kind !== 'checkpoint' && segment >= live.firstSegment) return;
+    this.#countFirst(live.firstSegment, -1);
+    live.firstSegment = segment;
     // A process without records, as a retired one, needs no segment: the older ones, which have its records, go first.
     if (kind === 'checkpoint' && parts.length === 0 && live.carried?.length === 0) this.#live.delete(process);
+    else this.#countFirst(segment, 1);
+  }
+
+  #countFirst(segment: number, more: number): void {
+    const count = (this.#firsts.get(segment) ?? 0) + more;
+    if (count > 0) this.#firsts.set(segment, count);
+    else this.#firsts.delete(segment);
   }
 
   /** Every segment keeps room for its seal. */
@@ -364,8 +376,7 @@ export class Wal {
 
   /** Removes the oldest segments, up to the first with a record in force; in order, so that no gap is ever left. */
   #removeSuperseded(): void {
-    let lowWater = this.#segment.header.number;
-    for (const { firstSegment } of this.#live.values()) lowWater = Math.min(lowWater, firstSegment);
+    const lowWater = Math.min(this.#segment.header.number, ...this.#firsts.keys());
     if (lowWater <= this.#firstSegment) return;
     // A failure wastes space until the next attempt, which begins where this one failed.
     this.#removing = this.#removing.then(() => this.#removeBelow(lowWater)).catch(() => undefined);

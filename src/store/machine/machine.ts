@@ -234,6 +234,10 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
     return this.leases.ending(nowMs).map((revocation) => StoreRequest.encode(revocation));
   }
 
+  mayRest(): boolean {
+    return this.leases.size === 0;
+  }
+
   /** Tells the answer to a request that was executed, as it was then, in slices between which the store may go on. */
   *tell(request: StoreRequest, outcome: Outcome): Slices<Told> {
     if (!isOperation(request)) return briefAnswer(request, outcome);

@@ -1,0 +1,199 @@
+/** Measures what groups cost while they rest, on three hosts in processes of their own. */
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { type AnyProcess, type Boot, Process } from '../src/kernel/index.ts';
+import { DEFAULT_LIMITS, DEFAULT_TIMING, membershipOf, PULSE, Pulse, Replica } from '../src/protocols/index.ts';
+import { Host } from '../src/runtimes/host/index.ts';
+import { StoreMachine } from '../src/store/machine/machine.ts';
+
+const NODES = ['a', 'b', 'c'];
+const WATCHED_SECONDS = 5;
+const PATIENCE_MS = 120_000;
+
+interface Report {
+  readonly port: number;
+  readonly leading: number;
+  readonly resting: number;
+  readonly stored: number;
+  readonly processorMs: number;
+  readonly messages: number;
+  readonly memory: NodeJS.MemoryUsage;
+}
+
+interface Order {
+  readonly ports?: readonly number[];
+  readonly collects?: boolean;
+}
+
+type Found = { readonly type: 'found'; readonly name: string };
+
+class Founder extends Process<Found> {
+  override onMessage(_from: unknown, { name }: Found): void {
+    this.spawn(name, null);
+  }
+}
+
+async function serve(node: string, directory: string, groups: number): Promise<void> {
+  const replicas: Replica[] = [];
+  const common = { timing: DEFAULT_TIMING, limits: DEFAULT_LIMITS, initial: membershipOf(NODES), rests: true };
+  const spawn = (boot: Boot): Replica => {
+    const storage = boot.storage();
+    const replica = new Replica({ ...boot, ...common, storage, machine: new StoreMachine(storage) });
+    replicas.push(replica);
+    return replica;
+  };
+  const fixed = ({ life }: Boot) =>
+    new Map<string, AnyProcess>([
+      [PULSE, new Pulse({ life, ...common })],
+      ['founder', new Founder()],
+    ]);
+  const host: Host = await Host.open({
+    ...{ node, directory, cluster: 'bench', listen: { host: '127.0.0.1', port: 0 }, peers: new Map() },
+    definition: Object.assign(fixed, { spawn }),
+    onDisconnected: (peer) => host.deliver(PULSE, { type: 'disconnected', node: peer }),
+    onOutput: () => undefined,
+    onFatal: (error) => {
+      throw error;
+    },
+  });
+  process.on('disconnect', () => process.exit());
+  process.on('message', ({ ports, collects }: Order) => {
+    if (collects) gc?.();
+    if (ports !== undefined) {
+      host.setPeers(new Map(NODES.map((peer, index) => [peer, { host: '127.0.0.1', port: ports[index] ?? 0 }])));
+      for (let group = 0; group < groups; group += 1)
+        host.deliver('founder', { type: 'found', name: `group/${group}` });
+    }
+    process.send?.(reportOf(host, replicas));
+  });
+}
+
+function reportOf(host: Host, replicas: readonly Replica[]): Report {
+  const { user, system } = process.cpuUsage();
+  return {
+    port: host.endpoint?.port ?? 0,
+    leading: replicas.filter(({ leader }) => leader.term?.isWaiting === false).length,
+    resting: replicas.filter(({ rest }) => rest?.isResting).length,
+    stored: replicas.filter(({ rest }) => rest?.isStored).length,
+    processorMs: (user + system) / 1000,
+    messages: host.metrics.sentMessages,
+    memory: process.memoryUsage(),
+  };
+}
+
+class Cluster {
+  readonly #children = new Map<string, ChildProcess>();
+  readonly #directory: string;
+  readonly #groups: number;
+
+  constructor(directory: string, groups: number) {
+    this.#directory = directory;
+    this.#groups = groups;
+  }
+
+  async start(nodes: readonly string[]): Promise<void> {
+    for (const node of nodes) {
+      const flags = ['--groups', `${this.#groups}`, node, join(this.#directory, node)];
+      this.#children.set(node, fork(import.meta.filename, flags, { execArgv: ['--expose-gc'] }));
+    }
+    await this.ask({ ports: (await this.ask()).map(({ port }) => port) });
+  }
+
+  async kill(nodes: readonly string[]): Promise<void> {
+    for (const node of nodes) {
+      const child = this.#children.get(node);
+      this.#children.delete(node);
+      if (child?.kill('SIGKILL')) await once(child, 'exit');
+    }
+  }
+
+  ask(order: Order = {}): Promise<Report[]> {
+    const children = NODES.flatMap((node) => this.#children.get(node) ?? []);
+    for (const child of children) child.send(order);
+    const signal = AbortSignal.timeout(PATIENCE_MS);
+    return Promise.all(children.map(async (child) => (await once(child, 'message', { signal }))[0]));
+  }
+
+  /** Waits until every group is led, or every replica rests or is stored. */
+  async until(what: 'leading' | 'resting' | 'stored'): Promise<void> {
+    const wanted = this.#groups * (what === 'leading' ? 1 : this.#children.size);
+    const endMs = performance.now() + PATIENCE_MS;
+    while (sum(await this.ask(), (report) => report[what]) < wanted) {
+      if (performance.now() > endMs) throw new Error(`not all are ${what} after ${PATIENCE_MS} ms`);
+      await wait(20);
+    }
+  }
+}
+
+function sum(reports: readonly Report[], of: (report: Report) => number): number {
+  return reports.reduce((total, report) => total + of(report), 0);
+}
+
+async function timed(work: () => Promise<void>): Promise<number> {
+  const beganMs = performance.now();
+  await work();
+  return Math.round(performance.now() - beganMs);
+}
+
+async function measure(cluster: Cluster): Promise<Record<string, number>> {
+  await cluster.start(NODES);
+  await cluster.until('stored');
+  await cluster.ask({ collects: true });
+  await wait(1_000);
+  const before = await cluster.ask();
+  await wait(1_000 * WATCHED_SECONDS);
+  const after = await cluster.ask();
+  const perNode = (total: number): number => Number((total / NODES.length).toFixed(1));
+  const rate = (of: (report: Report) => number): number =>
+    perNode((sum(after, of) - sum(before, of)) / WATCHED_SECONDS);
+  const led = after.map(({ leading }) => leading);
+  const victim = [NODES[led.indexOf(Math.max(...led))] ?? ''];
+  return {
+    'processor, ms a second and node': rate(({ processorMs }) => processorMs),
+    'messages a second and node': rate(({ messages }) => messages),
+    'heap of a node, MB': perNode(sum(before, ({ memory }) => memory.heapUsed) / 1e6),
+    'resident memory of a node, MB': perNode(sum(after, ({ memory }) => memory.rss) / 1e6),
+    'a node is killed that leads so many': Math.max(...led),
+    'until all are led again, ms': await timed(() => cluster.kill(victim).then(() => cluster.until('leading'))),
+    'then until all rest without it, ms': await timed(() => cluster.until('resting')),
+    'it starts again, ms': await timed(() => cluster.start(victim)),
+    'then until all rest with it, ms': await timed(() => cluster.until('resting')),
+    'all are killed and start again, ms': await timed(() => cluster.kill(NODES).then(() => cluster.start(NODES))),
+    'then until all are led and rest, ms': await timed(() => cluster.until('resting')),
+  };
+}
+
+async function compare(groups: number): Promise<Record<string, Record<number, number>>> {
+  const table: Record<string, Record<number, number>> = {};
+  for (const count of [1, groups]) {
+    const directory = await mkdtemp(join(tmpdir(), 'coterie-groups-'));
+    const cluster = new Cluster(directory, count);
+    try {
+      for (const [what, figure] of Object.entries(await measure(cluster)))
+        table[what] = { ...table[what], [count]: figure };
+    } finally {
+      await cluster.kill(NODES);
+      await rm(directory, { recursive: true });
+    }
+  }
+  return table;
+}
+
+const {
+  values,
+  positionals: [node, directory],
+} = parseArgs({
+  options: { groups: { type: 'string', default: '1000' }, json: { type: 'boolean' }, help: { type: 'boolean' } },
+  allowPositionals: true,
+});
+const groups = Number(values.groups);
+if (values.help)
+  console.log('npm run bench:groups -- [--groups 1000] [--json]: compares so many empty groups that rest with one');
+else if (node !== undefined && directory !== undefined) await serve(node, directory, groups);
+else if (values.json) console.log(JSON.stringify(await compare(groups)));
+else console.table(await compare(groups));

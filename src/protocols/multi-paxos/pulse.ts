@@ -1,0 +1,114 @@
+import { type Address, address, type Boot, type NodeId, nodeOf, Process } from '../../kernel/index.ts';
+import { FailureDetector } from './failure-detector.ts';
+import type { Alive, Disconnected, Silent, Vigil, Wake } from './messages.ts';
+import type { Timing } from './options.ts';
+
+/** A node whose replicas rest runs a `Pulse` under this name. */
+export const PULSE = 'pulse';
+
+type PulseMessage = Alive | Vigil | Disconnected | Silent | Wake;
+
+/** The replicas that rest here, by what the peer is to them. */
+interface Peer {
+  readonly leads: Set<Address>;
+  readonly follows: Set<Address>;
+  readonly isMissedBy: Set<Address>;
+  readonly detector: FailureDetector;
+  /** Counts this node's beats, not time: a node that stood still has not listened. */
+  silentBeats: number;
+  /** The peer is sent so many more beats because it has asked. */
+  owedBeats: number;
+}
+
+const OWED_BEATS = 40;
+const NO_VIGIL: Vigil = { type: 'vigil' };
+
+/**
+ * Sends and hears heartbeats in place of all replicas that rest on its node: one for each pair of nodes, however many groups
+ * they share. It only wakes replicas, and grants nothing, so its errors cost time and never safety.
+ */
+export class Pulse extends Process<PulseMessage, 'beat'> {
+  readonly life: number;
+  readonly timing: Timing;
+  readonly peers: Map<NodeId, Peer> = new Map();
+  /** Every replica of this life is here, so those that are awake hear of a closed connection, too. */
+  readonly vigils: Map<Address, Vigil> = new Map();
+
+  constructor({ life, timing }: Pick<Boot, 'life'> & { readonly timing: Timing }) {
+    super();
+    this.life = life;
+    this.timing = timing;
+  }
+
+  override onMessage(from: Address, message: PulseMessage): void {
+    if (message.type === 'vigil') this.onVigil(from, message);
+    else if (message.type === 'alive') this.onAlive(nodeOf(from), message);
+    else if (message.type === 'disconnected') for (const replica of this.vigils.keys()) this.send(replica, message);
+  }
+
+  private onVigil(replica: Address, vigil: Vigil): void {
+    for (const set of this.setsOf(this.vigils.get(replica) ?? NO_VIGIL)) set.delete(replica);
+    this.vigils.set(replica, vigil);
+    for (const set of this.setsOf(vigil)) set.add(replica);
+  }
+
+  private onAlive(node: NodeId, { life, asks }: Alive): void {
+    if (!asks && !this.peers.has(node)) return;
+    const peer = this.peer(node);
+    const known = peer.detector.ballot.round;
+    const heartbeat = { ballot: { round: life, node }, leaseMs: 0 };
+    peer.detector.onHeartbeat(heartbeat, false, this.now(), this.timing);
+    peer.silentBeats = 0;
+    if (asks) peer.owedBeats = OWED_BEATS;
+    this.tell(peer.isMissedBy, { type: 'wake' });
+    if (known === 0 || life <= known) return;
+    this.tell(peer.leads, { type: 'silent', node });
+    this.tell(peer.follows, { type: 'wake' });
+  }
+
+  override onTimer(): void {
+    const { life, timing } = this;
+    for (const [node, peer] of this.peers) {
+      const asks = peer.leads.size + peer.follows.size + peer.isMissedBy.size > 0;
+      if (asks || peer.owedBeats > 0) this.send(address(node, PULSE), { type: 'alive', life, asks });
+      else this.peers.delete(node);
+      if (peer.silentBeats * timing.heartbeatMs >= peer.detector.timeoutMs)
+        this.tell(peer.leads, { type: 'silent', node });
+      peer.silentBeats += 1;
+      peer.owedBeats -= 1;
+    }
+    if (this.peers.size > 0) this.setTimer('beat', untilBeatMs(this.now(), timing));
+  }
+
+  /** Each replica is told once: it keeps a vigil anew when it rests again. */
+  private tell(replicas: Iterable<Address>, message: PulseMessage): void {
+    for (const replica of replicas) {
+      this.send(replica, message);
+      this.onVigil(replica, NO_VIGIL);
+    }
+  }
+
+  private setsOf({ leader, followers = [], missing = [] }: Vigil): Set<Address>[] {
+    if (leader !== undefined) return [this.peer(leader).leads];
+    return followers.map((node) => (missing.includes(node) ? this.peer(node).isMissedBy : this.peer(node).follows));
+  }
+
+  private peer(node: NodeId): Peer {
+    if (this.peers.size === 0) this.setTimer('beat', 0);
+    const peer = this.peers.get(node) ?? {
+      leads: new Set(),
+      follows: new Set(),
+      isMissedBy: new Set(),
+      detector: new FailureDetector(this.timing),
+      silentBeats: 0,
+      owedBeats: 0,
+    };
+    this.peers.set(node, peer);
+    return peer;
+  }
+}
+
+/** All groups of a node beat at the same moments, so their heartbeats to a peer leave in one write. */
+export function untilBeatMs(nowMs: number, { heartbeatMs }: Timing): number {
+  return Math.ceil(nowMs / heartbeatMs + 1 / 4) * heartbeatMs - nowMs;
+}
