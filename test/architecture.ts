@@ -57,7 +57,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ...PURE,
     pure: false,
     packages: ['preact', 'preact/hooks', '@preact/signals', 'htm/preact'],
-    folders: ['kernel', 'protocols', 'runtimes/sim', 'runtimes/check', 'lab', 'store/machine'],
+    folders: ['kernel', 'protocols', 'runtimes/sim', 'runtimes/check', 'lab', 'store/machine', 'store/groups'],
   },
   cli: {
     ...ON_NODE,

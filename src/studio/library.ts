@@ -3,7 +3,7 @@ import { largerProtocolOf, type Protocol, protocolOf } from '../lab/scenarios/pr
 import { settingOf } from '../lab/scenarios/setting.ts';
 import { STORE, type StoreGroup, storeProtocol, storeTrial } from '../lab/scenarios/store/system.ts';
 import { type Plan, protocolTrial, type Trial } from '../lab/scenarios/trial.ts';
-import { storeNode } from '../store/machine/node.ts';
+import { growingNode } from '../store/groups/node.ts';
 import type { ProtocolModule } from './system.ts';
 
 export type Exports = Readonly<Record<string, unknown>>;
@@ -40,7 +40,7 @@ export async function tracedProtocol(
 ): Promise<() => Protocol> {
   const { plan, node = '' } = (options ?? {}) as { readonly plan?: Plan<StoreGroup>; readonly node?: NodeId }; // as written
   if (subject === STORE && origin === 'host') {
-    return () => protocolOf({ nodes: { [node]: storeNode({ initial: null }) } }, STORE);
+    return () => protocolOf({ nodes: { [node]: growingNode({ initial: null }) } }, STORE);
   }
   if (subject === STORE && plan !== undefined) return () => storeProtocol(plan.system);
   const protocol =

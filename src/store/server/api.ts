@@ -3,6 +3,7 @@ import type { MembershipChange, Outcome, PaxosMessage } from '../../protocols/in
 import type { StoreRefusal, StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
+import type { Job } from '../groups/router/jobs.ts';
 import type { Auth } from '../machine/auth.ts';
 import type { Page } from '../machine/portable-state.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
@@ -34,6 +35,8 @@ export interface Member {
   /** Is false while `auth` may be from before this member joined, or is not loaded: that it is off means nothing then. */
   readonly knowsUsers: boolean;
   readonly tokenTtlMs?: number | undefined;
+  /** Is true once this member knows that the core has given its keys to groups. */
+  readonly isGrown: boolean;
 
   /** Waits, a second by default, until this member has executed all that was answered anywhere; tells whether it has. */
   catchUp(timeoutMs?: number): Promise<boolean>;
@@ -49,6 +52,9 @@ export interface Member {
     request: Request,
     options?: CallOptions,
   ): Promise<ResponseTo<Request> | StoreRefusal>;
+
+  /** Has this member's router do a job, whose kind says what the reply is. It throws as `call` does. */
+  run<Reply>(job: Job, options?: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<Reply>;
 
   /** Lends a native client an address here, under which it speaks to the replica; null if this member takes none. */
   admit(listener: GuestListener): Guest | null;

@@ -24,6 +24,7 @@ export class FakeMember implements Member {
   readonly #machine = new StoreMachine(new MemoryStorage());
   readonly auth: Member['auth'] = this.#machine.auth;
   readonly knowsUsers = true;
+  readonly isGrown = false;
   #slot = 0;
 
   async catchUp(): Promise<boolean> {
@@ -53,6 +54,10 @@ export class FakeMember implements Member {
   /** It has no replica, so its clients speak gRPC. */
   admit(): null {
     return null;
+  }
+
+  run(): never {
+    throw new Error('it has no router');
   }
 
   tell(): never {

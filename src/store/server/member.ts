@@ -49,12 +49,17 @@ import type { Log } from '../../runtimes/host/log.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
-import { isDerived, StoreMachine, type Told, type Unfinished } from '../machine/machine.ts';
-import { GATEWAY, type GatewayMessage, messageOf, REPLICA, storeNode } from '../machine/node.ts';
+import { CoreMachine } from '../groups/core/machine.ts';
+import { ROUTER } from '../groups/map.ts';
+import { growingNode } from '../groups/node.ts';
+import type { Job } from '../groups/router/jobs.ts';
+import { isDerived, type Told, type Unfinished } from '../machine/machine.ts';
+import { GATEWAY, type GatewayMessage, messageOf, REPLICA } from '../machine/node.ts';
 import type { Slices } from '../machine/past.ts';
+import { TRUSTED } from '../machine/principal.ts';
 import { refuse, refuseDamaged } from '../machine/refusal.ts';
 import { EVERYTHING, range } from '../machine/requests.ts';
-import { isReadOnly, takesRoom } from '../machine/validate.ts';
+import { isReadOnly, isRepeatable, takesRoom } from '../machine/validate.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
 import {
   AnswerGoneError,
@@ -175,7 +180,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
     accepts: (message, to) => (to === MONITOR ? isMonitorMessage(message) : isPeerMessage(message)),
     peers: new Map([...(cluster ?? [])].filter(([node]) => node !== name)),
     onOutput: (process, output) => {
-      if (process === GATEWAY) calls.settle(output as CallOutcome);
+      if (process === GATEWAY || process === ROUTER) calls.settle(output as CallOutcome);
       if (process === OPERATOR) operator.emit(String((output as Answer).id), output);
       if (process === REPLICA) running?.onReplica(output as ReplicaOutput);
     },
@@ -237,10 +242,11 @@ function definitionOf(
   const to = { peer: peerAddress ?? cluster?.get(name) ?? listen ?? null, client };
   const addresses = new Map(voters.map((node) => [node, { peer: cluster?.get(node) ?? null, client: '' }]));
   const initial = hasBegun ? null : { ...membershipOf(voters, null, addresses.set(name, to)), format: FORMAT };
-  const store = storeNode({ initial, timing, forceNewCluster, leavesLongAnswers: true });
+  const store = growingNode({ initial, timing, forceNewCluster, leavesLongAnswers: true });
   const operator = new Operator(address(name, REPLICA), { type: 'move', node: name, to });
-  return (boot: Boot): ReadonlyMap<string, AnyProcess> =>
+  const definition = (boot: Boot): ReadonlyMap<string, AnyProcess> =>
     new Map<string, AnyProcess>([...processesOf(store, boot), [OPERATOR, operator]]);
+  return Object.assign(definition, store);
 }
 
 class RunningMember implements Member {
@@ -307,6 +313,10 @@ class RunningMember implements Member {
   /** Tells whether this member's cluster has an id. */
   get hasBegun(): boolean {
     return this.#replica().learner.membership.cluster !== '';
+  }
+
+  get isGrown(): boolean {
+    return this.#machine().isGrown;
   }
 
   get knowsUsers(): boolean {
@@ -410,8 +420,24 @@ class RunningMember implements Member {
     const message = messageOf(request, { ...options, isLong: this.#machine().isLongToRead(request) });
     if (message.type === 'refused') return message;
     if (message.type === 'call') assertKnownToAll(request, this.#replica().learner.membership);
-    const answer = await this.#send(message, timeoutMs, signal);
+    const isCores = !this.isGrown || request.type === 'auth' || request.type === 'setAlarm';
+    let answer = isCores ? await this.#send(message, timeoutMs, signal) : null;
+    if (answer === null || (answer.type === 'refused' && answer.code === 'moved')) {
+      const job = { type: 'request', request, principal: options.principal ?? TRUSTED } as const;
+      answer = await this.run<Told>(job, { timeoutMs, ...(signal && { signal }) });
+    }
     return this.#finish(request, answer, { ...options, timeoutMs, ...(signal === undefined ? {} : { signal }) });
+  }
+
+  async run<Reply>(job: Job, { signal, timeoutMs = TIMEOUT_DEFAULT_MS }: CallOptions = {}): Promise<Reply> {
+    this.#assertRunning();
+    signal?.throwIfAborted();
+    return this.#calls.start(
+      job.type === 'request' ? isRepeatable(job.request) : job.type !== 'order',
+      signal,
+      (id) => this.#host.deliver(ROUTER, { type: 'route', id, job, timeoutMs }),
+      (id) => this.#host.deliver(ROUTER, { type: 'cancel', id }),
+    ) as Promise<Reply>;
   }
 
   async catchUp(timeoutMs: number = CATCH_UP_MS_MAX): Promise<boolean> {
@@ -468,6 +494,7 @@ class RunningMember implements Member {
     ended: Promise<void> | undefined,
   ): Promise<Told> {
     const machine = this.#machine();
+    if (machine.isGrown) return this.run({ type: 'tell', request, outcome }, { timeoutMs, ...(signal && { signal }) });
     const [revision = 0] = outcome;
     const told = () => this.#turns.run(this.#whileRunning(machine.tell(request, outcome)), signal, ended);
     if (machine.versions.revision < revision) await this.#send(LINEARIZABLE_READ, timeoutMs, signal);
@@ -594,9 +621,9 @@ class RunningMember implements Member {
     };
   }
 
-  #machine(): StoreMachine {
+  #machine(): CoreMachine {
     const { machine } = this.#replica().learner;
-    if (!(machine instanceof StoreMachine)) throw new Error('a member executes a store');
+    if (!(machine instanceof CoreMachine)) throw new Error('a member executes a store');
     return machine;
   }
 

@@ -1,4 +1,7 @@
 import { freePorts } from '../../../test/e2e/ports.ts';
+import { until } from '../../../test/e2e/until.ts';
+import { CORE } from '../groups/map.ts';
+import { range } from '../machine/requests.ts';
 import type { Member } from './api.ts';
 import { serveEtcd } from './etcd.ts';
 import { type MemberOptions, startMember } from './member.ts';
@@ -11,6 +14,7 @@ export interface Served extends AsyncDisposable {
 }
 
 const host = '127.0.0.1';
+const PATIENT = { timeoutMs: 60_000 };
 
 export async function serveMember(options: Partial<MemberOptions> = {}, at = 0): Promise<Served> {
   const member = await startMember({ name: 'a', directory: null, cluster: null, ...options });
@@ -24,4 +28,18 @@ export async function serveMembers(names: readonly string[]): Promise<Served[]> 
   return Promise.all(
     names.map((name, at) => serveMember({ name, cluster, clientAddress: `${host}:${ports[at]}` }, ports[at])),
   );
+}
+
+/** Grows the store of these members, into ranges with these bounds or into so many partitions, and waits until each serves. */
+export async function grow(served: readonly Pick<Served, 'member'>[], into: readonly string[] | number): Promise<void> {
+  const [bounds, shards] = typeof into === 'number' ? (['hashed', into] as const) : [into, into.length + 1];
+  const replicas = Array.from({ length: shards + 1 }, () => served.map(({ member }) => member.name));
+  await served[0]?.member.run({ type: 'order', group: CORE, order: { type: 'grow', bounds, replicas } }, PATIENT);
+  for (const { member } of served) {
+    await until(
+      () => member.isGrown || undefined,
+      () => 'the store does not grow',
+    );
+    await member.call(range(Uint8Array.of(0)), PATIENT);
+  }
 }

@@ -24,7 +24,7 @@ interface Parts {
   readonly member: Pick<Member, 'call' | 'status'>;
   readonly host: Host;
   readonly replica: Replica;
-  readonly machine: StoreMachine;
+  readonly machine: StoreMachine<unknown>;
 }
 
 const LOOK_MS = 10;

@@ -64,7 +64,7 @@ interface Monitored {
   readonly onLog: Log | undefined;
   readonly room: () => DiskRoom | null;
   readonly replica: () => Replica;
-  readonly machine: () => StoreMachine;
+  readonly machine: () => StoreMachine<unknown>;
 }
 
 /**
