@@ -19,7 +19,7 @@ const MISSED_MAX = 3;
  * nothing: the leader tells all of them in one message what was chosen since the last, and who misses one fetches.
  */
 export class Audience extends Role {
-  readonly learnersMin: number;
+  learnersMin: number;
   toldThrough: Slot = NO_SLOT;
   toldAtMs = 0;
   /** Something is new, and the timer is set for it. */
@@ -28,6 +28,13 @@ export class Audience extends Role {
   constructor(learnersMin: number) {
     super();
     this.learnersMin = learnersMin;
+  }
+
+  /** Changes from how many learners on there is an audience. */
+  beginFrom(learnersMin: number, replica: Replica): void {
+    if (learnersMin === this.learnersMin) return;
+    this.learnersMin = learnersMin;
+    this.onNewsTimer(replica);
   }
 
   listens(node: NodeId, membership: Membership): boolean {

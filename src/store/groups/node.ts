@@ -1,5 +1,5 @@
 import { type AnyProcess, address, type Boot, type NodeDefinition, processesOf } from '../../kernel/index.ts';
-import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../protocols/index.ts';
+import { DEFAULT_LIMITS, DEFAULT_TIMING, PULSE, Pulse } from '../../protocols/index.ts';
 import { type StoreNodeOptions, storeNode } from '../machine/node.ts';
 import { CoreMachine } from './core/machine.ts';
 import { CoreReplica } from './core/replica.ts';
@@ -9,22 +9,26 @@ import { ROUTER, STEWARD } from './map.ts';
 import { Router } from './router/router.ts';
 import { type Seed, Steward } from './steward.ts';
 
-/** Makes a node of a store that can grow. Until it does, its router and its steward get no message and set no timer. */
+/** A node has many groups, which share its memory. */
+const GROUP_LIMITS = { flushBytes: 8 << 20, retainedBytes: 16 << 20 };
+
+/** Makes a node of a store that can grow. Until it does, its router, steward and pulse get no message and set no timer. */
 export function growingNode(options: StoreNodeOptions): NodeDefinition {
   const timing = { ...DEFAULT_TIMING, ...options.timing };
-  const limits = { ...DEFAULT_LIMITS, ...options.limits };
+  const limits = { ...DEFAULT_LIMITS, ...GROUP_LIMITS, ...options.limits };
   const core = storeNode({ replica: CoreReplica, machine: CoreMachine, ...options });
   const definition = (boot: Boot) =>
     new Map<string, AnyProcess>([
       ...processesOf(core, boot),
       [ROUTER, new Router({ node: boot.node, life: boot.life, timing })],
+      [PULSE, new Pulse({ life: boot.life, timing })],
       [STEWARD, new Steward()],
     ]);
   const spawn = ({ node, life, storage: own }: Boot, _name: string, seed: unknown): AnyProcess => {
     const { group, initial } = seed as Seed;
     const storage = own();
     const machine = new GroupMachine(storage, group, address(node, ROUTER));
-    return new GroupReplica({ node, life, timing, limits, initial, storage, machine });
+    return new GroupReplica({ node, life, timing, limits, initial, storage, machine, rests: true });
   };
   return Object.assign(definition, { spawn });
 }

@@ -1,13 +1,20 @@
 import { type Address, clone } from '../../../kernel/index.ts';
-import { type PaxosMessage, Replica, type ReplicaTimer } from '../../../protocols/index.ts';
+import { type PaxosMessage, Replica, type ReplicaOptions, type ReplicaTimer } from '../../../protocols/index.ts';
 import { ROUTER, STEWARD } from '../map.ts';
 import { Neighbour } from '../neighbour.ts';
 import { CoreMachine } from './machine.ts';
+
+/** From so many learners on, those of a store that has grown only listen. */
+const AUDIENCE_MIN = 8;
 
 /** The core's replica, which keeps its node's router and steward up to date from the moment that the store is asked to grow. */
 export class CoreReplica extends Replica {
   readonly neighbour: Neighbour = new Neighbour();
   told = '';
+
+  constructor(options: ReplicaOptions) {
+    super({ ...options, audienceFrom: Number.POSITIVE_INFINITY });
+  }
 
   get machine(): CoreMachine {
     const { machine } = this.learner;
@@ -34,6 +41,7 @@ export class CoreReplica extends Replica {
     const { state, auth, alarms } = this.machine;
     const { map, edition } = state;
     if (map.version === 0) return;
+    this.audience?.beginFrom(AUDIENCE_MIN, this);
     const { voters } = this.learner.membership;
     const { leader } = this.election;
     const told = `${map.version} ${edition} ${leader} ${voters}`;

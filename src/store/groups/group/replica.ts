@@ -80,6 +80,12 @@ export class GroupReplica extends Replica {
     this.attend();
   }
 
+  override mayRest(): boolean {
+    const { office } = this;
+    const isBusy = office !== null && (office.fetch !== null || office.arrived.length + office.asked.size > 0);
+    return !isBusy && super.mayRest();
+  }
+
   private attend(): void {
     const { term } = this.leader;
     if (this.office !== null && (term === null || compareBallots(term.ballot, this.office.ballot) !== 0))
@@ -177,7 +183,10 @@ export class GroupReplica extends Replica {
     if (question === null) return super.onMessage(from, consult);
     this.turns += 1;
     const asked = { client: consult.client, id: consult.id, question, turn: this.turns, atMs: this.now() };
-    if (office !== null && this.holdsLease(this.now())) office.confirmed = asked.turn;
+    if (office !== null && this.holdsLease(this.now())) {
+      office.confirmed = asked.turn;
+      this.rest?.wake(this); // a group that is read keeps its lease
+    }
     if (this.answer(asked)) return;
     if (office === null) return super.onMessage(from, consult);
     const key = `${asked.client} ${asked.id}`;
