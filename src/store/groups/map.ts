@@ -30,6 +30,13 @@ export interface Split {
   readonly heirs: readonly Shard[];
 }
 
+/** A group changes its voters. */
+export interface Move {
+  readonly from: readonly NodeId[];
+  readonly to: readonly NodeId[];
+  readonly why: 'heal' | 'drain' | 'replicas' | 'diversity' | 'balance' | 'operator';
+}
+
 export interface Placement {
   readonly replicas: readonly NodeId[];
 }
