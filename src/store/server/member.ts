@@ -28,6 +28,7 @@ import {
   membershipOf,
   type Outcome,
   type PaxosMessage,
+  PULSE,
   type Query,
   type Question,
   Replica,
@@ -339,7 +340,7 @@ class RunningMember implements Member {
   }
 
   onDisconnected(node: NodeId): void {
-    this.#host.deliver(REPLICA, { type: 'disconnected', node });
+    for (const process of [REPLICA, PULSE]) this.#host.deliver(process, { type: 'disconnected', node });
   }
 
   onReplica(output: ReplicaOutput): void {
