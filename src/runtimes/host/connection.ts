@@ -63,6 +63,7 @@ export interface ConnectionOptions {
   readonly onClosed: (connection: Connection, reason: Error | null) => void;
 }
 
+const SOON_MS = 5;
 /** It is longer than any pause of the event loop that is worth surviving, and shorter than TCP's own patience of many minutes. */
 const SILENCE_MS_MAX = 10_000;
 const PING_AFTER_MS = 2_000;
@@ -83,6 +84,7 @@ export class Connection {
   #peer: NodeId | null = null;
   #queue: Uint8Array[] = [];
   #queuedBytes = 0;
+  #soon: NodeJS.Timeout | null = null;
   /** Large frames are given to the socket one by one, each when the one before has left, so a heartbeat waits for one at most. */
   #large: Frame[] = [];
   #largeBytes = 0;
@@ -119,6 +121,14 @@ export class Connection {
       this.#queue.push(...frame.parts);
       this.#queuedBytes += frame.length;
     }
+  }
+
+  /** Leaves what is queued some time to find company. */
+  flushSoon(): void {
+    this.#soon ??= setTimeout(() => {
+      this.#soon = null;
+      this.flush();
+    }, SOON_MS).unref();
   }
 
   flush(): void {

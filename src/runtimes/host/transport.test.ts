@@ -45,6 +45,20 @@ test('small messages arrive in order, and wait for one large message at most', a
   assert.deepEqual(received[numbers.indexOf(5)]?.message.bytes, new Uint8Array(5_000_000).fill(5));
 });
 
+test('a message that may wait leaves before the next, or by itself', async (t) => {
+  const b = node(t, 'b');
+  const peers = new Map([['b', await b.transport.listen(LOCAL)]]);
+  const a = node(t, 'a', { peers, mayWait: (_, message) => (message as Note).number !== 2 });
+  await a.until(() => a.transport.isConnected('b'));
+  a.transport.send(address('b', 'p'), address('a', 'p'), note(1));
+  assert.ok(a.transport.isFlushed);
+  for (const number of [2, 3]) a.send('b', 'p', { number });
+  assert.deepEqual(
+    (await b.received(3)).map(({ message }) => message.number),
+    [1, 2, 3],
+  );
+});
+
 test('without a connection messages are dropped and counted', async (t) => {
   const a = node(t, 'a');
   a.send('b', 'p', { number: 1 });

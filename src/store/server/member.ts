@@ -12,7 +12,7 @@ import {
   DamagedRowError,
   hash,
   type NodeDefinition,
-  type NodeId,
+  type Message, type NodeId,
   nodeOf,
   processesOf,
 } from '../../kernel/index.ts';
@@ -80,6 +80,7 @@ import { DiskRoom } from './disk-room.ts';
 import { isMonitorMessage, MONITOR, Monitor } from './monitoring/monitor.ts';
 import { type Answer, Operator } from './operator.ts';
 import { checkPeerPort, type Security } from './security.ts';
+import { Thrift } from './thrift.ts';
 import { Turns } from './turns.ts';
 import { assertKnownToAll, isUpgraded, upgradeWhenAllCan } from './upgrade.ts';
 import { Upkeep, type UpkeepOptions } from './upkeep.ts';
@@ -190,6 +191,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
         ? running?.monitor.onMessage(nodeOf(from), message)
         : running?.onGuest(guest, from, message as PaxosMessage),
     onFatal: fail,
+    mayWait: (to, message) => running?.mayWait(to, message) ?? false,
     onDisconnected: (peer) => running?.onDisconnected(peer),
     ...(options.clientAddress === undefined ? {} : { door: options.clientAddress }),
     onRefused: (refusal) =>
@@ -257,6 +259,7 @@ class RunningMember implements Member {
   readonly tokenTtlMs: number | undefined;
   readonly #options: MemberOptions;
   readonly #host: Host;
+  readonly #thrift = new Thrift();
   readonly #calls: Calls<Told | Unfinished>;
   readonly #guests = new Map<string, GuestListener>();
   readonly #operator: EventEmitter;
@@ -626,6 +629,10 @@ class RunningMember implements Member {
     const { machine } = this.#replica().learner;
     if (!(machine instanceof CoreMachine)) throw new Error('a member executes a store');
     return machine;
+  }
+
+  mayWait(to: NodeId, { type }: Message): boolean {
+    return type === 'accept' && this.#thrift.mayWait(to, this.#replica().leader.term?.proposals);
   }
 
   #replica(): Replica {
