@@ -7,6 +7,7 @@ import { WatchCreate } from '../api/watch_pb.ts';
 import { UnavailableError, UnknownOutcomeError } from '../server/api.ts';
 import { type EtcdServer, serveEtcd } from '../server/etcd.ts';
 import { FakeMember } from '../server/fake-member.fixture.ts';
+import { localClock } from './clock.ts';
 import { toEndpoints } from './connect.ts';
 import { GrpcEndpoint } from './grpc-endpoint.ts';
 import { connect, op, type Store } from './index.ts';
@@ -82,6 +83,20 @@ describe('the remote store, when members fail', () => {
         'be, so read before you write again',
     });
     assert.equal(members[1].calls.filter(({ request }) => request.type === 'put').length, 0);
+  });
+
+  it('sends new writes to the next member while one leaves a write unanswered', async (t) => {
+    const [asked, thawed] = [Promise.withResolvers<void>(), Promise.withResolvers<never>()];
+    members[0].instead = () => {
+      asked.resolve();
+      return thawed.promise;
+    };
+    const unanswered = assert.rejects(store.put('first', 'v'), { code: 'unknownOutcome' });
+    await Promise.race([asked.promise, unanswered]);
+    t.mock.method(localClock, 'now', () => performance.now() + 2_000);
+    await store.put('second', 'v').finally(() => thawed.reject(new UnknownOutcomeError('it was frozen')));
+    await unanswered;
+    assert.deepEqual([members[0].calls.length, members[1].calls.length], [1, 1]);
   });
 
   it('sends a read again, whatever became of it', async () => {

@@ -13,7 +13,7 @@ import { isRepeatable } from '../machine/validate.ts';
 import type { MemberDescription, ResponseTo } from '../server/api.ts';
 import type { Backend, EtcdRequest, StoreStatus } from './backend.ts';
 import type { Clock } from './clock.ts';
-import type { Call, Endpoint } from './endpoint.ts';
+import type { Call, CallOutcome, Endpoint } from './endpoint.ts';
 import { AnswerGoneError, RefusedError, UnavailableError, UnknownOutcomeError } from './errors.ts';
 import { Login } from './login.ts';
 
@@ -46,6 +46,8 @@ const READ_ATTEMPT_MS = 2_000;
 const KEEP_ALIVE_ATTEMPT_MS = 500;
 /** A member without a leader waits a second for one, and then the password waits for its turn. */
 const LOGIN_ATTEMPT_MS = 3_000;
+/** New calls pass a member that owes an answer for so long. By then etcd's members have given up a frozen leader. */
+const SILENT_MS = 1_000;
 const CONNECT_ATTEMPT_MS = 2_000;
 /** It is longer than an endpoint waits between two attempts to connect: one second and a fifth. */
 const RECONNECT_MS_MAX = 1_500;
@@ -65,6 +67,8 @@ export class RemoteBackend implements Backend {
   readonly #timeoutMs: number;
   /** Finds the address at which each watch is. */
   readonly #watches = new Map<AbortController, string>();
+  /** A member was asked then, and no call to it has ended since. */
+  readonly #silentSinceMs = new Map<Endpoint, number>();
   #preferred = 0;
 
   constructor(
@@ -202,7 +206,7 @@ export class RemoteBackend implements Backend {
       }
       signal?.throwIfAborted();
       const waitMs = patienceMs !== null && this.#endpoints.length > 1 ? Math.min(patienceMs, left) : left;
-      const outcome = await endpoint.send(call, waitMs, signal);
+      const outcome = await this.#send(endpoint, call, waitMs, signal);
       switch (outcome.type) {
         case 'reply':
           this.#preferred = index;
@@ -229,6 +233,25 @@ export class RemoteBackend implements Backend {
     throw noMember(failures);
   }
 
+  async #send<Reply>(
+    to: Endpoint,
+    call: Call<Reply>,
+    waitMs: number,
+    signal?: AbortSignal,
+  ): Promise<CallOutcome<Reply>> {
+    if (!this.#silentSinceMs.has(to)) this.#silentSinceMs.set(to, this.clock.now());
+    try {
+      return await to.send(call, waitMs, signal);
+    } finally {
+      this.#silentSinceMs.delete(to);
+    }
+  }
+
+  #isSilent(endpoint: Endpoint | undefined): boolean {
+    const sinceMs = endpoint && this.#silentSinceMs.get(endpoint);
+    return sinceMs !== undefined && this.clock.now() - sinceMs > SILENT_MS;
+  }
+
   /**
    * Without any connection, a call waits for the next attempt to make one. To fail at once would tell the caller what was
    * so before the call; and a caller that tries again in a loop would never let a connection come about.
@@ -239,9 +262,9 @@ export class RemoteBackend implements Backend {
     await Promise.race(this.#endpoints.map((endpoint) => endpoint.backedOff(mostMs)));
   }
 
-  /** Goes through every endpoint once, from the preferred one on. */
+  /** Goes through every endpoint once, from the preferred one on; that comes last if it is silent. */
   *#inTurn(): Generator<readonly [number, Endpoint]> {
-    const first = this.#preferred;
+    const first = this.#preferred + Number(this.#isSilent(this.#endpoints[this.#preferred]));
     for (let turn = 0; turn < this.#endpoints.length; turn += 1) {
       const index = (first + turn) % this.#endpoints.length;
       const endpoint = this.#endpoints[index];
