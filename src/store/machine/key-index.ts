@@ -133,9 +133,12 @@ export class KeyIndex {
     const { leaf, end } = this.leafFor(from, revision);
     const isLast = end === null || end.key >= to;
     const behind = isLast ? after(leaf, to, -1) : leaf.items.length;
-    for (let at = after(leaf, from, -1); at < behind; at += 1) {
-      const version = leaf.items[at] as Version;
+    const { items, keys } = leaf;
+    for (let at = (items[0]?.key ?? '') >= from ? 0 : after(leaf, from, -1); at < behind; ) {
+      const next = keys.behind(at, items);
+      const version = items[lastThrough(items, at, next, revision)] as Version;
       if (isSeen(version, revision)) found.push(version);
+      at = next;
     }
     if (isLast) return null;
     // However long the history of the next leaf's first key is, the reader sees one version of it, or none.
@@ -286,6 +289,14 @@ function after({ keys, items }: Node, key: string, revision: number): number {
     if (last.modRevision <= revision || last.key !== key) break;
   }
   return count;
+}
+
+/** Finds the last version up to the revision among those of one key, or else the first. */
+function lastThrough(items: readonly Position[], from: number, to: number, revision: number): number {
+  if ((items[to - 1] as Position).modRevision <= revision) return to - 1;
+  let at = from;
+  while (at + 1 < to && (items[at + 1] as Position).modRevision <= revision) at += 1;
+  return at;
 }
 
 function childFor(node: Inner, key: string, revision: number): number {

@@ -18,7 +18,7 @@ export class NodeKeys {
   /** Counts the keys up to this one. */
   countThrough(key: string, items: readonly Keyed[]): number {
     const { heads, common } = this;
-    if (!key.startsWith(common)) return key < common ? 0 : heads.length;
+    if (!begins(key, common)) return key < common ? 0 : heads.length;
     const head = headOf(key, common.length);
     const count = countHeads(heads, head);
     // Other keys with the same head are rare, while one key may have many versions: so one string is read, of the last.
@@ -29,11 +29,21 @@ export class NodeKeys {
   /** Counts the keys below this one, without a look at each of its versions. */
   countBelow(key: string, items: readonly Keyed[]): number {
     const { heads, common } = this;
-    if (!key.startsWith(common)) return key < common ? 0 : heads.length;
+    if (!begins(key, common)) return key < common ? 0 : heads.length;
     const head = headOf(key, common.length);
     let count = countHeads(heads, head - 1);
     while (count < heads.length && heads[count] === head && (items[count] as Keyed).key < key) count += 1;
     return count;
+  }
+
+  /** Returns the place behind the versions of the key at a place. It reads no item between the first and the last. */
+  behind(at: number, items: readonly Keyed[]): number {
+    const { heads } = this;
+    let end = at + 1;
+    while (end < heads.length && heads[end] === heads[at]) end += 1;
+    if (end === at + 1) return end;
+    const { key } = items[at] as Keyed;
+    return (items[end - 1] as Keyed).key === key ? end : countKeys(items, end, key);
   }
 
   /** Returns the item before a place if it has this key. Its head mostly shows that it has not. */
@@ -56,7 +66,7 @@ export class NodeKeys {
   insert<Item extends Keyed>(at: number, item: Item, items: Item[]): void {
     if (at === items.length) items.push(item);
     else items.splice(at, 0, item);
-    if (item.key.startsWith(this.common)) insertHead(this.heads, at, headOf(item.key, this.common.length));
+    if (begins(item.key, this.common)) insertHead(this.heads, at, headOf(item.key, this.common.length));
     else this.readHeads(items);
   }
 
@@ -73,6 +83,13 @@ export class NodeKeys {
     this.heads = [];
     for (const { key } of items) this.heads.push(headOf(key, this.common.length));
   }
+}
+
+/** For a few bytes this loop is faster than the call of `startsWith`. */
+function begins(key: string, common: string): boolean {
+  if (key.length < common.length) return false;
+  for (let at = 0; at < common.length; at += 1) if (key.charCodeAt(at) !== common.charCodeAt(at)) return false;
+  return true;
 }
 
 /** A loop moves so few numbers faster than `splice` does. */

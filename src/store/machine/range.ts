@@ -17,7 +17,7 @@ export function* readRange(request: RangeRequest, past: Past, revision: number):
   if (countOnly) return { type: 'range', revision, kvs: [], more: false, count: count ?? 0 };
   const keysFetched = keysToFetch(request);
   const found = yield* past.find(span, sortBy === 'key' && order === 'descend', keysFetched, passes(request));
-  const sorted = yield* sort(found, request, past);
+  const sorted = sortBy === 'key' ? found : yield* sort(found, sortBy, order, past);
   const more = limit > 0 && sorted.length > limit;
   if (more) sorted.length = limit;
   const kvs = keysOnly ? sorted.map(withoutValue) : yield* past.read(sorted);
@@ -58,8 +58,12 @@ export function passes(request: RangeRequest): (found: Version) => boolean {
 }
 
 /** A target without an order sorts ascending. Equals stay in the order of their keys. */
-function* sort(found: Version[], { order, sortBy }: RangeRequest, past: Past): Slices<Version[]> {
-  if (sortBy === 'key') return found; // fetched so
+function* sort(
+  found: Version[],
+  sortBy: Exclude<SortTarget, 'key'>,
+  order: RangeRequest['order'],
+  past: Past,
+): Slices<Version[]> {
   const direction = order === 'descend' ? -1 : 1;
   if (sortBy === 'value') {
     const valued = (yield* past.read(found)).map(({ value }, at) => ({ one: found[at] as Version, value }));
