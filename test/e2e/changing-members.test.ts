@@ -113,8 +113,7 @@ test('the one member that is left goes on with all that it had, and no member of
   const { nodes, directory } = await threeMembers(t);
   const [a, b, c] = nodes;
   assert(a !== undefined && b !== undefined && c !== undefined);
-  const load = new Load([a.client, b.client, c.client], 8);
-  t.after(() => load.stop());
+  await using load = new Load([a.client, b.client, c.client], 8);
   await load.progress(100);
   const force = () => coterie(['member', 'force-new-cluster', c.directory]);
   await c.stop();
@@ -122,6 +121,7 @@ test('the one member that is left goes on with all that it had, and no member of
   await c.start();
   await load.progress(100);
   await load.stop();
+  await load.verify([b.client]); // so b has all of it
   await until(
     async () => {
       const [one, other] = [await b.status(), await c.status()];
@@ -173,7 +173,7 @@ test('messages of strangers at the port for members end no member, and are taken
     }
   }
   assert.ok(nodes.every((node) => node.isRunning));
-  assert.match(a.complaints, /refused a connection: node "stranger" is no member of the cluster/);
+  await a.complaint(/refused a connection: node "stranger" is no member of the cluster/);
   await store.put('key', 'another');
   assert.equal((await store.get('key'))?.valueText, 'another');
 });
@@ -195,7 +195,7 @@ test('a store of one process grows to three members, five, and three others, and
     await store.put('before', 'all');
     await store.close();
     const a = await start('a', []);
-    const load = new Load(
+    await using load = new Load(
       'abcdef'.split('').map((name) => at(name, 0)),
       8,
     );

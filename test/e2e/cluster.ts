@@ -133,7 +133,7 @@ export class TestCluster {
     this.#links = links;
   }
 
-  /** Starts a cluster, and waits for a leader. */
+  /** Starts a cluster, and waits until it has a leader and its members know each other. */
   static async start(count = 3, more: readonly string[] = [], program: string = MAIN): Promise<TestCluster> {
     const directory = await mkdtemp(join(tmpdir(), 'coterie-e2e-'));
     const ports = await freePorts(3 * count);
@@ -153,6 +153,7 @@ export class TestCluster {
     const cluster = new TestCluster(nodes, directory, links);
     try {
       await cluster.startAll();
+      await acquainted(nodes);
     } catch (error) {
       await cluster.close();
       throw error;
@@ -212,6 +213,19 @@ export class TestCluster {
     await this.killAll();
     await this.#links.close();
     await rm(this.#directory, { recursive: true, force: true });
+  }
+}
+
+/** Waits until each member knows a leader and where all serve clients. A majority may be there long before the last. */
+async function acquainted(nodes: readonly TestNode[]): Promise<void> {
+  for (const node of nodes) {
+    await until(
+      async () => {
+        const status = await node.status();
+        return (status?.leader && status.members.every(({ clientAddress }) => clientAddress !== '')) || undefined;
+      },
+      () => `${node.name} does not know the others: ${node.complaints}`,
+    );
   }
 }
 

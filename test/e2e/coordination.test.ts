@@ -228,6 +228,7 @@ for (const { name, skip, start } of SERVERS) {
       await listening.printed(/^\n$/);
       const ours = new Running(process.execPath, [MAIN, 'elect', 'chair', '--value', 'we', '--endpoints', address]);
       await ours.printed(/^chair\/[0-9a-f]+\twe\n$/);
+      await listening.printed(/\twe\n$/);
       const theirs = new Running('etcdctl', ['elect', 'chair', 'they', '--endpoints', address]);
       assert.equal(await ours.interrupt(), 0);
       await theirs.printed(/^chair\/[0-9a-f]+\nthey\n$/);
@@ -309,7 +310,10 @@ async function leaseOf(client: TestClient): Promise<bigint> {
 }
 
 async function sees(seen: readonly string[], value: string): Promise<void> {
-  while (seen.at(-1) !== value) await setTimeout(10);
+  await until(
+    () => seen.at(-1) === value || undefined,
+    () => `the observer saw ${seen}, and not ${value}`,
+  );
 }
 
 function bytes(text: string): Uint8Array {

@@ -27,7 +27,7 @@ describe('a cluster of three under load', () => {
   after(() => cluster.close());
 
   it('keeps every acknowledged write when its leader, then a follower, is killed', async () => {
-    const load = new Load(cluster.endpoints);
+    await using load = new Load(cluster.endpoints);
     await load.progress(200);
 
     const first = await cluster.leader();
@@ -48,7 +48,7 @@ describe('a cluster of three under load', () => {
   });
 
   it('keeps every acknowledged write when all are killed at once, and again', async () => {
-    const load = new Load(cluster.endpoints);
+    await using load = new Load(cluster.endpoints);
     for (const writes of [500, 100]) {
       await load.progress(writes);
       await cluster.killAll();
@@ -60,7 +60,7 @@ describe('a cluster of three under load', () => {
   });
 
   it('goes on while each member is stopped in order and started again', async () => {
-    const load = new Load(cluster.endpoints);
+    await using load = new Load(cluster.endpoints);
     for (const node of cluster.nodes) {
       await load.progress(100);
       assert.equal(await node.stop(), 0, node.complaints);
@@ -76,13 +76,18 @@ describe('a cluster of three under load', () => {
     await cluster.startAll();
     await using store = connect(cluster.endpoints);
     const seen: number[] = [];
-    const written: number[] = [];
+    const written = [0];
+    await insist(() => store.put('watched', '0'));
     const watched = (async () => {
       for await (const { kv } of store.watch('watched', { initial: true })) {
         if (kv?.valueText === 'end') return;
         seen.push(Number(kv?.valueText));
       }
     })();
+    await until(
+      () => seen[0],
+      () => 'the watch has not begun',
+    );
     const writeSome = async (): Promise<void> => {
       for (let count = 0; count < 20; count += 1) {
         const next = (written.at(-1) ?? 0) + 1;
@@ -183,12 +188,11 @@ function eventually<T>(read: () => Promise<T | null>): Promise<T> {
   );
 }
 
-async function insist<T>(write: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await write();
-    } catch (error) {
-      if (!(error instanceof UnavailableError || error instanceof UnknownOutcomeError)) throw error;
-    }
-  }
+function insist<T>(write: () => Promise<T>): Promise<T> {
+  return eventually(() =>
+    write().catch((error: unknown) => {
+      if (error instanceof UnavailableError || error instanceof UnknownOutcomeError) return null;
+      throw error;
+    }),
+  );
 }

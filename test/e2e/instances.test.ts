@@ -141,13 +141,13 @@ describe('the instances of a service', () => {
     assert.deepEqual([status.leader, status.round], [leader, round]);
   });
 
-  it('a deploy replaces them one by one, with empty disks, while clients write', async () => {
+  it('a deploy replaces them one by one, with empty disks, while clients write', async (t) => {
     const all = await service('deploy');
     await Promise.all(all.map((instance) => instance.start()));
     let isDone = false;
     const acknowledged = new Map<string, string>();
     const writing = (async () => {
-      for (let written = 0; !isDone; written += 1) {
+      for (let written = 0; !isDone && !t.signal.aborted; written += 1) {
         const key = `k${written % 100}`;
         const value = String(written);
         await store.put(key, value).then(

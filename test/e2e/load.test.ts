@@ -14,8 +14,7 @@ describe('the load, held against a store', () => {
     server = await serveEtcd({ member: new FakeMember(), host: '127.0.0.1', port: 0 });
     store = connect(server.address);
     load = new Load([server.address]);
-    await load.progress(100);
-    await load.stop();
+    await load.progress(100).finally(() => load.stop());
   });
 
   afterEach(async () => {

@@ -49,8 +49,12 @@ export class Load {
 
   async stop(): Promise<void> {
     this.#stopped = true;
-    await this.#writers;
-    await this.#store.close();
+    await this.#writers.finally(() => this.#store.close());
+  }
+
+  /** Writers that outlive a failed test would keep its file from ending. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop().catch(() => {}); // their failure must not hide the test's
   }
 
   /** Every acknowledged write is there, none was executed twice, and nothing is there that nobody wrote. */

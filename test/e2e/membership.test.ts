@@ -3,9 +3,11 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { ownerOf } from '../../src/runtimes/host/directory.ts';
 import { connect, type Store } from '../../src/store/client/index.ts';
 import { TestNode } from './cluster.ts';
 import { freePorts } from './ports.ts';
+import { until } from './until.ts';
 
 describe('the members of a cluster', () => {
   let directory: string;
@@ -39,10 +41,21 @@ describe('the members of a cluster', () => {
     }
   }
 
+  /** A write is acknowledged before the last member has noted the id of its cluster. */
+  async function identified(members: readonly TestNode[]): Promise<void> {
+    for (const one of members) {
+      await until(
+        async () => (await ownerOf(one.directory))?.clusterId || undefined,
+        () => `${one.name} has noted no id`,
+      );
+    }
+  }
+
   it('start again with a longer --cluster than before, and have an id and addresses that stay', async () => {
     const members = [...'abc'].map((name) => member(name, 'abc'));
     const known = await during(members, async (store) => {
       await store.put('key', 'value');
+      await identified(members);
       return store.status();
     });
     assert.notEqual(known.clusterId, 0n);
@@ -63,10 +76,8 @@ describe('the members of a cluster', () => {
   });
 
   it('refuse a member that runs on the data of another cluster, though all names are the same', async () => {
-    await during(
-      [...'abc'].map((name) => member(name, 'abc', 'second')),
-      (store) => store.put('key', 'other'),
-    );
+    const others = [...'abc'].map((name) => member(name, 'abc', 'second'));
+    await during(others, (store) => store.put('key', 'other').then(() => identified(others)));
     const stranger = member('c', 'abc', 'second');
     await during([member('a', 'abc'), member('b', 'abc'), stranger], async () => {
       await stranger.complaint(/cluster "a,b,c" \([1-9a-f]{15}\).*cluster "a,b,c" \([1-9a-f]{15}\)/);

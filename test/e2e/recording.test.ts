@@ -15,7 +15,7 @@ test('members that are killed under load have recorded all up to then, within th
   t.after(() => cluster.close());
   await using store = connect(cluster.endpoints);
   await store.put('door', SECRET);
-  const load = new Load(cluster.endpoints);
+  await using load = new Load(cluster.endpoints);
   await load.progress(200);
   const first = await cluster.leader();
   await first.kill();

@@ -9,7 +9,7 @@ import { after, before, describe, it } from 'node:test';
 import { connect } from '../../src/store/client/index.ts';
 import { TestCluster, TestNode } from './cluster.ts';
 import { coterie } from './command.ts';
-import { close, freePorts, listen } from './ports.ts';
+import { freePorts, listen } from './ports.ts';
 
 /** A refusal is one line on stderr, and a code that is not 0. */
 async function refused(typed: readonly string[], code: number, message: RegExp): Promise<void> {
@@ -47,16 +47,15 @@ describe('a member refuses to start', () => {
   });
 
   it('when the port for clients is in use', async () => {
-    const server = createServer();
+    await using server = createServer();
     const port = await listen(server, 0);
     const typed = ['serve', '--data', join(directory, 'port'), '--client', `127.0.0.1:${port}`];
     await refused(typed, 1, new RegExp(`cannot listen for clients on 127.0.0.1:${port}: the port is in use; .*choose`));
-    await close(server);
     assert.equal(existsSync(join(directory, 'port')), false, 'no directory is left of it');
   });
 
   it('when the port for request-reply is in use', async () => {
-    const socket = createSocket('udp4');
+    await using socket = createSocket('udp4');
     await new Promise<void>((resolve) => socket.bind({ address: '127.0.0.1', port: 0 }, resolve));
     const { port } = socket.address();
     const typed = ['serve', '--data', join(directory, 'udp'), '--client', at(0), '--request-reply', `${port}`];
@@ -65,17 +64,15 @@ describe('a member refuses to start', () => {
       1,
       new RegExp(`cannot listen for request-reply on UDP 127.0.0.1:${port}: the port is in use; `),
     );
-    await new Promise<void>((resolve) => socket.close(resolve));
     assert.equal(existsSync(join(directory, 'udp')), false, 'no directory is left of it');
   });
 
   it('when the port for peers is in use', async () => {
-    const server = createServer();
+    await using server = createServer();
     const port = await listen(server, 0);
     const cluster = `a=127.0.0.1:${port},b=${at(1)},c=${at(2)}`;
     const typed = ['serve', '--data', join(directory, 'peer'), '--client', at(0), '--cluster', cluster];
     await refused(typed, 1, new RegExp(`cannot listen for peers on 127.0.0.1:${port}: the port is in use; .*choose`));
-    await close(server);
     assert.equal(existsSync(join(directory, 'peer')), false, 'no directory is left of it');
   });
 
@@ -89,14 +86,14 @@ describe('a member refuses to start', () => {
     );
   });
 
-  it('when its directory holds the data of another member', async () => {
+  it('when its directory holds the data of another member', async (t) => {
     const cluster = await TestCluster.start(1);
+    t.after(() => cluster.close());
     const [node] = cluster.nodes;
     assert(node !== undefined);
     await node.stop();
     const typed = ['serve', '--name', 'z', '--data', node.directory, '--client', at(0)];
     await refused(typed, 1, /belongs to node "a" .* but node "z" .* give another directory/);
-    await cluster.close();
   });
 
   it('to talk to members that were given another cluster, and says so', async () => {

@@ -65,6 +65,7 @@ describe('a cluster that is called by request-reply', () => {
     const store = createClient(KeyValue, client);
     const exactly = new Increments(store, 'exactly', 'exactlyOnce');
     const atMost = new Increments(store, 'at most', 'atMostOnce');
+    t.after(() => Promise.allSettled([exactly.stop(), atMost.stop()]));
     const progress = () => Promise.all([exactly.progress(50), atMost.progress(50)]);
     await progress();
     for (const node of cluster.nodes) {

@@ -53,7 +53,7 @@ test('increments are executed exactly once while their server is killed again an
     await once(server, 'exit');
   };
   t.after(async () => {
-    if (server.exitCode === null) await kill();
+    if (server.exitCode === null && server.signalCode === null) await kill();
     await rm(directory, { recursive: true });
   });
   await using client = await RpcClient.open({

@@ -36,8 +36,7 @@ test('a cluster of the last release is upgraded under load, member by member, an
   await store.compact(revision);
   for (const step of ['stop', 'start'] as const) await Promise.all([b[step](), c[step]()]);
 
-  const load = new Load(cluster.endpoints, 4);
-  t.after(() => load.stop());
+  await using load = new Load(cluster.endpoints, 4);
   const restart = async (node: TestNode, program: string, how: 'stop' | 'kill' = 'stop'): Promise<void> => {
     await node[how]();
     node.program = program;
