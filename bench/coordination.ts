@@ -4,12 +4,14 @@
  *
  *     node bench/coordination.ts [--rounds 3] [--quick] [--only watcher]
  */
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { connect, type Store } from '../src/store/client/index.ts';
 import { Cluster, COTERIE, ETCD, etcdVersion } from './etcd/cluster.ts';
+import { median } from './etcd/quantile.ts';
 
 const { values: flags } = parseArgs({
   options: {
@@ -177,8 +179,4 @@ async function trickle(clients: readonly Store[], workers: number, count: number
   const perSecond = (count * 1_000) / (performance.now() - beganAt);
   await Promise.all(working.map((worker) => worker.close()));
   return perSecond;
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
 }

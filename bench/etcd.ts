@@ -7,6 +7,7 @@
  *
  * With --record the others are members of Coterie that record what they are given, and not etcd.
  */
+
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -14,6 +15,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Cluster, COTERIE, ETCD, etcdVersion, RECORDED } from './etcd/cluster.ts';
 import { type Concurrency, calibrate, drive, type LoadResult, type Workload, workloads } from './etcd/load.ts';
+import { median } from './etcd/quantile.ts';
 
 /** One run of h2load against one cluster. */
 interface Sample extends LoadResult {
@@ -170,8 +172,4 @@ function rowText(key: string, group: readonly Sample[]): string {
     ...pair('cpuMicros', 0),
   ].map((cell) => (cell.startsWith('NaN') ? '-' : cell));
   return [key.padEnd(9), ...cells.map((cell) => cell.padStart(10))].join('');
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
 }

@@ -4,6 +4,7 @@
  *
  *     node bench/native.ts [--rounds 3] [--seconds 2] [--json]
  */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
@@ -15,6 +16,7 @@ import { parseArgs } from 'node:util';
 import { connect, open, type Store } from '../src/store/client/index.ts';
 import { Cluster, COTERIE, ETCD } from './etcd/cluster.ts';
 import { calibrate, drive, type LoadResult, workloads } from './etcd/load.ts';
+import { quantile } from './etcd/quantile.ts';
 
 type Sample = Pick<LoadResult, 'perSecond' | 'p50Ms' | 'p99Ms'>;
 
@@ -131,8 +133,4 @@ async function floor(): Promise<Sample> {
     writeSync(file, VALUE, 0, VALUE.length, 0);
     fdatasyncSync(file);
   }, 1);
-}
-
-function quantile(values: readonly number[], share: number): number {
-  return Float64Array.from(values).sort()[Math.floor(share * values.length)] ?? Number.NaN;
 }

@@ -4,12 +4,14 @@
  *
  *     npm run bench:request-reply -- [--rounds 3] [--seconds 2] [--quick]
  */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
 import { Client, credentials } from '@grpc/grpc-js';
 import { createClient, KeyValue, type protocol, RpcClient } from '../src/rpc/index.ts';
+import { median } from './etcd/quantile.ts';
 import { drive, type Sample } from './request-reply/load.ts';
 import { GRPC_PATH, KEY, type Ports } from './request-reply/servers.ts';
 
@@ -113,8 +115,4 @@ function print(rows: readonly Row[]): void {
     const medians = COLUMNS.map((column) => median(samples.map((sample) => sample[column])).toFixed(0));
     line(name, [String(inFlight), ...medians]);
   }
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
 }

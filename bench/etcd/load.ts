@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { kvService, PutRequest, RangeRequest } from '../../src/store/api/kv_pb.ts';
+import { quantile } from './quantile.ts';
 
 /** Every put and get is of this one key, since h2load sends the same bytes each time. */
 const KEY = Buffer.from('bench-01');
@@ -96,14 +97,10 @@ export async function drive(
   };
 }
 
-/** Sorted. The log's columns: start, HTTP status, microseconds until the response's end. */
+/** The log's columns: start, HTTP status, microseconds until the response's end. */
 async function latenciesMs(logFile: string): Promise<Float64Array> {
   const rows = (await readFile(logFile, 'utf8')).trimEnd().split('\n');
-  return Float64Array.from(rows, (row) => Number(row.split('\t')[2]) / 1_000).sort();
-}
-
-function quantile(sorted: Float64Array, q: number): number {
-  return sorted[Math.min(sorted.length - 1, Math.floor(q * sorted.length))] ?? Number.NaN;
+  return Float64Array.from(rows, (row) => Number(row.split('\t')[2]) / 1_000);
 }
 
 function h2load(words: readonly string[]): Promise<string> {

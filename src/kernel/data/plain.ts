@@ -135,3 +135,8 @@ export function classNameOf(value: object): string {
   const maker: unknown = Reflect.get(value, 'constructor');
   return typeof maker === 'function' && maker.name !== '' ? maker.name : 'an unnamed class';
 }
+
+/** Tells whether what came from outside is a whole number from 0. */
+export function isCount(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
+}

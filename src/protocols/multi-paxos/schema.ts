@@ -1,3 +1,4 @@
+import { isCount as count } from '../../kernel/data/plain.ts';
 import type { Ballot } from './ballot.ts';
 import type { Vote } from './log.ts';
 import type { Membership, MembershipChange, NodeAddresses, QuorumSizes } from './membership.ts';
@@ -31,7 +32,6 @@ const flag: Check = (value) => typeof value === 'boolean';
 const bytes: Check = (value) => value instanceof Uint8Array;
 const anything: Check = () => true;
 const time: Check = (value) => typeof value === 'number' && Number.isFinite(value);
-const count: Check = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
 
 const one =
   <T extends string>(...of: readonly T[]): Check =>

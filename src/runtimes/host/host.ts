@@ -314,9 +314,7 @@ export class Host {
   identify(clusterId: string): void {
     const { leaves = false } = this.#options;
     this.#transport.clusterId = clusterId;
-    this.#identified = this.#identified
-      .then(() => this.#kept?.directory.identify(clusterId, { leaves }))
-      .catch((error) => this.#fail(new Error(`cannot note the id of the cluster: ${String(error)}`, { cause: error })));
+    this.#note('the id of the cluster', (directory) => directory.identify(clusterId, { leaves }));
   }
 
   /** Says up to which format a peer reads; 0 while it is not connected. */
@@ -327,11 +325,14 @@ export class Host {
   /** The cluster has taken on this version's format: earlier versions are refused as peers, and refuse these data. */
   upgrade(): void {
     this.#transport.upgrade();
+    this.#note('the format of the data', (directory) => directory.upgrade());
+  }
+
+  /** Changes the directory's identity, after the changes before. */
+  #note(what: string, write: (directory: DataDirectory) => Promise<void>): void {
     this.#identified = this.#identified
-      .then(() => this.#kept?.directory.upgrade())
-      .catch((error) =>
-        this.#fail(new Error(`cannot note the format of the data: ${String(error)}`, { cause: error })),
-      );
+      .then(() => (this.#kept === null ? undefined : write(this.#kept.directory)))
+      .catch((error) => this.#fail(new Error(`cannot note ${what}: ${String(error)}`, { cause: error })));
   }
 
   /** Gives the room that is free within the files of the storages back to the disk. Flushes wait meanwhile. */

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { isCount } from '../../kernel/data/plain.ts';
 
 /**
  * The lives of a node's data, newest last: each start adds one, drawn at random. Data that was wiped, or put back from
@@ -56,10 +57,6 @@ export function isLineage(value: unknown): value is Lineage {
 function isLife(value: unknown): value is Life {
   const { name, logged } = fieldsOf(value);
   return typeof name === 'string' && isCount(logged);
-}
-
-function isCount(value: unknown): boolean {
-  return Number.isSafeInteger(value);
 }
 
 function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {

@@ -3,7 +3,7 @@ import type { CallOutcome, Outcome } from '../../protocols/index.ts';
 import { type StoreRefusal, type StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import { nativeService } from '../api/native_pb.ts';
 import type { WatchCreate, WatchResponse } from '../api/watch_pb.ts';
-import { refuse } from '../machine/refusal.ts';
+import { HISTORY_COMPACTED, refuse } from '../machine/refusal.ts';
 import { isReadOnly, isRepeatable, isStale, toCommand } from '../machine/validate.ts';
 import { OverloadedError, type ResponseTo } from '../server/api.ts';
 import { Calls, withLeaseId } from '../server/calls.ts';
@@ -171,8 +171,7 @@ export class NativeBackend implements Backend {
     if (typeof outcome === 'object' && 'type' in outcome) return outcome;
     const isWrite = request.type === 'put' || request.type === 'delete' || request.type === 'txn';
     if (!isWrite || isRepeatable(request)) return this.#overGrpc(request, signal, deadlineMs);
-    if (typeof outcome === 'number')
-      throw new AnswerGoneError(outcome, 'the history that it was read from is compacted');
+    if (typeof outcome === 'number') throw new AnswerGoneError(outcome, HISTORY_COMPACTED);
     try {
       return await this.#grpc.request(
         nativeService.tell,

@@ -53,3 +53,6 @@ export function refuseDamaged({ message }: DamagedRowError): StoreRefusal {
 export function refuse(code: StoreErrorCode): StoreRefusal {
   return { type: 'refused', code, message: MESSAGES[code] };
 }
+
+/** The machine says `answerGone` for this reason. */
+export const HISTORY_COMPACTED = 'the history that it was read from is compacted';

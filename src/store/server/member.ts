@@ -11,8 +11,9 @@ import {
   type Boot,
   DamagedRowError,
   hash,
+  type Message,
   type NodeDefinition,
-  type Message, type NodeId,
+  type NodeId,
   nodeOf,
   processesOf,
 } from '../../kernel/index.ts';
@@ -58,7 +59,7 @@ import { isDerived, type Told, type Unfinished } from '../machine/machine.ts';
 import { GATEWAY, type GatewayMessage, messageOf, REPLICA } from '../machine/node.ts';
 import type { Slices } from '../machine/past.ts';
 import { TRUSTED } from '../machine/principal.ts';
-import { refuse, refuseDamaged } from '../machine/refusal.ts';
+import { HISTORY_COMPACTED, refuse, refuseDamaged } from '../machine/refusal.ts';
 import { EVERYTHING, range } from '../machine/requests.ts';
 import { isReadOnly, isRepeatable, takesRoom } from '../machine/validate.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
@@ -469,7 +470,7 @@ class RunningMember implements Member {
   ): Promise<ResponseTo<Request> | StoreRefusal> {
     if (answer.type !== 'unfinished' && answer.type !== 'answerGone') return answer as ResponseTo<Request>;
     const isRead = isReadOnly(request);
-    let why = 'the history that it was read from is compacted';
+    let why = HISTORY_COMPACTED;
     if (answer.type === 'unfinished') {
       try {
         const told = await this.#tell(request, answer.outcome, timeoutMs, signal, ended);

@@ -9,7 +9,7 @@ import type { CallFailure } from '../client/call-failure.ts';
 import { methodAt } from '../client/remote.ts';
 import type { StoreMachine, Told } from '../machine/machine.ts';
 import { GATEWAY, messageOf } from '../machine/node.ts';
-import { isRefused, refuse } from '../machine/refusal.ts';
+import { HISTORY_COMPACTED, isRefused, refuse } from '../machine/refusal.ts';
 import { responseOf, type Watch } from '../machine/watches.ts';
 
 /** A client asks a member. Its numbers are its own: each is used for one thing. */
@@ -228,7 +228,7 @@ function toEnded(outcome: CallOutcome, { response }: Method<StoreRequest, StoreR
   switch (outcome.type) {
     case 'answered': {
       const reply = outcome.reply as Told;
-      if (reply.type === 'answerGone') return { ...reply, why: 'the history that it was read from is compacted' };
+      if (reply.type === 'answerGone') return { ...reply, why: HISTORY_COMPACTED };
       if (isRefused(reply)) return { type: 'refused', refusal: reply };
       return { type: 'reply', body: response.encode(reply) };
     }

@@ -1,3 +1,4 @@
+import { isCount } from '../../../kernel/data/plain.ts';
 import { address, type Message, type NodeId } from '../../../kernel/index.ts';
 import type { Replica, ReplicaOutput } from '../../../protocols/index.ts';
 import { FORMAT_BEFORE } from '../../../runtimes/host/format.ts';
@@ -6,7 +7,6 @@ import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
 import type { DiskRoom } from '../disk-room.ts';
-import { isCount } from '../native/messages.ts';
 import { CallCounts } from './call-counts.ts';
 
 /** Monitors speak to each other under this name, which is no process's. */

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { isCount } from '../../../kernel/data/plain.ts';
 import { type Address, CodecError, decode, nodeOf } from '../../../kernel/index.ts';
 import { type Outcome, type PaxosMessage, SECRET_SESSION_MIN } from '../../../protocols/index.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
@@ -18,7 +19,7 @@ import { Turns } from '../turns.ts';
 import { type FrontDoor, registerUnary } from '../unary.ts';
 import { NativeConnection, NativeLimits } from './limits.ts';
 import { NativeLogin } from './login.ts';
-import { type Answer, isCount, type ToClient, type ToMember, VIEW_MS, type View } from './messages.ts';
+import { type Answer, type ToClient, type ToMember, VIEW_MS, type View } from './messages.ts';
 
 /** No client is read while so many events wait for the member: a heartbeat would wait behind them all. */
 const QUEUED_EVENTS_MAX = 512;

@@ -3,6 +3,7 @@
  * the door knows better. Messages are lists, as the names of fields would take longer to write and read than all else.
  */
 
+import { isCount } from '../../../kernel/data/plain.ts';
 import type { Outcome, PaxosMessage } from '../../../protocols/index.ts';
 import type { StoreErrorCode } from '../../api/command_pb.ts';
 
@@ -57,8 +58,4 @@ export function isToMember(message: unknown): message is ToMember {
     default:
       return false;
   }
-}
-
-export function isCount(value: unknown): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
