@@ -18,7 +18,7 @@ import { dial, type ServerTls, TlsAcceptor } from './tls.ts';
 /** Whoever opens a host says this of its peers, too. */
 export interface PeerOptions {
   /** Such a message leaves with the next one that may not wait, or after a few milliseconds. */
-  readonly mayWait?: (to: NodeId, message: Message) => boolean;
+  readonly mayWait?: (to: Address, message: Message) => boolean;
   /** Refuses nodes that are no peers. By default any node of the cluster becomes one. */
   readonly peersOnly?: boolean;
   /** Tells whether a peer may send such a message to this name on this node; others are dropped and counted. Default: any. */
@@ -243,7 +243,7 @@ export class Transport {
       return;
     }
     connection.send(frame);
-    if (this.#options.mayWait?.(nodeOf(to), message)) connection.flushSoon();
+    if (this.#options.mayWait?.(to, message)) connection.flushSoon();
     else this.#unflushed.add(connection);
     this.metrics.sentMessages += 1;
     this.metrics.sentBytes += frame.length;

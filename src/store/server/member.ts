@@ -16,6 +16,7 @@ import {
   type NodeId,
   nodeOf,
   processesOf,
+  processOf,
 } from '../../kernel/index.ts';
 import {
   type Call,
@@ -632,8 +633,9 @@ class RunningMember implements Member {
     return machine;
   }
 
-  mayWait(to: NodeId, { type }: Message): boolean {
-    return type === 'accept' && this.#thrift.mayWait(to, this.#replica().leader.term?.proposals);
+  mayWait(to: Address, { type }: Message): boolean {
+    if (type !== 'accept' || processOf(to) !== REPLICA) return false;
+    return this.#thrift.mayWait(nodeOf(to), this.#replica().leader.term?.proposals);
   }
 
   #replica(): Replica {
