@@ -281,6 +281,11 @@ export class Host {
     return this.#queue.length;
   }
 
+  /** Names the processes that are there now. */
+  get processes(): string[] {
+    return [...this.#node.residents.keys()];
+  }
+
   /** Tells whether a process of that name is there now. */
   runs(process: string): boolean {
     return this.#node.residents.has(process);

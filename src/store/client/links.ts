@@ -1,4 +1,5 @@
 import { type Address, address } from '../../kernel/address.ts';
+import { hash } from '../../kernel/data/hash.ts';
 import { Channel, OtherProtocolError } from '../../runtimes/host/channel.ts';
 import type { Credentials } from '../../runtimes/host/credentials.ts';
 import { parseEndpoint } from '../../runtimes/host/endpoint.ts';
@@ -20,6 +21,8 @@ const SILENT_LOOKS_MAX = 3;
 const BACKLOG_BYTES_MAX = 32 * 1024 * 1024;
 /** The keys of a lease come in one answer, however many they are. */
 const FRAME_BYTES_MAX = 2 ** 30;
+/** So many members of a grown store are dialled, besides the given ones: any of them reaches all groups. */
+const DISCOVERED_MAX = 7;
 
 interface Link {
   readonly at: string;
@@ -73,6 +76,7 @@ export class Links {
   readonly #links = new Map<string, Link>();
   #reachable = new Map<Address, Link>();
   #clusterId = 0n;
+  readonly #salt: number;
 
   constructor(
     { addresses, discover, credentials }: LinksOptions,
@@ -83,12 +87,23 @@ export class Links {
     this.#discovers = discover;
     this.#credentials = credentials;
     this.#clock = clock;
+    this.#salt = clock.random();
     this.#login = login;
     this.#listener = listener;
   }
 
   get reachable(): Address[] {
     return [...this.#reachable.keys()];
+  }
+
+  get favourite(): Address | undefined {
+    return this.#ranked(this.#reachable)[0]?.[0];
+  }
+
+  /** Each client has an order of its own, which stays as members come and go (rendezvous hashing: Thaler, Ravishankar, 1998). */
+  #ranked<Name, Value>(members: ReadonlyMap<Name, Value>): (readonly [Name, Value])[] {
+    const ranks = Array.from(members, (member) => ({ member, rank: hash([this.#salt, member[0]]).low }));
+    return ranks.sort((a, b) => a.rank - b.rank).map(({ member }) => member);
   }
 
   /** Lists the given addresses, and those at which members of the same cluster were met. */
@@ -224,9 +239,10 @@ export class Links {
       this.#changed();
     }
     if (!this.#discovers) return;
-    for (const [name, at] of view.members) if (!this.#reachable.has(address(name))) this.#add(at);
+    const members = view.isGrown ? new Map(this.#ranked(view.members).slice(0, DISCOVERED_MAX)) : view.members;
+    for (const [name, at] of members) if (!this.#reachable.has(address(name))) this.#add(at);
     if (view.leader === null) return; // a member that is cut off knows the members of the past
-    const wanted = [...this.#given, ...view.members.values()];
+    const wanted = [...this.#given, ...members.values()];
     for (const other of this.#links.values())
       if (other.member === null && !wanted.includes(other.at)) this.#remove(other);
   }

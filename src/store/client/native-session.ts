@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { type Address, address } from '../../kernel/address.ts';
 import { type ArmedTimer, Node, type Resident } from '../../kernel/node.ts';
 import { step } from '../../kernel/process.ts';
@@ -9,7 +9,7 @@ import {
   SessionClient,
   type SessionClientMessage,
 } from '../../protocols/multi-paxos/session-client.ts';
-import type { ToSession } from '../server/native/messages.ts';
+import { DRAWN_SESSION_MIN, type ToSession, type View } from '../server/native/messages.ts';
 import type { Clock } from './clock.ts';
 import type { Links } from './links.ts';
 
@@ -21,10 +21,15 @@ interface Waiting extends ArmedTimer {
 
 /** Runs the store's session client in the caller's process, on a node that has a clock and links, and no disk. */
 export class NativeSession {
+  readonly #links: Links;
+  readonly #isDrawn: boolean;
   readonly #node: Node<Waiting>;
   readonly #resident: Resident<Waiting>;
 
-  constructor(links: Links, clock: Clock, onOutcome: (outcome: CallOutcome) => void) {
+  /** @param kind  the core opens a session, and the client of a grown store draws one */
+  constructor(kind: 'opened' | 'drawn', links: Links, clock: Clock, onOutcome: (outcome: CallOutcome) => void) {
+    this.#links = links;
+    this.#isDrawn = kind === 'drawn';
     const choose = (count: number): number => Math.floor(clock.random() * count);
     this.#node = new Node<Waiting>(SELF, {
       handle: ({ process }, event) => step(process, event, { self: SELF, now: clock.now(), choose }),
@@ -42,7 +47,11 @@ export class NativeSession {
     });
     const { retryMs } = DEFAULT_TIMING;
     const options = { node: SELF, life: 1, replica: [], retryMs, secret: randomUUID(), isNeverDuplicated: true };
-    this.#resident = this.#node.settle('', new SessionClient(options));
+    const client = new SessionClient(this.#isDrawn ? { ...options, idleMsMax: Number.POSITIVE_INFINITY } : options);
+    const session = DRAWN_SESSION_MIN + Number(randomBytes(8).readBigUInt64BE() % BigInt(DRAWN_SESSION_MIN));
+    if (this.#isDrawn) client.session = { type: 'open', session };
+    this.#resident = this.#node.settle('', client);
+    this.give({ type: 'reachable', replicas: links.reachable });
   }
 
   give(message: SessionClientMessage, from: Address = SELF): void {
@@ -57,13 +66,18 @@ export class NativeSession {
         return this.give({ type: 'readReply', id: message[1], reply: message[2] }, from);
       case 'other':
         return this.give(message[1], from);
-      case 'view': {
-        const { leader, round } = message[1];
-        return leader === null ? undefined : this.give({ type: 'leaderFound', leader: address(leader), round }, from);
-      }
+      case 'view':
+        return this.#onView(from, message[1]);
       default:
         return message satisfies never;
     }
+  }
+
+  /** In a grown store any member is as good as the core's leader, so each client takes its own favourite for that. */
+  #onView(from: Address, { leader, round }: View): void {
+    if (leader === null) return;
+    if (!this.#isDrawn) this.give({ type: 'leaderFound', leader: address(leader), round }, from);
+    else if (from === this.#links.favourite) this.give({ type: 'leaderFound', leader: from, round }, from);
   }
 
   close(): void {

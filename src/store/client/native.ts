@@ -7,7 +7,7 @@ import { HISTORY_COMPACTED, refuse } from '../machine/refusal.ts';
 import { isReadOnly, isRepeatable, isStale, toCommand } from '../machine/validate.ts';
 import { OverloadedError, type ResponseTo } from '../server/api.ts';
 import { Calls, withLeaseId } from '../server/calls.ts';
-import type { Answer } from '../server/native/messages.ts';
+import { type Answer, REPEAT_MS_MAX } from '../server/native/messages.ts';
 import type { Backend, StoreStatus } from './backend.ts';
 import type { Clock } from './clock.ts';
 import { AnswerGoneError, UnavailableError } from './errors.ts';
@@ -33,7 +33,8 @@ export class NativeBackend implements Backend {
   readonly #calls = new Calls<Answer>();
   readonly #window = new Window();
   readonly #protocolKnown: PromiseWithResolvers<void> = Promise.withResolvers();
-  #session: NativeSession;
+  /** New calls go to the drawn one once the store has grown, and those under way stay where they are. */
+  #sessions: [opened: NativeSession, drawn?: NativeSession];
   #isClosed = false;
   /** Calls are being given up for this reason. Those of which a copy has left have an unknown outcome all the same. */
   #refusal: StoreRefusal | null = null;
@@ -43,24 +44,27 @@ export class NativeBackend implements Backend {
     this.#grpc = grpc;
     this.#timeoutMs = timeoutMs;
     this.#links = new Links(options, grpc, {
-      onMessage: (from, message) => this.#session.receive(from, message),
+      onMessage: (from, message) => {
+        if (message[0] === 'view' && message[1].isGrown) this.#onGrown();
+        for (const session of this.#sessions) session?.receive(from, message);
+      },
       onChange: () => {
         if (this.#links.protocol !== 'unknown') this.#protocolKnown.resolve();
-        this.#session.give({ type: 'reachable', replicas: this.#links.reachable });
+        for (const session of this.#sessions) session?.give({ type: 'reachable', replicas: this.#links.reachable });
         grpc.setAddresses(this.#links.addresses);
       },
       onSilent: (at) => grpc.avoid(at),
       onRefused: (code) => {
         this.#refusal = refuse(code);
-        this.#session.give({ type: 'giveUp' });
+        for (const session of this.#sessions) session?.give({ type: 'giveUp' });
         this.#refusal = null;
       },
       onReplaced: () => {
         this.#end('another cluster has taken the place of the one that was asked');
-        this.#session = this.#begin();
+        this.#sessions = [this.#begin('opened')];
       },
     });
-    this.#session = this.#begin();
+    this.#sessions = [this.#begin('opened')];
   }
 
   call<Request extends StoreRequest>(
@@ -94,7 +98,8 @@ export class NativeBackend implements Backend {
         answer instanceof Uint8Array
           ? StoreResponse.decode(answer)
           : await this.#finish(request, answer, signal, deadlineMs);
-      if (response.type !== 'refused' || !this.#links.renew(response.code, renewals))
+      if (response.type === 'refused' && response.code === 'moved') this.#onGrown();
+      else if (response.type !== 'refused' || !this.#links.renew(response.code, renewals))
         return response as ResponseTo<Request>;
     } finally {
       this.#window.leave(bytes);
@@ -141,23 +146,25 @@ export class NativeBackend implements Backend {
     request: StoreRequest,
     body: Uint8Array,
     signal: AbortSignal | undefined,
-    timeoutMs: number,
+    leftMs: number,
   ): Promise<Answer | StoreRefusal> {
     signal?.throwIfAborted();
     if (this.#isClosed) throw new UnavailableError('not executed: the store was closed');
-    if (timeoutMs <= 0)
+    if (leftMs <= 0)
       throw this.#unreachable() ?? new OverloadedError('its time was up while earlier calls were under way');
     this.#links.open();
     const isQuery = isRepeatable(request);
     const consistency = isReadOnly(request) && isStale(request) ? 'stale' : 'linearizable';
+    const [opened, session = opened] = this.#sessions;
+    const timeoutMs = isQuery || session === opened ? leftMs : Math.min(leftMs, REPEAT_MS_MAX);
     return this.#calls.start(
       isQuery,
       signal,
       (id) =>
-        this.#session.give(
+        session.give(
           isQuery ? { type: 'query', id, query: body, consistency, timeoutMs } : { type: 'call', id, body, timeoutMs },
         ),
-      (id) => this.#session.give({ type: 'cancel', id }),
+      (id) => session.give({ type: 'cancel', id }),
     );
   }
 
@@ -191,8 +198,12 @@ export class NativeBackend implements Backend {
     return this.#grpc.call(request, signal, deadlineMs);
   }
 
-  #begin(): NativeSession {
-    return new NativeSession(this.#links, this.clock, (outcome) => this.#settle(outcome));
+  #onGrown(): void {
+    this.#sessions[1] ??= this.#begin('drawn');
+  }
+
+  #begin(kind: 'opened' | 'drawn'): NativeSession {
+    return new NativeSession(kind, this.#links, this.clock, (outcome) => this.#settle(outcome));
   }
 
   #settle(outcome: CallOutcome): void {
@@ -213,7 +224,7 @@ export class NativeBackend implements Backend {
   }
 
   #end(why: string): void {
-    this.#session.close();
+    for (const session of this.#sessions) session?.close();
     this.#calls.failAll(why);
   }
 }

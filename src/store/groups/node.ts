@@ -20,7 +20,7 @@ export function growingNode(options: StoreNodeOptions): NodeDefinition {
   const definition = (boot: Boot) =>
     new Map<string, AnyProcess>([
       ...processesOf(core, boot),
-      [ROUTER, new Router({ node: boot.node, life: boot.life, timing })],
+      [ROUTER, new Router({ ...options, node: boot.node, life: boot.life, timing })],
       [PULSE, new Pulse({ life: boot.life, timing })],
       [STEWARD, new Steward()],
     ]);

@@ -1,5 +1,5 @@
 import type { Address } from '../../kernel/index.ts';
-import type { MembershipChange, Outcome, PaxosMessage } from '../../protocols/index.ts';
+import type { Execute, MembershipChange, Outcome, PaxosMessage } from '../../protocols/index.ts';
 import type { StoreRefusal, StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
@@ -17,6 +17,8 @@ export interface CallOptions {
   readonly encoded?: Uint8Array;
   /** A door says who asks. By default it is this process, which may do everything. */
   readonly principal?: string;
+  /** The caller only wants to hear from the core, which refuses keys as `moved` once the store has grown. */
+  readonly isForCore?: boolean;
   /** Gives up waiting; a write already sent may still happen. */
   readonly signal?: AbortSignal;
   /** It is 5,000 by default. */
@@ -87,7 +89,7 @@ export interface Member {
 
   closeWatch(watch: Watch): void;
 
-  /** Leaves the leadership to another member, to this one if one is named, and waits until somebody leads. */
+  /** Leaves all that it leads to others, or the core alone to the heir that is named, and waits until somebody leads. */
   handOver(heir?: string): Promise<void>;
 
   /** Gives the disk back what the store's files have free. Members do so by themselves when it is much. */
@@ -114,6 +116,9 @@ export interface PinnedState extends Disposable {
 /** A guest is a session client in another process. Replicas answer it through this member, whoever of them leads. */
 export interface Guest {
   readonly address: Address;
+  readonly isGrown: boolean;
+  /** Gives the router a valid request, which is answered as a replica would. */
+  route(request: GuestRequest): void;
   /** Gives the replica a message, which has to be a valid one. */
   send(message: PaxosMessage): void;
   /** Tells whether the replica would hold up everything else, were it sent this as a read. */
@@ -121,6 +126,12 @@ export interface Guest {
   /** Counts the events that the member has yet to handle, those of others too. */
   queuedEvents(): number;
   leave(): void;
+}
+
+/** A read has no session, and its id for a sequence number. */
+export interface GuestRequest extends Pick<Execute, 'session' | 'sequence' | 'acknowledged' | 'principal'> {
+  readonly request: StoreRequest;
+  readonly bytes: number;
 }
 
 export interface GuestListener {

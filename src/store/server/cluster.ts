@@ -39,7 +39,7 @@ export function serveCluster(door: FrontDoor, scheme: 'http' | 'https'): void {
 
   registerUnary(door, clusterService.memberList, async ({ linearizable }) => {
     // Whoever reads what was chosen before has executed the changes of members before.
-    if (linearizable) await member.call(range(Buffer.from('\0'), { keysOnly: true }));
+    if (linearizable) await member.call(range(Buffer.from('\0'), { keysOnly: true }), { isForCore: true });
     return listResponse(member.status(), scheme);
   });
   registerUnary(door, clusterService.memberAdd, async ({ peerUrls, learner, name, replaces }) => {

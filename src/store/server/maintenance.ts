@@ -101,7 +101,7 @@ async function answerAlarm(
   { action, alarm, member: id }: AlarmRequest,
   principal: string,
 ): Promise<Alarm[] | Failure> {
-  await member.call(range(EVERYTHING.key)); // this member has then executed what others have answered
+  await member.call(range(EVERYTHING.key), { isForCore: true }); // this member has then executed what others have answered
   const status = member.status();
   if (action === 'get') return alarm === 'corrupt' ? [] : alarmsOf(status);
   const denial = member.auth.judge(principal, 'root');

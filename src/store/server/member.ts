@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { readdirSync, statSync } from 'node:fs';
 import type { Socket } from 'node:net';
@@ -9,7 +8,6 @@ import {
   type AnyProcess,
   address,
   type Boot,
-  DamagedRowError,
   hash,
   type Message,
   type NodeDefinition,
@@ -19,9 +17,7 @@ import {
   processOf,
 } from '../../kernel/index.ts';
 import {
-  type Call,
   type CallOutcome,
-  type Cancel,
   DEFAULT_TIMING,
   isMember,
   isPeerMessage,
@@ -31,9 +27,6 @@ import {
   type Outcome,
   type PaxosMessage,
   PULSE,
-  type Query,
-  type Question,
-  Replica,
   type ReplicaOutput,
   type Room,
   type Timing,
@@ -52,20 +45,15 @@ import type { Log } from '../../runtimes/host/log.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
-import { CoreMachine } from '../groups/core/machine.ts';
+import type { CoreMachine } from '../groups/core/machine.ts';
+import type { CoreReplica } from '../groups/core/replica.ts';
 import { ROUTER } from '../groups/map.ts';
 import { growingNode } from '../groups/node.ts';
 import type { Job } from '../groups/router/jobs.ts';
-import { isDerived, type Told, type Unfinished } from '../machine/machine.ts';
-import { GATEWAY, type GatewayMessage, messageOf, REPLICA } from '../machine/node.ts';
-import type { Slices } from '../machine/past.ts';
-import { TRUSTED } from '../machine/principal.ts';
-import { HISTORY_COMPACTED, refuse, refuseDamaged } from '../machine/refusal.ts';
-import { EVERYTHING, range } from '../machine/requests.ts';
-import { isReadOnly, isRepeatable, takesRoom } from '../machine/validate.ts';
+import { GATEWAY, REPLICA } from '../machine/node.ts';
+import { takesRoom } from '../machine/validate.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
 import {
-  AnswerGoneError,
   type CallOptions,
   type Guest,
   type GuestListener,
@@ -76,35 +64,24 @@ import {
   type ResponseTo,
   UnavailableError,
 } from './api.ts';
-import { Calls, withLeaseId } from './calls.ts';
+import { withLeaseId } from './calls.ts';
 import { describeEvent, fieldsOf } from './describe-event.ts';
 import { DiskRoom } from './disk-room.ts';
+import { AdmittedGuest } from './guest.ts';
 import { isMonitorMessage, MONITOR, Monitor } from './monitoring/monitor.ts';
 import { type Answer, Operator } from './operator.ts';
+import { Replicas } from './replicas.ts';
+import { Requests, TIMEOUT_DEFAULT_MS } from './requests.ts';
 import { checkPeerPort, type Security } from './security.ts';
 import { Thrift } from './thrift.ts';
 import { Turns } from './turns.ts';
-import { assertKnownToAll, isUpgraded, upgradeWhenAllCan } from './upgrade.ts';
+import { isUpgraded, upgradeWhenAllCan } from './upgrade.ts';
 import { Upkeep, type UpkeepOptions } from './upkeep.ts';
 
-const TIMEOUT_DEFAULT_MS = 5_000;
 const CATCH_UP_MS_MAX = 1_000;
 const OPERATOR = 'operator';
-/** The heir is elected in much less, if there is one; but a new leader first waits out a lease, of a second at most. */
-const HANDOVER_MS_MAX = 1_500;
-/** Less of the log is executed again sooner than a flush is done. */
-const SETTLED_BYTES_MIN = 256 * 1024;
-/** A disk that takes longer is waited for no more: the log has everything. */
-const SETTLE_MS_MAX = 3_000;
-const LOOK_MS = 10;
 /** A member that was removed has so long to say what others need: who leads now, for example. */
 const FAREWELL_MS = 500;
-/** Large answers under way take so much memory in all, and wait for room beyond it. */
-const ANSWER_BYTES_MAX = 512 * 1024 * 1024;
-/** A caller hears within this time that there is no room for its answer. */
-const ROOM_PATIENCE_MS = 10_000;
-/** A member that answered it has executed everything that was answered before. */
-const LINEARIZABLE_READ = { type: 'query', query: range(EVERYTHING.key), consistency: 'linearizable' } as const;
 
 export interface MemberOptions extends Security, Omit<UpkeepOptions, 'onLog'> {
   readonly name: NodeId;
@@ -158,12 +135,11 @@ export async function startMember(options: MemberOptions): Promise<Member> {
   const listen = options.listen ?? cluster?.get(name) ?? null;
   if (listen !== null) await checkPeerPort(options, listen, options.peerAddress ?? cluster?.get(name));
   let running: RunningMember | null = null;
-  const calls = new Calls<Told | Unfinished>();
   const failure: { error: Error | null } = { error: null };
   const fail = (error: Error): void => {
     if (failure.error !== null) return;
     failure.error = error;
-    calls.failAll(`member ${name} has stopped`);
+    running?.requests.calls.failAll(`member ${name} has stopped`);
     running?.wakeWatches();
     options.onFailed?.(error);
   };
@@ -184,7 +160,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
     accepts: (message, to) => (to === MONITOR ? isMonitorMessage(message) : isPeerMessage(message)),
     peers: new Map([...(cluster ?? [])].filter(([node]) => node !== name)),
     onOutput: (process, output) => {
-      if (process === GATEWAY || process === ROUTER) calls.settle(output as CallOutcome);
+      if (process === GATEWAY || process === ROUTER) running?.requests.calls.settle(output as CallOutcome);
       if (process === OPERATOR) operator.emit(String((output as Answer).id), output);
       if (process === REPLICA) running?.onReplica(output as ReplicaOutput);
     },
@@ -219,7 +195,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
         }),
     ...(options.onClient === undefined ? {} : { onClient: options.onClient }),
   });
-  running = new RunningMember(options, host, { calls, operator }, fail, failure);
+  running = new RunningMember(options, host, operator, fail, failure);
   running.meet();
   if (options.recording !== undefined) running.trim();
   try {
@@ -259,10 +235,11 @@ class RunningMember implements Member {
   readonly monitor: Monitor;
   readonly auth: Member['auth'];
   readonly tokenTtlMs: number | undefined;
+  readonly requests: Requests;
   readonly #options: MemberOptions;
   readonly #host: Host;
   readonly #thrift = new Thrift();
-  readonly #calls: Calls<Told | Unfinished>;
+  readonly #replicas: Replicas;
   readonly #guests = new Map<string, GuestListener>();
   readonly #operator: EventEmitter;
   readonly #fail: (error: Error) => void;
@@ -274,23 +251,23 @@ class RunningMember implements Member {
   readonly #stopUpgrade: () => void;
   #nextChange = 1;
   #knowsUsers = false;
-  readonly #turns: Turns;
   readonly #watchTurns: Turns = new Turns();
   #closing: Promise<void> | null = null;
 
   constructor(
     options: MemberOptions,
     host: Host,
-    { calls, operator }: { readonly calls: Calls<Told | Unfinished>; readonly operator: EventEmitter },
+    operator: EventEmitter,
     fail: (error: Error) => void,
     failure: { readonly error: Error | null },
   ) {
     this.name = options.name;
     this.#options = options;
     this.#host = host;
+    this.#replicas = new Replicas(host, () => failure.error !== null);
     this.auth = this.#machine().auth;
     this.tokenTtlMs = options.tokenTtlMs;
-    this.#calls = calls;
+    this.requests = new Requests({ host, core: this.#replica(), assertRunning: () => this.#assertRunning() });
     this.monitor = new Monitor({
       host,
       onLog: options.onLog,
@@ -298,7 +275,7 @@ class RunningMember implements Member {
       replica: () => this.#replica(),
       machine: () => this.#machine(),
     });
-    calls.onFailedWrite = () => {
+    this.requests.calls.onFailedWrite = () => {
       this.monitor.calls.failedWrites += 1;
     };
     this.#operator = operator;
@@ -308,11 +285,9 @@ class RunningMember implements Member {
       host.deliver(REPLICA, { type: 'changeMembership', client: address(this.name, REPLICA), id: 0, change }),
     );
     this.#upkeep = new Upkeep({ member: this, host, replica: this.#replica(), machine: this.#machine() }, options);
-    this.#turns = new Turns({ bytesMax: ANSWER_BYTES_MAX, patienceMs: ROOM_PATIENCE_MS });
     const { directory, onLog = () => undefined } = options;
-    const tell = (room: Room): void => host.deliver(REPLICA, room);
-    const { acceptor, learner } = this.#replica();
-    const unflushed = (): number => acceptor.log.bytesAbove(learner.lowWater);
+    const tell = (room: Room): void => this.#replicas.tellRoom(room);
+    const unflushed = (): number => this.#replicas.unflushedBytes;
     this.#room = directory === null ? null : new DiskRoom(directory, unflushed, tell, onLog);
   }
 
@@ -412,148 +387,39 @@ class RunningMember implements Member {
     return attempts > 1 && isMade(change, this.#replica().learner.membership) ? null : refused;
   }
 
-  async call<Request extends StoreRequest>(
+  call<Request extends StoreRequest>(
     request: Request,
-    { signal, timeoutMs = TIMEOUT_DEFAULT_MS, ...options }: CallOptions = {},
+    options: CallOptions = {},
   ): Promise<ResponseTo<Request> | StoreRefusal> {
     if (request.type === 'leaseGrant' && request.id === 0n) {
       const { encoded: _, ...others } = options;
-      return this.call(withLeaseId(request), { ...others, timeoutMs, ...(signal && { signal }) });
+      return this.call(withLeaseId(request), others);
     }
-    if (this.#upkeep.needsAlarm && takesRoom(request)) await this.#upkeep.raiseAlarm();
-    this.#assertRunning();
-    signal?.throwIfAborted();
-    const message = messageOf(request, { ...options, isLong: this.#machine().isLongToRead(request) });
-    if (message.type === 'refused') return message;
-    if (message.type === 'call') assertKnownToAll(request, this.#replica().learner.membership);
-    const isCores = !this.isGrown || request.type === 'auth' || request.type === 'setAlarm';
-    let answer = isCores ? await this.#send(message, timeoutMs, signal) : null;
-    if (answer === null || (answer.type === 'refused' && answer.code === 'moved')) {
-      const job = { type: 'request', request, principal: options.principal ?? TRUSTED } as const;
-      answer = await this.run<Told>(job, { timeoutMs, ...(signal && { signal }) });
-    }
-    return this.#finish(request, answer, { ...options, timeoutMs, ...(signal === undefined ? {} : { signal }) });
+    if (!this.#upkeep.needsAlarm || !takesRoom(request)) return this.requests.call(request, options);
+    return this.#upkeep.raiseAlarm().then(() => this.requests.call(request, options));
   }
 
-  async run<Reply>(job: Job, { signal, timeoutMs = TIMEOUT_DEFAULT_MS }: CallOptions = {}): Promise<Reply> {
-    this.#assertRunning();
-    signal?.throwIfAborted();
-    return this.#calls.start(
-      job.type === 'request' ? isRepeatable(job.request) : job.type !== 'order',
-      signal,
-      (id) => this.#host.deliver(ROUTER, { type: 'route', id, job, timeoutMs }),
-      (id) => this.#host.deliver(ROUTER, { type: 'cancel', id }),
-    ) as Promise<Reply>;
+  async run<Reply>(job: Job, options?: CallOptions): Promise<Reply> {
+    return this.requests.run(job, options);
   }
 
-  async catchUp(timeoutMs: number = CATCH_UP_MS_MAX): Promise<boolean> {
-    if (this.#failure.error !== null || this.#closing !== null) return false;
-    return this.#send(LINEARIZABLE_READ, timeoutMs).then(
+  catchUp(timeoutMs: number = CATCH_UP_MS_MAX): Promise<boolean> {
+    return this.requests.catchUp({ timeoutMs }).then(
       () => true,
       () => false,
     );
   }
 
-  #send(message: GatewayMessage, timeoutMs: number, signal?: AbortSignal): Promise<Told | Unfinished> {
-    return this.#calls.start(
-      message.type !== 'call',
-      signal,
-      (id) => this.#toGateway({ ...message, id, timeoutMs }),
-      (id) => this.#toGateway({ type: 'cancel', id }),
-    );
-  }
-
-  /** Tells a long answer from this member's own copy of the store, while it does everything else. */
-  async #finish<Request extends StoreRequest>(
-    request: Request,
-    answer: Told | Unfinished,
-    { signal, ended, timeoutMs = TIMEOUT_DEFAULT_MS }: CallOptions,
-  ): Promise<ResponseTo<Request> | StoreRefusal> {
-    if (answer.type !== 'unfinished' && answer.type !== 'answerGone') return answer as ResponseTo<Request>;
-    const isRead = isReadOnly(request);
-    let why = HISTORY_COMPACTED;
-    if (answer.type === 'unfinished') {
-      try {
-        const told = await this.#tell(request, answer.outcome, timeoutMs, signal, ended);
-        if (told.type !== 'answerGone') return told as ResponseTo<Request>;
-      } catch (thrown) {
-        if (thrown instanceof DamagedRowError && isRead && this.#replica().isAlone) return refuseDamaged(thrown);
-        const error = thrown instanceof DamagedRowError ? this.#replaceRow(thrown) : thrown;
-        if (isRead || signal?.aborted || !(error instanceof UnavailableError)) throw error;
-        why = error.message.replace(/^not executed: /, '');
-      }
-    }
-    if (isRead) return refuse('compacted');
-    throw new AnswerGoneError(answer.type === 'answerGone' ? answer.revision : (answer.outcome[0] ?? 0), why);
-  }
-
-  #replaceRow({ row, message }: DamagedRowError): UnavailableError {
-    this.#host.deliver(REPLICA, { type: 'damaged', row });
-    return new UnavailableError(`not executed: ${message}`);
-  }
-
-  async #tell(
-    request: StoreRequest,
-    outcome: Outcome,
-    timeoutMs: number,
-    signal: AbortSignal | undefined,
-    ended: Promise<void> | undefined,
-  ): Promise<Told> {
-    const machine = this.#machine();
-    if (machine.isGrown) return this.run({ type: 'tell', request, outcome }, { timeoutMs, ...(signal && { signal }) });
-    const [revision = 0] = outcome;
-    const told = () => this.#turns.run(this.#whileRunning(machine.tell(request, outcome)), signal, ended);
-    if (machine.versions.revision < revision) await this.#send(LINEARIZABLE_READ, timeoutMs, signal);
-    const isMadeUp = machine.versions.revision < revision || (outcome[1] ?? 0) > machine.versions.rows;
-    if (isMadeUp) return { type: 'answerGone', revision };
-    try {
-      return await told();
-    } catch (error) {
-      if (!(error instanceof DamagedRowError) || !isDerived(error)) throw error;
-      this.#replaceRow(error);
-      await this.#send(LINEARIZABLE_READ, timeoutMs, signal); // answered when the index is made again
-      return told();
-    }
-  }
-
-  *#whileRunning<T>(slices: Slices<T>): Slices<T> {
-    for (;;) {
-      this.#assertRunning();
-      if (this.#replica().catchUp.receiving !== null) {
-        throw new UnavailableError(`not executed: member ${this.name} lags and is being sent what it lacks`);
-      }
-      const { done, value } = slices.next();
-      if (done) return value;
-      yield value;
-    }
-  }
-
   tell(request: Operation, outcome: Outcome, options: CallOptions = {}): Promise<OperationResponse | StoreRefusal> {
     this.#assertRunning();
-    return this.#finish(request, { type: 'unfinished', outcome }, options);
+    return this.requests.finish(request, { type: 'unfinished', outcome }, options);
   }
 
   admit(listener: GuestListener): Guest | null {
-    const { learner } = this.#replica();
-    if (!this.#knowsUsers || !isUpgraded(learner.membership)) return null;
-    const name = randomBytes(6).toString('base64url'); // an answer may come for a guest of an earlier life
-    const from = address(this.name, name);
-    this.#guests.set(name, listener);
-    return {
-      address: from,
-      // A member of the last release may have been the one to begin the cluster since.
-      send: (message) => isUpgraded(learner.membership) && this.#fromGuest(from, message),
-      isLongToRead: (request) => this.#machine().isLongToRead(request),
-      queuedEvents: () => this.#host.queuedEvents,
-      leave: () => this.#guests.delete(name),
-    };
-  }
-
-  #fromGuest(from: Address, message: PaxosMessage): void {
-    const command = message.type === 'request' && this.#upkeep.needsAlarm ? message.command : null;
-    if (command?.type === 'execute' && this.#machine().takesRoom(command.body))
-      void this.#upkeep.raiseAlarm().then(() => this.#host.deliver(REPLICA, message, from));
-    else this.#host.deliver(REPLICA, message, from);
+    const core = this.#replica();
+    if (!this.#knowsUsers || !isUpgraded(core.learner.membership)) return null;
+    const parts = { host: this.#host, core, requests: this.requests, upkeep: this.#upkeep, listeners: this.#guests };
+    return new AdmittedGuest(parts, listener);
   }
 
   onGuest(name: string, from: Address, message: PaxosMessage): void {
@@ -565,17 +431,13 @@ class RunningMember implements Member {
     throw new UnavailableError(`not executed: member ${this.name} is ${this.#closing ? 'closed' : 'stopped'}`);
   }
 
-  #toGateway(message: Call | Query | Question | Cancel): void {
-    this.#host.deliver(GATEWAY, message);
-  }
-
   openWatch(request: WatchCreate, wake: () => void): Watch {
     this.#assertRunning();
     return this.#machine().openWatch(request, wake);
   }
 
   async readWatch(watch: Watch): Promise<WatchPart> {
-    const slices = this.#whileRunning(this.#machine().readWatch(watch));
+    const slices = this.requests.whileRunning(this.#machine().readWatch(watch));
     if (watch.arrived === null) return this.#watchTurns.run(slices);
     const { done, value } = slices.next();
     if (done) return value;
@@ -623,14 +485,8 @@ class RunningMember implements Member {
       storageBytesInUse: bytes,
       sessions: learner.sessions.sessions.size,
       sessionBytes: learner.sessions.bytes,
-      answerBytes: this.#turns.bytes,
+      answerBytes: this.requests.turns.bytes,
     };
-  }
-
-  #machine(): CoreMachine {
-    const { machine } = this.#replica().learner;
-    if (!(machine instanceof CoreMachine)) throw new Error('a member executes a store');
-    return machine;
   }
 
   mayWait(to: Address, { type }: Message): boolean {
@@ -638,10 +494,12 @@ class RunningMember implements Member {
     return this.#thrift.mayWait(nodeOf(to), this.#replica().leader.term?.proposals);
   }
 
-  #replica(): Replica {
-    const replica = this.#host.inspect(REPLICA);
-    if (!(replica instanceof Replica)) throw new Error('a member has a replica');
-    return replica;
+  #machine(): CoreMachine {
+    return this.#replicas.core.machine;
+  }
+
+  #replica(): CoreReplica {
+    return this.#replicas.core;
   }
 
   close(): Promise<void> {
@@ -655,30 +513,12 @@ class RunningMember implements Member {
   }
 
   async pin(): Promise<PinnedState> {
-    this.#assertRunning();
-    await this.#send(LINEARIZABLE_READ, TIMEOUT_DEFAULT_MS);
+    await this.requests.catchUp();
     return this.#upkeep.pin();
   }
 
-  async handOver(heir?: NodeId): Promise<void> {
-    const hasHeir = () => this.#replica().learner.membership.voters.length > 1;
-    if (this.#failure.error !== null || !this.#replica().isLeader || !hasHeir()) return;
-    this.#host.deliver(REPLICA, { type: 'abdicate', ...(heir === undefined ? {} : { heir }) });
-    const untilMs = performance.now() + HANDOVER_MS_MAX;
-    const isUnderWay = () => [null, this.name].includes(this.#replica().election.leader);
-    do await setTimeout(LOOK_MS);
-    while (this.#failure.error === null && isUnderWay() && performance.now() < untilMs);
-  }
-
-  /** Makes what is executed durable where the next start takes it up, and need not execute it again. */
-  async #settle(): Promise<void> {
-    const { chosen, bytesSinceFlush } = this.#replica().learner;
-    if (bytesSinceFlush < SETTLED_BYTES_MIN) return;
-    const untilMs = performance.now() + SETTLE_MS_MAX;
-    while (this.#failure.error === null && this.#replica().learner.lowWater < chosen && performance.now() < untilMs) {
-      this.#host.deliver(REPLICA, { type: 'settle' });
-      await setTimeout(LOOK_MS);
-    }
+  handOver(heir?: NodeId): Promise<void> {
+    return this.#replicas.handOver(heir);
   }
 
   /** A leader hands over first, so that the others need not wait for its lease to run out. */
@@ -688,9 +528,9 @@ class RunningMember implements Member {
     this.#upkeep.close();
     this.monitor.close();
     await this.handOver();
-    await this.#settle();
+    await this.#replicas.settle();
     await this.#host.close();
-    this.#calls.failAll(`member ${this.name} was closed`);
+    this.requests.calls.failAll(`member ${this.name} was closed`);
   }
 }
 

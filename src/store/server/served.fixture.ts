@@ -14,7 +14,7 @@ export interface Served extends AsyncDisposable {
 }
 
 const host = '127.0.0.1';
-const PATIENT = { timeoutMs: 60_000 };
+export const PATIENT: { readonly timeoutMs: number } = { timeoutMs: 60_000 };
 
 export async function serveMember(options: Partial<MemberOptions> = {}, at = 0): Promise<Served> {
   const member = await startMember({ name: 'a', directory: null, cluster: null, ...options });
@@ -22,11 +22,13 @@ export async function serveMember(options: Partial<MemberOptions> = {}, at = 0):
   return { member, address, port, [Symbol.asyncDispose]: () => close().then(() => member.close()) };
 }
 
-export async function serveMembers(names: readonly string[]): Promise<Served[]> {
+export async function serveMembers(names: readonly string[], options: Partial<MemberOptions> = {}): Promise<Served[]> {
   const ports = await freePorts(2 * names.length);
   const cluster = new Map(names.map((name) => [name, { host, port: ports.pop() ?? 0 }]));
   return Promise.all(
-    names.map((name, at) => serveMember({ name, cluster, clientAddress: `${host}:${ports[at]}` }, ports[at])),
+    names.map((name, at) =>
+      serveMember({ ...options, name, cluster, clientAddress: `${host}:${ports[at]}` }, ports[at]),
+    ),
   );
 }
 

@@ -56,6 +56,24 @@ export class Turns {
     }
   }
 
+  /**
+   * Waits for room for an answer that is told elsewhere, and returns what gives it back.
+   * @throws OverloadedError  there was no room in time
+   */
+  async reserve(bytes: number, signal?: AbortSignal): Promise<() => void> {
+    const place: Place = { bytes: 0 };
+    this.#places.add(place);
+    try {
+      while (!this.#hasRoom(place)) await this.#awaitRoom(place, signal);
+    } catch (error) {
+      this.#leave(place);
+      throw error;
+    }
+    place.bytes = bytes;
+    this.#bytes += bytes;
+    return () => this.#leave(place);
+  }
+
   async #go<T>(slices: Slices<T>, place: Place, signal: AbortSignal | undefined): Promise<T> {
     for (;;) {
       // One waits for the other, so that no turn of the event loop has more than one of them.

@@ -204,8 +204,9 @@ export class GroupMachine extends StoreMachine<Verdict> {
   protected objectionTo(intent: Intent, epoch: number, number: number): Verdict | null {
     if (this.participant.waiting.size > 0) this.participant.waiting.delete(holderOf(intent));
     const outcome = this.receipts.find(intent.ticket);
-    if (outcome !== null && outcome !== 'acknowledged') return { type: 'executed', outcome, response: null };
-    const isOutdated = outcome === 'acknowledged' || epoch !== this.shard.epoch || intent.edition < this.state.edition;
+    if (outcome === 'acknowledged') return { type: 'unwanted' };
+    if (outcome !== null) return { type: 'executed', outcome, response: null };
+    const isOutdated = epoch !== this.shard.epoch || intent.edition < this.state.edition;
     return isOutdated ? { type: 'refused', number, behind: null } : null;
   }
 

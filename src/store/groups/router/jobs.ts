@@ -1,29 +1,28 @@
 import type { Outcome } from '../../../protocols/index.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { CompactRequest } from '../../api/kv_pb.ts';
-import type { Told } from '../../machine/machine.ts';
 import { refuse } from '../../machine/refusal.ts';
 import { isLeaseQuestion, isReadOnly } from '../../machine/validate.ts';
 import { CORE } from '../map.ts';
 import type { Numbers, Ticket } from '../messages.ts';
 import { LeaseInquiry } from './leases.ts';
-import { Judged, Reading, Telling } from './read.ts';
+import { Judged, Reading, type Reply, Telling } from './read.ts';
 import { done, type Need, type Next, type Outlook, order, type Remote, Task } from './task.ts';
 import { Writing } from './write.ts';
 
 export type Job =
   /**
-   * Executes a valid request, other than those for users and alarms, which stay the core's; the reply is a `Told`. A client
+   * Executes a valid request, other than those for users and alarms, which stay the core's; the reply is a `Reply`. A client
    * that may repeat it at another node brings its own ticket.
    */
   | { readonly type: 'request'; readonly request: StoreRequest; readonly principal: string; readonly ticket?: Ticket }
-  /** Tells the answer to a request that was executed. */
-  | { readonly type: 'tell'; readonly request: StoreRequest; readonly outcome: Outcome }
+  /** Tells the answer to a request that was executed, unless it takes more memory than allowed. */
+  | { readonly type: 'tell'; readonly request: StoreRequest; readonly outcome: Outcome; readonly bytesMax?: number }
   | { readonly type: 'position' }
   | Remote;
 
 export function taskOf(job: Job, ticket: Ticket): Task<unknown> {
-  if (job.type === 'tell') return new Telling(job.request, job.outcome);
+  if (job.type === 'tell') return new Telling(job.request, job.outcome, job.bytesMax);
   if (job.type !== 'request') return new Errand([job]);
   const { request, principal } = job;
   if (request.type === 'compact') return new Compacting(request, principal);
@@ -51,14 +50,14 @@ class Errand extends Task<unknown> {
 
 /** A compaction counts when the core has logged it. Each group hears of it with its next number, for which it is given a reason. */
 class Compacting extends Judged<CompactRequest> {
-  onPermitted(_outlook: Outlook, { position, compacted }: Numbers): Next<Told> {
+  onPermitted(_outlook: Outlook, { position, compacted }: Numbers): Next<Reply> {
     const { revision } = this.request;
     if (revision <= compacted) return done(refuse('compacted'));
     if (revision > position) return done(refuse('futureRevision'));
     return this.after(order(CORE, { type: 'compact', revision }), 'onLogged');
   }
 
-  onLogged({ map, known }: Outlook): Next<Told> {
+  onLogged({ map, known }: Outlook): Next<Reply> {
     const aside = new Errand(map.shards.map(({ group }) => order(group, { type: 'noop' })));
     return { ...done({ type: 'compact', revision: known }), aside };
   }

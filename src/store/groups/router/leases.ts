@@ -1,12 +1,11 @@
 import { StoreRequest, type StoreResponse } from '../../api/command_pb.ts';
 import type { LeaseCondition } from '../../machine/auth.ts';
 import { fromByteString } from '../../machine/byte-string.ts';
-import type { Told } from '../../machine/machine.ts';
 import { refuse } from '../../machine/refusal.ts';
 import type { LeaseQuestion } from '../../machine/validate.ts';
 import { ALL_KEYS, inOrder, LEASES, type Shard, successorsOf } from '../map.ts';
 import type { Answers, Numbers } from '../messages.ts';
-import { Judged } from './read.ts';
+import { Judged, type Reply } from './read.ts';
 import { ask, done, type Need, type Next, type Outlook, PAUSE, POSITION, run, Task } from './task.ts';
 
 /** Asks the leases' leader, and the groups that have a lease's keys. */
@@ -14,24 +13,24 @@ export class LeaseInquiry extends Judged<LeaseQuestion> {
   keys: readonly string[] = [];
 
   /** A lease's time runs on while the core elects, so it is renewed without the sequencer if there are no users to judge by. */
-  override begin(outlook: Outlook): Next<Told> {
+  override begin(outlook: Outlook): Next<Reply> {
     const isFree =
       this.request.type === 'leaseKeepAlive' && !outlook.auth.state.isEnabled && outlook.map.shards.length > 0;
     return isFree ? this.onKeys(outlook, []) : super.begin(outlook);
   }
 
-  onPermitted({ auth }: Outlook): Next<Told> {
+  onPermitted({ auth }: Outlook): Next<Reply> {
     return this.afterAll(auth.leaseConditions(this.principal, this.request).map(breachOf), 'onBreaches');
   }
 
-  onBreaches(outlook: Outlook, breaches: string[][]): Next<Told> {
+  onBreaches(outlook: Outlook, breaches: string[][]): Next<Reply> {
     const { request } = this;
     if (breaches.flat().length > 0) return done(refuse('permissionDenied'));
     if (request.type !== 'leaseTimeToLive' || !request.keys) return this.onKeys(outlook, []);
     return this.after(run(new LeasedKeySearch({ lease: request.id, within: [] }, Number.POSITIVE_INFINITY)), 'onKeys');
   }
 
-  onKeys({ known }: Outlook, keys: string[]): Next<Told> {
+  onKeys({ known }: Outlook, keys: string[]): Next<Reply> {
     this.keys = keys;
     return this.after(
       ask(LEASES.group, { type: 'lease', body: StoreRequest.encode(this.request), through: known }),
@@ -39,7 +38,7 @@ export class LeaseInquiry extends Judged<LeaseQuestion> {
     );
   }
 
-  onResponse({ known: revision }: Outlook, response: StoreResponse): Next<Told> {
+  onResponse({ known: revision }: Outlook, response: StoreResponse): Next<Reply> {
     if (response.type === 'refused') return done(response);
     const hasKeys = response.type === 'leaseTimeToLive' && response.ttlSeconds >= 0;
     return done(hasKeys ? { ...response, revision, keys: this.keys.map(fromByteString) } : { ...response, revision });

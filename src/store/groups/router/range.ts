@@ -8,6 +8,8 @@ import { isBackward, shortlist, sorted } from '../sorting.ts';
 import { ask, done, type Next, type Outlook, PAUSE, Task } from './task.ts';
 
 const PAGES_AT_ONCE_MAX = 16;
+/** A key takes about so much memory besides its bytes. */
+const KEY_BYTES = 256;
 
 /** This part of the range is still to be counted or read, and has given so many keys. */
 interface Piece {
@@ -16,7 +18,7 @@ interface Piece {
   readonly found: number;
 }
 
-type Result = RangeResponse | 'compacted';
+type Result = RangeResponse | 'compacted' | 'long';
 
 /** Reads a range at a point of the past, page by page. A shard that splits meanwhile is read on in its successors. */
 export class RangeReading extends Task<Result> {
@@ -30,6 +32,9 @@ export class RangeReading extends Task<Result> {
   kvs: KeyValue[] = [];
   found = 0;
   count = 0;
+  /** The keys that are kept take so much memory, and the reading ends as `long` beyond the bound. */
+  bytes = 0;
+  bytesMax: number = Number.POSITIVE_INFINITY;
 
   constructor(request: RangeRequest, point: Point, current: number) {
     super();
@@ -82,12 +87,15 @@ export class RangeReading extends Task<Result> {
       const page = pages[at];
       if (page === undefined || typeof page === 'string') return [piece];
       this.kvs.push(...page.kvs);
+      this.bytes += bytesOf(page.kvs);
       this.found += page.found;
       const found = piece.found + page.found;
       return page.rest === null || found >= keysToFetch(this.request) ? [] : [{ ...piece, span: page.rest, found }];
     });
+    const { length } = this.kvs;
     this.kvs = shortlist(this.kvs, this.request);
-    return this.afterMisses(pages);
+    if (this.kvs.length < length) this.bytes = bytesOf(this.kvs);
+    return this.bytes > this.bytesMax ? done('long') : this.afterMisses(pages);
   }
 
   private afterMisses(answers: readonly unknown[]): Next<Result> {
@@ -127,4 +135,8 @@ export class RangeReading extends Task<Result> {
       count: isCounted(request) || !isWhole ? this.count : found,
     };
   }
+}
+
+function bytesOf(kvs: readonly KeyValue[]): number {
+  return kvs.reduce((bytes, { key, value }) => bytes + KEY_BYTES + key.length + value.length, 0);
 }

@@ -1,6 +1,7 @@
 import { type Address, address, type Boot, type NodeId, nodeOf, Process } from '../../../kernel/index.ts';
 import type { CallOutcome, Cancel, PaxosMessage, Timing } from '../../../protocols/index.ts';
 import { Auth } from '../../machine/auth.ts';
+import type { StoreMachineOptions } from '../../machine/machine.ts';
 import { TRUSTED } from '../../machine/principal.ts';
 import { CORE, type GroupId, NO_MAP, replicaOf, type StoreMap } from '../map.ts';
 import {
@@ -27,6 +28,8 @@ export type RouterMessage = Route | Cancel | CoreNews | GroupRequest | Numbered 
 const IDS_PER_LIFE = 2 ** 36;
 /** Work that nobody waits for is given up after so long: a group that needs it asks again. */
 const CHORE_MS = 30_000;
+/** The largest value fits into a brief answer. */
+const BRIEF_BYTES = 2 * 1024 * 1024;
 const PAUSE_MS = { least: 2, most: 10 };
 
 /** A task waits for the needs with the ids from `first` on. */
@@ -80,11 +83,18 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
 
   readonly node: NodeId;
   readonly timing: Timing;
+  readonly answerBytesMax: number;
 
-  constructor({ node, life, timing }: Pick<Boot, 'node' | 'life'> & { readonly timing: Timing }) {
+  constructor({
+    node,
+    life,
+    timing,
+    leavesLongAnswers,
+  }: Pick<Boot, 'node' | 'life'> & StoreMachineOptions & { readonly timing: Timing }) {
     super();
     this.node = node;
     this.timing = timing;
+    this.answerBytesMax = leavesLongAnswers ? BRIEF_BYTES : Number.POSITIVE_INFINITY;
     this.lastId = life * IDS_PER_LIFE;
   }
 
@@ -198,6 +208,7 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
   }
 
   private meet(id: number, root: number, need: Need<unknown>): void {
+    if (need.type === 'never') return;
     if (need.type === 'task') this.proceed(id, root, need.task, need.task.begin(this));
     else if (need.type === 'position') this.fetch({ id, count: 0, group: null });
     else if (need.type !== 'pause') this.links.begin(id, need, this);

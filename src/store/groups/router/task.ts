@@ -10,6 +10,8 @@ export interface Outlook {
   readonly edition: number;
   /** The sequencer has come at least so far. */
   readonly known: number;
+  /** A longer answer is left `unfinished`, for the caller to have it told when it has room. */
+  readonly answerBytesMax: number;
   /** Returns a name that no router has used before. */
   uniqueName(): string;
 }
@@ -24,6 +26,7 @@ export type Need<Result> = { readonly result?: Result } & (
   | Remote
   | { readonly type: 'position' }
   | { readonly type: 'pause' }
+  | { readonly type: 'never' }
   | { readonly type: 'task'; readonly task: Task<unknown> }
 );
 
@@ -93,3 +96,6 @@ export const POSITION: Need<Numbers> = { type: 'position' };
 
 /** It lasts a moment, or until the core has news. */
 export const PAUSE: Need<null> = { type: 'pause' };
+
+/** The job ends when its time is up. */
+export const NEVER: Need<never> = { type: 'never' };

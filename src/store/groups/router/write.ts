@@ -4,7 +4,7 @@ import type { Operation } from '../../api/kv_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import type { LeaseCondition } from '../../machine/auth.ts';
 import { toByteString } from '../../machine/byte-string.ts';
-import { readsKeys, refusalIn, type Told } from '../../machine/machine.ts';
+import { readsKeys, refusalIn } from '../../machine/machine.ts';
 import { isOperation, takesRoom } from '../../machine/validate.ts';
 import type { Divisible } from '../decision.ts';
 import { decide } from '../decision.ts';
@@ -12,14 +12,14 @@ import { footprintOf } from '../footprint.ts';
 import { inOrder, LEASES, owns, type Shard, shardsOf, successorsOf } from '../map.ts';
 import type { Attempt, Prepare, Ticket, Verdict, Vote } from '../messages.ts';
 import { breachOf } from './leases.ts';
-import { Telling } from './read.ts';
-import { ask, done, type Need, type Next, type Outlook, order, PAUSE, run, Task } from './task.ts';
+import { type Reply, Telling } from './read.ts';
+import { ask, done, NEVER, type Need, type Next, type Outlook, order, PAUSE, run, Task } from './task.ts';
 
 /** A group's verdict, or that of several together. */
 type Heard = { readonly shard: Shard; readonly verdict: Verdict };
 
 /** Has a request executed once: in one round if one group holds all its keys, else in as many attempts as it takes. */
-export class Writing extends Task<Told> {
+export class Writing extends Task<Reply> {
   readonly request: StoreRequest;
   readonly principal: string;
   readonly ticket: Ticket;
@@ -39,7 +39,7 @@ export class Writing extends Task<Told> {
   }
 
   /** The users here may be old ones. A group finds that out from the edition that comes with its number. */
-  begin(outlook: Outlook): Next<Told> {
+  begin(outlook: Outlook): Next<Reply> {
     const { map, auth, hasAlarm, edition } = outlook;
     const { request, principal } = this;
     if (map.shards.length === 0) return this.after(PAUSE, 'begin');
@@ -53,13 +53,13 @@ export class Writing extends Task<Told> {
       : this.afterAll(this.conditions.map(breachOf), 'onBreaches');
   }
 
-  onBreaches(outlook: Outlook, breaches: string[][]): Next<Told> {
+  onBreaches(outlook: Outlook, breaches: string[][]): Next<Reply> {
     if (breaches.flat().length > 0) this.denial ??= 'permissionDenied';
     return this.send(outlook, []);
   }
 
   /** A denial goes to a group, too: only there is it known whether another router had the request executed before. */
-  send(outlook: Outlook, loans: readonly Shard[]): Next<Told> {
+  send(outlook: Outlook, loans: readonly Shard[]): Next<Reply> {
     const { map, known } = outlook;
     const { request, ticket, edition, denial, conditions } = this;
     const { keys, leases } = footprintOf(request);
@@ -85,21 +85,22 @@ export class Writing extends Task<Told> {
     );
   }
 
-  onVerdict(outlook: Outlook, verdict: Verdict): Next<Told> {
+  onVerdict(outlook: Outlook, verdict: Verdict): Next<Reply> {
     return this.onHeard(outlook, { shard: this.asked, verdict });
   }
 
-  onHeard(outlook: Outlook, heard: Heard): Next<Told> {
+  onHeard(outlook: Outlook, heard: Heard): Next<Reply> {
     const { verdict } = heard;
     if (verdict.type === 'executed')
       return verdict.response === null ? this.tell(verdict.outcome) : done(verdict.response);
+    if (verdict.type === 'unwanted') return this.after(NEVER, 'begin');
     if (verdict.type !== 'unlent') return this.after(turnAfter(heard), 'begin');
     this.needsLeases = true;
     return this.send(outlook, []);
   }
 
   /** A client that lies may repeat a ticket with another request, which must not read what it may not. */
-  private tell(outcome: Outcome): Next<Told> {
+  private tell(outcome: Outcome): Next<Reply> {
     const mayNotRead = this.denial !== null && readsKeys(this.request) && refusalIn(outcome) === null;
     return mayNotRead
       ? done({ type: 'answerGone', revision: outcome[0] ?? 0 })
@@ -148,7 +149,7 @@ class Coordination extends Task<Heard> {
     }
     const heard = verdicts.map((verdict, at) => ({ verdict, shard: attempt.participants[at] ?? LEASES }));
     const said = (type: Verdict['type']) => heard.filter(({ verdict }) => verdict.type === type);
-    const [end] = [...said('executed'), ...said('refused')];
+    const [end] = [...said('executed'), ...said('unwanted'), ...said('refused')];
     return end === undefined
       ? this.afterAll(said('waiting').map(turnAfter), 'begin')
       : { ...done(end), aside: new Finishing(attempt, null) };

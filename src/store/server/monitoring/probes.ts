@@ -66,11 +66,11 @@ async function isAlive(member: Member | null): Promise<string | null> {
   return waits() ? null : wrong;
 }
 
-/** A refusal, as for want of a permission, is an answer too. */
+/** A refusal, as for want of a permission, is an answer too. No group is asked: one that is down would fail all members. */
 async function read(member: Member | null, stale: boolean): Promise<string | null> {
   if (member === null || (!stale && member.status().leader === null)) return NO_LEADER;
   try {
-    await member.call(range(EVERYTHING.key, { stale, keysOnly: true }), { timeoutMs: READ_MS_MAX });
+    await member.call(range(EVERYTHING.key, { stale, keysOnly: true }), { timeoutMs: READ_MS_MAX, isForCore: true });
     return null;
   } catch {
     return 'etcdserver: request timed out';

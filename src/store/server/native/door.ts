@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { isCount } from '../../../kernel/data/plain.ts';
 import { type Address, CodecError, decode, nodeOf } from '../../../kernel/index.ts';
-import { type Outcome, type PaxosMessage, SECRET_SESSION_MIN } from '../../../protocols/index.ts';
+import { NO_SESSION, type Outcome, type PaxosMessage, SECRET_SESSION_MIN } from '../../../protocols/index.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { OperationResponse } from '../../api/kv_pb.ts';
 import { nativeService } from '../../api/native_pb.ts';
@@ -9,7 +9,7 @@ import { status } from '../../api/status-codes.ts';
 import type { Told, Unfinished } from '../../machine/machine.ts';
 import { messageOf } from '../../machine/node.ts';
 import { isRefused, refuse } from '../../machine/refusal.ts';
-import { REQUEST_BYTES_MAX, validate } from '../../machine/validate.ts';
+import { isOperation, isRepeatable, REQUEST_BYTES_MAX, validate } from '../../machine/validate.ts';
 import type { Guest, Member } from '../api.ts';
 import { counted, type Guard, originOf } from '../auth/guard.ts';
 import { encodeInSlices, lengthOf, Pieces } from '../encode-slices.ts';
@@ -19,10 +19,12 @@ import { Turns } from '../turns.ts';
 import { type FrontDoor, registerUnary } from '../unary.ts';
 import { NativeConnection, NativeLimits } from './limits.ts';
 import { NativeLogin } from './login.ts';
-import { type Answer, type ToClient, type ToMember, VIEW_MS, type View } from './messages.ts';
+import { type Answer, DRAWN_SESSION_MIN, type ToClient, type ToMember, VIEW_MS, type View } from './messages.ts';
 
 /** No client is read while so many events wait for the member: a heartbeat would wait behind them all. */
 const QUEUED_EVENTS_MAX = 512;
+/** A client may have these executed, besides operations on keys. Users and alarms have services that judge and prepare them. */
+const COMMANDS: ReadonlySet<StoreRequest['type']> = new Set(['compact', 'increment', 'leaseGrant', 'leaseRevoke']);
 
 /**
  * Serves the native protocol. The door keeps only the time of a call: it checks what a client sends, gives it to the replica under
@@ -84,6 +86,8 @@ class Visit {
   readonly reads: OpenCalls;
   readonly connection: NativeConnection;
   readonly #guest: Guest;
+  /** A connection has one: each more would push another client's receipts out of the groups. */
+  #drawnSession: number | null = null;
 
   constructor(
     socket: Socket,
@@ -129,24 +133,33 @@ class Visit {
   }
 
   #onExecute(session: number, sequence: number, acknowledged: number, body: Uint8Array): void {
-    if (session < SECRET_SESSION_MIN) throw new Error("a client has named the session of a member's gateway");
+    if (session < DRAWN_SESSION_MIN) throw new Error("a client has named the session of a member's gateway");
     const request = StoreRequest.decode(body);
-    if (request.type === 'setAlarm') throw new Error('a client has set an alarm, which is for Maintenance to do');
+    if (!isOperation(request) && !COMMANDS.has(request.type))
+      throw new Error(`'${request.type}' is no client's command`);
     if (request.type === 'leaseGrant' && request.id === 0n)
       throw new Error('a client has not drawn the id of its lease');
-    if (request.type === 'auth') throw new Error('a client has sent what members alone make');
     this.writes.begin(sequence, request, body.length);
     const refusal = body.length > REQUEST_BYTES_MAX ? refuse('requestTooLarge') : validate(request);
     if (refusal !== null) return this.send(['reply', session, sequence, settle(this.writes, sequence, refusal)]);
-    const client = this.#guest.address;
-    this.#guest.send({
-      type: 'request',
-      command: { type: 'execute', client, session, sequence, acknowledged, principal: this.login.principal, body },
-    });
+    const { principal } = this.login;
+    if (session >= SECRET_SESSION_MIN) {
+      const client = this.#guest.address;
+      const command = { type: 'execute', client, session, sequence, acknowledged, principal, body } as const;
+      return this.#guest.send({ type: 'request', command });
+    }
+    this.#drawnSession ??= session;
+    if (session !== this.#drawnSession) throw new Error('a client has drawn a second session');
+    this.#guest.route({ request, bytes: body.length, principal, session, sequence, acknowledged });
   }
 
   #onRead(id: number, request: StoreRequest, bytes: number): void {
-    const asked = messageOf(request, { principal: this.login.principal, isLong: this.#guest.isLongToRead(request) });
+    const { principal } = this.login;
+    if (this.#guest.isGrown && isRepeatable(request) && validate(request) === null) {
+      this.reads.begin(id, request, bytes);
+      return this.#guest.route({ request, bytes, principal, session: NO_SESSION, sequence: id, acknowledged: 0 });
+    }
+    const asked = messageOf(request, { principal, isLong: this.#guest.isLongToRead(request) });
     if (asked.type !== 'call') this.reads.begin(id, request, bytes);
     switch (asked.type) {
       case 'query':
@@ -208,7 +221,14 @@ function answerOf(told: Told | Unfinished): Answer {
 
 function viewOf(member: Member): View {
   const { clusterId, name, leader, round, members } = member.status();
-  return { clusterId, name, leader, round, members: new Map(members.map((one) => [one.name, one.clientAddress])) };
+  return {
+    clusterId,
+    name,
+    leader,
+    round,
+    isGrown: member.isGrown,
+    members: new Map(members.map((one) => [one.name, one.clientAddress])),
+  };
 }
 
 function serveLongAnswers(door: FrontDoor): void {

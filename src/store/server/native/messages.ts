@@ -6,6 +6,7 @@
 import { isCount } from '../../../kernel/data/plain.ts';
 import type { Outcome, PaxosMessage } from '../../../protocols/index.ts';
 import type { StoreErrorCode } from '../../api/command_pb.ts';
+import { RECEIPT_MS } from '../../groups/group/receipts.ts';
 
 /** A request is an encoded `StoreRequest`. */
 export type ToMember =
@@ -35,9 +36,19 @@ export interface View {
   readonly name: string;
   readonly leader: string | null;
   readonly round: number;
+  readonly isGrown: boolean;
   /** Finds where a member serves clients, by its name. */
   readonly members: ReadonlyMap<string, string>;
 }
+
+/**
+ * A client of a grown store draws its session itself, from here up to the secret ones, and groups know its commands by their
+ * receipts. A command in a session that the core has opened stays the core's, which alone knows whether it was executed before
+ * the store grew: it answers `moved` if not, and only then does the client ask anew.
+ */
+export const DRAWN_SESSION_MIN: number = 2 ** 51;
+/** No command is repeated for longer in a drawn session, so each copy meets its receipt. */
+export const REPEAT_MS_MAX: number = RECEIPT_MS / 2;
 
 export const VIEW_MS = 1_000;
 /** A frame has room for the largest request or value, and for the messages before it. */

@@ -1,0 +1,77 @@
+import { setTimeout } from 'node:timers/promises';
+import type { NodeId } from '../../kernel/index.ts';
+import { Replica, type Room } from '../../protocols/index.ts';
+import type { Host } from '../../runtimes/host/index.ts';
+import { CoreReplica } from '../groups/core/replica.ts';
+import { REPLICA } from '../machine/node.ts';
+
+/** The heir is elected in much less, if there is one; but a new leader first waits out a lease, of a second at most. */
+const HANDOVER_MS_MAX = 1_500;
+/** Less of the log is executed again sooner than a flush is done. */
+const SETTLED_BYTES_MIN = 256 * 1024;
+/** A disk that takes longer is waited for no more: the log has everything. */
+const SETTLE_MS_MAX = 3_000;
+const LOOK_MS = 10;
+
+/** A member's replicas, as seen from outside: the core's, and those of the groups that it holds now. */
+export class Replicas {
+  readonly core: CoreReplica;
+  readonly #host: Host;
+  readonly #hasFailed: () => boolean;
+  readonly #rooms = new WeakMap<Replica, string>();
+
+  constructor(host: Host, hasFailed: () => boolean) {
+    const core = host.inspect(REPLICA);
+    if (!(core instanceof CoreReplica)) throw new Error('a member has a replica');
+    this.core = core;
+    this.#host = host;
+    this.#hasFailed = hasFailed;
+  }
+
+  get all(): (readonly [name: string, replica: Replica])[] {
+    return this.#host.processes.flatMap((name) => {
+      const process = this.#host.inspect(name);
+      return process instanceof Replica ? [[name, process] as const] : [];
+    });
+  }
+
+  /** Counts what is in the log alone. */
+  get unflushedBytes(): number {
+    return this.all.reduce((sum, [, { acceptor, learner }]) => sum + acceptor.log.bytesAbove(learner.lowWater), 0);
+  }
+
+  /** A thousand groups are not told of every look at the disk, but when the room has doubled or halved. */
+  tellRoom(room: Room): void {
+    const roughly = `${room.isShort} ${Math.floor(Math.log2(room.flushBytesMax))}`;
+    for (const [name, replica] of this.all) {
+      if (replica === this.core || this.#rooms.get(replica) !== roughly) this.#host.deliver(name, room);
+      this.#rooms.set(replica, roughly);
+    }
+  }
+
+  /** Leaves the core to the heir; or, if none is named, all that this member leads to whoever is furthest. */
+  async handOver(heir?: NodeId): Promise<void> {
+    const asked = heir === undefined ? this.all : [[REPLICA, this.core] as const];
+    const led = asked.filter(([, { isLeader, learner }]) => isLeader && learner.membership.voters.length > 1);
+    for (const [name] of led) this.#host.deliver(name, { type: 'abdicate', ...(heir === undefined ? {} : { heir }) });
+    const isUnderWay = () => led.some(([, { election, node }]) => [null, node].includes(election.leader));
+    await this.#while(isUnderWay, HANDOVER_MS_MAX);
+  }
+
+  /** Makes what is executed durable where the next start takes it up, and need not execute it again. */
+  async settle(bytesMin: number = SETTLED_BYTES_MIN): Promise<void> {
+    const due = this.all.flatMap(([name, { learner }]) =>
+      learner.bytesSinceFlush < bytesMin ? [] : [{ name, learner, chosen: learner.chosen }],
+    );
+    await this.#while(() => {
+      const left = due.filter(({ name, learner, chosen }) => learner.lowWater < chosen && this.#host.runs(name));
+      for (const { name } of left) this.#host.deliver(name, { type: 'settle' });
+      return left.length > 0;
+    }, SETTLE_MS_MAX);
+  }
+
+  async #while(isSo: () => boolean, waitMs: number): Promise<void> {
+    const untilMs = performance.now() + waitMs;
+    while (!this.#hasFailed() && performance.now() < untilMs && isSo()) await setTimeout(LOOK_MS);
+  }
+}
