@@ -1,5 +1,5 @@
-import { closeSync, existsSync, fsyncSync, openSync, readdirSync, rmSync } from 'node:fs';
-import { mkdir, rename, rm } from 'node:fs/promises';
+import { closeSync, existsSync, fsyncSync, openSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Database, RootDatabase } from 'lmdb';
 import { localDisk, syncDirectory } from './disk.ts';
@@ -53,7 +53,8 @@ export async function copyCompacted(
   root: RootDatabase<Buffer, string>,
   directory: string,
   isWanted: () => boolean,
-): Promise<string | null> {
+  use: (copy: string) => Promise<void>,
+): Promise<void> {
   const numbers = readdirSync(directory).map(Number).filter(Number.isInteger);
   const copy = join(directory, String(Math.max(0, ...numbers) + 1));
   const unfinished = copy + UNFINISHED;
@@ -62,10 +63,11 @@ export async function copyCompacted(
     await root.backup(unfinished, true);
     await localDisk.sync(join(unfinished, 'data.mdb'));
     await syncDirectory(unfinished);
-    if (!isWanted()) return null;
-    await rename(unfinished, copy);
-    await syncDirectory(directory);
-    return copy;
+    if (!isWanted()) return;
+    // Nothing else runs from the question until the copy is in use: a state pinned in between would be lost.
+    renameSync(unfinished, copy);
+    syncDirectoryNow(directory);
+    await use(copy);
   } finally {
     await rm(unfinished, { recursive: true, force: true });
   }

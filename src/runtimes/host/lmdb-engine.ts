@@ -155,9 +155,16 @@ export class LmdbEngine implements StorageEngine {
     return [...this.#storages.values()].some(({ isPinned }) => isPinned);
   }
 
-  async #compact(): Promise<void> {
-    const copy = await copyCompacted(this.#root, this.#directory, () => !this.#isPinned);
-    if (copy === null) return;
+  #compact(): Promise<void> {
+    return copyCompacted(
+      this.#root,
+      this.#directory,
+      () => !this.#isPinned,
+      (copy) => this.#moveTo(copy),
+    );
+  }
+
+  async #moveTo(copy: string): Promise<void> {
     const [root, writer, environment] = [this.#root, this.#writer, this.#environment];
     this.#root = openEnvironment(copy);
     this.#writer = new LmdbWriter(copy, this.#onFull);

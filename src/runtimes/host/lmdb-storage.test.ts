@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { cp, mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import type { KeyOrder } from '../../kernel/data/sorted-map.ts';
 import { storageSuite } from '../../kernel/storage.suite.ts';
 import { MAX_KEY } from '../../kernel/storage.ts';
@@ -295,6 +297,23 @@ test('who asks gets back what is free, however little, and flushes that come mea
   assert.equal([...again.storage('kv').entries('', MAX_KEY)].length, 31);
   assert.deepEqual(again.storage('kv').get('later'), bytes(1));
   await again.close();
+});
+
+test('a state that is pinned as soon as the compacted copy has its name stays readable', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const engine = LmdbEngine.open(directory);
+  const storage = engine.storage('kv');
+  storage.set('key', bytes(1));
+  await storage.flush();
+  const reclaimed = engine.reclaim();
+  while (!existsSync(join(directory, '1'))) await Promise.race([setImmediate(), reclaimed]);
+  storage.pin('state');
+  await reclaimed;
+  try {
+    assert.deepEqual(storage.pinned('state')?.get('key'), bytes(1));
+  } finally {
+    await engine.close();
+  }
 });
 
 test('the first flush after a compaction may free many pages', async (t) => {
