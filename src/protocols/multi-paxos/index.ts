@@ -30,6 +30,7 @@ export type {
 } from './messages.ts';
 export { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from './options.ts';
 export { PULSE, Pulse } from './pulse.ts';
+export { Reconfiguration } from './reconfiguration.ts';
 export { Replica, type ReplicaOptions } from './replica.ts';
 export { EARLY } from './role.ts';
 export { isPeerMessage } from './schema.ts';

@@ -21,6 +21,8 @@ export interface Membership {
   readonly removed: readonly NodeId[];
   /** Every member reads values of this format, by the count of whoever runs them. It only goes up. */
   readonly format?: number;
+  /** A group that others move has followed their plan of this number. It only goes up. */
+  readonly plan?: number;
 }
 
 /** Other members and clients find a node here; null and empty while that is unknown. */
@@ -39,6 +41,7 @@ export type MembershipChange =
   /** Adds a learner that is promoted by itself, and takes the place of `replaces` then. */
   | { readonly type: 'join'; readonly node: NodeId; readonly to: NodeAddresses; readonly replaces: NodeId | null }
   | { readonly type: 'promote'; readonly node: NodeId }
+  | { readonly type: 'demote'; readonly node: NodeId }
   | { readonly type: 'remove'; readonly node: NodeId }
   /** This node has found that all members read the format. */
   | { readonly type: 'upgrade'; readonly node: NodeId; readonly format: number }
@@ -126,6 +129,9 @@ export function changed(membership: Membership, change: MembershipChange): Membe
         joining: left,
       });
     }
+    case 'demote':
+      if (!isVoter(membership, node)) return `${node} does not vote`;
+      return safeAfter(membership, { ...membership, voters: others(voters), learners: [...learners, node] });
     case 'remove': {
       if (!isMember(membership, node)) return `${node} is not a member`;
       if (others(voters).length === 0) return `${node} is the last voter: a group needs one`;

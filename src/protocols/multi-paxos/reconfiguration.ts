@@ -107,7 +107,7 @@ export class Reconfiguration extends Role {
       return 'another change is under way: ask again when it is done';
     const after = changed(learner.membership, change);
     if (typeof after === 'string') return after;
-    if (change.type === 'remove') return this.objectionToLoss(change.node, after, replica);
+    if (change.type === 'remove' || change.type === 'demote') return this.objectionToLoss(change.node, after, replica);
     if (change.type !== 'promote') return null;
     const lagMax = 10 * limits.pipelineSlotsMax;
     const behind = learner.chosen - (term.progress.get(change.node)?.chosen ?? NO_SLOT);
@@ -160,7 +160,7 @@ export class Reconfiguration extends Role {
     this.slot = NO_SLOT;
   }
 
-  private answer({ client, id }: ChangeMembership, refused: string | null): void {
+  protected answer({ client, id }: ChangeMembership, refused: string | null): void {
     this.send(client, { type: 'membershipChanged', id, refused }, EARLY);
   }
 }

@@ -96,11 +96,13 @@ const membership = shape<Membership>({
   joining: map(text, maybe(text)),
   removed: list(text),
   format: optional(count),
+  plan: optional(count),
 });
 const change = union<MembershipChange>({
   addLearner: { node: text, to: optional(addresses) },
   join: { node: text, to: addresses, replaces: maybe(text) },
   promote: { node: text },
+  demote: { node: text },
   remove: { node: text },
   upgrade: { node: text, format: count },
   move: { node: text, to: addresses },

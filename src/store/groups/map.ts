@@ -1,6 +1,7 @@
 import { MAX_KEY, type NodeId } from '../../kernel/index.ts';
 import { REPLICA } from '../machine/node.ts';
 import { includes, type Span } from '../machine/span.ts';
+import { DEFAULT_SETTINGS, type Settings } from './placement/settings.ts';
 
 export type GroupId = number;
 
@@ -38,7 +39,12 @@ export interface Move {
 }
 
 export interface Placement {
+  /** These nodes have a replica: during a move, all that it comes from, goes to, or went to before it was diverted. */
   readonly replicas: readonly NodeId[];
+  readonly founders: readonly NodeId[];
+  readonly move: Move | null;
+  /** The placement has been so since this version of the map. */
+  readonly version: number;
 }
 
 /** Every node learns the core's log, so each has a map that is a little old at worst. It is replaced, and never changed. */
@@ -49,9 +55,16 @@ export interface StoreMap {
   readonly shards: readonly Shard[];
   readonly groups: ReadonlyMap<GroupId, Placement>;
   readonly splits: readonly Split[];
+  /** They are null in a store whose groups a test places by hand. */
+  readonly settings: Settings | null;
+  readonly draining: readonly NodeId[];
 }
 
-export const NO_MAP: StoreMap = { version: 0, shards: [], groups: new Map(), splits: [] };
+export const NO_MAP: StoreMap = { version: 0, shards: [], groups: new Map(), splits: [], settings: null, draining: [] };
+
+export function settingsOf({ settings }: StoreMap): Settings {
+  return settings ?? DEFAULT_SETTINGS;
+}
 
 export const ROUTER = 'router';
 export const STEWARD = 'steward';

@@ -2,6 +2,7 @@
  * What routers ask of groups. An *order* goes through a group's log, and a *question* does not. Both travel as the bytes of
  * Multi-Paxos's own `request` and `consult`, and both may be repeated at any time without harm.
  */
+
 import { CodecError, decode, encode, type NodeId } from '../../kernel/index.ts';
 import type { Outcome } from '../../protocols/index.ts';
 import type { StoreErrorCode, StoreResponse } from '../api/command_pb.ts';
@@ -11,6 +12,10 @@ import type { Page } from '../machine/portable-state.ts';
 import type { Span } from '../machine/span.ts';
 import type { Users } from '../machine/users.ts';
 import type { GroupId, Shard, StoreMap } from './map.ts';
+import type { Instruction, Overview, PlacementQuestion } from './placement/messages.ts';
+import type { Moves } from './placement/policy.ts';
+import type { Settings } from './placement/settings.ts';
+import type { Advice } from './placement/wishes.ts';
 
 /** Names a client's request, through whichever routers and in however many attempts it comes: it is executed once. */
 export interface Ticket {
@@ -90,7 +95,19 @@ export type GroupOrder =
   | { readonly type: 'open'; readonly shard: Shard; readonly bequest: Bequest }
   | { readonly type: 'noop' };
 
+/** It was thought out for the map of this version, and changes no other: so a late copy does nothing. */
+export interface Amendment {
+  readonly type: 'amend';
+  readonly version: number;
+  readonly settings?: Settings;
+  readonly draining?: readonly NodeId[];
+  /** These moves begin or are diverted, and those of these groups are done. */
+  readonly moves?: Moves;
+  readonly moved?: readonly GroupId[];
+}
+
 export type MapChange =
+  | Amendment
   /** The first replicas are those of the leases. Each further list is a partition's, or that of the range up to the next bound. */
   | {
       readonly type: 'grow';
@@ -154,7 +171,7 @@ export type GroupQuestion =
   | { readonly type: 'released'; readonly holder: string }
   | { readonly type: 'watermark'; readonly epoch: number };
 
-export type Question = GroupQuestion | { readonly type: 'numbers'; readonly count: number };
+export type Question = GroupQuestion | PlacementQuestion | { readonly type: 'numbers'; readonly count: number };
 
 /** The asker's map is of another epoch, or the history that it asks for is gone. */
 export type Miss = 'outdated' | 'compacted';
@@ -175,6 +192,9 @@ export interface Answers {
   readonly watermark: number | 'outdated';
   /** It is null while the sequencer has none to give. */
   readonly numbers: Numbers | null;
+  readonly report: readonly Instruction[];
+  readonly wish: Advice;
+  readonly overview: Overview | { readonly type: 'later' };
 }
 
 /** The numbers up to `position` were given out before, and those asked for follow it. The rest held at that moment. */

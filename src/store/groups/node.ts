@@ -12,8 +12,13 @@ import { type Seed, Steward } from './steward.ts';
 /** A node has many groups, which share its memory. */
 const GROUP_LIMITS = { flushBytes: 8 << 20, retainedBytes: 16 << 20 };
 
+export interface GrowingNodeOptions extends StoreNodeOptions {
+  /** Nodes of one failure domain, such as a rack or a zone, may fail together. By default each node is its own. */
+  readonly domain?: string | undefined;
+}
+
 /** Makes a node of a store that can grow. Until it does, its router, steward and pulse get no message and set no timer. */
-export function growingNode(options: StoreNodeOptions): NodeDefinition {
+export function growingNode(options: GrowingNodeOptions): NodeDefinition {
   const timing = { ...DEFAULT_TIMING, ...options.timing };
   const limits = { ...DEFAULT_LIMITS, ...GROUP_LIMITS, ...options.limits };
   const core = storeNode({ replica: CoreReplica, machine: CoreMachine, ...options });
@@ -22,13 +27,13 @@ export function growingNode(options: StoreNodeOptions): NodeDefinition {
       ...processesOf(core, boot),
       [ROUTER, new Router({ ...options, node: boot.node, life: boot.life, timing })],
       [PULSE, new Pulse({ life: boot.life, timing })],
-      [STEWARD, new Steward()],
+      [STEWARD, new Steward({ node: boot.node, domain: options.domain ?? boot.node, timing })],
     ]);
   const spawn = ({ node, life, storage: own }: Boot, _name: string, seed: unknown): AnyProcess => {
-    const { group, initial } = seed as Seed;
+    const { group, initial, predecessor } = seed as Seed;
     const storage = own();
     const machine = new GroupMachine(storage, group, address(node, ROUTER));
-    return new GroupReplica({ node, life, timing, limits, initial, storage, machine, rests: true });
+    return new GroupReplica({ node, life, timing, limits, initial, predecessor, storage, machine, rests: true });
   };
   return Object.assign(definition, { spawn });
 }

@@ -105,6 +105,18 @@ export class KeyIndex {
     return from < to ? this.rank(to) - this.rank(from) : 0;
   }
 
+  /** Finds the key that has so many before it, of those that are there now. */
+  at(rank: number, child: Child = this.nodes.root): Version | undefined {
+    const node = this.nodes.get(child);
+    if (node.type === 'leaf') return node.items.filter((version) => liveIn(version) > 0)[rank];
+    let before = 0;
+    for (const item of node.items) {
+      if (rank < before + item.live) return this.at(rank - before, item);
+      before += item.live;
+    }
+    return undefined;
+  }
+
   /** Adds the newest version of a key. */
   append(version: Version): void {
     if (this.wayTo !== version.key) this.find(version.key, LATEST);

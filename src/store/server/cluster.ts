@@ -9,7 +9,7 @@ import { Failure } from './status.ts';
 import { type FrontDoor, registerUnary } from './unary.ts';
 
 /** Operators ask for these; a cluster upgrades by itself. */
-type Change = Exclude<MembershipChange, { type: 'upgrade' }>;
+type Change = Exclude<MembershipChange, { type: 'upgrade' | 'demote' }>;
 
 const NOT_FOUND = new Failure(status.NOT_FOUND, 'etcdserver: member not found');
 const BAD_URLS = new Failure(status.INVALID_ARGUMENT, 'etcdserver: given member URLs are invalid');

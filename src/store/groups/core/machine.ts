@@ -16,6 +16,7 @@ import {
   unseal,
   type Verdict,
 } from '../messages.ts';
+import { Placer } from '../placement/placer.ts';
 import { changedMap } from './map-changes.ts';
 import { Sequencer } from './sequencer.ts';
 
@@ -35,6 +36,7 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
   readonly state: CoreState = { map: NO_MAP, grownAt: 0, limit: 0, edition: 0, compacted: -1 };
   readonly holding: Holding = new Holding({ group: CORE, epoch: 0, from: '', to: MAX_KEY, partition: null }, 'settled');
   sequencer: Sequencer = new Sequencer();
+  placer: Placer = new Placer();
 
   get isGrown(): boolean {
     return this.state.grownAt > 0;
@@ -109,6 +111,10 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
         const position = this.sequencer.take(question.count, grownAt, limit);
         return position === null ? null : { position, edition, compacted };
       }
+      case 'report':
+      case 'wish':
+      case 'overview':
+        return this.placer.answer(question, this.state.map, nowMs);
       case 'rows':
         return rowsOf(this, question);
       case 'bequest':
@@ -125,12 +131,15 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
   override lead(): void {
     super.lead();
     this.sequencer = new Sequencer();
+    this.placer = new Placer();
   }
 
   override due(nowMs: number): Uint8Array[] {
     const limit = this.sequencer.nextLimit(this.state.limit);
     const ending = this.isGrown ? [] : super.due(nowMs);
-    return limit === null ? ending : [...ending, seal({ type: 'reserve', limit } satisfies CoreOrder)];
+    const orders: CoreOrder[] = this.placer.due(this.state.map, this.versions, nowMs);
+    if (limit !== null) orders.push({ type: 'reserve', limit });
+    return [...ending, ...orders.map(seal)];
   }
 
   override wakeAtMs(): number {

@@ -1,6 +1,6 @@
 import { equal, MAX_KEY, type NodeId } from '../../../kernel/index.ts';
 import { CORE, inOrder, LEASES, type Shard, type Split, type StoreMap } from '../map.ts';
-import type { MapChange } from '../messages.ts';
+import type { Amendment, MapChange } from '../messages.ts';
 
 /** Returns the map after a change; the same one if the change does not fit it, as a late copy does not. */
 export function changedMap(map: StoreMap, change: MapChange): StoreMap {
@@ -10,6 +10,8 @@ export function changedMap(map: StoreMap, change: MapChange): StoreMap {
 
 function changedFields(map: StoreMap, change: MapChange): Partial<StoreMap> | null {
   switch (change.type) {
+    case 'amend':
+      return change.version === map.version ? amended(map, change) : null;
     case 'grow': {
       if (map.groups.size > 0) return null;
       const heirs = [LEASES, ...firstShards(change.bounds, change.replicas.length - 1)];
@@ -34,6 +36,22 @@ function changedFields(map: StoreMap, change: MapChange): Partial<StoreMap> | nu
   }
 }
 
+function amended(map: StoreMap, { settings, draining, moves, moved }: Amendment): Partial<StoreMap> {
+  const groups = new Map(map.groups);
+  const version = map.version + 1;
+  for (const [group, { to, why }] of moves ?? []) {
+    const before = groups.get(group);
+    if (before === undefined) continue;
+    const move = { from: before.move?.from ?? before.replicas, to, why };
+    groups.set(group, { ...before, replicas: [...new Set([...before.replicas, ...to])], move, version });
+  }
+  for (const group of moved ?? []) {
+    const before = groups.get(group);
+    if (before?.move) groups.set(group, { ...before, replicas: before.move.to, move: null, version });
+  }
+  return { groups, settings: settings ?? map.settings, draining: draining ?? map.draining };
+}
+
 function firstShards(bounds: readonly string[] | 'hashed', count: number): Shard[] {
   return Array.from({ length: count }, (_, index) => {
     const shard = { group: LEASES.group + 1 + index, epoch: 1 };
@@ -43,6 +61,9 @@ function firstShards(bounds: readonly string[] | 'hashed', count: number): Shard
 }
 
 function begin(map: StoreMap, split: Split, replicas: readonly (readonly NodeId[])[]): Partial<StoreMap> {
-  const placed = split.heirs.map(({ group }, at) => [group, { replicas: replicas[at] ?? [] }] as const);
+  const placed = split.heirs.map(({ group }, at) => {
+    const founders = replicas[at] ?? [];
+    return [group, { replicas: founders, founders, move: null, version: map.version + 1 }] as const;
+  });
   return { groups: new Map([...map.groups, ...placed]), splits: [...map.splits, split] };
 }

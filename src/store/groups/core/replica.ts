@@ -3,6 +3,7 @@ import { type PaxosMessage, Replica, type ReplicaOptions, type ReplicaTimer } fr
 import { ROUTER, STEWARD } from '../map.ts';
 import { Neighbour } from '../neighbour.ts';
 import { CoreMachine } from './machine.ts';
+import { CoreMembers } from './members.ts';
 
 /** From so many learners on, those of a store that has grown only listen. */
 const AUDIENCE_MIN = 8;
@@ -10,6 +11,7 @@ const AUDIENCE_MIN = 8;
 /** The core's replica, which keeps its node's router and steward up to date from the moment that the store is asked to grow. */
 export class CoreReplica extends Replica {
   readonly neighbour: Neighbour = new Neighbour();
+  override readonly reconfiguration: CoreMembers = new CoreMembers();
   told = '';
 
   constructor(options: ReplicaOptions) {
@@ -38,6 +40,7 @@ export class CoreReplica extends Replica {
   }
 
   private tellNews(): void {
+    if (this.isLeader) this.reconfiguration.attend(this);
     const { state, auth, alarms } = this.machine;
     const { map, edition } = state;
     if (map.version === 0) return;

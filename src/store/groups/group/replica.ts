@@ -9,12 +9,16 @@ import {
   NO_SESSION,
   type PaxosMessage,
   Replica,
+  type ReplicaOptions,
   type ReplicaTimer,
 } from '../../../protocols/index.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { ROUTER } from '../map.ts';
 import { type GroupOrder, type GroupQuestion, type Numbered, seal, unseal } from '../messages.ts';
 import { Neighbour } from '../neighbour.ts';
+import type { Tombstone } from '../placement/messages.ts';
+import { Mover } from '../placement/mover.ts';
+import { type StewardsWord, Tenant } from '../placement/tenant.ts';
 import { GroupMachine, type Stamped } from './machine.ts';
 import { answerTo, isHeldUp, positionOf } from './questions.ts';
 
@@ -56,6 +60,13 @@ export class GroupReplica extends Replica {
   office: Office | null = null;
   /** Counts questions and fetches, over all terms. */
   turns = 0;
+  override readonly reconfiguration: Mover = new Mover();
+  readonly tenant: Tenant;
+
+  constructor(options: ReplicaOptions & { readonly predecessor?: Tombstone | null }) {
+    super(options);
+    this.tenant = new Tenant(options.predecessor ?? null);
+  }
 
   get machine(): GroupMachine {
     const { machine } = this.learner;
@@ -63,19 +74,29 @@ export class GroupReplica extends Replica {
     throw new Error("a group's replica executes a group's machine");
   }
 
-  override onMessage(from: Address, message: PaxosMessage | Numbered): void {
-    const { office } = this;
+  override onStart(): void {
+    this.tenant.inherit(this);
+    super.onStart();
+    this.attend();
+  }
+
+  override onMessage(from: Address, message: PaxosMessage | Numbered | StewardsWord): void {
+    const { office, tenant } = this;
+    if (tenant.isDismissed) return;
     if (message.type === 'numbered') this.onNumbered(message);
+    else if (message.type === 'poll' || message.type === 'plan' || message.type === 'dismiss')
+      tenant.onWord(message, this);
     else if (message.type === 'consult') this.withSoundRows(() => this.onQuestion(from, message));
     else if (office !== null && message.type === 'request' && message.command.type === 'execute')
       this.onOrder(message.command, office);
     else if (office !== null && message.type === 'readReply' && from === this.self)
       office.confirmed = Math.max(office.confirmed, message.id);
-    else super.onMessage(from, message);
+    else if (tenant.admits(from, message, this)) super.onMessage(from, message);
     if (message.type !== 'request' && message.type !== 'consult') this.attend();
   }
 
   override onTimer(timer: ReplicaTimer): void {
+    if (this.tenant.isDismissed) return;
     super.onTimer(timer);
     this.attend();
   }
@@ -83,16 +104,18 @@ export class GroupReplica extends Replica {
   override mayRest(): boolean {
     const { office } = this;
     const isBusy = office !== null && (office.fetch !== null || office.arrived.length + office.asked.size > 0);
-    return !isBusy && super.mayRest();
+    return !isBusy && !(this.isLeader && this.reconfiguration.plan !== null) && super.mayRest();
   }
 
   private attend(): void {
+    this.withSoundRows(() => this.tenant.attend(this));
     const { term } = this.leader;
     if (this.office !== null && (term === null || compareBallots(term.ballot, this.office.ballot) !== 0))
       this.leaveOffice(this.office);
     if (term === null) return;
     const office = this.office ?? this.takeOffice(term.ballot);
-    if (this.mayFetch && office.fetch === null && office.arrived.length > 0) this.fetchNumbers(office);
+    if (this.mayFetch && this.reconfiguration.step === null && office.fetch === null && office.arrived.length > 0)
+      this.fetchNumbers(office);
     if (office.asked.size > 0) this.withSoundRows(() => this.answerAsked(office));
   }
 
@@ -130,6 +153,7 @@ export class GroupReplica extends Replica {
     if (term === null || order.session !== NO_SESSION || term.underWay.has(order)) return;
     if (term.queueBytes >= this.limits.queueBytesMax) return this.leader.refuse(order, 'overloaded', true);
     term.underWay.add(order);
+    this.tenant.gauge.count(order.body, this.machine.shard);
     term.queueBytes += commandBytes(order);
     if (office.arrived.push(order) === 1) this.setTimer('propose', 0); // all that arrives meanwhile shares a fetch
   }
@@ -182,6 +206,7 @@ export class GroupReplica extends Replica {
     const question = unseal<GroupQuestion>(consult.question);
     if (question === null) return super.onMessage(from, consult);
     this.turns += 1;
+    if (office !== null) this.tenant.gauge.count(consult.question, this.machine.shard);
     const asked = { client: consult.client, id: consult.id, question, turn: this.turns, atMs: this.now() };
     if (office !== null && this.holdsLease(this.now())) {
       office.confirmed = asked.turn;

@@ -79,6 +79,7 @@ export interface Report extends Pick<NodeView, 'node' | 'domain' | 'isClosed'> {
   readonly type: 'report';
   /** The steward has the replicas of this map, and no earlier map will make it retire one. */
   readonly version: number;
+  /** These replicas lead or move. */
   readonly statuses: readonly Status[];
 }
 

@@ -5,7 +5,9 @@ import { refuse } from '../../machine/refusal.ts';
 import { isLeaseQuestion, isReadOnly } from '../../machine/validate.ts';
 import { CORE } from '../map.ts';
 import type { Numbers, Ticket } from '../messages.ts';
+import type { Wish } from '../placement/messages.ts';
 import { LeaseInquiry } from './leases.ts';
+import { Surveying, Wishing } from './operator.ts';
 import { Judged, Reading, type Reply, Telling } from './read.ts';
 import { done, type Need, type Next, type Outlook, order, type Remote, Task } from './task.ts';
 import { Writing } from './write.ts';
@@ -19,10 +21,14 @@ export type Job =
   /** Tells the answer to a request that was executed, unless it takes more memory than allowed. */
   | { readonly type: 'tell'; readonly request: StoreRequest; readonly outcome: Outcome; readonly bytesMax?: number }
   | { readonly type: 'position' }
+  | { readonly type: 'wish'; readonly wish: Wish }
+  | { readonly type: 'overview' }
   | Remote;
 
 export function taskOf(job: Job, ticket: Ticket): Task<unknown> {
   if (job.type === 'tell') return new Telling(job.request, job.outcome, job.bytesMax);
+  if (job.type === 'wish') return new Wishing(job.wish);
+  if (job.type === 'overview') return new Surveying();
   if (job.type !== 'request') return new Errand([job]);
   const { request, principal } = job;
   if (request.type === 'compact') return new Compacting(request, principal);

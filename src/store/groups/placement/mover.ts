@@ -1,0 +1,95 @@
+import type { NodeId } from '../../../kernel/index.ts';
+import { type Membership, NO_SLOT, Reconfiguration, type Replica, type Slot } from '../../../protocols/index.ts';
+import { without } from './layout.ts';
+import type { Plan } from './messages.ts';
+
+/**
+ * A group's leader changes the membership by itself, a step at a time, until it is that of the plan. A replica is added, catches
+ * up and votes before another goes.
+ *
+ * Safety rests on one fact: each step writes the plan's version into the membership, and no plan of a lower version is followed
+ * afterwards. So once a move is done, nothing that is late can bring back a replica that may have been retired.
+ */
+export class Mover extends Reconfiguration {
+  plan: Plan | null = null;
+  /** The membership is the same from this slot on. */
+  steadyFrom: Slot = NO_SLOT;
+  /** This membership is proposed when nothing else is under way, and orders wait for it. */
+  step: Membership | null = null;
+  isDue = false;
+
+  /** A change by itself cannot tell whether it is late, so a group takes none. */
+  override onChangeMembership(): void {}
+
+  follow(plan: Plan): void {
+    if (plan.version > (this.plan?.version ?? 0)) this.plan = plan;
+  }
+
+  /**
+   * A step takes the slot right behind the chosen ones. Further back, a deposed leader's vote for it could outlast the moves of
+   * its successor, and be found and chosen by a third.
+   */
+  attend(replica: Replica): void {
+    const { plan } = this;
+    const {
+      leader,
+      learner: { chosen, membership },
+    } = replica;
+    const { term } = leader;
+    this.step = null;
+    if (plan === null) return;
+    if (isOver(plan, membership)) this.plan = null;
+    if (this.plan === null || term === null || term.isWaiting) return;
+    if (this.slot !== NO_SLOT || chosen < term.foundThrough || membership.cluster === '') return;
+    const isReady = (node: NodeId) => this.isReady(node, replica);
+    const step = stepTowards(plan, membership, replica.node, isReady);
+    if (step === null || 2 * step.voters.filter(isReady).length <= step.voters.length) return;
+    this.step = step;
+    if (term.proposals.size > 0) return;
+    if (step.voters.includes(replica.node)) {
+      this.isDue = true;
+      leader.propose(replica);
+    } else leader.handOver(replica, step.voters.findLast(isReady));
+    [this.step, this.isDue] = [null, false];
+  }
+
+  override next(): Membership | null {
+    return this.isDue ? this.step : null;
+  }
+
+  private isReady(node: NodeId, replica: Replica): boolean {
+    const { leader, learner, limits } = replica;
+    const chosen = leader.term?.progress.get(node)?.chosen ?? NO_SLOT;
+    return (
+      leader.isAlive(node, replica) &&
+      chosen >= Math.max(this.steadyFrom, learner.chosen - 10 * limits.pipelineSlotsMax)
+    );
+  }
+}
+
+function isOver({ version, voters }: Plan, { plan = 0, ...now }: Membership): boolean {
+  const isReached =
+    now.learners.length === 0 &&
+    now.voters.length === voters.length &&
+    voters.every((node) => now.voters.includes(node));
+  return plan > version || (plan === version && isReached);
+}
+
+/** Each step changes one voter at most. Of those who have to go, the silent are first and the leader is last. */
+function stepTowards(
+  plan: Plan,
+  membership: Membership,
+  leader: NodeId,
+  isReady: (node: NodeId) => boolean,
+): Membership | null {
+  const { voters, learners } = membership;
+  if (membership.plan !== plan.version)
+    return { ...membership, plan: plan.version, learners: plan.voters.filter((node) => !voters.includes(node)) };
+  if (voters.length > plan.voters.length) {
+    const rank = (node: NodeId) => (node === leader ? 2 : Number(isReady(node)));
+    const [first = ''] = voters.filter((node) => !plan.voters.includes(node)).sort((a, b) => rank(a) - rank(b));
+    return { ...membership, voters: without(voters, first) };
+  }
+  const ready = learners.find(isReady);
+  return ready === undefined ? null : { ...membership, voters: [...voters, ready], learners: without(learners, ready) };
+}
