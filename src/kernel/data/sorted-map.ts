@@ -55,7 +55,7 @@ export class SortedMap<V> {
     insert(this.root, key, value, isAboveAll(this.root, key));
     if (isFull(this.root)) {
       const left = this.root;
-      const { separator, right } = split(left);
+      const { separator, right } = split(left, false);
       this.root = { keys: [separator], children: [left, right], size: sizeOf(left) + sizeOf(right) };
     }
     return this;
@@ -247,21 +247,20 @@ function insert<V>(node: Node<V>, key: string, value: V, isLast: boolean): boole
   const added = insert(child, key, value, isLast);
   if (added) node.size += 1;
   if (isFull(child)) {
-    const { separator, right } = split(child);
+    const { separator, right } = split(child, isLast);
     node.keys.splice(index, 0, separator);
     node.children.splice(index + 1, 0, right);
   }
   return added;
 }
 
-/** Moves the upper half of a node to a new one on its right. */
-function split<V>(node: Node<V>): { readonly separator: string; readonly right: Node<V> } {
+/** Moves the upper half of a node to a new one on its right; only a few if the map grows at its end, so that nodes stay full. */
+function split<V>(node: Node<V>, isLast: boolean): { readonly separator: string; readonly right: Node<V> } {
+  const middle = isLast ? FANOUT - 1 : FANOUT / 2;
   if (isLeaf(node)) {
-    const middle = node.keys.length >>> 1;
     const right = { keys: node.keys.splice(middle), values: node.values.splice(middle) };
     return { separator: right.keys[0] as string, right };
   }
-  const middle = node.children.length >>> 1;
   const children = node.children.splice(middle);
   const keys = node.keys.splice(middle);
   const separator = node.keys.pop() as string;

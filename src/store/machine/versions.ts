@@ -139,7 +139,7 @@ export class Versions {
     }
     const last = page.at(-1);
     if (last === undefined || page.length < PAGE_ROWS) return null;
-    if (this.rows % ROWS_BETWEEN_SAVES < PAGE_ROWS) this.index.save(); // so that what is in memory stays small
+    if (this.rows > ROWS_UNSAVED_MAX && this.rows % ROWS_BETWEEN_SAVES < PAGE_ROWS) this.index.save();
     return { clearedBelow: null, behind: last[0] };
   }
 
@@ -267,6 +267,8 @@ const LEASED = `${INDEX}l`;
 
 /** So many are indexed in about two milliseconds. */
 const PAGE_ROWS = 500;
+/** The index holds about so many in memory anyway. Beyond them it is saved while it is made, so that it can forget. */
+const ROWS_UNSAVED_MAX = 600_000;
 const ROWS_BETWEEN_SAVES = 10_000;
 
 function firstOf<X>(source: Iterable<X>, count: number): X[] {
