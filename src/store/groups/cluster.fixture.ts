@@ -12,6 +12,7 @@ import type { MapChange } from './messages.ts';
 import { growingNode } from './node.ts';
 import type { Job } from './router/jobs.ts';
 import { Router } from './router/router.ts';
+import type { RunJob } from './watch/watches.ts';
 
 const NODES = ['a', 'b', 'c'];
 const TIMEOUT_MS = 20_000;
@@ -20,6 +21,7 @@ const TIMEOUT_MS = 20_000;
 export class SimulatedCluster {
   readonly simulation: Simulation;
   readonly #outcomes = new Map<number, CallOutcome>();
+  readonly #callbacks = new Map<number, (outcome: CallOutcome) => void>();
   #lastId = 0;
 
   constructor(options: Partial<SimulationOptions> = {}) {
@@ -30,6 +32,8 @@ export class SimulatedCluster {
       onOutput: (output, { from }) => {
         const outcome = output as CallOutcome;
         if ([ROUTER, GATEWAY].includes(processOf(from))) this.#outcomes.set(outcome.id, outcome);
+        const callback = processOf(from) === ROUTER ? this.#callbacks.get(outcome.id) : undefined;
+        if (callback !== undefined) this.simulation.at(this.simulation.nowMs, () => callback(outcome));
       },
       ...options,
     });
@@ -81,9 +85,21 @@ export class SimulatedCluster {
     return this.#deliver(node, ROUTER, { type: 'route', job });
   }
 
+  /** Runs jobs at a node until it crashes. */
+  runnerAt(node: NodeId): RunJob {
+    const life = this.simulation.life(node);
+    const isAlive = () => this.simulation.isUp(node) && this.simulation.life(node) === life;
+    return <Reply>(job: Job, timeoutMs: number, then: (reply: Reply | null) => void) => {
+      if (!isAlive()) return () => {};
+      const id = this.#deliver(node, ROUTER, { type: 'route', job, timeoutMs });
+      this.#callbacks.set(id, (outcome) => then(outcome.type === 'answered' ? (outcome.reply as Reply) : null));
+      return () => isAlive() && this.#deliver(node, ROUTER, { type: 'cancel', id });
+    };
+  }
+
   #deliver<Message extends { type: string }>(node: NodeId, process: string, message: Message): number {
     this.#lastId += 1;
-    this.simulation.deliver(node, process, { ...message, id: this.#lastId, timeoutMs: TIMEOUT_MS });
+    this.simulation.deliver(node, process, { id: this.#lastId, timeoutMs: TIMEOUT_MS, ...message });
     return this.#lastId;
   }
 

@@ -3,7 +3,7 @@ import type { StoreRequest } from '../api/command_pb.ts';
 import type { Compare, DeleteRequest, PutRequest } from '../api/kv_pb.ts';
 import { NO_BYTES } from '../api/wire.ts';
 import { leaseDigits } from '../machine/leases.ts';
-import { justAfter, type Span, spanOf } from '../machine/span.ts';
+import { justAfter, overlap, type Span, spanOf } from '../machine/span.ts';
 
 export interface Lock {
   readonly span: Span;
@@ -51,7 +51,6 @@ export function leaseSpan(lease: bigint): Span {
 
 export function conflict(some: readonly Lock[], others: readonly Lock[]): boolean {
   for (const a of some)
-    for (const b of others)
-      if ((a.isExclusive || b.isExclusive) && a.span.from < b.span.to && b.span.from < a.span.to) return true;
+    for (const b of others) if ((a.isExclusive || b.isExclusive) && overlap(a.span, b.span)) return true;
   return false;
 }

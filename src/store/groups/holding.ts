@@ -67,7 +67,7 @@ export class Holding {
 export function rowsOf(
   { versions: { storage }, compaction }: StoreMachine<unknown>,
   { span, from, revision }: { readonly span: Span; readonly from: string; readonly revision: number },
-): Answers['rows'] {
+): Exclude<Answers['rows'], 'outdated'> {
   const end = rowKey(revision + 1, 0);
   const page = pageOf(storage.entries(from, end), COPIED_ROWS, COPIED_BYTES);
   const [last] = page.at(-1) ?? [];

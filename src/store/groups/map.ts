@@ -107,7 +107,7 @@ export function inOrder(shards: readonly Shard[]): Shard[] {
   return [...each.values()].sort((a, b) => (a.from === b.from ? a.group - b.group : a.from < b.from ? -1 : 1));
 }
 
-function ascending(a: string, b: string): readonly [string, string] {
+export function ascending(a: string, b: string): readonly [string, string] {
   return a < b ? [a, b] : [b, a];
 }
 

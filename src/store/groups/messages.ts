@@ -70,10 +70,20 @@ export interface Vote {
   readonly refusal: StoreErrorCode | null;
 }
 
+/** A group keeps its history from a revision on for so long, whatever is compacted. */
+export interface Reprieve {
+  readonly name: string;
+  readonly revision: number;
+  readonly forMs: number;
+}
+
 /** A group that opens goes on with this from the one whose keys it takes. */
 export interface Bequest {
   /** No row of the ceded keys is above it. What was prepared before the cession may have committed far above that. */
   readonly through: number;
+  /** The rows are whole from this revision on. */
+  readonly compacted: number;
+  readonly reprieves: readonly Reprieve[];
   readonly receipts: ReadonlyMap<
     string,
     { readonly acknowledged: number; readonly outcomes: ReadonlyMap<number, Outcome> }
@@ -93,6 +103,7 @@ export type GroupOrder =
   | SplitOrder
   | { readonly type: 'load'; readonly from: string; readonly to: string; readonly rows: Page }
   | { readonly type: 'open'; readonly shard: Shard; readonly bequest: Bequest }
+  | { readonly type: 'reprieve'; readonly epoch: number; readonly reprieve: Reprieve }
   | { readonly type: 'noop' };
 
 /** It was thought out for the map of this version, and changes no other: so a late copy does nothing. */
@@ -158,11 +169,49 @@ interface Reading extends Point {
   readonly span: Span;
 }
 
+/** Asks for a page of the writes of some keys, from a row on. */
+export interface ChangesQuestion {
+  readonly type: 'changes';
+  readonly epoch: number;
+  /** They are in order, and apart. */
+  readonly spans: readonly Span[];
+  readonly previous: boolean;
+  readonly from: string;
+  /** The answer waits until the group is complete up to here. */
+  readonly revision: number;
+  /** It is null for a feed, which takes all there is. */
+  readonly until: number | null;
+  readonly bytesMax: number;
+  /** A poll waits for news: for events, or that other keys than these are stuck. */
+  readonly poll: { readonly stuck: readonly Span[] } | null;
+}
+
+export interface PlacedEvent {
+  /** It is the place among the writes of its revision, in all groups. */
+  readonly sub: number;
+  readonly kv: KeyValue;
+  readonly previous: KeyValue | null;
+}
+
+export interface Changes {
+  /** These are all below the row `to`, unless the question began below `compacted`. */
+  readonly events: readonly PlacedEvent[];
+  readonly to: string;
+  readonly compacted: number;
+  readonly isLast: boolean;
+  /** An attempt that nobody can finish now may yet write these keys below `to`. */
+  readonly stuck: readonly Span[];
+  readonly edition: number;
+}
+
 export type GroupQuestion =
+  | ChangesQuestion
   | (Reading & { readonly type: 'keys'; readonly range: Uint8Array; readonly keysMax: number })
   | (Reading & { readonly type: 'count' })
   | (Reading & { readonly type: 'vote'; readonly body: Uint8Array })
   | (Reading & { readonly type: 'rows'; readonly from: string })
+  | (Reading & { readonly type: 'liveRows'; readonly from: string })
+  | { readonly type: 'allLeases'; readonly revision: number }
   | (Reading & { readonly type: 'leased'; readonly condition: LeaseCondition; readonly keysMax: number })
   | { readonly type: 'bequest'; readonly revision: number }
   /** A list of all leases waits for the revocations that were prepared up to a position. */
@@ -183,8 +232,17 @@ export interface Answers {
   readonly vote: Vote | Miss;
   /** These are all rows of the span below `to`. Revisions below `compacted` may lack some. */
   readonly rows: { readonly rows: Page; readonly to: string; readonly compacted: number } | 'outdated';
+  /** Only those rows are left that a reader at the revision sees. */
+  readonly liveRows: Answers['rows'];
+  /** These were granted at that revision, which is no lower than the one asked for; some are being revoked. */
+  readonly allLeases: {
+    readonly revision: number;
+    readonly granted: Bequest['leases'];
+    readonly ending: readonly bigint[];
+  };
   /** These keys break the condition. */
   readonly leased: readonly string[] | 'outdated';
+  readonly changes: Changes | 'outdated';
   readonly bequest: Bequest;
   readonly lease: StoreResponse;
   readonly loans: readonly Shard[];

@@ -78,7 +78,7 @@ export class Compaction {
   }
 
   reload(storage: View): void {
-    const saved = storage.get(SAVED);
+    const saved = storage.get(COMPACTION);
     if (saved === undefined) {
       this.revision = -1;
       this.wakeAtMs = 0;
@@ -98,7 +98,7 @@ export class Compaction {
   private save(versions: Versions): void {
     const { revision, wakeAtMs, owedBytes } = this;
     const cursor = fromByteString(this.cursor);
-    versions.storage.set(SAVED, CompactionProgress.encode({ revision, wakeAtMs, owedBytes, cursor }));
+    versions.storage.set(COMPACTION, CompactionProgress.encode({ revision, wakeAtMs, owedBytes, cursor }));
     versions.noteChange();
   }
 }
@@ -113,7 +113,7 @@ function endOf({ revision }: Compaction): string {
 
 /** Rows below this key may have been removed, in this state of the storage: a sweep forgets none from its cursor on. */
 export function sweptBelow(storage: View): string {
-  const saved = storage.get(SAVED);
+  const saved = storage.get(COMPACTION);
   const cursor = saved === undefined ? '' : toByteString(CompactionProgress.decode(saved).cursor);
   const disorder = storage.get(DISORDER);
   return disorder === undefined ? cursor : afterPrefix(ROWS) + toByteString(disorder) + cursor;
@@ -131,4 +131,4 @@ export function noteDisorder(versions: Versions, slot: number): void {
 const DISORDER = 'gdisorder';
 
 /** The first letter is the prefix of all that the store keeps beside its rows. */
-const SAVED = 'mcompaction';
+export const COMPACTION = 'mcompaction';

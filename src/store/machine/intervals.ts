@@ -10,11 +10,14 @@ interface Interval<X> {
  * balanced tree whose every node knows how far the spans below it reach (Cormen et al., 14.3).
  */
 export class Intervals<X> {
+  /** Single keys, of which there may be very many, are kept apart. */
+  private readonly byKey: Map<string, Set<X>> = new Map();
   private readonly inOrder: Interval<X>[] = [];
   /** The highest end below the node at the same place; null after the list has changed. */
   private reach: string[] | null = null;
 
   add(span: Span, member: X): void {
+    if (span.single) return void this.byKey.set(span.from, (this.byKey.get(span.from) ?? new Set<X>()).add(member));
     const at = this.placeOf(span);
     const found = this.inOrder[at];
     if (found !== undefined && order(found.span, span) === 0) found.members.add(member);
@@ -25,6 +28,11 @@ export class Intervals<X> {
   }
 
   remove(span: Span, member: X): void {
+    if (span.single) {
+      const same = this.byKey.get(span.from);
+      if (same?.delete(member) && same.size === 0) this.byKey.delete(span.from);
+      return;
+    }
     const at = this.placeOf(span);
     const found = this.inOrder[at];
     if (!found?.members.delete(member) || found.members.size > 0) return;
@@ -34,6 +42,7 @@ export class Intervals<X> {
 
   /** Calls back for everyone whose span includes the key. */
   visit(key: string, each: (member: X) => void): void {
+    this.byKey.get(key)?.forEach(each);
     if (this.reach === null) {
       this.reach = [];
       this.measure(0, this.inOrder.length, this.reach);

@@ -34,7 +34,7 @@ export class Leases {
 
   grant(id: bigint, ttlSeconds: number, grantedAt: number, storage: Storage): void {
     this.add(id, { ttlSeconds, grantedAt });
-    storage.set(leaseKey(id), GrantedLease.encode({ ttlSeconds, grantedAt }));
+    storage.set(...leaseRow(id, { ttlSeconds, grantedAt }));
   }
 
   private add(id: bigint, granted: GrantedLease): void {
@@ -124,6 +124,10 @@ function leftMs({ endsAtMs, ttlSeconds }: Lease, nowMs: number): number {
   return endsAtMs === null ? ttlSeconds * 1000 : endsAtMs - nowMs;
 }
 
+export function leaseRow(id: bigint, granted: GrantedLease): readonly [key: string, value: Uint8Array] {
+  return [leaseKey(id), GrantedLease.encode(granted)];
+}
+
 function leaseKey(id: bigint): string {
   return LEASES + leaseDigits(id);
 }
@@ -134,7 +138,7 @@ export function leaseDigits(id: bigint): string {
 }
 
 /** Leases are no rows of the store's, but under the prefix of all that it keeps beside them. */
-const LEASES = 'mlease';
+export const LEASES = 'mlease';
 /** The revocation of such a lease is under way, and nothing brings it back. */
 const ENDING = Number.NEGATIVE_INFINITY;
 const ENDING_AT_ONCE_MAX = 100;

@@ -1,6 +1,7 @@
 import { afterPrefix, type Storage, type View } from '../../kernel/storage.ts';
 import { ALARMS } from './alarms.ts';
-import { Compaction } from './compaction.ts';
+import { COMPACTION, Compaction } from './compaction.ts';
+import { LEASES } from './leases.ts';
 import { ROWS, rowPosition } from './row.ts';
 import { Tokens } from './tokens.ts';
 import { EMPTY, lastRow, Versions } from './versions.ts';
@@ -13,8 +14,8 @@ const PAGE_ROWS = 500;
 const PAGE_BYTES = 128 * 1024;
 
 /** Reads all of the machine's state, and nothing of the cluster that holds it. No cursor stays open between two pages. */
-export function* statePages(view: () => View): Generator<Page> {
-  for (const prefix of [BESIDE_ROWS, ROWS].sort()) {
+export function* statePages(view: () => View, prefixes: readonly string[] = [ROWS, BESIDE_ROWS]): Generator<Page> {
+  for (const prefix of prefixes) {
     for (let from = prefix; ; ) {
       const page = pageOf(view().entries(from, afterPrefix(prefix)));
       const last = page.at(-1);
@@ -23,6 +24,15 @@ export function* statePages(view: () => View): Generator<Page> {
       from = `${last[0]}\0`;
     }
   }
+}
+
+/** Reads the part of the state that stays with the core when a store grows. */
+export function corePages(view: View): Page[] {
+  const stays = ([key]: Page[number]): boolean => key !== COMPACTION && !key.startsWith(LEASES);
+  return Array.from(
+    statePages(() => view, [BESIDE_ROWS]),
+    (page) => page.filter(stays),
+  );
 }
 
 export function pageOf(

@@ -25,6 +25,10 @@ export function includes({ from, to }: Span, key: string): boolean {
   return from <= key && key < to;
 }
 
+export function overlap(a: Span, b: Span): boolean {
+  return a.from < b.to && b.from < a.to;
+}
+
 export function isUnbounded(end: Uint8Array): boolean {
   return end.length === 1 && end[0] === 0;
 }

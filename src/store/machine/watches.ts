@@ -60,8 +60,7 @@ export class Watch {
 export class Watches {
   private readonly all: Set<Watch> = new Set();
   /** Those that keep up, by what they watch. */
-  private readonly byKey: Map<string, Set<Watch>> = new Map();
-  private readonly byRange: Intervals<Watch> = new Intervals();
+  private readonly bySpan: Intervals<Watch> = new Intervals();
   /** The revision under way has changed something for these. */
   private readonly touched: Set<Watch> = new Set();
   /** A revision is executed in part. */
@@ -77,20 +76,14 @@ export class Watches {
     const watch = new Watch(request, startRevision > 0 ? startRevision : revision + 1, wake);
     if (watch.next > revision) this.keepUp(watch);
     this.all.add(watch);
-    const { single, from } = watch.span;
-    if (!single) this.byRange.add(watch.span, watch);
-    else if (!this.byKey.get(from)?.add(watch)) this.byKey.set(from, new Set([watch]));
+    this.bySpan.add(watch.span, watch);
     return watch;
   }
 
   close(watch: Watch): void {
     this.all.delete(watch);
     this.touched.delete(watch);
-    const { single, from } = watch.span;
-    if (!single) return this.byRange.remove(watch.span, watch);
-    const same = this.byKey.get(from);
-    same?.delete(watch);
-    if (same?.size === 0) this.byKey.delete(from);
+    this.bySpan.remove(watch.span, watch);
   }
 
   /** Hands on what one revision changed, once that is whole. */
@@ -104,8 +97,7 @@ export class Watches {
         this.touched.add(watch);
         if (watch.coming?.push(change) === BUFFER_EVENTS) watch.coming = null;
       };
-      this.byKey.get(key)?.forEach(note);
-      this.byRange.visit(key, note);
+      this.bySpan.visit(key, note);
     }
     if (!isWhole) return;
     for (const watch of this.touched) handOver(watch);
@@ -189,23 +181,32 @@ function handOver(watch: Watch): void {
   if (wasUp) watch.wake();
 }
 
-function isWanted({ request: { filters }, next }: Watch, { type, kv }: Change): boolean {
+export function isWanted({ request: { filters }, next }: Watch, { type, kv }: Change): boolean {
   return kv.modRevision >= next && !filters.includes(type === 'put' ? 'noPut' : 'noDelete');
 }
 
-function advance(watch: Watch, through: number, events: Event[]): WatchPart {
+export function advance(watch: Watch, through: number, events: Event[]): WatchPart {
   watch.next = Math.max(watch.next, through + 1); // it may have come from a member that is further
   return { type: 'events', events, through: watch.next - 1 };
 }
 
-/** A key's previous value is left out if it is compacted. */
 function eventsOf(changes: readonly Change[], { request }: Watch, versions: Versions, compaction: Compaction): Event[] {
-  return changes.map(({ type, kv }) => {
-    const before = kv.modRevision - 1;
-    const isKept = request.previous && before >= compaction.revision;
-    const version = isKept ? versions.index.find(toByteString(kv.key), before) : undefined;
-    return { type, kv, previous: version === undefined ? null : versions.read(version) };
-  });
+  return changes.map(({ type, kv }) => ({
+    type,
+    kv,
+    previous: request.previous ? previousOf(kv, versions, compaction) : null,
+  }));
+}
+
+/** A key's previous value is left out if it is compacted. */
+export function previousOf(
+  { key, modRevision }: KeyValue,
+  versions: Versions,
+  compaction: Compaction,
+): KeyValue | null {
+  const before = modRevision - 1;
+  const version = before >= compaction.revision ? versions.index.find(toByteString(key), before) : undefined;
+  return version === undefined ? null : versions.read(version);
 }
 
 /** A watch that is not read keeps so much; then it forgets it, and will read rows. */

@@ -3,7 +3,9 @@ import type { Execute, MembershipChange, Outcome, PaxosMessage } from '../../pro
 import type { StoreRefusal, StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
+import type { Numbers } from '../groups/messages.ts';
 import type { Job } from '../groups/router/jobs.ts';
+import type { Goal } from '../groups/watch/watches.ts';
 import type { Auth } from '../machine/auth.ts';
 import type { Page } from '../machine/portable-state.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
@@ -78,14 +80,16 @@ export interface Member {
   /**
    * Watches what this member executes, until `closeWatch`.
    * @param wake  called when there is something to read, as there is at the beginning
+   * @param now  a grown store needs the reply to a job `position` that began after the watch was asked for
    */
-  openWatch(request: WatchCreate, wake: () => void): Watch;
+  openWatch(request: WatchCreate, wake: () => void, now?: Numbers | null): Watch;
 
   /**
    * Reads on: one read at a time, again until `watch.isUp`.
+   * @param goal  in a grown store a watch that is up may be behind the store, unless it is asked to come further
    * @throws UnavailableError  the member has stopped, or is far behind the others: go on with one of them
    */
-  readWatch(watch: Watch): Promise<WatchPart>;
+  readWatch(watch: Watch, goal?: Goal | null): Promise<WatchPart>;
 
   closeWatch(watch: Watch): void;
 

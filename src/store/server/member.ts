@@ -48,8 +48,10 @@ import type { WatchCreate } from '../api/watch_pb.ts';
 import type { CoreMachine } from '../groups/core/machine.ts';
 import type { CoreReplica } from '../groups/core/replica.ts';
 import { ROUTER } from '../groups/map.ts';
+import type { Numbers } from '../groups/messages.ts';
 import { growingNode } from '../groups/node.ts';
 import type { Job } from '../groups/router/jobs.ts';
+import { type Goal, GrownWatches } from '../groups/watch/watches.ts';
 import { GATEWAY, REPLICA } from '../machine/node.ts';
 import { takesRoom } from '../machine/validate.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
@@ -252,6 +254,7 @@ class RunningMember implements Member {
   #nextChange = 1;
   #knowsUsers = false;
   readonly #watchTurns: Turns = new Turns();
+  readonly #grownWatches: GrownWatches;
   #closing: Promise<void> | null = null;
 
   constructor(
@@ -285,6 +288,7 @@ class RunningMember implements Member {
       host.deliver(REPLICA, { type: 'changeMembership', client: address(this.name, REPLICA), id: 0, change }),
     );
     this.#upkeep = new Upkeep({ member: this, host, replica: this.#replica(), machine: this.#machine() }, options);
+    this.#grownWatches = new GrownWatches(this.#machine(), this.#runThen.bind(this));
     const { directory, onLog = () => undefined } = options;
     const tell = (room: Room): void => this.#replicas.tellRoom(room);
     const unflushed = (): number => this.#replicas.unflushedBytes;
@@ -431,21 +435,39 @@ class RunningMember implements Member {
     throw new UnavailableError(`not executed: member ${this.name} is ${this.#closing ? 'closed' : 'stopped'}`);
   }
 
-  openWatch(request: WatchCreate, wake: () => void): Watch {
+  openWatch(request: WatchCreate, wake: () => void, now: Numbers | null = null): Watch {
     this.#assertRunning();
-    return this.#machine().openWatch(request, wake);
+    return now === null ? this.#machine().openWatch(request, wake) : this.#grownWatches.open(request, wake, now);
   }
 
-  async readWatch(watch: Watch): Promise<WatchPart> {
+  async readWatch(watch: Watch, goal: Goal | null = null): Promise<WatchPart> {
+    if (this.isGrown) {
+      this.#assertRunning();
+      return new Promise((resolve) => this.#grownWatches.read(watch, goal, resolve));
+    }
     const slices = this.requests.whileRunning(this.#machine().readWatch(watch));
-    if (watch.arrived === null) return this.#watchTurns.run(slices);
+    if (watch.arrived === null) {
+      const part = await this.#watchTurns.run(slices);
+      if (!this.isGrown) return part;
+      // The store has grown meanwhile: the next read goes to the groups, which have what the core removes.
+      watch.arrived = null;
+      return part.type === 'compacted' ? { type: 'events', events: [], through: watch.next - 1 } : part;
+    }
     const { done, value } = slices.next();
     if (done) return value;
     throw new Error('what has arrived is read at once');
   }
 
   closeWatch(watch: Watch): void {
-    this.#machine().closeWatch(watch);
+    this.#grownWatches.close(watch);
+  }
+
+  #runThen<Reply>(job: Job, timeoutMs: number, then: (reply: Reply | null) => void): () => void {
+    const wanted = new AbortController();
+    this.run<Reply>(job, { timeoutMs, signal: wanted.signal })
+      .then(then, () => then(null))
+      .catch(this.#fail);
+    return () => wanted.abort(null);
   }
 
   wakeWatches(): void {

@@ -6,9 +6,10 @@ import type { Host } from '../../runtimes/host/index.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import type { StoreMachine } from '../machine/machine.ts';
 import { REPLICA } from '../machine/node.ts';
-import { type Page, revisionIn, statePages } from '../machine/portable-state.ts';
+import { corePages, type Page, revisionIn, statePages } from '../machine/portable-state.ts';
 import { compact } from '../machine/requests.ts';
 import { type Member, type PinnedState, UnavailableError } from './api.ts';
+import { pinGroups } from './grown-state.ts';
 import { type History, Retention } from './retention.ts';
 
 export interface UpkeepOptions {
@@ -21,7 +22,7 @@ export interface UpkeepOptions {
 }
 
 interface Parts {
-  readonly member: Pick<Member, 'call' | 'status'>;
+  readonly member: Pick<Member, 'call' | 'status' | 'run' | 'isGrown'>;
   readonly host: Host;
   readonly replica: Replica;
   readonly machine: StoreMachine<unknown>;
@@ -131,6 +132,10 @@ export class Upkeep {
       return pinned;
     };
     const { timeMs } = replica.learner;
+    if (this.#parts.member.isGrown) {
+      using _pin = { [Symbol.dispose]: unpin };
+      return await pinGroups(this.#parts.member, corePages(view()), timeMs);
+    }
     return { revision: revisionIn(view()), timeMs, pages: inTurns(statePages(view)), [Symbol.dispose]: unpin };
   }
 

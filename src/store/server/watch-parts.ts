@@ -1,4 +1,5 @@
 import type { WatchCreate } from '../api/watch_pb.ts';
+import type { Numbers } from '../groups/messages.ts';
 import type { WatchPart } from '../machine/watches.ts';
 import type { Member } from './api.ts';
 
@@ -9,7 +10,8 @@ export async function* watchParts(
   signal: AbortSignal,
 ): AsyncGenerator<WatchPart, void> {
   let ready = Promise.withResolvers<void>();
-  const watch = member.openWatch(request, () => ready.resolve());
+  const now = member.isGrown ? await member.run<Numbers>({ type: 'position' }) : null;
+  const watch = member.openWatch(request, () => ready.resolve(), now);
   const stop = (): void => ready.resolve();
   signal.addEventListener('abort', stop, { once: true });
   try {

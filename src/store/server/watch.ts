@@ -1,7 +1,9 @@
 import { countRefusal } from '../../runtimes/host/refusals.ts';
 import { status } from '../api/status-codes.ts';
-import { type Event, type WatchCreate, type WatchRequest, WatchResponse, watchService } from '../api/watch_pb.ts';
+import { type Event, type WatchCreate, WatchRequest, WatchResponse, watchService } from '../api/watch_pb.ts';
 import { WireError } from '../api/wire.ts';
+import type { Numbers } from '../groups/messages.ts';
+import type { Goal } from '../groups/watch/watches.ts';
 import { toByteString } from '../machine/byte-string.ts';
 import { range } from '../machine/requests.ts';
 import { isUnbounded } from '../machine/span.ts';
@@ -22,11 +24,14 @@ const PROGRESS_MS = 60_000;
 const LEADER_MS = 1_500;
 /** A member that lags looks so often whether it has come as far as its caller. */
 const LAG_MS = 100;
+/** Watches wait so long at a revision for the others of their stream, whose groups have just answered. */
+const LIMIT_MS_MAX = 1_000;
 /** A connection may have so many watches in all its streams. */
 const WATCHES_MAX = 100_000;
 /** A watch takes about so much memory besides its keys. */
 const WATCH_BYTES = 1_024;
 const TOO_MANY = 'etcdserver: too many requests: this connection has too many watches; cancel some, or watch prefixes';
+const PROGRESS = Buffer.from(WatchRequest.encode({ type: 'progress' }));
 const STOPPED = new Failure(status.UNAVAILABLE, 'etcdserver: server stopped');
 const NO_LEADER = new Failure(status.UNAVAILABLE, 'etcdserver: no leader');
 
@@ -78,9 +83,18 @@ class WatchStream {
   readonly #ready = new Set<number>();
   /** Those that asked for progress and have had nothing since the last time. */
   readonly #quiet = new Set<number>();
+  /** In a grown store such a watch hears how far its next read comes, for which no group is woken. */
+  readonly #owed = new Set<number>();
   #nextId = 0;
   /** The caller waits to hear how far all of its watches are. */
   #isAsked = false;
+  /** In a grown store all watches are brought to a revision for that, and these have not come there yet. */
+  #goal: Goal | null = null;
+  #short = new Set<number>();
+  /** No watch was told of a higher revision. */
+  #written = 0;
+  /** These requests will share a position. */
+  readonly #gathered: WatchRequest[] = [];
   #isWriting = false;
   readonly #closing = new AbortController();
 
@@ -116,7 +130,11 @@ class WatchStream {
     const revision = this.#revision();
     for (const [id, watch] of this.#watches) {
       if (!watch.request.progressNotify) continue;
-      if (this.#quiet.has(id) && watch.isUp && watch.next <= revision + 1) this.#write({ watchId: id, revision });
+      if (this.#quiet.has(id) && this.#member.isGrown) {
+        this.#owed.add(id);
+        watch.wake();
+      } else if (this.#quiet.has(id) && watch.isUp && watch.next <= revision + 1)
+        this.#write({ watchId: id, revision });
       this.#quiet.add(id);
     }
   }
@@ -131,6 +149,7 @@ class WatchStream {
     if (this.#isClosed) return;
     try {
       if (request instanceof WireError) throw request;
+      if (this.#member.isGrown) return this.#gather(request);
       switch (request.type) {
         case 'create':
           return this.#denial(withKey(request)) === null ? this.#create(request) : this.#createLater(request);
@@ -147,12 +166,35 @@ class WatchStream {
     }
   }
 
+  #gather(request: WatchRequest): void {
+    if (this.#gathered.push(request) === 1)
+      this.#answerGathered().catch((error) => this.fail(errorFailure(error, true)));
+  }
+
+  /** Only the sequencer knows how far a grown store is. Later requests wait, and share the next question. */
+  async #answerGathered(): Promise<void> {
+    await null;
+    const resume = this.#call.postpone();
+    const requests = this.#gathered.splice(0);
+    if (requests.some((one) => one.type === 'create' && this.#denial(withKey(one)) !== null))
+      await this.#member.catchUp();
+    const now = await this.#member.run<Numbers>({ type: 'position' });
+    resume(() => {
+      for (const request of requests) {
+        if (this.#isClosed) return;
+        if (request.type === 'create') this.#create(request, now);
+        if (request.type === 'cancel') this.#cancel(request.watchId);
+      }
+      if (requests.some(({ type }) => type === 'progress')) this.#aim({ revision: now.position, isLimit: false });
+    });
+  }
+
   /** The permission may be on its way here. Later requests wait, as callers tell the answers apart by their order. */
   #createLater(request: WatchCreate): void {
     const resume = this.#call.postpone();
     this.#member
       .catchUp()
-      .then(() => resume(() => this.#create(request)))
+      .then(() => resume(() => (this.#member.isGrown ? this.#gather(request) : this.#create(request))))
       .catch((error) => this.fail(errorFailure(error, true)));
   }
 
@@ -170,25 +212,26 @@ class WatchStream {
     return `rpc error: code = ${code} desc = ${refusal.message}`;
   }
 
-  #create(asked: WatchCreate): void {
-    const revision = this.#revision();
+  #create(asked: WatchCreate, now: Numbers | null = null): void {
+    const revision = now?.position ?? this.#revision();
     const request = withKey(asked);
     const refusal = this.#denial(request) ?? this.#refusalOf(request);
     if (refusal !== null) {
       return this.#write({ watchId: NO_WATCH, revision, created: true, canceled: true, cancelReason: refusal });
     }
     const id = request.watchId === 0 ? this.#freeId() : request.watchId;
-    const watch = this.#member.openWatch(request, () => {
+    const wake = (): void => {
       this.#ready.add(id);
       this.#start();
-    });
+    };
+    const watch = this.#member.openWatch(request, wake, now);
+    if (this.#goal !== null) this.#short.add(id);
+    this.#written = Math.max(this.#written, revision);
     this.#watches.set(id, watch);
     this.#room.watches -= 1;
     this.#call.hold(bytesOf(request));
     this.#write({ watchId: id, revision, created: true });
-    if (watch.isUp) return;
-    this.#ready.add(id);
-    this.#start();
+    if (!watch.isUp) wake();
   }
 
   /** Finds an id that is free, and that no event of a cancelled watch is on its way with. */
@@ -216,8 +259,8 @@ class WatchStream {
     const watch = this.#watches.get(id);
     if (watch === undefined) return false;
     this.#member.closeWatch(watch);
-    this.#ready.delete(id);
-    this.#quiet.delete(id);
+    for (const some of [this.#ready, this.#quiet, this.#owed]) some.delete(id);
+    if (this.#short.delete(id)) this.#start();
     this.#watches.delete(id);
     this.#room.watches += 1;
     this.#call.hold(-bytesOf(watch.request));
@@ -250,7 +293,7 @@ class WatchStream {
   async #writeNext(id: number): Promise<void> {
     const watch = this.#watches.get(id);
     if (watch === undefined) return;
-    const part = await this.#member.readWatch(watch);
+    const part = await this.#member.readWatch(watch, this.#goal);
     if (this.#watches.get(id) !== watch) return; // it was cancelled
     const cancelReason = this.#denial(watch.request);
     if (cancelReason !== null) {
@@ -262,7 +305,12 @@ class WatchStream {
       return this.#write({ watchId: id, canceled: true, compactRevision: part.compactRevision });
     }
     if (!watch.isUp) this.#ready.add(id);
-    if (part.events.length === 0) return;
+    if (this.#goal !== null && part.through >= this.#goal.revision) this.#short.delete(id);
+    const isOwed =
+      this.#owed.delete(id) && (part.through >= watch.request.startRevision || part.through <= this.#revision());
+    if (part.events.length === 0 && !isOwed) return;
+    this.#written = Math.max(this.#written, part.through);
+    if (part.events.length === 0) return this.#write({ watchId: id, revision: part.through });
     this.#quiet.delete(id);
     const fragments = watch.request.fragment ? fragmentsOf(part.events) : [part.events];
     for (const [index, events] of fragments.entries()) {
@@ -272,7 +320,12 @@ class WatchStream {
 
   /** Says no less than what the caller knows: its watches may have come from a member that is further than this one. */
   #tellProgress(): void {
+    if (this.#goal !== null && this.#short.size === 0) this.#onGoal(this.#goal);
     if (!this.#isAsked) return;
+    if (this.#member.isGrown) {
+      this.#isAsked = false;
+      return this.#call.onMessage(PROGRESS);
+    }
     const watches = [...this.#watches.values()];
     if (watches.some((watch) => !watch.isUp)) return;
     const revision = this.#revision();
@@ -282,6 +335,25 @@ class WatchStream {
     }
     this.#isAsked = false;
     this.#write({ watchId: NO_WATCH, revision });
+  }
+
+  #aim(goal: Goal | null): void {
+    this.#goal = goal;
+    this.#short = new Set(goal === null ? [] : this.#watches.keys());
+    for (const id of this.#watches.keys()) this.#ready.add(id);
+    this.#start();
+  }
+
+  /** One mark speaks for all watches, and none may be beyond it: if some are, all meet where the furthest is. */
+  #onGoal({ revision }: Goal): void {
+    if (this.#written > revision) {
+      const goal = { revision: this.#written, isLimit: true };
+      setTimeout(() => this.#goal === goal && this.#aim({ ...goal, isLimit: false }), LIMIT_MS_MAX).unref();
+      return this.#aim(goal);
+    }
+    this.#aim(null);
+    const isAhead = this.#watches.values().some(({ request }) => request.startRevision > revision + 1);
+    if (!isAhead) this.#write({ watchId: NO_WATCH, revision }); // etcd, too, is silent while a watch begins in the future
   }
 
   #revision(): number {

@@ -120,6 +120,8 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
       case 'bequest':
         return {
           through: grownAt,
+          compacted,
+          reprieves: [],
           receipts: new Map(),
           leases: [...this.leases.all].map(([id, { ttlSeconds }]) => [id, ttlSeconds] as const),
         };

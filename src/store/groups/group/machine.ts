@@ -37,6 +37,7 @@ import { breaking, findingsOn, leasedIn, locksOf } from './findings.ts';
 import { ANYWHERE, endLoans, lend, loansOf } from './loans.ts';
 import { type Claim, holderOf, isOlder, PATIENCE_MS, Participant } from './participant.ts';
 import { Receipts } from './receipts.ts';
+import { Reprieves } from './reprieves.ts';
 
 /** A group's log holds orders so: each with the number that its leader fetched for it, and what held at that moment. */
 export type Stamped = readonly [
@@ -90,6 +91,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
   readonly holding: Holding;
   readonly participant: Participant = new Participant();
   readonly receipts: Receipts = new Receipts();
+  readonly reprieves: Reprieves = new Reprieves();
   private readonly router: Address;
   private work: Work | null = null;
   /** An order has no session, so it is answered right after it was executed, and never again. */
@@ -153,6 +155,10 @@ export class GroupMachine extends StoreMachine<Verdict> {
       case 'open':
         this.onOpen(order, number, at);
         break;
+      case 'reprieve':
+        if (order.epoch !== this.shard.epoch) return { type: 'refused', number, behind: null };
+        this.reprieves.grant(order.reprieve, at.timeMs);
+        break;
       case 'noop':
         break;
       default:
@@ -162,14 +168,20 @@ export class GroupMachine extends StoreMachine<Verdict> {
   }
 
   private conclude(verdict: Verdict, number: number, { timeMs }: Moment): void {
-    const { state, compaction, holding } = this;
+    const { state } = this;
     this.verdict = verdict;
     state.number = number;
     this.versions.revision = number;
     if (!this.participant.isIdle) state.reviewAtMs = Math.min(state.reviewAtMs, timeMs + PATIENCE_MS);
+    this.followCompaction(timeMs);
+  }
+
+  private followCompaction(timeMs: number): void {
+    const { state, compaction, holding, reprieves } = this;
     compaction.isPaused = holding.keepsRows;
-    if (compaction.revision < state.compacted && state.compacted <= this.watermark)
-      compaction.begin(state.compacted, this.versions);
+    if (!holding.keepsRows && state.compacted <= this.watermark) reprieves.onCompaction(state.compacted, timeMs);
+    const limit = reprieves.review(timeMs);
+    if (compaction.revision < limit) compaction.begin(limit, this.versions);
   }
 
   override answer(): Verdict {
@@ -397,6 +409,8 @@ export class GroupMachine extends StoreMachine<Verdict> {
     const { holding, versions } = this;
     if (holding.phase !== 'loading') return;
     [holding.phase, holding.shard] = ['settled', shard];
+    if (bequest.compacted >= 0) this.compaction.begin(bequest.compacted, versions);
+    for (const reprieve of bequest.reprieves) this.reprieves.grant(reprieve, timeMs);
     this.receipts.inherit(bequest, timeMs);
     for (const [lease, ttlSeconds] of bequest.leases) {
       this.leases.grant(lease, ttlSeconds, number, versions.storage);
@@ -407,10 +421,11 @@ export class GroupMachine extends StoreMachine<Verdict> {
   // ------------------------------------------------------------------------------------------------ its own work
 
   override wakeAtMs(): number {
-    return Math.min(super.wakeAtMs(), this.holding.wakeAtMs, this.state.reviewAtMs);
+    return Math.min(super.wakeAtMs(), this.holding.wakeAtMs, this.reprieves.wakeAtMs, this.state.reviewAtMs);
   }
 
   override wake(at: Moment): Consequences {
+    this.followCompaction(at.timeMs);
     this.mended(() => this.holding.wake(this, at));
     return { ...super.wake(at), messages: at.timeMs < this.state.reviewAtMs ? [] : this.toRouter(this.review(at)) };
   }
@@ -428,7 +443,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
   }
 
   private get parts(): readonly object[] {
-    return [this.state, this.holding, this.participant, this.receipts];
+    return [this.state, this.holding, this.participant, this.receipts, this.reprieves];
   }
 
   override save(): boolean {

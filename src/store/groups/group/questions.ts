@@ -2,12 +2,14 @@ import { clone, MAX_KEY } from '../../../kernel/index.ts';
 import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
 import { finish, Past } from '../../machine/past.ts';
 import { isFiltered, passes } from '../../machine/range.ts';
+import { rowKey } from '../../machine/row.ts';
 import { justAfter } from '../../machine/span.ts';
 import { withoutValue } from '../../machine/versions.ts';
 import { footprintOf, leaseSpan } from '../footprint.ts';
-import { rowsOf } from '../holding.ts';
+import { keyIn, rowsOf } from '../holding.ts';
 import type { Answers, GroupQuestion } from '../messages.ts';
 import { isBackward, shortlist } from '../sorting.ts';
+import { changesIn, unfinishedIn } from './changes.ts';
 import { breaking, findingsOn } from './findings.ts';
 import { loansOf } from './loans.ts';
 import { type GroupMachine, requestIn } from './machine.ts';
@@ -24,10 +26,16 @@ export function positionOf(question: GroupQuestion): number {
 }
 
 /** Tells whether a transaction that is prepared, and so may have been acknowledged, could still change the answer. */
-export function isHeldUp(question: GroupQuestion, { participant }: GroupMachine): boolean {
+export function isHeldUp(question: GroupQuestion, machine: GroupMachine): boolean {
+  const { participant } = machine;
   switch (question.type) {
+    case 'changes':
+      // A feed that hears of another epoch waits for a newer map, so a replica that lags must not answer.
+      if (question.epoch !== machine.shard.epoch) return question.epoch > machine.shard.epoch;
+      return unfinishedIn(machine, question).lowest <= question.revision;
     case 'released':
       return participant.isClaiming(question.holder);
+    case 'allLeases':
     case 'bequest':
       return participant.lowestPrepared <= question.revision;
     case 'loans':
@@ -55,10 +63,22 @@ export function answerTo(question: GroupQuestion, machine: GroupMachine, nowMs: 
       return question.revision < machine.compaction.revision ? 'compacted' : readPast(question, machine);
     case 'rows':
       return rowsOf(machine, question);
+    case 'changes':
+      return changesIn(machine, question);
+    case 'liveRows':
+      return liveRowsOf(question, machine);
+    case 'allLeases':
+      return leasesOf(machine, question.revision);
     case 'leased':
       return breaking(question.condition, machine, question.keysMax);
     case 'bequest':
-      return { through: machine.state.number, receipts: clone(machine.receipts.accounts), leases: [] };
+      return {
+        through: machine.state.number,
+        compacted: machine.compaction.revision,
+        reprieves: [...machine.reprieves.granted.values()],
+        receipts: clone(machine.receipts.accounts),
+        leases: [],
+      };
     case 'lease': {
       const request = requestIn(question.body);
       if (request.type === 'leaseKeepAlive' && machine.state.expired.has(request.id))
@@ -74,6 +94,24 @@ export function answerTo(question: GroupQuestion, machine: GroupMachine, nowMs: 
     default:
       return question satisfies never;
   }
+}
+
+function liveRowsOf(question: GroupQuestion & { type: 'liveRows' }, machine: GroupMachine): Answers['liveRows'] {
+  const page = rowsOf(machine, question);
+  const rows = page.rows.filter(([at, row]) => {
+    const version = machine.versions.index.find(keyIn(row), question.revision);
+    return version !== undefined && rowKey(version.modRevision, version.sub) === at;
+  });
+  return { ...page, rows };
+}
+
+function leasesOf({ state, leases, participant }: GroupMachine, revision: number): Answers['allLeases'] {
+  const prepared = [...participant.prepared.values()].map(({ prepare }) => requestIn(prepare.body));
+  return {
+    revision: Math.max(revision, state.number),
+    granted: [...leases.all].map(([id, { ttlSeconds }]) => [id, ttlSeconds]),
+    ending: prepared.flatMap((request) => (request.type === 'leaseRevoke' ? [request.id] : [])),
+  };
 }
 
 function readPast(

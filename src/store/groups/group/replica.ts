@@ -19,6 +19,7 @@ import { Neighbour } from '../neighbour.ts';
 import type { Tombstone } from '../placement/messages.ts';
 import { Mover } from '../placement/mover.ts';
 import { type StewardsWord, Tenant } from '../placement/tenant.ts';
+import { Polls } from './changes.ts';
 import { GroupMachine, type Stamped } from './machine.ts';
 import { answerTo, isHeldUp, positionOf } from './questions.ts';
 
@@ -57,6 +58,7 @@ interface Office {
  */
 export class GroupReplica extends Replica {
   readonly neighbour: Neighbour = new Neighbour();
+  readonly polls: Polls = new Polls();
   office: Office | null = null;
   /** Counts questions and fetches, over all terms. */
   turns = 0;
@@ -109,6 +111,8 @@ export class GroupReplica extends Replica {
 
   private attend(): void {
     this.withSoundRows(() => this.tenant.attend(this));
+    if (this.polls.held.size > 0 && this.catchUp.receiving === null)
+      this.withSoundRows(() => this.polls.onExecuted(this.learner.chosen, this.machine));
     const { term } = this.leader;
     if (this.office !== null && (term === null || compareBallots(term.ballot, this.office.ballot) !== 0))
       this.leaveOffice(this.office);
@@ -205,6 +209,10 @@ export class GroupReplica extends Replica {
     const { office } = this;
     const question = unseal<GroupQuestion>(consult.question);
     if (question === null) return super.onMessage(from, consult);
+    if (question.type === 'changes' && question.poll !== null) {
+      if (this.catchUp.receiving === null) this.polls.onPoll(consult.client, consult.id, question, this.machine);
+      return;
+    }
     this.turns += 1;
     if (office !== null) this.tenant.gauge.count(consult.question, this.machine.shard);
     const asked = { client: consult.client, id: consult.id, question, turn: this.turns, atMs: this.now() };

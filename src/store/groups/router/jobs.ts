@@ -3,9 +3,11 @@ import type { StoreRequest } from '../../api/command_pb.ts';
 import type { CompactRequest } from '../../api/kv_pb.ts';
 import { refuse } from '../../machine/refusal.ts';
 import { isLeaseQuestion, isReadOnly } from '../../machine/validate.ts';
-import { CORE } from '../map.ts';
-import type { Numbers, Ticket } from '../messages.ts';
+import { CORE, type Shard } from '../map.ts';
+import type { ChangesQuestion, Numbers, Reprieve, Ticket } from '../messages.ts';
 import type { Wish } from '../placement/messages.ts';
+import { Reprieving, Saving, type Unsaved } from './backup.ts';
+import { ChangeReading, type History, HistoryReading } from './changes.ts';
 import { LeaseInquiry } from './leases.ts';
 import { Surveying, Wishing } from './operator.ts';
 import { Judged, Reading, type Reply, Telling } from './read.ts';
@@ -20,12 +22,20 @@ export type Job =
   | { readonly type: 'request'; readonly request: StoreRequest; readonly principal: string; readonly ticket?: Ticket }
   /** Tells the answer to a request that was executed, unless it takes more memory than allowed. */
   | { readonly type: 'tell'; readonly request: StoreRequest; readonly outcome: Outcome; readonly bytesMax?: number }
+  | { readonly type: 'feed'; readonly shard: Shard; readonly question: ChangesQuestion }
+  | History
+  | { readonly type: 'reprieve'; readonly reprieve: Reprieve }
+  | Unsaved
   | { readonly type: 'position' }
   | { readonly type: 'wish'; readonly wish: Wish }
   | { readonly type: 'overview' }
   | Remote;
 
 export function taskOf(job: Job, ticket: Ticket): Task<unknown> {
+  if (job.type === 'feed') return new ChangeReading(job.shard, job.question);
+  if (job.type === 'history') return new HistoryReading(job);
+  if (job.type === 'reprieve') return new Reprieving(job.reprieve);
+  if (job.type === 'unsaved') return new Saving(job);
   if (job.type === 'tell') return new Telling(job.request, job.outcome, job.bytesMax);
   if (job.type === 'wish') return new Wishing(job.wish);
   if (job.type === 'overview') return new Surveying();

@@ -21,6 +21,8 @@ interface Exchange {
 
 interface Link {
   leader: NodeId | null;
+  /** This replica has answered last, so it is alive. */
+  answerer: NodeId | null;
   heardAtMs: number;
   probedAtMs: number;
 }
@@ -66,6 +68,7 @@ export class Links extends Part<PaxosMessage> {
   onAnswer(id: number, from: Address, router: Router): void {
     const exchange = this.exchanges.get(id);
     this.exchanges.delete(id);
+    if (exchange !== undefined) this.linkTo(exchange.group).answerer = nodeOf(from);
     if (this.links.has(id)) this.onLeader(id, nodeOf(from), router);
     else if (exchange?.isStale === false) this.onLeader(exchange.group, nodeOf(from), router);
   }
@@ -113,10 +116,11 @@ export class Links extends Part<PaxosMessage> {
     this.send(address(to, replicaOf(group)), message);
   }
 
-  /** The replica on this node comes first, and each further copy goes to the next. */
+  /** The replica on this node comes first, or else one that is alive, and each further copy goes to the next. */
   private nearest(group: GroupId, copies: number, router: Router): NodeId | null {
     const replicas = this.replicasOf(group, router);
-    return replicas[(Math.max(0, replicas.indexOf(nodeOf(this.self))) + copies) % replicas.length] ?? null;
+    const first = replicas.includes(router.node) ? router.node : this.linkTo(group).answerer;
+    return replicas[(Math.max(0, replicas.indexOf(first ?? '')) + copies) % replicas.length] ?? null;
   }
 
   private probe(group: GroupId, router: Router): void {
@@ -134,7 +138,12 @@ export class Links extends Part<PaxosMessage> {
   }
 
   private linkTo(group: GroupId): Link {
-    const link = this.links.get(group) ?? { leader: null, heardAtMs: 0, probedAtMs: Number.NEGATIVE_INFINITY };
+    const link = this.links.get(group) ?? {
+      leader: null,
+      answerer: null,
+      heardAtMs: 0,
+      probedAtMs: Number.NEGATIVE_INFINITY,
+    };
     this.links.set(group, link);
     return link;
   }

@@ -1,0 +1,34 @@
+import type { Span } from '../../machine/span.ts';
+import { ascending } from '../map.ts';
+
+/** A few spans, in order and apart, which include all keys that a node watches in a shard. Each poll carries them. */
+export type Cover = readonly Span[];
+
+const SPANS_MAX = 64;
+
+export function covers(cover: Cover, key: string): boolean {
+  for (const { from, to } of cover) if (key < to) return from <= key;
+  return false;
+}
+
+/** Returns the same cover if it includes the span. If there are too many, the two that are most alike become one. */
+export function widened(cover: Cover, span: Span): Cover {
+  if (cover.some(({ from, to }) => from <= span.from && span.to <= to)) return cover;
+  const before = cover.filter(({ to }) => to < span.from);
+  const after = cover.filter(({ from }) => from > span.to);
+  const spans = [...before, cover.slice(before.length, cover.length - after.length).reduce(hull, span), ...after];
+  if (spans.length <= SPANS_MAX) return spans;
+  const likeness = spans.slice(1).map(({ from }, at) => commonLength(spans[at]?.to ?? '', from));
+  const at = likeness.indexOf(Math.max(...likeness));
+  return spans.toSpliced(at, 2, spans.slice(at, at + 2).reduce(hull));
+}
+
+function hull(a: Span, b: Span): Span {
+  return { single: false, from: ascending(a.from, b.from)[0], to: ascending(a.to, b.to)[1] };
+}
+
+function commonLength(a: string, b: string): number {
+  let length = 0;
+  while (length < a.length && a[length] === b[length]) length += 1;
+  return length;
+}
