@@ -63,7 +63,8 @@ export function encodeParts(value: unknown, headBytes = 0): Uint8Array[] {
   }
 }
 
-function encodeBehind(headBytes: number, value: unknown): Uint8Array {
+/** The same in one piece. */
+export function encodeBehind(headBytes: number, value: unknown): Uint8Array {
   if (pool.length - start < POOL_LEFT_MIN) {
     pool = new Uint8Array(POOL_BYTES);
     start = 0;

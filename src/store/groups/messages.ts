@@ -3,7 +3,8 @@
  * Multi-Paxos's own `request` and `consult`, and both may be repeated at any time without harm.
  */
 
-import { CodecError, decode, encode, type NodeId } from '../../kernel/index.ts';
+import { encodeBehind } from '../../kernel/data/encode.ts';
+import { CodecError, decode, type NodeId } from '../../kernel/index.ts';
 import type { Outcome } from '../../protocols/index.ts';
 import type { StoreErrorCode, StoreResponse } from '../api/command_pb.ts';
 import type { KeyValue } from '../api/kv_pb.ts';
@@ -286,10 +287,8 @@ export type Numbered = { readonly type: 'numbered'; readonly id: number; readonl
 const MARK = Uint8Array.of(0, 0x67, 0x72, 0x70);
 
 export function seal(content: unknown): Uint8Array {
-  const encoded = encode(content);
-  const bytes = new Uint8Array(MARK.length + encoded.length);
+  const bytes = encodeBehind(MARK.length, content);
   bytes.set(MARK);
-  bytes.set(encoded, MARK.length);
   return bytes;
 }
 

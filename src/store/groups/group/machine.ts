@@ -293,7 +293,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
       return { type: 'refused', number, behind: older?.holder ?? null };
     if (rivals[0] !== undefined) return this.wait(claim, id, rivals[0], number);
     const vote = this.vote(prepare, number);
-    this.participant.prepared.set(id, { ...claim, prepare, vote });
+    this.participant.lock({ ...claim, prepare, vote });
     return { type: 'prepared', vote };
   }
 
@@ -338,9 +338,8 @@ export class GroupMachine extends StoreMachine<Verdict> {
   }
 
   private release({ id, outcome, number }: Work & { type: 'commit' }, at: Moment): Verdict {
-    const prepared = this.participant.prepared.get(id);
+    const prepared = this.participant.unlock(id);
     if (prepared === undefined) throw new Error('an attempt is prepared until its rows are written');
-    this.participant.prepared.delete(id);
     this.participant.committed.set(id, { attempt: prepared.prepare.attempt, vote: prepared.vote, sinceMs: at.timeMs });
     this.receipt(prepared.prepare, outcome, at);
     return { type: 'done', number };

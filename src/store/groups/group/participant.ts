@@ -5,6 +5,8 @@ import type { Attempt, Intent, Prepare, Vote } from '../messages.ts';
 export const PATIENCE_MS = 1_000;
 /** All that is prepared travels in one message to a replica that lags. */
 const PREPARED_BYTES_MAX = 8 * 1024 * 1024;
+/** No key is empty. */
+const ANY_RANGE = '';
 
 /** A request holds these locks, or waits for them. */
 export interface Claim {
@@ -29,6 +31,9 @@ export interface Prepared extends Claim {
 export class Participant {
   /** Finds an attempt by its id. The lowest number is first. */
   prepared: Map<string, Prepared> = new Map();
+  /** Counts how often `prepared` has each holder, each single key and any range: most requests need not look further. */
+  taken: Map<string, number> = new Map();
+  bytes = 0;
   /** These keep younger attempts from taking what they wait for; by holder. */
   waiting: Map<string, Claim & { readonly id: string | null }> = new Map();
   /** Others may not have committed yet, and whoever finishes for them needs the vote. */
@@ -62,20 +67,44 @@ export class Participant {
 
   drop(attempt: Pick<Attempt, 'id' | 'begun'>, timeMs: number): void {
     if (this.committed.delete(attempt.id)) return; // a late prepare meets the receipt
-    this.prepared.delete(attempt.id);
+    this.unlock(attempt.id);
     this.refuse(attempt, timeMs);
+  }
+
+  lock(prepared: Prepared): void {
+    this.prepared.set(prepared.prepare.attempt.id, prepared);
+    this.count(prepared, 1);
+  }
+
+  unlock(id: string): Prepared | undefined {
+    const prepared = this.prepared.get(id);
+    if (prepared !== undefined) this.count(prepared, -1);
+    this.prepared.delete(id);
+    return prepared;
+  }
+
+  private count({ holder, locks, prepare }: Prepared, by: 1 | -1): void {
+    this.bytes += by * prepare.body.length;
+    for (const name of [holder, ...locks.map(({ span }) => (span.single ? span.from : ANY_RANGE))]) {
+      const count = (this.taken.get(name) ?? 0) + by;
+      if (count === 0) this.taken.delete(name);
+      else this.taken.set(name, count);
+    }
+  }
+
+  private areFree(locks: readonly Lock[]): boolean {
+    return !this.taken.has(ANY_RANGE) && locks.every(({ span }) => span.single && !this.taken.has(span.from));
   }
 
   /** Finds who holds a lock that the claim needs. Two attempts of one request exclude each other, whatever their keys. */
   holdersAgainst({ holder, locks }: Claim): Claim[] {
+    if (!this.taken.has(holder) && this.areFree(locks)) return [];
     return [...this.prepared.values()].filter((other) => other.holder === holder || conflict(locks, other.locks));
   }
 
   /** Finds those behind whom an attempt has to go. */
   rivalsOf(claim: Claim): Claim[] {
-    let bytes = 0;
-    for (const { prepare } of this.prepared.values()) bytes += prepare.body.length;
-    const holders = bytes > PREPARED_BYTES_MAX ? [...this.prepared.values()] : this.holdersAgainst(claim);
+    const holders = this.bytes > PREPARED_BYTES_MAX ? [...this.prepared.values()] : this.holdersAgainst(claim);
     return [
       ...holders,
       ...[...this.waiting.values()].filter((other) => isOlder(other, claim) && conflict(claim.locks, other.locks)),
@@ -84,6 +113,7 @@ export class Participant {
 
   /** Tells whether something that is prepared may commit at or below the position, on what these locks read. */
   mayChange(locks: readonly Lock[], position: number): boolean {
+    if (this.areFree(locks)) return false;
     for (const other of this.prepared.values()) {
       if (other.vote.number > position) return false;
       if (conflict(locks, other.locks)) return true;
