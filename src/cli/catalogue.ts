@@ -1,6 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { SUBJECT } from '../protocols/entry.ts';
 import type { Arguments } from './arguments.ts';
 import type { Flag } from './command.ts';
 
@@ -18,7 +19,7 @@ export function subjectOf(given: Arguments): string {
 
 /** Finds the module of `paxos`, of its mistake, `paxos/mistake`, or of `paxos/duel`; null if there is none. */
 export function entryFile(subject: string): string | null {
-  const [, name = '', module = 'index'] = /^([a-z][a-z-]*)(?:\/([a-z-]+))?$/.exec(subject) ?? [];
+  const [, name = '', module = 'index'] = SUBJECT.exec(subject) ?? [];
   if (name === '') return null;
   const file = fileURLToPath(new URL(`${name}/${module}${EXTENSION}`, PROTOCOLS));
   return existsSync(file) ? file : null;

@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { registerHooks, stripTypeScriptTypes } from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { variantOf } from '../protocols/entry.ts';
 import { entryFile } from './catalogue.ts';
 import { UsageError } from './command.ts';
 import { fromHere } from './thrown.ts';
@@ -22,7 +23,7 @@ export function locate(file: string): string {
 export async function importModule<Exports = Readonly<Record<string, unknown>>>(file: string): Promise<Exports> {
   register();
   try {
-    return await import(pathToFileURL(resolve(locate(file))).href);
+    return variantOf(await import(pathToFileURL(resolve(locate(file))).href), file) as Exports;
   } catch (error) {
     throw new UsageError(`cannot load ${file}: ${describeError(error)}`, { cause: error });
   }

@@ -53,7 +53,7 @@ export function showsItself(name: string, { states, mistake, breaksUnder }: Show
   });
 }
 
-async function checked(subject: string): Promise<Result<unknown, unknown>> {
+export async function checked(subject: string): Promise<Result<unknown, unknown>> {
   const checkable = await loadCheckable(subject);
   return checkable.type === 'model' ? explore(checkable.model) : explore(processModel(checkable.options));
 }

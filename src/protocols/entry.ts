@@ -33,6 +33,25 @@ export interface Lesson {
 
 export type Nodes = Readonly<Record<NodeId, NodeDefinition>>;
 
+/** A module that exports `variants` holds many small ones, each named as in `sharded-store/without/epochs`. */
+export type Variants = ReadonlyMap<string, object>;
+
+/** Matches a name in the catalogue: an entry, perhaps one of its modules, and perhaps one of that module's variants. */
+export const SUBJECT: RegExp = /^([a-z][a-z-]*)(?:\/([a-z-]+)(?:\/([a-z-]+))?)?$/;
+
+type Exports = Readonly<Record<string, unknown>> & { readonly variants?: Variants };
+
+/** Returns the variant that a subject names, or the module itself if it has none. */
+export function variantOf(module: Exports, subject: string): Exports {
+  const [, entry, file, name] = SUBJECT.exec(subject) ?? [];
+  const { variants } = module;
+  if (entry === undefined || (variants === undefined && name === undefined)) return module;
+  if (variants === undefined) throw new Error(`${entry}/${file} has no variants: leave out '/${name}'`);
+  const variant = variants.get(name ?? '');
+  if (variant !== undefined) return { ...variant };
+  throw new Error(`write ${entry}/${file}/NAME, with one of ${[...variants.keys()].join(', ')}`);
+}
+
 /** A message from outside, given once. */
 export interface Input {
   readonly to: Address;

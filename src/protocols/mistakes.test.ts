@@ -3,7 +3,6 @@ import { readdirSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { entryFile, folders } from '../cli/catalogue.ts';
 import { loadCheckable } from '../cli/checkable.ts';
-import { importModule } from '../cli/import-module.ts';
 import { formatTrace, parseTrace, replayTrace } from '../kernel/index.ts';
 import {
   describeViolation,
@@ -25,7 +24,7 @@ async function mistakes(): Promise<ReadonlyMap<string, string>> {
     for (const file of readdirSync(new URL(name, import.meta.url)).toSorted()) {
       const subject = `${name}/${file.replace(/\.ts$/, '')}`;
       if (entryFile(subject) === null) continue;
-      const { mistake } = await importModule<{ readonly mistake?: string }>(subject);
+      const { mistake }: { readonly mistake?: string } = await import(`./${subject}.ts`);
       if (mistake !== undefined) found.set(subject, mistake);
     }
   }

@@ -130,7 +130,7 @@ async function ofModule(subject: string): Promise<Shown> {
 }
 
 function stemOf(subject: string): string {
-  return entryFile(subject) === null ? basename(subject, extname(subject)) : subject.replace('/', '-');
+  return entryFile(subject) === null ? basename(subject, extname(subject)) : subject.replaceAll('/', '-');
 }
 
 /** @param name  stands in the page, and in its address */

@@ -1,64 +1,58 @@
 import { type Address, Process } from '../../kernel/index.ts';
-import { AGAIN_MS, type Message } from './messages.ts';
+import type { Message, Of, ShardMap, Split } from './messages.ts';
 
-interface Move {
-  readonly partition: number;
-  readonly to: Address;
+interface CoreRecord {
+  readonly map: ShardMap;
+  readonly split: Split | null;
 }
 
-type CoreRecord = { readonly type: 'begun' | 'done'; readonly move: Move };
+/** The consistent core keeps the map, and has partitions split off into new groups, one at a time. */
+export class Core extends Process<Message, never, CoreRecord> {
+  map: ShardMap;
+  split: Split | null = null;
 
-/** The consistent core knows who has which partition, and has them moved, one at a time. */
-export class Core extends Process<Message, 'again', CoreRecord> {
-  /** Lists the owners by partition. */
-  owners: Address[];
-  moving: Move | null = null;
-  /** Counts the moves: what is late belongs to an earlier one. */
-  epoch = 0;
-
-  constructor(owners: readonly Address[]) {
+  constructor(map: ShardMap) {
     super();
-    this.owners = [...owners];
+    this.map = map;
   }
 
-  override onRecord({ type, move }: CoreRecord): void {
-    if (type === 'begun') this.begin(move);
-    else this.end(move);
-  }
-
-  override onStart(): void {
-    this.onTimer();
-  }
-
-  override onTimer(): void {
-    if (this.moving === null) return;
-    const { partition, to } = this.moving;
-    const from = this.owners[partition];
-    if (from !== undefined) this.send(from, { type: 'give', partition, to, epoch: this.epoch });
-    this.setTimer('again', AGAIN_MS);
+  override onRecord(record: CoreRecord): void {
+    Object.assign(this, record);
   }
 
   override onMessage(from: Address, message: Message): void {
-    if (message.type === 'map?') this.send(from, { type: 'map', owners: [...this.owners] });
-    if (message.type === 'move' && this.moving === null && this.owners[message.partition] !== message.to) {
-      const move = { partition: message.partition, to: message.to };
-      this.begin(move);
-      this.persist({ type: 'begun', move });
-      this.onTimer();
-    }
-    if (message.type === 'given' && message.epoch === this.epoch && this.moving !== null) {
-      this.persist({ type: 'done', move: this.moving });
-      this.end(this.moving);
-    }
+    if (message.type === 'map?') this.send(from, { type: 'map', map: this.map });
+    if (message.type === 'split') this.begin(message);
+    if (message.type === 'resend') this.urge();
+    if (message.type === 'opened' && message.split.epoch === this.split?.epoch) this.end(message.split);
   }
 
-  private begin(move: Move): void {
-    this.moving = move;
-    this.epoch += 1;
+  private begin({ partition, to }: Of<'split'>): void {
+    const { map } = this;
+    if (this.split !== null || to in map.epochs) return;
+    this.note({ map, split: { partition, to, epoch: Math.max(...Object.values(map.epochs)) + 1 } });
+    this.urge();
   }
 
-  private end({ partition, to }: Move): void {
-    this.owners[partition] = to;
-    this.moving = null;
+  /** Each step of a split can be repeated, so one that is stuck begins again. */
+  private urge(): void {
+    const { split } = this;
+    if (split !== null) this.send(ownerOf(split.partition, this.map), { type: 'give', split });
   }
+
+  private end({ partition, to, epoch }: Split): void {
+    const epochs = { ...this.map.epochs, [ownerOf(partition, this.map)]: epoch, [to]: epoch };
+    this.note({ map: { owners: this.map.owners.with(partition, to), epochs }, split: null });
+  }
+
+  private note(record: CoreRecord): void {
+    this.onRecord(record);
+    this.persist(record);
+  }
+}
+
+export function ownerOf(partition: number, { owners }: ShardMap): Address {
+  const owner = owners[partition];
+  if (owner === undefined) throw new Error(`the map has ${owners.length} partitions, and no partition ${partition}`);
+  return owner;
 }

@@ -1,84 +1,77 @@
-import { type AnyProcess, address, type NodeId, type World } from '../../kernel/index.ts';
+import { type AnyProcess, address, type Boot, nodeOf, Process, type Spec } from '../../kernel/index.ts';
 import type { About, Checked, Input, Larger, Nodes } from '../entry.ts';
-import { Client } from './client.ts';
-import { Core } from './core.ts';
-import type { Partitioning } from './messages.ts';
-import { Shard } from './shard.ts';
-
-export { spec } from './spec.ts';
+import type { Request } from './client.ts';
+import type { Message } from './messages.ts';
+import { overview } from './scenarios.ts';
+import { allIsAnswered } from './spec.ts';
+import { at, system } from './system.ts';
 
 export const about: About = {
-  what: 'keys on many nodes, transactions over several of them, and partitions that move',
+  what: 'keys in many groups that split and move, and transactions over them in one order',
   paper: 'Gray and Lamport, "Consensus on Transaction Commit"',
   year: 2006,
-  cost: '4 messages a shard and transaction',
+  cost: '12 messages a group and transaction',
 };
 
-interface System {
-  readonly shards: readonly NodeId[];
-  readonly partitioning: Partitioning;
-  readonly keys: readonly string[];
-  /** Each client makes so many transfers. */
-  readonly clients: Readonly<Record<NodeId, number>>;
+const small = system(overview);
+
+export const nodes: Nodes = small.nodes;
+export const inputs: readonly Input[] = small.inputs;
+export const spec: Spec = small.spec;
+export const check: Checked = small.check;
+
+const PERIODS_MS = { resend: 200, timeout: 3_000 };
+
+/** Gives its node timeouts without end. A scenario for the checker names the few that it has. */
+class Alarm extends Process<Message, keyof typeof PERIODS_MS> {
+  override onStart(): void {
+    for (const type of ['resend', 'timeout'] as const) this.setTimer(type, PERIODS_MS[type]);
+  }
+
+  override onTimer(type: keyof typeof PERIODS_MS): void {
+    this.send(address(nodeOf(this.self)), { type });
+    this.setTimer(type, PERIODS_MS[type], 2 * PERIODS_MS[type]);
+  }
+
+  override onMessage(): void {}
 }
 
-type Make = (...given: ConstructorParameters<typeof Shard>) => AnyProcess;
+const CALLERS: readonly (readonly Request[])[] = [
+  [
+    { ifAbsent: ['a'], put: ['b', 'c'], elsePut: ['d', 'e'] },
+    { type: 'range', keys: ['a', 'b', 'c', 'd'] },
+    { put: ['a'] },
+  ],
+  [
+    { get: ['b', 'c'], put: ['a', 'e'] },
+    { type: 'get', keys: ['e'] },
+    { lease: 'd', put: ['b'] },
+    { type: 'watch', keys: ['a', 'b', 'e'] },
+  ],
+];
 
-/** Partition n is at shard n at first, and so on round them. */
-export function store(
-  { shards, partitioning, keys, clients }: System,
-  make: Make = (...given) => new Shard(...given),
-): Nodes {
-  const count = partitioning.type === 'fixed' ? partitioning.count : partitioning.from.length;
-  const partitions = Array.from({ length: count }, (_, partition) => partition);
-  const owners = partitions.map((partition) => address(shards[partition % shards.length] ?? ''));
-  const values = Object.fromEntries(keys.map((key) => [key, 0]));
-  const shard = (name: NodeId) => () =>
-    make(
-      partitioning,
-      partitions.filter((partition) => owners[partition] === name),
-      values,
-    );
-  return {
-    core: () => new Core(owners),
-    ...Object.fromEntries(shards.map((name) => [name, shard(name)])),
-    ...Object.fromEntries(
-      Object.entries(clients).map(([name, transfers]) => [
-        name,
-        ({ life }: { readonly life: number }) => new Client(address('core'), partitioning, { keys, transfers, life }),
-      ]),
-    ),
-  };
-}
-
-export const SMALL: System = {
-  shards: ['left', 'right'],
-  partitioning: { type: 'ranges', from: ['', 'm'] },
-  keys: ['ann', 'tom'],
-  clients: { client: 1 },
-};
-
-export const nodes: Nodes = store(SMALL);
-
-const move = (partition: number, to: NodeId, atMs?: number): Input => ({
-  to: address('core'),
-  message: { type: 'move', partition, to: address(to) },
-  ...(atMs !== undefined && { atMs }),
+const large = system({
+  clients: ['x', 'y'],
+  callers: CALLERS,
+  partitioning: { type: 'fixed', count: 3 },
+  attemptsMax: 1_000,
+  stays: true,
+  events: [
+    at('core', { type: 'split', partition: 1, to: address('new') }, 20),
+    at('right', { type: 'move', from: 'n1', to: 'n4' }, 100),
+    at('sequencer', { type: 'elect' }, 600),
+    at('left', { type: 'elect' }, 1_000),
+  ],
 });
 
-export const inputs: readonly Input[] = [move(0, 'right')];
-
-/** A client that is refused tries again, without end. */
-const hasTriedAgain = (world: World): boolean => world.all(Client).some(([, { attempts }]) => attempts > 1);
-
-export const check: Checked = { budgets: { timers: 1 }, prune: hasTriedAgain };
+const withAlarm = (make: (boot: Boot) => AnyProcess) => (boot: Boot) =>
+  new Map([
+    ['', make(boot)],
+    ['alarm', new Alarm()],
+  ]);
 
 export const larger: Larger = {
-  nodes: store({
-    shards: ['north', 'east', 'south'],
-    partitioning: { type: 'fixed', count: 8 },
-    keys: ['ann', 'bob', 'cid', 'dan', 'eve', 'fay', 'gus', 'hal'],
-    clients: { x: 20, y: 20 },
-  }),
-  inputs: [move(0, 'east', 500), move(1, 'south', 3_000), move(0, 'north', 6_000), move(5, 'east', 9_000)],
+  inputs: large.inputs,
+  spec: { ...large.spec, eventually: { allIsAnswered } },
+  nodes: Object.fromEntries(Object.entries(large.nodes).map(([name, make]) => [name, withAlarm(make)])),
 };

@@ -1,4 +1,5 @@
-import type { Address } from '../../kernel/index.ts';
+import { type Address, address } from '../../kernel/index.ts';
+import type { Receipt, Row, Transaction, Versions } from './transaction.ts';
 
 /** Keys are put into partitions by a number made of each key, or by where they lie in the order of keys. */
 export type Partitioning =
@@ -10,34 +11,92 @@ export function partitionOf(key: string, partitioning: Partitioning): number {
   return [...key].reduce((sum, letter) => 31 * sum + (letter.codePointAt(0) ?? 0), 0) % partitioning.count;
 }
 
-/** Adds to some keys, at all of these shards or at none; each is told which keys are its part. */
-export interface Transaction {
-  readonly id: string;
-  readonly parts: ReadonlyMap<Address, Readonly<Record<string, number>>>;
+export const CORE: Address = address('core');
+export const SEQUENCER: Address = address('sequencer');
+export const RESCUER: Address = address('rescuer');
+
+/** Says who has which partition. A group's epoch rises whenever its partitions change. */
+export interface ShardMap {
+  readonly owners: readonly Address[];
+  readonly epochs: Readonly<Record<Address, number>>;
 }
 
-export type Outcome = 'committed' | 'refused';
+/** A group is asked about these keys, by somebody whose map has it in this epoch. */
+export interface Share {
+  readonly group: Address;
+  readonly epoch: number;
+  readonly keys: readonly string[];
+}
 
-/** Holds what is in a partition that moves; a later move has a higher epoch. */
-export interface Moving {
+/** One try of a transaction. It names all participants, so that anybody can finish it. */
+export interface Attempt {
+  readonly id: string;
+  readonly transaction: Transaction;
+  readonly shares: readonly Share[];
+  /** The first attempt began at this position, */
+  readonly age: number;
+  /** and this one here. */
+  readonly began: number;
+}
+
+export interface Split {
   readonly partition: number;
   readonly to: Address;
   readonly epoch: number;
-  readonly values: ReadonlyMap<string, number>;
 }
 
-export type Message =
-  | { readonly type: 'map?' }
-  | { readonly type: 'map'; readonly owners: readonly Address[] }
-  | { readonly type: 'prepare'; readonly transaction: Transaction }
-  | { readonly type: 'state'; readonly id: string; readonly state: 'prepared' | Outcome }
-  | { readonly type: 'finish'; readonly id: string; readonly outcome: Outcome }
-  /** This asks for a transaction's state. A shard that does not know it refuses it from then on. */
-  | { readonly type: 'state?'; readonly id: string }
-  | { readonly type: 'move'; readonly partition: number; readonly to: Address }
-  | { readonly type: 'give'; readonly partition: number; readonly to: Address; readonly epoch: number }
-  | ({ readonly type: 'take' } & Moving)
-  | { readonly type: 'taken'; readonly partition: number; readonly epoch: number }
-  | { readonly type: 'given'; readonly partition: number; readonly epoch: number };
+/** An order goes through a group's log. Each may come late, and twice. */
+export type Order =
+  | { readonly type: 'write'; readonly attempt: Attempt } // all of a transaction in one group
+  | { readonly type: 'prepare'; readonly attempt: Attempt }
+  | { readonly type: 'inquire'; readonly attempt: Attempt }
+  | { readonly type: 'commit'; readonly id: string; readonly receipt: Receipt }
+  | { readonly type: 'drop'; readonly attempt: Attempt } // aborts, or forgets
+  | { readonly type: 'horizon'; readonly position: number }
+  | { readonly type: 'copy'; readonly split: Split; readonly rows: readonly Row[]; readonly through: number } // split 1
+  | { readonly type: 'cede'; readonly split: Split; readonly copied: number } // split 2
+  | {
+      readonly type: 'open';
+      readonly split: Split;
+      readonly rows: readonly Row[];
+      readonly receipts: readonly Receipt[];
+    } // split 3
+  | { readonly type: 'move'; readonly from: string; readonly to: string } // adds a member
+  | { readonly type: 'remove'; readonly member: string }
+  | { readonly type: 'noop' };
 
-export const AGAIN_MS = 200;
+/** A leader has stamped an order with its ballot, and a number of the sequencer. */
+export interface Entry {
+  readonly number: number;
+  readonly ballot: number;
+  readonly from: Address;
+  readonly order: Order;
+}
+
+/** A leader answers a query without the log. */
+export type Query =
+  | { readonly type: 'read'; readonly id: string; readonly share: Share; readonly at: number | 'latest' }
+  | { readonly type: 'watch'; readonly id: string; readonly share: Share };
+
+export type Message =
+  | Order
+  | { readonly type: 'written'; readonly id: string; readonly receipt: Receipt }
+  | { readonly type: 'prepared'; readonly id: string; readonly number: number; readonly saw: Versions }
+  | { readonly type: 'refused'; readonly id: string; readonly horizon: number }
+  | { readonly type: 'committed'; readonly id: string }
+  | { readonly type: 'dropped'; readonly id: string }
+  | { readonly type: 'doubt'; readonly attempt: Attempt }
+  | Query
+  | { readonly type: 'rows'; readonly id: string; readonly rows: readonly Row[]; readonly through: number }
+  | { readonly type: 'number?'; readonly id: string }
+  | { readonly type: 'number'; readonly id: string; readonly number: number }
+  | { readonly type: 'map?' }
+  | { readonly type: 'map'; readonly map: ShardMap }
+  | { readonly type: 'split'; readonly partition: number; readonly to: Address }
+  | { readonly type: 'give'; readonly split: Split }
+  | { readonly type: 'opened'; readonly split: Split }
+  | { readonly type: 'elect' } // another member completes phase 1
+  | { readonly type: 'resend' } // a message may be lost
+  | { readonly type: 'timeout' }; // its sender may be dead
+
+export type Of<T extends Message['type']> = Extract<Message, { type: T }>;

@@ -1,29 +1,26 @@
 import type { Checked, Input, Lesson, Nodes } from '../entry.ts';
-import { SMALL, store } from './index.ts';
-import { Shard } from './shard.ts';
+import { Forgetful } from './rules/finishing.ts';
+import { recovery } from './scenarios.ts';
+import { system } from './system.ts';
 
 export * from './index.ts';
+export { spec } from './spec.ts';
 
 export const mistake =
-  'a shard says that it refuses, and does not remember it: then the transaction comes, and is prepared';
+  'a group says that it refuses, and does not remember it: then the transaction comes, and is prepared';
 
 export const lesson: Lesson = {
-  goal: 'Money comes to Tom that has left nobody: find out why.',
+  goal: 'A client is told that both its keys are written, and one never is: find out why.',
   question:
-    'The left shard asks the right one about a transaction that it has not seen, and hears that it is refused. Then the transaction comes to the right one. What does it do?',
-  answers: ['It prepares it', 'It refuses it', 'It asks the left one'],
-  because: 'It has forgotten its word, by which the left one gives up. A refusal has to be remembered like a promise.',
-  stepsLeft: 4,
-  shown: 'right persists {type: "prepared"',
+    'The rescuer has asked the right group about a transaction that it had not seen, and is told that it is refused. Then the transaction comes to that group. What does it do?',
+  answers: ['It prepares it', 'It refuses it', 'It asks the left group'],
+  because: 'It has forgotten its word, by which the rescuer gives up. A refusal has to be remembered like a promise.',
+  stepsLeft: 8,
+  shown: 'right sends {type: "prepared"',
 };
 
-class Forgetful extends Shard {
-  protected override refuse(): void {}
-}
+const forgetful = system(recovery, { Shard: Forgetful });
 
-export const nodes: Nodes = store(SMALL, (...given) => new Forgetful(...given));
-
-/** Nothing moves, and whoever is in doubt asks the other. */
-export const inputs: readonly Input[] = [];
-
-export const check: Checked = { budgets: { timers: 2 } };
+export const nodes: Nodes = forgetful.nodes;
+export const inputs: readonly Input[] = forgetful.inputs;
+export const check: Checked = forgetful.check;

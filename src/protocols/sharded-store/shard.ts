@@ -1,210 +1,268 @@
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/index.ts';
 import {
-  AGAIN_MS,
+  type Attempt,
+  type Entry,
   type Message,
-  type Moving,
-  type Outcome,
+  type Of,
+  type Order,
   type Partitioning,
   partitionOf,
-  type Transaction,
 } from './messages.ts';
+import {
+  branch,
+  isOlder,
+  overlap,
+  type Receipt,
+  type Row,
+  readSet,
+  type Transaction,
+  type Versions,
+  versionOf,
+  writeSet,
+} from './transaction.ts';
 
-type ShardRecord =
-  | { readonly type: 'prepared'; readonly transaction: Transaction }
-  | { readonly type: 'finished'; readonly id: string; readonly outcome: Outcome }
-  | { readonly type: 'gives'; readonly moving: Moving }
-  | { readonly type: 'gave' }
-  | { readonly type: 'took'; readonly moving: Moving };
-
-type Timer = 'move' | { readonly type: 'in doubt'; readonly id: string };
+export interface Vote {
+  readonly attempt: Attempt;
+  readonly number: number;
+  readonly saw: Versions;
+  /** Until then it holds its locks. */
+  isCommitted: boolean;
+}
 
 /**
- * Holds some partitions. A transaction is committed as soon as all its shards have prepared it, whether anybody knows that or not
- * ("Efficient Optimistic Concurrency Control…", after Gray and Lamport, "Consensus on Transaction Commit", 2006): so whoever asks
- * all of them can finish it, and no coordinator is waited for.
+ * The state machine of a group: it executes entries, and returns the answers. The rules are in docs/sharded-store.md.
+ * Safety rests on one fact: from its prepare to its commit nothing touches a transaction's keys, and its revision lies
+ * between the numbers of these two entries.
  */
-export class Shard extends Process<Message, Timer, ShardRecord> {
-  values: Map<string, number>;
-  partitions: Set<number>;
-  prepared: Map<string, Transaction> = new Map();
-  outcomes: Map<string, Outcome> = new Map();
-  /** These shards are known to have prepared what is in doubt here. */
-  agreed: Map<string, Set<Address>> = new Map();
-  leaving: Moving | null = null;
-  /** It last took or gave each partition in this epoch. */
-  epochs: Map<number, number> = new Map();
+export class Shard {
+  rows: Row[] = [];
+  /** The last entry that was executed had this number and this ballot. */
+  number = 0;
+  ballot = 1;
+  votes: Map<string, Vote> = new Map();
+  /** These attempts will never be prepared here, */
+  refusals: Map<string, { readonly began: number; readonly rival?: Attempt }> = new Map();
+  /** nor will any that began below this position. */
+  horizon = 0;
+  receipts: Receipt[] = [];
+  /** A new group is closed: its epoch is 0, which no map has. */
+  epoch: number;
+  partitions: readonly number[];
+  members: readonly string[] = ['n1', 'n2', 'n3'];
+  leaving: string | null = null;
+  readonly group: Address;
   readonly partitioning: Partitioning;
 
-  constructor(partitioning: Partitioning, partitions: readonly number[], values: Readonly<Record<string, number>>) {
-    super();
+  constructor(group: Address, partitioning: Partitioning, partitions: readonly number[]) {
+    this.group = group;
     this.partitioning = partitioning;
-    this.partitions = new Set(partitions);
-    const own = Object.entries(values).filter(([key]) => partitions.includes(partitionOf(key, partitioning)));
-    this.values = new Map(own);
+    this.partitions = partitions;
+    this.epoch = partitions.length === 0 ? 0 : 1;
   }
 
-  override onRecord(record: ShardRecord): void {
-    this.apply(record);
+  /** Rules 2 and 16: an entry that was overtaken, by a number or by a leader, is skipped. */
+  admits({ number, ballot }: Entry): boolean {
+    return number > this.number && ballot >= this.ballot;
   }
 
-  override onStart(): void {
-    for (const id of this.prepared.keys()) this.setTimer({ type: 'in doubt', id }, AGAIN_MS);
-    this.onTimer('move');
-  }
-
-  override onTimer(timer: Timer): void {
-    if (timer === 'move') this.hand();
-    else this.ask(timer.id);
-  }
-
-  override onMessage(from: Address, message: Message): void {
-    switch (message.type) {
+  execute({ number, ballot, order }: Entry): Message | 'waits' | void {
+    this.number = number;
+    this.ballot = ballot;
+    if (this.mustWait(order)) return 'waits';
+    switch (order.type) {
+      case 'write':
+        return this.settled(order.attempt) ?? this.write(order.attempt);
       case 'prepare':
-        this.prepare(message.transaction);
-        this.tell(from, message.transaction.id);
-        break;
-      case 'finish':
-        this.finish(message.id, message.outcome);
-        this.tell(from, message.id);
-        break;
-      case 'state?':
-        if (!this.prepared.has(message.id)) this.refuse(message.id);
-        this.tell(from, message.id);
-        break;
-      case 'state':
-        this.learn(from, message.id, message.state);
-        break;
-      case 'give':
-        this.give(from, message);
-        break;
-      case 'take':
-        this.take(from, message);
-        break;
-      case 'taken':
-        if (this.leaving?.epoch === message.epoch) this.note({ type: 'gave' });
-        break;
+        return this.voteOn(order.attempt) ?? this.settled(order.attempt) ?? this.prepare(order.attempt);
+      case 'inquire':
+        return this.voteOn(order.attempt) ?? this.refuse(order.attempt);
+      case 'commit':
+        return this.commit(order);
+      case 'drop':
+        this.drop(order.attempt);
+        return { type: 'dropped', id: order.attempt.id };
+      case 'horizon':
+        return this.forgetRefusals(order.position);
+      case 'copy':
+        return this.copy(order);
+      case 'cede':
+        return this.cede(order);
+      case 'open':
+        return this.open(order);
+      case 'move':
+        return this.add(order);
+      case 'remove':
+        return this.remove(order.member);
+      case 'noop':
+        return;
       default:
-        break;
+        return order satisfies never;
     }
   }
 
-  /** Refuses what it can not do at once, or can not do whole: so nobody waits for anybody, and there is no deadlock. */
-  private prepare(transaction: Transaction): void {
-    const { id } = transaction;
-    if (this.prepared.has(id) || this.outcomes.has(id)) return;
-    const keys = Object.keys(this.partOf(transaction));
-    const isHere = (key: string): boolean => this.partitions.has(partitionOf(key, this.partitioning));
-    if (!keys.every((key) => isHere(key) && !this.isLocked(key))) return this.refuse(id);
-    this.note({ type: 'prepared', transaction });
-    this.setTimer({ type: 'in doubt', id }, AGAIN_MS);
+  /** Rules 7 and 8: a write holds no lock, and may wait for anybody; a prepare waits only for younger ones. */
+  mustWait(order: Order): boolean {
+    if (order.type !== 'write' && order.type !== 'prepare') return false;
+    const rivals = this.rivalsOf(order.attempt);
+    return (
+      rivals.length > 0 && (order.type === 'write' || rivals.every((rival) => this.waitsFor(order.attempt, rival)))
+    );
   }
 
-  private partOf({ parts }: Transaction): Readonly<Record<string, number>> {
-    return parts.get(this.self) ?? {};
+  protected waitsFor(attempt: Attempt, rival: Attempt): boolean {
+    return isOlder(attempt, rival);
   }
 
-  /** Is logged before it is told: who was refused counts on it. */
-  protected refuse(id: string): void {
-    if (!this.outcomes.has(id)) this.note({ type: 'finished', id, outcome: 'refused' });
+  /** Rule 9: a vote stands, whatever has become of epoch and horizon since. */
+  protected voteOn({ id }: Attempt): Message | null {
+    const vote = this.votes.get(id);
+    return vote === undefined ? null : { type: 'prepared', id, number: vote.number, saw: vote.saw };
   }
 
-  private finish(id: string, outcome: Outcome): void {
-    if (this.outcomes.has(id)) return;
-    this.note({ type: 'finished', id, outcome });
-    this.cancelTimer({ type: 'in doubt', id });
-    this.hand();
+  /** Answers an attempt that may not run here, now or ever. */
+  private settled(attempt: Attempt): Message | null {
+    const { id, began, shares } = attempt;
+    const receipt = this.receiptOf(attempt);
+    if (receipt !== undefined) return { type: 'written', id, receipt };
+    const isMeant = shares.some(({ group, epoch }) => group === this.group && this.isCurrent(epoch));
+    return !isMeant || this.refusals.has(id) || began < this.horizon ? this.refuse(attempt) : null;
   }
 
-  private tell(to: Address, id: string): void {
-    const known = this.prepared.has(id) ? 'prepared' : 'refused';
-    this.send(to, { type: 'state', id, state: this.outcomes.get(id) ?? known });
+  protected receiptOf({ transaction }: Attempt): Receipt | undefined {
+    return this.receipts.find((receipt) => receipt.transaction.id === transaction.id);
   }
 
-  private ask(id: string): void {
-    const others = [...(this.prepared.get(id)?.parts.keys() ?? [])].filter((each) => each !== this.self);
-    for (const each of others) this.send(each, { type: 'state?', id });
-    if (this.prepared.has(id)) this.setTimer({ type: 'in doubt', id }, AGAIN_MS);
+  private write(attempt: Attempt): Message {
+    const receipt = { transaction: attempt.transaction, revision: this.number, saw: this.read(attempt) };
+    this.apply(attempt, receipt);
+    return { type: 'written', id: attempt.id, receipt };
   }
 
-  private learn(from: Address, id: string, state: 'prepared' | Outcome): void {
-    const transaction = this.prepared.get(id);
-    if (transaction === undefined) return;
-    if (state !== 'prepared') return this.finish(id, state);
-    const agreed = new Set([...(this.agreed.get(id) ?? []), from, this.self]);
-    this.agreed.set(id, agreed);
-    if ([...transaction.parts.keys()].every((each) => agreed.has(each))) this.finish(id, 'committed');
+  private prepare(attempt: Attempt): Message {
+    const rival = this.rivalsOf(attempt).find((each) => !this.waitsFor(attempt, each));
+    if (rival !== undefined) return this.refuse(attempt, rival);
+    const vote = { number: this.number, saw: this.read(attempt) };
+    this.votes.set(attempt.id, { attempt, ...vote, isCommitted: false });
+    return { type: 'prepared', id: attempt.id, ...vote };
   }
 
-  private isLocked(key: string): boolean {
-    return [...this.prepared.values()].some((transaction) => key in this.partOf(transaction));
+  /** Rule 10: whoever hears of a refusal counts on it. */
+  protected refuse({ id, began }: Attempt, rival?: Attempt): Message {
+    if (began >= this.horizon) this.refusals.set(id, { began, ...(rival && { rival }) });
+    return { type: 'refused', id, horizon: this.horizon };
   }
 
-  /** A partition leaves when nothing in it is in doubt; until its next owner has it, it is nobody's, and kept here. */
-  private give(core: Address, { partition, to, epoch }: Extract<Message, { type: 'give' }>): void {
-    if (this.leaving !== null) return this.hand();
-    if (!this.partitions.has(partition)) {
-      if (this.epochs.get(partition) === epoch) this.send(core, { type: 'given', partition, epoch });
-      return;
+  protected commit({ id, receipt }: Of<'commit'>): Message {
+    const vote = this.votes.get(id);
+    if (vote?.isCommitted === false) {
+      this.apply(vote.attempt, receipt);
+      vote.isCommitted = true;
     }
-    const values = [...this.values].filter(([key]) => partitionOf(key, this.partitioning) === partition);
-    if (values.some(([key]) => this.isLocked(key))) return;
-    this.note({ type: 'gives', moving: { partition, to, epoch, values: new Map(values) } });
-    this.hand();
+    return { type: 'committed', id };
   }
 
-  private hand(): void {
-    if (this.leaving === null) return;
-    this.send(this.leaving.to, { type: 'take', ...this.leaving });
-    this.setTimer('move', AGAIN_MS);
+  /** A prepare that is still on its way must be refused: its locks would be nobody's, and turn the next attempt away. */
+  protected drop(attempt: Attempt): void {
+    if (!this.votes.delete(attempt.id)) this.refuse(attempt);
   }
 
-  private take(from: Address, { partition, to, epoch, values }: Moving): void {
-    if ((this.epochs.get(partition) ?? 0) < epoch)
-      this.note({ type: 'took', moving: { partition, to, epoch, values } });
-    this.send(from, { type: 'taken', partition, epoch });
+  protected forgetRefusals(position: number): void {
+    this.horizon = Math.max(this.horizon, position);
+    for (const [id, { began }] of this.refusals) if (began < this.horizon) this.refusals.delete(id);
   }
 
-  private note(record: ShardRecord): void {
-    this.apply(record);
-    this.persist(record);
+  protected read(attempt: Attempt): Versions {
+    const keys = this.own(attempt, readSet(attempt.transaction));
+    return Object.fromEntries(keys.map((key) => [key, versionOf(key, this.rows)]));
   }
 
-  private apply(record: ShardRecord): void {
-    switch (record.type) {
-      case 'prepared':
-        this.prepared.set(record.transaction.id, record.transaction);
-        break;
-      case 'finished':
-        this.end(record.id, record.outcome);
-        break;
-      case 'gives':
-        this.leaving = record.moving;
-        this.partitions.delete(record.moving.partition);
-        this.epochs.set(record.moving.partition, record.moving.epoch);
-        for (const key of record.moving.values.keys()) this.values.delete(key);
-        break;
-      case 'gave':
-        this.leaving = null;
-        break;
-      case 'took':
-        this.partitions.add(record.moving.partition);
-        this.epochs.set(record.moving.partition, record.moving.epoch);
-        for (const [key, value] of record.moving.values) this.values.set(key, value);
-        break;
-      default:
-        record satisfies never;
+  protected apply(attempt: Attempt, receipt: Receipt): void {
+    const { transaction, revision, saw } = receipt;
+    for (const key of this.own(attempt, branch(transaction, saw))) this.rows.push({ key, revision });
+    this.receipts.push(receipt);
+  }
+
+  /** Split 1, in the new group, while the source serves. */
+  private copy({ split, rows, through }: Of<'copy'>): Message {
+    this.take(rows);
+    return { type: 'cede', split, copied: through };
+  }
+
+  /** Split 2, in the source: nothing begins on these keys any more, and what is prepared still finishes here. */
+  private cede({ split }: Of<'cede'>): void {
+    this.epoch = Math.max(this.epoch, split.epoch);
+    this.partitions = this.partitions.filter((partition) => partition !== split.partition);
+  }
+
+  /** Split 3, in the new group. */
+  protected open({ split, rows, receipts }: Of<'open'>): Message {
+    if (this.epoch === 0) {
+      this.take(rows);
+      this.receipts.push(...receipts);
+      this.partitions = [split.partition];
+      this.epoch = split.epoch;
     }
+    return { type: 'opened', split };
   }
 
-  private end(id: string, outcome: Outcome): void {
-    const transaction = this.prepared.get(id);
-    if (transaction !== undefined && outcome === 'committed') {
-      for (const [key, more] of Object.entries(this.partOf(transaction))) {
-        this.values.set(key, (this.values.get(key) ?? 0) + more);
-      }
-    }
-    this.prepared.delete(id);
-    this.agreed.delete(id);
-    this.outcomes.set(id, outcome);
+  private take(rows: readonly Row[]): void {
+    this.rows.push(...rows.filter(({ key, revision }) => versionOf(key, this.rows, revision) !== revision));
+  }
+
+  private add({ from, to }: Of<'move'>): void {
+    if (this.leaving !== null || !this.members.includes(from) || this.members.includes(to)) return;
+    this.members = [...this.members, to];
+    this.leaving = from;
+  }
+
+  private remove(member: string): void {
+    if (member !== this.leaving) return;
+    this.members = this.members.filter((each) => each !== member);
+    this.leaving = null;
+  }
+
+  /** Rule 11: no row will come at or below the watermark, if no entry will come at or below `complete`. */
+  watermark(complete: number = this.number): number {
+    return Math.min(complete, ...this.prepared().map(({ number }) => number - 1));
+  }
+
+  prepared(): readonly Vote[] {
+    return [...this.votes.values()].filter(({ isCommitted }) => !isCommitted);
+  }
+
+  /** Returns those who hold a lock that the attempt needs. */
+  rivalsOf(attempt: Attempt): readonly Attempt[] {
+    const excludes = (one: Attempt, { transaction: other }: Attempt): boolean =>
+      overlap(this.own(one, this.exclusive(one.transaction)), [...this.shared(other), ...this.exclusive(other)]);
+    return this.prepared()
+      .map((vote) => vote.attempt)
+      .filter((held) => held.id !== attempt.id)
+      .filter((held) => excludes(held, attempt) || excludes(attempt, held) || this.locksReceipt(held, attempt));
+  }
+
+  /** Rule 6: all that is compared or read, */
+  protected shared(transaction: Transaction): readonly string[] {
+    return readSet(transaction);
+  }
+
+  /** and all that either branch writes. */
+  exclusive(transaction: Transaction): readonly string[] {
+    return writeSet(transaction);
+  }
+
+  protected locksReceipt(held: Attempt, attempt: Attempt): boolean {
+    return held.transaction.id === attempt.transaction.id;
+  }
+
+  isCurrent(epoch: number): boolean {
+    return epoch === this.epoch;
+  }
+
+  rowsOf(partition: number): readonly Row[] {
+    return this.rows.filter(({ key }) => partitionOf(key, this.partitioning) === partition);
+  }
+
+  private own({ shares }: Attempt, keys: readonly string[]): readonly string[] {
+    return shares.find(({ group }) => group === this.group)?.keys.filter((key) => keys.includes(key)) ?? [];
   }
 }

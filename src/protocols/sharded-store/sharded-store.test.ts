@@ -1,7 +1,43 @@
-import { showsItself } from '../entry.suite.ts';
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { importModule } from '../../cli/import-module.ts';
+import { checked, showsItself } from '../entry.suite.ts';
+import { MUTANTS } from './without.ts';
 
 showsItself('sharded-store', {
-  states: 15_970,
-  mistake: { violates: 'atomic', steps: 10 },
+  states: 2_701,
+  mistake: { violates: 'atomic', steps: 16 },
   breaksUnder: null,
+});
+
+describe('a scenario holds with all rules, and not without', () => {
+  const lines: string[] = [];
+
+  for (const mutants of Map.groupBy(Object.entries(MUTANTS), ([, { scenario }]) => scenario).values()) {
+    const names = mutants.map(([name]) => name);
+    test(names.join(', '), async () => {
+      const { violations, states, goals } = await checked(`sharded-store/with/${names[0]}`);
+      assert.deepEqual(violations, []);
+      assert.ok(!Object.values(goals).includes(null), 'a goal is not reached');
+      lines.push(`${states} states hold, and reach ${Object.keys(goals).join(', ')}`);
+      for (const [name, { rule }] of mutants) {
+        const [found] = (await checked(`sharded-store/without/${name}`)).violations;
+        assert.ok(found?.type === 'invariant', `without ${name}, no invariant is violated`);
+        lines.push(
+          `  without ${name} (${rule}): '${found.property}' after ${found.run.steps.length} steps: ${found.reason}`,
+        );
+      }
+    });
+  }
+
+  test('in so many states and steps', (t) => {
+    t.assert.fileSnapshot(`${lines.join('\n')}\n`, 'src/protocols/sharded-store/rules.txt', { serializers: [String] });
+  });
+});
+
+test('whoever names no variant, or one that is not there, is told which there are', async () => {
+  for (const subject of ['sharded-store/without', 'sharded-store/without/epoch']) {
+    await assert.rejects(importModule(subject), /write sharded-store\/without\/NAME, with one of .* epochs,/);
+  }
+  await assert.rejects(importModule('paxos/duel/long'), /paxos\/duel has no variants/);
 });

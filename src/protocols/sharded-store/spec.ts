@@ -1,41 +1,181 @@
-import type { Spec } from '../../kernel/index.ts';
-import { Client } from './client.ts';
+import type { Goal, Invariant, Spec, World } from '../../kernel/index.ts';
+import { Client, isRead } from './client.ts';
 import { Core } from './core.ts';
-import { Shard } from './shard.ts';
+import { Group } from './group.ts';
+import { partitionOf } from './messages.ts';
+import type { Shard } from './shard.ts';
+import { branch, isOlder, type Receipt, type Row, readSet, versionOf } from './transaction.ts';
 
-/** So much all keys hold together. */
-export const TOTAL = 0;
+/** An observer finds this in all groups and clients together. */
+interface History {
+  readonly shards: readonly Shard[];
+  readonly rows: readonly Row[];
+  readonly receipts: readonly Receipt[];
+  readonly answers: Client['answers'];
+}
+
+/** A transaction has one revision, and a revision one transaction. */
+function once({ shards, receipts }: History): string | null {
+  for (const {
+    transaction: { id },
+    revision,
+  } of receipts) {
+    const other = receipts.find((each) => (each.transaction.id === id) !== (each.revision === revision));
+    if (other !== undefined) return `${id} happens at ${revision}, and ${other.transaction.id} at ${other.revision}`;
+  }
+  for (const { rows } of shards) {
+    const twice = rows.find((row, at) => indexOf(row, rows) !== at);
+    if (twice !== undefined) return `${twice.key} is written twice at ${twice.revision}`;
+  }
+  return null;
+}
+
+/** Each write of a transaction that has happened is made, or is prepared at or below its revision. */
+function atomic({ shards, rows, receipts }: History): string | null {
+  for (const { transaction, revision, saw } of receipts) {
+    const isPrepared = (key: string, shard: Shard): boolean =>
+      shard
+        .prepared()
+        .some(
+          ({ attempt, number }) =>
+            attempt.transaction.id === transaction.id &&
+            number <= revision &&
+            attempt.shares.some(({ group, keys }) => group === shard.group && keys.includes(key)),
+        );
+    const lost = branch(transaction, saw).find(
+      (key) => indexOf({ key, revision }, rows) === -1 && !shards.some((shard) => isPrepared(key, shard)),
+    );
+    if (lost !== undefined)
+      return `${transaction.id} happens at ${revision}, where ${lost} is neither written nor prepared`;
+  }
+  return null;
+}
+
+/** Each transaction sees what it would if all ran alone, in the order of their revisions. */
+function serializable({ rows, receipts }: History): string | null {
+  for (const { transaction, revision, saw } of receipts) {
+    for (const key of readSet(transaction)) {
+      const [seen, due] = [saw[key] ?? 0, versionOf(key, rows, revision - 1)];
+      if (seen !== due)
+        return `${transaction.id} happens at ${revision}, and sees ${key}@${seen} instead of ${key}@${due}`;
+    }
+  }
+  return null;
+}
+
+/** Nothing stands before what its client had answered, to any caller, when it began. A watch may lag. */
+function realTime({ answers }: History): string | null {
+  const early = answers.find((each) => each.revision < each.floor && (!('type' in each) || each.type === 'range'));
+  return early === undefined
+    ? null
+    : `a call begins after revision ${early.floor} was told, and gets ${early.revision}`;
+}
+
+/** A reading has all rows up to its revision, also those that are written later. */
+function complete({ rows, answers }: History): string | null {
+  for (const answer of answers) {
+    if (!('type' in answer)) continue;
+    const at = isRead(answer) ? Math.max(answer.revision, answer.floor) : answer.revision;
+    const missed = rows.find(
+      (row) => answer.keys.includes(row.key) && row.revision <= at && indexOf(row, answer.rows) === -1,
+    );
+    if (missed !== undefined) return `a ${answer.type} at ${at} has missed ${missed.key}@${missed.revision}`;
+  }
+  return null;
+}
+
+function nothingIsLost({ shards, rows }: History): string | null {
+  for (const { group, partitions, partitioning, rows: own } of shards) {
+    const lost = rows.find(
+      (row) => partitions.includes(partitionOf(row.key, partitioning)) && indexOf(row, own) === -1,
+    );
+    if (lost !== undefined) return `${group} serves ${lost.key}, and lacks ${lost.key}@${lost.revision}`;
+  }
+  return null;
+}
+
+function oneOwner(world: World): string | null {
+  const owned = world.all(Group).flatMap(([, { shard }]) => shard.partitions);
+  const twice = owned.find((partition, at) => owned.indexOf(partition) !== at);
+  return twice === undefined ? null : `partition ${twice} is in two groups`;
+}
+
+function noDeadlock(world: World): string | null {
+  let waits = world
+    .all(Group)
+    .flatMap(([, { blocked, shard }]) =>
+      blocked.flatMap(({ order }) =>
+        order.type === 'prepare' && shard.mustWait(order)
+          ? shard.rivalsOf(order.attempt).map(({ id }) => ({ waiter: order.attempt.id, holder: id }))
+          : [],
+      ),
+    );
+  // A wait for somebody who does not wait will end. Only cycles outlast that.
+  for (let left = waits.length; left > 0; left -= 1) {
+    waits = waits.filter(({ holder }, _, all) => all.some(({ waiter }) => waiter === holder));
+  }
+  return waits.length === 0 ? null : waits.map(({ waiter, holder }) => `${waiter} waits for ${holder}`).join(', and ');
+}
+
+/** No call gives way to a younger one: so conflicts cannot starve the oldest. */
+function seniority(world: World): string | null {
+  for (const { id, name, floor } of world.all(Client).flatMap(([, { calls }]) => calls)) {
+    for (const [, { shard }] of world.all(Group)) {
+      const rival = id === null ? undefined : shard.refusals.get(id)?.rival;
+      if (rival === undefined || !isOlder({ age: floor, transaction: { id: name } }, rival)) continue;
+      return `${name} is refused for ${rival.transaction.id}, which is younger`;
+    }
+  }
+  return null;
+}
+
+function indexOf({ key, revision }: Row, rows: readonly Row[]): number {
+  return rows.findIndex((row) => row.key === key && row.revision === revision);
+}
+
+/** The history is judged whenever all of it can be seen: while the core, and every group that it names, is up. */
+function ofHistory(judge: (history: History) => string | null): Invariant {
+  return (world) => {
+    const [core] = world.all(Core);
+    const shards = world.all(Group).map(([, { shard }]) => shard);
+    if (
+      core === undefined ||
+      !Object.keys(core[1].map.epochs).every((name) => shards.some(({ group }) => group === name))
+    )
+      return null;
+    const answers: Client['answers'] = [];
+    for (const [, client] of world.all(Client)) answers.push(...client.answers);
+    const receipts: Receipt[] = answers.filter((answer) => 'transaction' in answer);
+    const rows: Row[] = [];
+    for (const shard of shards) {
+      rows.push(...shard.rows);
+      receipts.push(...shard.receipts);
+    }
+    return judge({ shards, rows, receipts, answers });
+  };
+}
 
 export const spec: Spec = {
   invariants: {
-    /** A transaction happens at all its shards or at none. */
-    atomic: (world) => {
-      const shards = world.all(Shard);
-      for (const [at, { outcomes }] of shards) {
-        for (const [id, outcome] of outcomes) {
-          const other = shards.find(([, each]) => outcome === 'committed' && each.outcomes.get(id) === 'refused');
-          if (other !== undefined) return `${id} is committed at ${at}, and refused at ${other[0]}`;
-        }
-      }
-      return null;
-    },
-    oneOwner: (world) => {
-      const owned = world.all(Shard).flatMap(([, { partitions }]) => [...partitions]);
-      const twice = owned.find((partition, at) => owned.indexOf(partition) !== at);
-      return twice === undefined ? null : `partition ${twice} is at two shards`;
-    },
-    /** An amount taken from one key is added to another; while all are up and nothing is in doubt or on its way, that shows. */
-    nothingIsLost: (world) => {
-      const shards = world.all(Shard).map(([, shard]) => shard);
-      const isStill = shards.every(({ prepared, leaving }) => prepared.size === 0 && leaving === null);
-      const partitions = shards.reduce((sum, shard) => sum + shard.partitions.size, 0);
-      const all = world.all(Core)[0]?.[1].owners.length;
-      const sum = shards.reduce((total, { values }) => total + [...values.values()].reduce((a, b) => a + b, 0), 0);
-      return !isStill || partitions !== all || sum === TOTAL ? null : `the keys hold ${sum} together`;
-    },
+    once: ofHistory(once),
+    atomic: ofHistory(atomic),
+    serializable: ofHistory(serializable),
+    realTime: ofHistory(realTime),
+    complete: ofHistory(complete),
+    nothingIsLost: ofHistory(nothingIsLost),
+    oneOwner,
+    noDeadlock,
+    seniority,
   },
-  goals: {
-    allIsMoved: (world) => world.all(Client).every(([, { committed, transfers }]) => committed === transfers),
-    aPartitionHasMoved: (world) => world.all(Core).some(([, { epoch, moving }]) => epoch > 0 && moving === null),
-  },
+  goals: { allIsAnswered },
 };
+
+export function allIsAnswered(world: World): boolean {
+  const clients = world.all(Client);
+  return clients.length > 0 && clients.every(([, { calls, answers }]) => calls.length === 0 && answers.length > 0);
+}
+
+export const aGroupHasSplit: Goal = (world) =>
+  world.all(Core).some(([, { map }]) => Object.values(map.epochs).some((epoch) => epoch > 1));
+
+export const aGroupHasMoved: Goal = (world) => world.all(Group).some(([, { shard }]) => !shard.members.includes('n1'));

@@ -1,3 +1,4 @@
+import { SUBJECT, variantOf } from '../../protocols/entry.ts';
 import type { Exports, Library } from '../library.ts';
 import { addressOfCarried, isCarried } from '../run-link.ts';
 
@@ -17,10 +18,10 @@ export function libraryAt(base: string, trusts: (run: string) => boolean = () =>
       if (isCarried(name) && !trusts(name))
         throw new Error('the protocol of this link was not trusted, and does not run');
       if (isCarried(name)) return import(await addressOfCarried(name, new URL('.', base).href));
-      const [, entry, variant = 'index'] = /^([a-z][a-z-]*)(?:\/([a-z-]+))?$/.exec(name) ?? [];
-      const place = placeOf(entry === undefined ? name : `src/protocols/${entry}/${variant}.js`);
+      const [, entry, file = 'index'] = SUBJECT.exec(name) ?? [];
+      const place = placeOf(entry === undefined ? name : `src/protocols/${entry}/${file}.js`);
       try {
-        return await import(place);
+        return variantOf(await import(place), name);
       } catch (error) {
         if ((await fetch(place)).ok) throw error;
         throw new Error(`there is no protocol '${name}' here: the first page lists all that there are`, {

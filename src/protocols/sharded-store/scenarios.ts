@@ -1,0 +1,92 @@
+/** Each scenario is just large enough for some rules to matter. The group left has a and b; right has c and d. */
+import { address } from '../../kernel/index.ts';
+import type { Request } from './client.ts';
+import type { Attempt } from './messages.ts';
+import { at, type Scenario } from './system.ts';
+
+const put = (...keys: string[]): Request => ({ put: keys });
+const get = (key: string): Request => ({ type: 'get', keys: [key] });
+const range = (...keys: string[]): Request => ({ type: 'range', keys });
+const watch = (...keys: string[]): Request => ({ type: 'watch', keys });
+
+/** Makes the first attempt of a transaction that puts a key of each group. */
+function attemptOf(id: string, keys: readonly [left: string, right: string]): Attempt {
+  const shares = keys.map((key, index) => ({ group: address(index === 0 ? 'left' : 'right'), epoch: 1, keys: [key] }));
+  return { id: `${id}/1`, transaction: { id, put: keys }, shares, age: 0, began: 0 };
+}
+
+const FIRST = attemptOf('client1.1', ['a', 'c']);
+const ORPHAN = attemptOf('orphan', ['b', 'd']);
+
+const election = at('left', { type: 'elect' });
+const split = at('core', { type: 'split', partition: 0, to: address('new') });
+const doubt = at('rescuer', { type: 'doubt', attempt: FIRST });
+const horizon = at('right', { type: 'horizon', position: 1 });
+const impatience = at('client', { type: 'timeout' });
+const secondPrepare = at('right', { type: 'prepare', attempt: FIRST });
+
+/** A younger transaction prepares in left, and its coordinator is dead. */
+const orphan = (epoch: number) =>
+  at('left', { type: 'prepare', attempt: { ...ORPHAN, shares: ORPHAN.shares.map((share) => ({ ...share, epoch })) } });
+
+export const overview: Scenario = { callers: [[put('a', 'c')]], events: [split], fetchesMax: 1 };
+
+export const inTurn: Scenario = { callers: [[put('a'), put('c'), put('a')]], duplicates: 1 };
+export const race: Scenario = { callers: [[{ ifAbsent: ['a'], put: ['b'] }], [put('a')]] };
+export const newSequencer: Scenario = {
+  callers: [[put('a'), put('c'), put('a')]],
+  events: [at('sequencer', { type: 'elect' })],
+};
+export const newLeader: Scenario = { callers: [[put('a')], [watch('a')]], events: [election] };
+export const thirdLeader: Scenario = {
+  callers: [[put('a')], [range('a')]],
+  events: [election, election],
+  fetchesMax: 2,
+};
+export const moving: Scenario = {
+  callers: [[put('a')], [range('a')]],
+  events: [at('left', { type: 'move', from: 'n1', to: 'n4' })],
+};
+
+export const comparing: Scenario = { callers: [[{ ifAbsent: ['a'], put: ['c'], elsePut: ['d'] }], [put('a')]] };
+export const reading: Scenario = { callers: [[{ get: ['a', 'b'], put: ['c'] }], [put('a')]], fetchesMax: 1 };
+export const leased: Scenario = { callers: [[{ lease: 'a', put: ['c'] }], [put('a')]], fetchesMax: 1 };
+export const otherBranch: Scenario = {
+  callers: [[put('a'), { ifAbsent: ['a'], put: ['c'], elsePut: ['d'] }, get('d')]],
+};
+export const conflict: Scenario = { callers: [[put('a', 'c')], [put('a', 'c')]], fetchesMax: 1 };
+export const secondConflict: Scenario = {
+  callers: [[put('b', 'c')]],
+  events: [horizon, orphan(1)],
+  attemptsMax: 2,
+  fetchesMax: 1,
+  numbersMax: 6,
+};
+
+export const recovery: Scenario = { callers: [[put('a', 'c')]], events: [doubt], fetchesMax: 1, numbersMax: 5 };
+export const oldRefusal: Scenario = { ...recovery, events: [doubt, horizon] };
+export const repeated: Scenario = { callers: [[put('a', 'c')]], events: [secondPrepare], stays: true, fetchesMax: 1 };
+export const repeatedTwice: Scenario = { ...repeated, duplicates: 1 };
+export const secondAttempt: Scenario = {
+  callers: [[{ get: ['a', 'c'] }]],
+  events: [impatience],
+  attemptsMax: 2,
+  fetchesMax: 1,
+  numbersMax: 5,
+};
+
+export const readBack: Scenario = { callers: [[put('a', 'c'), get('a'), range('c')]] };
+export const slowWrite: Scenario = { callers: [[put('a')], [put('c'), get('a')]] };
+export const snapshot: Scenario = { callers: [[put('a'), put('c')], [range('a', 'c')]] };
+export const twoRanges: Scenario = { callers: [[range('a'), put('c'), range('a')]] };
+export const watching: Scenario = { callers: [[put('a', 'c')], [watch('a')]] };
+export const compacting: Scenario = { callers: [[put('a')], [{ type: 'compact', keys: ['a', 'c'] }]] };
+
+export const splitting: Scenario = { callers: [[put('a'), get('a')]], events: [split], attemptsMax: 2 };
+export const splitAndRetry: Scenario = {
+  callers: [[put('a')]],
+  events: [split, impatience],
+  attemptsMax: 2,
+  fetchesMax: 1,
+};
+export const splitInDoubt: Scenario = { callers: [[put('a', 'c')]], events: [split, orphan(2)], fetchesMax: 1 };
