@@ -18,6 +18,7 @@ const FOLDERS = [
   'studio',
   'store/api',
   'store/machine',
+  'store/groups',
 ];
 /** The page imports these packages as they are published. */
 const PACKAGES = [
