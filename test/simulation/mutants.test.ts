@@ -82,6 +82,10 @@ const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
         super.propose(replica);
         replica.reconfiguration.finish(null); // it takes what it has proposed for chosen
       }
+
+      protected override mayChangeMembers(): boolean {
+        return true;
+      }
     },
   },
 

@@ -244,3 +244,28 @@ test('a proposal is sent again when votes have stopped, not while members vote f
   assert.equal(sentAgainAfter(100), 0);
   assert.equal(sentAgainAfter(200), 2);
 });
+
+test("a deposed leader's change of members does not undo its successor's", () => {
+  const group = new HandGroup('abc');
+  const add = (node: string) => ({
+    type: 'changeMembership',
+    client: address('outside'),
+    id: 1,
+    change: { type: 'addLearner', node },
+  });
+  group.begin('a');
+  for (const message of [run(1, 'unheard'), add('x')]) {
+    group.give('a', message);
+    group.settle('a');
+  }
+  group.crash('a');
+  group.elect('b', 'bc');
+  group.give('b', add('y'));
+  group.settle('bc');
+  group.heartbeat('b', 'bc');
+  assert.deepEqual(group.replica('c').learner.membership.learners, ['y']);
+  group.boot('a');
+  group.elect('c', 'ac');
+  group.heartbeat('c', 'ac');
+  assert.deepEqual(group.replica('c').learner.membership.learners, ['y']);
+});

@@ -211,9 +211,17 @@ export class Leader extends Role {
     return slot === 1;
   }
 
+  /**
+   * A change takes the slot right behind the chosen ones. Further back, a vote for it could outlast the changes of the next
+   * leader, be found by a third, and undo them.
+   */
+  protected mayChangeMembers({ proposals }: Term): boolean {
+    return proposals.size === 0;
+  }
+
   private nextValue(term: Term, { learner, limits, reconfiguration }: Replica): Value | null {
     const membership = reconfiguration.next(learner.membership);
-    if (membership !== null) return { type: 'membership', membership };
+    if (membership !== null) return this.mayChangeMembers(term) ? { type: 'membership', membership } : null;
     // No wall clock enters: leaders' clocks may be any time apart, and none of it must pass for a session.
     const timeMs = term.reachedMs + Math.floor(this.now() - term.sinceMs);
     if (term.due.length > 0) {

@@ -118,8 +118,7 @@ export class GroupReplica extends Replica {
       this.leaveOffice(this.office);
     if (term === null) return;
     const office = this.office ?? this.takeOffice(term.ballot);
-    if (this.mayFetch && this.reconfiguration.step === null && office.fetch === null && office.arrived.length > 0)
-      this.fetchNumbers(office);
+    if (this.mayFetch && office.fetch === null && office.arrived.length > 0) this.fetchNumbers(office);
     if (office.asked.size > 0) this.withSoundRows(() => this.answerAsked(office));
   }
 

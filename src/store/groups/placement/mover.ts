@@ -14,9 +14,8 @@ export class Mover extends Reconfiguration {
   plan: Plan | null = null;
   /** The membership is the same from this slot on. */
   steadyFrom: Slot = NO_SLOT;
-  /** This membership is proposed when nothing else is under way, and orders wait for it. */
+  /** The leader proposes this membership next. */
   step: Membership | null = null;
-  isDue = false;
 
   /** A change by itself cannot tell whether it is late, so a group takes none. */
   override onChangeMembership(): void {}
@@ -25,10 +24,6 @@ export class Mover extends Reconfiguration {
     if (plan.version > (this.plan?.version ?? 0)) this.plan = plan;
   }
 
-  /**
-   * A step takes the slot right behind the chosen ones. Further back, a deposed leader's vote for it could outlast the moves of
-   * its successor, and be found and chosen by a third.
-   */
   attend(replica: Replica): void {
     const { plan } = this;
     const {
@@ -44,17 +39,13 @@ export class Mover extends Reconfiguration {
     const isReady = (node: NodeId) => this.isReady(node, replica);
     const step = stepTowards(plan, membership, replica.node, isReady);
     if (step === null || 2 * step.voters.filter(isReady).length <= step.voters.length) return;
+    if (!step.voters.includes(replica.node)) return leader.handOver(replica, step.voters.findLast(isReady));
     this.step = step;
-    if (term.proposals.size > 0) return;
-    if (step.voters.includes(replica.node)) {
-      this.isDue = true;
-      leader.propose(replica);
-    } else leader.handOver(replica, step.voters.findLast(isReady));
-    [this.step, this.isDue] = [null, false];
+    leader.propose(replica);
   }
 
   override next(): Membership | null {
-    return this.isDue ? this.step : null;
+    return this.slot === NO_SLOT ? this.step : null;
   }
 
   private isReady(node: NodeId, replica: Replica): boolean {
