@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { type Address, address, equal, type NodeId, Process } from '../../../kernel/index.ts';
-import { type Membership, type MembershipChange, membershipOf, type PaxosMessage } from '../../../protocols/index.ts';
+import {
+  type Limits,
+  type Membership,
+  type MembershipChange,
+  membershipOf,
+  type PaxosMessage,
+} from '../../../protocols/index.ts';
 import type { SimulationOptions } from '../../../runtimes/sim/index.ts';
 import { fromByteString, toByteString } from '../../machine/byte-string.ts';
 import { REPLICA } from '../../machine/node.ts';
@@ -28,10 +34,15 @@ class Inbox extends Process<PaxosMessage> {
 export class PlacedCluster extends SimulatedCluster {
   readonly written: Map<string, string> = new Map();
 
-  constructor(voters: readonly NodeId[], learners: readonly NodeId[] = [], options: Partial<SimulationOptions> = {}) {
+  constructor(
+    voters: readonly NodeId[],
+    learners: readonly NodeId[] = [],
+    options: Partial<SimulationOptions> = {},
+    limits: Partial<Limits> = {},
+  ) {
     const initial = { ...membershipOf(voters), learners };
     super({
-      nodes: new Map([...voters, ...learners].map((node) => [node, growingNode({ initial, domain: node[0] })])),
+      nodes: new Map([...voters, ...learners].map((node) => [node, growingNode({ initial, limits, domain: node[0] })])),
       ...options,
     });
     this.simulation.add(OPERATOR, () => new Inbox());
@@ -101,6 +112,15 @@ export class PlacedCluster extends SimulatedCluster {
       if (answer?.type === 'membershipChanged' && !answer.refused?.includes('ask again')) return answer.refused;
     }
     assert.fail('the change is neither made nor refused');
+  }
+
+  cut(some: readonly NodeId[], others: readonly NodeId[]): object {
+    const pairs = some.flatMap((one) => others.map((other) => [one, other] as const));
+    return this.simulation.partition([...pairs, ...pairs.map(([one, other]) => [other, one] as const)]);
+  }
+
+  assertNever(happens: () => boolean, ms: number): void {
+    assert.notEqual(this.simulation.run({ until: happens, untilMs: this.simulation.nowMs + ms }), 'condition');
   }
 
   wait(ms: number): void {

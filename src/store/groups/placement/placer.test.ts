@@ -133,7 +133,7 @@ test('leaders spread, and then the groups rest through all reports; a steward pa
   const allRest = () => ABC.flatMap(replicasAt).every((replica) => replica?.rest?.isResting);
   cluster.until(() => ABC.every((node) => led(node) === 2) && allRest());
   const { simulation } = cluster;
-  assert.notEqual(simulation.run({ until: () => !allRest(), untilMs: simulation.nowMs + 2_000 }), 'condition');
+  cluster.assertNever(() => !allRest(), 2_000);
   assert(cluster.overview().groups.every(({ leader, load }) => leader !== null && load === 0));
 
   simulation.deliver('c', STEWARD, { type: 'abdicate' });

@@ -90,7 +90,7 @@ export class Placer {
   }
 
   /** A group hears of a move only when its new nodes have: one whose map is older might yet retire the replica that was admitted. */
-  protected planOf({ move, version }: Placement): Plan | null {
+  private planOf({ move, version }: Placement): Plan | null {
     const isReady = move?.to.every(
       (node) => move.from.includes(node) || (this.reports.get(node)?.report.version ?? 0) >= version,
     );

@@ -11,6 +11,7 @@ import { ChangeReading, type History, HistoryReading } from './changes.ts';
 import { LeaseInquiry } from './leases.ts';
 import { Surveying, Wishing } from './operator.ts';
 import { Judged, Reading, type Reply, Telling } from './read.ts';
+import { isSpecial, SpecialReading } from './special-keys.ts';
 import { done, type Need, type Next, type Outlook, order, type Remote, Task } from './task.ts';
 import { Writing } from './write.ts';
 
@@ -42,6 +43,7 @@ export function taskOf(job: Job, ticket: Ticket): Task<unknown> {
   if (job.type !== 'request') return new Errand([job]);
   const { request, principal } = job;
   if (request.type === 'compact') return new Compacting(request, principal);
+  if (request.type === 'range' && isSpecial(request)) return new SpecialReading(request, principal);
   if (isLeaseQuestion(request)) return new LeaseInquiry(request, principal);
   return isReadOnly(request) ? new Reading(request, principal) : new Writing(request, principal, job.ticket ?? ticket);
 }

@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { Layout, type Survey } from './layout.ts';
+import type { GroupView, NodeView } from './messages.ts';
+import { coreChangeFor, handoversFor, movesFor, obstaclesIn } from './policy.ts';
+import { DEFAULT_SETTINGS, flawIn } from './settings.ts';
+
+const NONE = new Set<number>();
+const DEAD = { health: 'dead' } as const;
+const VOTER = { core: 'voter' } as const;
+
+/** A node's domain is the first letter of its name, and a group's first replica leads. */
+function surveyOf(
+  nodes: string,
+  groups: readonly string[],
+  unusual: Record<string, Partial<NodeView>> = {},
+  movesMax = 8,
+): Survey {
+  const usual = { health: 'live', core: 'learner', isDraining: false, isClosed: false } as const;
+  return {
+    settings: { ...DEFAULT_SETTINGS, movesMax },
+    nodes: nodes.split(' ').map((node) => ({ node, domain: node.charAt(0), ...usual, ...unusual[node] })),
+    groups: groups.map((names, group) => {
+      const replicas = names.split(' ');
+      return { group, shard: null, replicas, move: null, leader: replicas[0] ?? null, keys: 0, bytes: 0, load: 0 };
+    }),
+    splits: [],
+  };
+}
+
+function changing(survey: Survey, change: (group: GroupView) => Partial<GroupView>): Survey {
+  return { ...survey, groups: survey.groups.map((group) => ({ ...group, ...change(group) })) };
+}
+
+/** Makes moves until none is wanted, and lists their reasons. */
+function settled(survey: Survey, reasons: readonly string[] = []): Survey & { readonly reasons: readonly string[] } {
+  const moves = movesFor(survey, NONE);
+  assert(moves.size <= survey.settings.movesMax && reasons.length <= 10 * survey.groups.length);
+  if (moves.size === 0) return { ...survey, reasons };
+  const after = changing(survey, ({ group, replicas }) => ({ replicas: moves.get(group)?.to ?? replicas }));
+  return settled(after, [...reasons, ...moves.values().map(({ why }) => why)]);
+}
+
+function founded(nodes: string, count: number): string[] {
+  const layout = new Layout(surveyOf(nodes, []));
+  return Array.from({ length: count }, () => layout.found().join(' '));
+}
+
+const heldIn = ({ nodes, groups }: Survey) =>
+  nodes.map(({ node }) => groups.filter(({ replicas }) => replicas.includes(node)).length);
+
+test('healing comes before draining, that before diversity, and balance last', () => {
+  const groups = ['a b c', 'a b c', 'a a2 b', 'a b y', 'a b x'];
+  const { reasons } = settled(surveyOf('a a2 b c d x y', groups, { x: DEAD, y: { isDraining: true } }, 1));
+  assert.deepEqual([...new Set(reasons)], ['heal', 'drain', 'diversity', 'balance']);
+});
+
+test('moves under way count against the bound, and one whose target has died is diverted in spite of it', () => {
+  const move = { from: ['a', 'b', 'x'], to: ['a', 'b', 'c'], why: 'heal' } as const;
+  const movesWith = (c: Partial<NodeView>) =>
+    movesFor(
+      changing(surveyOf('a b c d x', ['a b x c', 'a b x'], { x: DEAD, c }, 1), ({ group }) =>
+        group === 0 ? { move } : {},
+      ),
+      NONE,
+    );
+  assert.equal(movesWith({}).size, 0);
+  assert.deepEqual([...movesWith(DEAD)], [[0, { to: ['a', 'b', 'd'], why: 'heal' }]]);
+});
+
+test('a node that is only silent keeps its replicas, and one without room gets none', () => {
+  assert.deepEqual(settled(surveyOf('a b c d', ['a b c'], { c: { health: 'silent' } })).reasons, []);
+  assert.deepEqual(settled(surveyOf('a b c d', ['a b c'], { c: DEAD, d: { isClosed: true } })).reasons, []);
+});
+
+test('nothing heals while a whole zone is silent, until an operator gives its nodes up', () => {
+  const nodes = 'a1 a2 a3 b1 b2 b3 c1 c2 c3';
+  const zone = (view: Partial<NodeView>) => surveyOf(nodes, founded(nodes, 6), { c1: view, c2: view, c3: view });
+  assert.deepEqual(settled(zone(DEAD)).reasons, []);
+  assert.match(obstaclesIn(zone(DEAD)).join(), /3 nodes are silent at once/);
+  assert.deepEqual(heldIn(settled(zone({ ...DEAD, isDraining: true }))), [3, 3, 3, 3, 3, 3, 0, 0, 0]);
+});
+
+test('a new node takes its share, and nothing else moves', () => {
+  for (const nodes of ['a b c', 'a b c d', 'a b c d e f g']) {
+    for (const count of [5, 16, 41]) {
+      const after = settled(surveyOf(`${nodes} z`, founded(nodes, count)));
+      const share = Math.floor((3 * count) / after.nodes.length);
+      assert.deepEqual([heldIn(after).at(-1), after.reasons.length], [share, share]);
+    }
+  }
+});
+
+test('from any layout moves come to an end with all domains used, and loads that waver a little keep none going', () => {
+  const nodes = 'a1 a2 a3 b1 b2 c1 c2 d1';
+  const group = fc.tuple(fc.shuffledSubarray(nodes.split(' '), { minLength: 1, maxLength: 5 }), fc.nat(20_000));
+  const holds = fc.property(fc.array(group, { maxLength: 20 }), (groups) => {
+    const under = (survey: Survey, phase: number) =>
+      settled(changing(survey, ({ group }) => ({ load: (groups[group]?.[1] ?? 0) + 100 * ((group + phase) % 2) })));
+    const after = [0, 1, 0, 1].reduce(
+      under,
+      surveyOf(
+        nodes,
+        groups.map(([replicas]) => replicas.join(' ')),
+      ),
+    );
+    for (const { replicas } of after.groups)
+      assert.deepEqual([replicas.length, new Set(replicas.map(([domain]) => domain)).size], [3, 3]);
+    assert.deepEqual(under(after, 0).reasons, []);
+  });
+  fc.assert(holds, { seed: 1 });
+});
+
+test('leaders spread by their load', () => {
+  const idle = surveyOf('a b c', ['a b c', 'a b c', 'b a c', 'b a c', 'c a b', 'c a b']);
+  assert.equal(handoversFor(idle, NONE).size, 0);
+  assert.deepEqual(
+    [
+      ...handoversFor(
+        changing(idle, ({ group }) => ({ load: group < 2 ? 4_000 : 0 })),
+        NONE,
+      ),
+    ][0],
+    [0, 'b'],
+  );
+});
+
+test('the core gets a voter in a new domain before it loses one in a crowded one', () => {
+  const voters = { a1: VOTER, a2: VOTER, b: VOTER };
+  assert.deepEqual(coreChangeFor(surveyOf('a1 a2 b b2 c', [], voters)), { type: 'promote', node: 'c' });
+  assert.deepEqual(coreChangeFor(surveyOf('a1 a2 b b2 c', [], { ...voters, c: VOTER })), {
+    type: 'demote',
+    node: 'a1',
+  });
+  assert.equal(coreChangeFor(surveyOf('a1 a2 b b2', [], voters)), null);
+});
+
+test('settings that cannot work are refused by name', () => {
+  assert.equal(flawIn({ ...DEFAULT_SETTINGS, replicas: 0 }), 'replicas is 0: give a whole number from 1 to 9');
+  assert.match(flawIn({ ...DEFAULT_SETTINGS, bounds: ['b', 'a'] }) ?? '', /ascending/);
+});
