@@ -11,7 +11,6 @@ import { owns, type Shard } from './map.ts';
 import type { Answers, SplitOrder } from './messages.ts';
 
 /** A page takes a few milliseconds to read, and to load. */
-const COPIED_ROWS = 1_000;
 const COPIED_BYTES = 1024 * 1024;
 const PURGE_PAUSE_MS = 10;
 
@@ -49,9 +48,9 @@ export class Holding {
   }
 
   /** Removes some rows of keys that were given away. They are met oldest first, as the index wants them. */
-  wake({ versions }: StoreMachine<unknown>, { slot, timeMs }: Moment): void {
+  wake({ versions, pageRowsMax }: StoreMachine<unknown>, { slot, timeMs }: Moment): void {
     if (timeMs < this.wakeAtMs) return;
-    const page = pageOf(versions.storage.entries(this.cursor, afterPrefix(ROWS)), COPIED_ROWS, COPIED_BYTES);
+    const page = pageOf(versions.storage.entries(this.cursor, afterPrefix(ROWS)), pageRowsMax, COPIED_BYTES);
     for (const [at, row] of page) {
       const key = keyIn(row);
       if (!owns(this.shard, key)) versions.disown(key);
@@ -65,11 +64,11 @@ export class Holding {
 
 /** Reads a page of history: the rows of a span, from a row on and up to a revision. */
 export function rowsOf(
-  { versions: { storage }, compaction }: StoreMachine<unknown>,
+  { versions: { storage }, compaction, pageRowsMax }: StoreMachine<unknown>,
   { span, from, revision }: { readonly span: Span; readonly from: string; readonly revision: number },
 ): Exclude<Answers['rows'], 'outdated'> {
   const end = rowKey(revision + 1, 0);
-  const page = pageOf(storage.entries(from, end), COPIED_ROWS, COPIED_BYTES);
+  const page = pageOf(storage.entries(from, end), pageRowsMax, COPIED_BYTES);
   const [last] = page.at(-1) ?? [];
   const to = last === undefined || isEmpty(storage, rowAfter(last), end) ? end : rowAfter(last);
   return { rows: page.filter(([, row]) => includes(span, keyIn(row))), to, compacted: compaction.revision };

@@ -15,6 +15,10 @@ const GROUP_LIMITS = { flushBytes: 8 << 20, retainedBytes: 16 << 20 };
 export interface GrowingNodeOptions extends StoreNodeOptions {
   /** Nodes of one failure domain, such as a rack or a zone, may fail together. By default each node is its own. */
   readonly domain?: string | undefined;
+  /** Tests break these on purpose. */
+  readonly groupMachine?: typeof GroupMachine;
+  readonly groupReplica?: typeof GroupReplica;
+  readonly router?: typeof Router;
 }
 
 /** Makes a node of a store that can grow. Until it does, its router, steward and pulse get no message and set no timer. */
@@ -25,15 +29,25 @@ export function growingNode(options: GrowingNodeOptions): NodeDefinition {
   const definition = (boot: Boot) =>
     new Map<string, AnyProcess>([
       ...processesOf(core, boot),
-      [ROUTER, new Router({ ...options, node: boot.node, life: boot.life, timing })],
+      [ROUTER, new (options.router ?? Router)({ ...options, node: boot.node, life: boot.life, timing })],
       [PULSE, new Pulse({ life: boot.life, timing })],
       [STEWARD, new Steward({ node: boot.node, domain: options.domain ?? boot.node, timing })],
     ]);
   const spawn = ({ node, life, storage: own }: Boot, _name: string, seed: unknown): AnyProcess => {
     const { group, initial, predecessor } = seed as Seed;
     const storage = own();
-    const machine = new GroupMachine(storage, group, address(node, ROUTER));
-    return new GroupReplica({ node, life, timing, limits, initial, predecessor, storage, machine, rests: true });
+    const machine = new (options.groupMachine ?? GroupMachine)(storage, group, address(node, ROUTER));
+    return new (options.groupReplica ?? GroupReplica)({
+      node,
+      life,
+      timing,
+      limits,
+      initial,
+      predecessor,
+      storage,
+      machine,
+      rests: true,
+    });
   };
   return Object.assign(definition, { spawn });
 }

@@ -92,6 +92,8 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
   private readonly watches: Watches = new Watches();
   /** Each part of a command deletes or compares so many keys, in about two milliseconds. All replicas need the same number. */
   protected readonly keysAtOnceMax: number = 500;
+  /** One of many groups reads, copies or purges so many rows at once. */
+  readonly pageRowsMax: number = 1_000;
   /** This transaction is executed in part. */
   private transaction: Transaction | null = null;
   /** This row of the index was found damaged, and nobody has been told. */

@@ -20,13 +20,14 @@ export interface OwnKeys {
 
 export function locksOf(request: StoreRequest, own: OwnKeys): Lock[] {
   const { keys, leases } = footprintOf(request);
-  const isExclusive = request.type === 'leaseRevoke';
-  const leased = isExclusive
-    ? leasedIn(own, request.id)
-        .take(KEYS_LOCKED_MAX + 1)
-        .map(([, key]) => only(key))
-        .toArray()
-    : [];
+  const isExclusive = request.type === 'leaseRevoke' || request.type === 'leaseGrant';
+  const leased =
+    request.type === 'leaseRevoke'
+      ? leasedIn(own, request.id)
+          .take(KEYS_LOCKED_MAX + 1)
+          .map(([, key]) => only(key))
+          .toArray()
+      : [];
   const spans = [...leases.map(leaseSpan), ...(leased.length > KEYS_LOCKED_MAX ? [ALL_KEYS] : leased)];
   return [
     ...keys.filter(({ span }) => clip(span, own.shard) !== null),

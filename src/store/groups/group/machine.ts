@@ -28,6 +28,7 @@ import {
   type GroupRequest,
   type Intent,
   type Prepare,
+  seal,
   unseal,
   type Verdict,
   type Vote,
@@ -48,6 +49,9 @@ export type Stamped = readonly [
   isFull: boolean,
   order: Uint8Array,
 ];
+
+/** The leader of this ballot has found that a lease's time is over. */
+type Expiry = { readonly ballot: Ballot; readonly revocation: LeaseRevokeRequest };
 
 type OrderOf<Type> = Extract<GroupOrder, { readonly type: Type }>;
 
@@ -92,6 +96,8 @@ export class GroupMachine extends StoreMachine<Verdict> {
   readonly participant: Participant = new Participant();
   readonly receipts: Receipts = new Receipts();
   readonly reprieves: Reprieves = new Reprieves();
+  /** The replica last began to lead at this ballot. It is no part of the replicated state. */
+  ledAt: Ballot = NO_BALLOT;
   private readonly router: Address;
   private work: Work | null = null;
   /** An order has no session, so it is answered right after it was executed, and never again. */
@@ -116,8 +122,9 @@ export class GroupMachine extends StoreMachine<Verdict> {
 
   override apply(command: Uint8Array, at: Moment): Executed | null {
     if (this.work !== null) return this.workOn(this.work, at);
-    const stamped = unseal<Stamped>(command);
-    if (stamped === null) return this.expire(decoded(command), at);
+    const stamped = unseal<Stamped | Expiry>(command);
+    if (stamped === null) return NOTHING;
+    if ('revocation' in stamped) return this.expire(stamped, at);
     const [number, ballot, edition, compacted, isFull, sealed] = stamped;
     const order = unseal<GroupOrder>(sealed);
     this.written = null;
@@ -226,7 +233,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
     return this.state.isFull && takesRoom(request) ? 'noSpace' : null;
   }
 
-  private isLent(lease: bigint): boolean {
+  protected isLent(lease: bigint): boolean {
     return leasedIn(this, lease).some(() => true);
   }
 
@@ -271,7 +278,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
   // ----------------------------------------------------------------------------------- transactions over groups
 
   /** Whatever is neither a vote nor a wait is logged as a refusal, so that no late copy of the prepare is answered otherwise. */
-  private onAttempt(order: OrderOf<'prepare' | 'inquire'>, number: number, at: Moment): Verdict {
+  protected onAttempt(order: OrderOf<'prepare' | 'inquire'>, number: number, at: Moment): Verdict {
     const { participant } = this;
     const vote = participant.voteOn(order.attempt.id);
     if (vote !== undefined) return { type: 'prepared', vote };
@@ -297,7 +304,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
     return { type: 'prepared', vote };
   }
 
-  private vote({ body, attempt, conditions }: Prepare, number: number): Vote {
+  protected vote({ body, attempt, conditions }: Prepare, number: number): Vote {
     const request = requestIn(body);
     const isDenied = conditions.some((condition) => breaking(condition, this, 1).length > 0);
     return {
@@ -370,9 +377,16 @@ export class GroupMachine extends StoreMachine<Verdict> {
     return this.leases.has(id) && (grantedAt === 0 || grantedAt === this.leases.all.get(id)?.grantedAt);
   }
 
-  /** The leader has found that a lease's time is over. That is logged first, as no later leader may renew it while its keys go. */
-  private expire(request: StoreRequest | null, { timeMs }: Moment): Executed {
-    if (request?.type !== 'leaseRevoke' || !this.isMeant(request)) return NOTHING;
+  /** A leader renews no lease before its first order is executed, so their time begins only then. */
+  override due(nowMs: number): Uint8Array[] {
+    const { ballot } = this.state;
+    if (compareBallots(ballot, this.ledAt) !== 0) return [];
+    return this.leases.ending(nowMs).map((revocation) => seal({ ballot, revocation } satisfies Expiry));
+  }
+
+  /** An expiry is logged first, as no later leader may renew the lease while its keys go. If one may have, it comes too late. */
+  private expire({ ballot, revocation: request }: Expiry, { timeMs }: Moment): Executed {
+    if (compareBallots(ballot, this.state.ballot) < 0 || !this.isMeant(request)) return NOTHING;
     this.state.expired.set(request.id, request.grantedAt);
     this.state.reviewAtMs = Math.min(this.state.reviewAtMs, timeMs + PATIENCE_MS);
     return {

@@ -15,7 +15,6 @@ import { loansOf } from './loans.ts';
 import { type GroupMachine, requestIn } from './machine.ts';
 
 /** One answer takes a few milliseconds at most. */
-const PAGE_KEYS = 1_000;
 const PAGE_BYTES = 512 * 1024;
 const ALL_LEASES = { single: false, from: MAX_KEY, to: MAX_KEY + MAX_KEY };
 
@@ -133,10 +132,10 @@ function readPast(
 function pageOfKeys(
   { span, range, keysMax }: GroupQuestion & { type: 'keys' },
   past: Past,
-  { versions }: GroupMachine,
+  { versions, pageRowsMax }: GroupMachine,
 ): Answers['keys'] {
   const request = RangeRequest.decode(range);
-  const visitsMax = isFiltered(request) ? PAGE_KEYS : Math.min(keysMax, PAGE_KEYS);
+  const visitsMax = isFiltered(request) ? pageRowsMax : Math.min(keysMax, pageRowsMax);
   const isWanted = passes(request);
   const kvs: KeyValue[] = [];
   let bytes = 0;

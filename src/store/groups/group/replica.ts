@@ -134,6 +134,7 @@ export class GroupReplica extends Replica {
       confirming: 0,
     };
     this.office = office;
+    this.machine.ledAt = ballot;
     const body = seal({ type: 'noop' } satisfies GroupOrder);
     this.onOrder(
       { type: 'execute', client: this.self, session: NO_SESSION, sequence: 0, acknowledged: 0, principal: '', body },
@@ -151,7 +152,7 @@ export class GroupReplica extends Replica {
 
   // ------------------------------------------------------------------------------------------------------ orders
 
-  private onOrder(order: Execute, office: Office): void {
+  protected onOrder(order: Execute, office: Office): void {
     const { term } = this.leader;
     if (term === null || order.session !== NO_SESSION || term.underWay.has(order)) return;
     if (term.queueBytes >= this.limits.queueBytesMax) return this.leader.refuse(order, 'overloaded', true);
