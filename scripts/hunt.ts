@@ -1,5 +1,5 @@
 /**
- * Runs seeds of the whole store under every fault at once, and of the fuzzers of its ports, until the time is up, or one fails.
+ * Runs seeds of the store, as one group and as many, under every fault at once, and of the fuzzers of its ports, until the time is up, or one fails.
  *
  *   npm run hunt -- --minutes 60          seeds from a random one on
  *   npm run hunt -- --fuzz                the fuzzers alone
@@ -8,8 +8,9 @@
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { fuzz } from '../test/fuzz/fuzzers.ts';
-import { everything } from '../test/simulation/shipped.ts';
+import { shipped } from '../test/simulation/shipped.ts';
 
+const SCENARIOS = ['everything', 'shards', 'partitions'];
 const REPORT_EVERY_MS = 5_000;
 
 const { values } = parseArgs({
@@ -41,18 +42,19 @@ async function fuzzAlone(minutes: number, from: number): Promise<void> {
 }
 
 async function hunt(minutes: number, from: number): Promise<void> {
-  const trial = everything();
+  const trials = SCENARIOS.map((name) => shipped(name));
   const startedAt = performance.now();
   const sums = { seeds: 0, simulatedMs: 0, operations: 0 };
   let reportAt = startedAt;
   for (let seed = from; performance.now() < startedAt + minutes * 60_000; seed += 1) {
-    const { failure, simulatedMs, operations } = trial.run(trial.plan(seed));
     sums.seeds += 1;
-    sums.simulatedMs += simulatedMs;
-    sums.operations += operations;
-    if (failure !== null) {
+    for (const trial of trials) {
+      const { failure, simulatedMs, operations } = trial.run(trial.plan(seed));
+      sums.simulatedMs += simulatedMs;
+      sums.operations += operations;
+      if (failure === null) continue;
       console.error(`seed ${seed} violates ${failure.property} after ${failure.atMs} ms: ${failure.what}`);
-      console.error(`run it again: npm run -s coterie -- sim everything --seed ${seed}`);
+      console.error(`run it again: npm run -s coterie -- sim ${trial.name} --seed ${seed}`);
       process.exitCode = 1;
       return;
     }

@@ -71,7 +71,7 @@ export interface Protocol<S extends SimulatedSpec = SimulatedSpec> {
   /** Names for who plays a part, to be used in faults. */
   readonly roles: Roles;
   /** Tells a node that its disk is full, or has room again: then it keeps some for what frees room. Null if it takes no heed. */
-  readonly room: ((node: NodeId, hasRoom: boolean) => Input) | null;
+  readonly room: ((node: NodeId, hasRoom: boolean) => readonly Input[]) | null;
   /** The clocks of two nodes drift apart by no more than this many millionths. */
   readonly driftPpm: number;
   /** It does not claim to bear these kinds of fault. */

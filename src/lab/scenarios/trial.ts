@@ -198,7 +198,7 @@ class Run {
       seed: chance,
       ...{ nodes, absent },
       ...(clients === null ? {} : { clients: new Map([[CLIENTS, clients]]) }),
-      ...(room === null ? {} : { onRoom: (node: NodeId, hasRoom: boolean) => this.#give(room(node, hasRoom)) }),
+      ...(room === null ? {} : { onRoom: (node: NodeId, hasRoom: boolean) => this.#give(...room(node, hasRoom)) }),
       ...{ network, disk, clocks, faults, domains, roles, record, ...checks },
       spec: { ...always, goals: { ...goals, ...eventually } },
       subject: name,
@@ -230,8 +230,8 @@ class Run {
     };
   }
 
-  #give({ to, message, from }: Input): void {
-    this.#simulation.deliver(nodeOf(to), processOf(to), message, from);
+  #give(...inputs: Input[]): void {
+    for (const { to, message, from } of inputs) this.#simulation.deliver(nodeOf(to), processOf(to), message, from);
   }
 
   #suffer(): null {

@@ -169,9 +169,10 @@ export class ChosenValues {
   };
 }
 
-/** So many nodes came, went, or got or lost their vote. */
+/** So many nodes came, went, or got or lost their vote. A new plan brings all its learners at once. */
 function nodesChanged(before: Membership, after: Membership): number {
-  const part = (of: Membership, node: NodeId) => Number(isMember(of, node)) + Number(isVoter(of, node));
+  const isSamePlan = before.plan === after.plan;
+  const part = (of: Membership, node: NodeId) => Number(isSamePlan && isMember(of, node)) + Number(isVoter(of, node));
   const nodes = new Set([...everyone(before), ...everyone(after)]);
   return [...nodes].filter((node) => part(before, node) !== part(after, node)).length;
 }

@@ -13,7 +13,7 @@ import { INDEX } from './index-nodes.ts';
 import { StoreMachine, type Told, type Unfinished } from './machine.ts';
 import { EVERYTHING, range, txn } from './requests.ts';
 import { someRequest } from './some-request.fixture.ts';
-import { StoreSpecification } from './specification.fixture.ts';
+import { StoreSpecification } from './specification.ts';
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 const A = 97;

@@ -33,7 +33,9 @@ export type Asked =
   | { readonly type: 'compareAndSet'; readonly key: string; readonly value: string }
   /** Moves money in one mini-transaction that compares what was read before. */
   | { readonly type: 'transfer'; readonly from: number; readonly to: number; readonly amount: number }
-  | { readonly type: 'audit' };
+  | { readonly type: 'audit' }
+  /** Only a replay of the whole history can judge its answer. */
+  | { readonly type: 'request'; readonly request: StoreRequest };
 
 /** From now on clients ask one node instead of another. */
 export type Replace = { readonly type: 'replace'; readonly leaves: NodeId; readonly joins: NodeId };
@@ -41,7 +43,7 @@ export type Replace = { readonly type: 'replace'; readonly leaves: NodeId; reado
 /** Tells what became of something that a client asked. */
 export interface Attempt extends Settled {
   readonly client: string;
-  /** Is null if it is about accounts. */
+  /** Is null unless it is about a single key. */
   readonly input: KeyValueInput | null;
   readonly invokeAt: number;
   /** It may have been executed, or may still be. */
@@ -77,7 +79,7 @@ export function nativeClientOf(member: NodeId): NodeId {
   return `to-${member}`;
 }
 
-type ClientMessage = Ask | Replace | SessionClientMessage | CallOutcome | ReplicaOutput;
+export type ClientMessage = Ask | Replace | SessionClientMessage | CallOutcome | ReplicaOutput;
 
 /** A gateway may go down with its node: so much longer than a call may take, its outcome is waited for. */
 const GRACE_MS = 1_000;
@@ -177,6 +179,7 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, 
     this.busy.add(client);
     const node = ask.node ?? this.nodes[(this.turns.get(client) ?? 0) % this.nodes.length] ?? '';
     if (what.type === 'transfer' || what.type === 'audit') return this.call(node, ask, client, null, ALL_ACCOUNTS);
+    if (what.type === 'request') return this.call(node, ask, client, null, what.request);
     const input = what.type === 'compareAndSet' ? { ...what, expected: this.lastWritten.get(what.key) ?? '0' } : what;
     this.call(node, ask, client, input, requestOf(input, this.options.valueBytes));
   }
@@ -192,6 +195,10 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, 
     this.nextId += 1;
     this.pending.set(id, { node, ask, client, input, invokeAt: this.now(), revisionBefore: this.revision });
     if (this.pending.size === 1) this.awaitOldest();
+    this.transmit(id, node, request);
+  }
+
+  protected transmit(id: number, node: NodeId, request: StoreRequest): void {
     const { timeoutMs } = this.options;
     const message: Call | Query = isReadOnly(request)
       ? { type: 'query', id, query: request, consistency: 'linearizable', timeoutMs }
@@ -199,7 +206,7 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, 
     this.send(address(this.options.native === undefined ? node : nativeClientOf(node), GATEWAY), message);
   }
 
-  private onOutcome(outcome: CallOutcome): void {
+  protected onOutcome(outcome: CallOutcome): void {
     const pending = this.pending.get(outcome.id);
     if (pending === undefined) return;
     this.pending.delete(outcome.id);
@@ -222,12 +229,14 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, 
   }
 
   private onAnswer({ ask, node, client, input, invokeAt, revisionBefore }: Pending, response: StoreResponse): void {
+    if (ask?.insists) this.satisfied.add(client);
+    if (ask?.what.type === 'request')
+      return this.output({ client, input, invokeAt, isAnswered: true, isUnknown: false, output: null, revision: 0 });
     if (response.type === 'refused') return this.notice('linearizable', `a request was refused: ${response.message}`);
     const { revision } = response;
     if (revision < revisionBefore) this.notice('revisions', `${revision} was answered after ${revisionBefore}`);
     this.revision = Math.max(this.revision, revision);
     if (ask === null) return;
-    if (ask.insists) this.satisfied.add(client);
     const output = input === null ? null : outputOf(response, this.options.valueBytes);
     this.output({ client, input, invokeAt, isAnswered: true, isUnknown: false, output, revision });
     if (input === null) this.onBalances(node, ask.what, response);
@@ -247,7 +256,7 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, 
     if (what.type === 'transfer') this.call(node, null, '', null, transfer(what, balances));
   }
 
-  private notice(property: 'linearizable' | 'balances' | 'revisions', what: string): void {
+  protected notice(property: 'linearizable' | 'balances' | 'revisions', what: string): void {
     if (!this.wrong.has(property)) this.wrong.set(property, what);
   }
 }

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../kernel/index.ts';
 import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../../protocols/index.ts';
+import { DEFAULT_SETTINGS } from '../../../store/groups/placement/settings.ts';
 import {
   choices,
   isTexts,
@@ -26,6 +27,10 @@ export const PROPERTIES = [
   'agreement', // no slot of the log is ever chosen to be two things, and the protocol's own invariants hold
   'oneLeaseholder', // never do two replicas hold the lease
   'answersWhenHealed', // when all faults are over, every member answers and has executed the same, within a bound
+  'serializable', // of shards: all that clients saw, of any keys, is what one store shows in the order of revisions
+  'leases', // of shards: each is there from its grant until it is revoked or its time is over
+  'oneOwner', // of shards: never do two groups answer for one key
+  'nothingLost', // of shards: in the end each replica has just what the history has left of its keys
 ] as const;
 export type Property = (typeof PROPERTIES)[number];
 
@@ -41,6 +46,28 @@ export const HAPPENINGS = [
   'unknown outcome',
 ] as const;
 export type Happening = (typeof HAPPENINGS)[number];
+
+/** A run of a store that grows may come by these, too. */
+const SHARD_HAPPENINGS = [
+  'grown',
+  'split',
+  'split with a prepared transaction',
+  'wait for a lock',
+  'attempt refused',
+  'recovery',
+  'ticket answered twice',
+  'lease expired',
+  'history compacted',
+  'order in several steps',
+  'snapshot in a group',
+  'group at rest',
+  'move',
+  'move with a prepared transaction',
+  'healing',
+  'node drained',
+  'replica on a node that joined',
+] as const;
+export type ShardHappening = (typeof SHARD_HAPPENINGS)[number];
 
 /** Clients do each of these as often as its weight says. */
 export const ACTIONS = ['get', 'put', 'delete', 'compareAndSet', 'transfer', 'audit'] as const;
@@ -67,6 +94,17 @@ export interface MembershipField {
   readonly meanGapMs: number;
 }
 
+/** The store grows into many groups. Where there are several numbers, each seed draws one. */
+export interface ShardsField {
+  /** An operator chooses these: `partitions`, `replicas`, `splitBytes` and so on. */
+  readonly settings: Readonly<Record<string, readonly number[]>>;
+  /** About once in so long the operator asks for a split, a move or a drain. */
+  readonly wishGapMs: number;
+  /** So many clients, beside those of the workload, ask for ranges, transactions, leases and compactions. */
+  readonly clients: readonly number[];
+  readonly thinkMs: readonly number[];
+}
+
 export interface StoreScenario extends Setting {
   readonly system: 'store';
   /** These vote at the beginning: each seed draws one of the lists. */
@@ -74,9 +112,10 @@ export interface StoreScenario extends Setting {
   readonly timing: Partial<Timing>;
   readonly limits: Partial<Limits>;
   readonly membership: MembershipField | null;
+  readonly shards: ShardsField | null;
   readonly workload: WorkloadField;
   readonly holds: readonly Property[];
-  readonly reaches: readonly Happening[];
+  readonly reaches: readonly (Happening | ShardHappening)[];
 }
 
 const NODE_NAMES = 'abcdefghijklmnopqrstuvwxyz';
@@ -114,6 +153,17 @@ const WORKLOAD: Read<WorkloadField> = object({
   mix: otherwise(MIX, DEFAULT_MIX),
 });
 
+const NUMERIC_SETTINGS = Object.entries(DEFAULT_SETTINGS).filter(([, value]) => typeof value === 'number');
+const SHARDS: Read<ShardsField> = object({
+  settings: otherwise(
+    object(Object.fromEntries(NUMERIC_SETTINGS.map(([name, value]) => [name, otherwise(choices(ANY_WHOLE), [value])]))),
+    {},
+  ),
+  wishGapMs: otherwise(number({ min: 1 }), 1_000),
+  clients: otherwise(choices(WHOLE), [6]),
+  thinkMs: otherwise(choices({ min: 1 }), [200]),
+});
+
 const SCENARIO = object({
   system: text,
   ...SETTING,
@@ -121,9 +171,10 @@ const SCENARIO = object({
   timing: otherwise(someNumbers<Timing>(DEFAULT_TIMING), {}),
   limits: otherwise(someNumbers<Limits>(DEFAULT_LIMITS), {}),
   membership: otherwise<MembershipField | null>(object(MEMBERSHIP), null),
+  shards: otherwise<ShardsField | null>(SHARDS, null),
   workload: otherwise(WORKLOAD, WORKLOAD({ value: {}, path: 'workload', lines: new Map() })),
   holds: otherwise(manyOf(PROPERTIES), PROPERTIES),
-  reaches: otherwise(manyOf(HAPPENINGS), []),
+  reaches: otherwise(manyOf([...HAPPENINGS, ...SHARD_HAPPENINGS]), []),
 });
 
 /** Reads what is written of the store in a scenario. Throws `ScenarioError`. */
@@ -131,5 +182,9 @@ export function parseStore(part: Part, name: string): StoreScenario {
   const scenario: StoreScenario = { ...SCENARIO(part), system: 'store', name };
   const most = scenario.nodes.reduce((a, b) => (b.length > a.length ? b : a), []);
   checkNames(scenario, [...most, ...(scenario.membership?.spares ?? []), 'leader', 'followers']);
+  if (scenario.shards !== null && scenario.workload.through === 'native')
+    throw new ScenarioError(
+      `${where({ ...part, path: 'workload.through' })}: the clients of shards bring tickets by themselves: leave it out`,
+    );
   return scenario;
 }

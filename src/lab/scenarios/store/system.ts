@@ -24,7 +24,9 @@ import { CLIENTS, type Input, type Judge, type Output, type Protocol } from '../
 import { type System, Trial } from '../trial.ts';
 import { type Ask, type Attempt, type ClientsOptions, nativeClientOf, StoreClients } from './clients.ts';
 import type { Happening, Property, StoreScenario } from './scenario.ts';
-import { drawAsks, drawChanges } from './workload.ts';
+import { withShards, witnessedNode } from './shards/protocol.ts';
+import { drawHandovers, drawRequests, drawWishes } from './shards/workload.ts';
+import { drawAsks, drawChanges, drawJoins } from './workload.ts';
 
 /** Makes the nodes: the store's own, or in tests of these tests, broken ones. */
 export type StoreNodeFactory = (options: StoreNodeOptions) => NodeDefinition;
@@ -41,6 +43,8 @@ export interface StoreGroup {
   readonly limits: Partial<Limits>;
   readonly clients: ClientsOptions;
   readonly holds: readonly Property[];
+  /** It may grow into many groups. */
+  readonly grows?: boolean;
 }
 
 interface StoreTrialOptions {
@@ -49,7 +53,7 @@ interface StoreTrialOptions {
 }
 
 export function storeTrial(scenario: StoreScenario, { node, without = [] }: StoreTrialOptions = {}): Trial<StoreGroup> {
-  const { workload, membership, timing, limits, holds } = scenario;
+  const { workload, membership, timing, limits, holds, shards } = scenario;
   const system: System<StoreGroup> = {
     reaches: scenario.reaches,
     draw(random: Random): StoreGroup {
@@ -59,7 +63,8 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
       const valueBytes = random.pick(workload.valueBytes);
       const native = workload.through === 'native' ? { native: [...nodes, ...spares] } : {};
       const clients = { nodes, accounts, timeoutMs, valueBytes, backlogMax: Number.MAX_SAFE_INTEGER, ...native };
-      return { nodes, spares, timing, limits, clients, holds };
+      const group = { nodes, spares, timing, limits, clients, holds };
+      return shards === null ? group : { ...group, clients: { ...clients, backlogMax: 2 }, grows: true };
     },
     protocol: (group) => ({
       ...storeProtocol(group, node),
@@ -67,8 +72,14 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
       workload(random: Random, durationMs: number): Input[] {
         const { nodes, spares } = group;
         const asks = drawAsks(workload, [...nodes, ...spares], durationMs, random.fork('asks'));
+        if (shards !== null) {
+          asks.push(...drawRequests(shards, [...nodes, ...spares], durationMs, random.fork('requests')));
+          asks.push(...drawWishes(shards, [...spares, ...nodes], durationMs, random.fork('wishes')));
+          asks.push(...drawHandovers(nodes, durationMs, random.fork('handovers')));
+        }
         if (membership === null || spares.length === 0) return asks;
-        return [...asks, ...drawChanges(membership, nodes, durationMs, random.fork('membership'))];
+        const draw = shards === null ? drawChanges : drawJoins;
+        return [...asks, ...draw(membership, nodes, durationMs, random.fork('membership'))];
       },
     }),
   };
@@ -76,8 +87,18 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
 }
 
 /** Makes the store a protocol like any other: its nodes, its clients, and what must hold of them. */
-export function storeProtocol(group: StoreGroup, node: StoreNodeFactory = storeNode): Protocol {
-  const { nodes, spares, timing, limits, clients, holds } = group;
+export function storeProtocol(group: StoreGroup, node?: StoreNodeFactory): Protocol {
+  const { grows, clients, holds } = group;
+  const protocol = grows
+    ? withShards(oneGroup(group, node ?? witnessedNode), clients)
+    : oneGroup(group, node ?? storeNode);
+  const { invariants = {}, eventually = {} } = protocol.spec;
+  const spec = { ...protocol.spec, invariants: only(holds, invariants), eventually: only(holds, eventually) };
+  return { ...protocol, spec, judges: only(holds, protocol.judges) };
+}
+
+function oneGroup(group: StoreGroup, node: StoreNodeFactory): Protocol {
+  const { nodes, spares, timing, limits, clients } = group;
   const initial = membershipOf([...nodes]);
   const voters = nodes.map((name): [NodeId, NodeDefinition] => [name, node({ initial, timing, limits })]);
   const joining = spares.map((name): [NodeId, NodeDefinition] => [name, node({ initial: null, timing, limits })]);
@@ -86,15 +107,15 @@ export function storeProtocol(group: StoreGroup, node: StoreNodeFactory = storeN
     nodes: new Map([...voters, ...joining, ...nativeClients(group)]),
     clients: () => new StoreClients(clients),
     spec: {
-      invariants: only(holds, {
+      invariants: {
         oneLeaseholder,
         agreement: new ChosenValues().check,
         balances: (world) => theClients(world).wrong.get('balances') ?? null,
         revisions: (world) => theClients(world).wrong.get('revisions') ?? null,
         linearizable: (world) => theClients(world).wrong.get('linearizable') ?? null,
-      }),
+      },
       goals: happenings(nodes),
-      eventually: only(holds, { answersWhenHealed }),
+      eventually: { answersWhenHealed },
     },
     inputs: [],
     workload: null,
@@ -103,9 +124,9 @@ export function storeProtocol(group: StoreGroup, node: StoreNodeFactory = storeN
       const message: Ask = { type: 'ask', client: `probe of ${name}`, node: name, what, insists: true };
       return { to: address(CLIENTS), message };
     }),
-    judges: only(holds, { agreement: judgeReplicas, linearizable: judgeHistory }),
+    judges: { agreement: judgeReplicas, linearizable: judgeHistory },
     roles: { leader: leaders, followers },
-    room: (node, hasRoom) => ({ to: address(node, REPLICA), message: roomOf(hasRoom) }),
+    room: (node, hasRoom) => [{ to: address(node, REPLICA), message: roomOf(hasRoom) }],
     // No two clocks drift apart by more than each of them may.
     driftPpm: 2e6 * (timing.driftMax ?? DEFAULT_TIMING.driftMax),
     without: [],

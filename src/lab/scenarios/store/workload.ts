@@ -28,6 +28,20 @@ export function drawAsks(
 /** In a simulated network a name is all that it takes to reach a node. */
 const NOWHERE = { peer: null, client: '' };
 
+/** Spares ask to join, again and again. A node of a store that has grown leaves only by being drained. */
+export function drawJoins(
+  { spares, meanGapMs }: MembershipField,
+  nodes: readonly NodeId[],
+  untilMs: number,
+  random: Random,
+): Input[] {
+  return random
+    .times(meanGapMs, untilMs)
+    .map((atMs) =>
+      changeAt(atMs, random.pick(nodes), { type: 'join', node: random.pick(spares), to: NOWHERE, replaces: null }),
+    );
+}
+
 /** Changes that mostly make no sense; those that do happen in the middle of everything else. */
 export function drawChanges(
   { spares, meanGapMs }: MembershipField,
@@ -40,9 +54,13 @@ export function drawChanges(
     const type = random.pick(['addLearner', 'join', 'promote', 'remove'] as const);
     const replaces = random.pick([null, ...nodes]);
     const change: MembershipChange = type === 'join' ? { type, node, to: NOWHERE, replaces } : { type, node };
-    const message: PaxosMessage = { type: 'changeMembership', client: address('nobody'), id: 0, change };
-    return { to: address(random.pick(nodes), REPLICA), message, atMs };
+    return changeAt(atMs, random.pick(nodes), change);
   });
+}
+
+function changeAt(atMs: number, node: NodeId, change: MembershipChange): Input {
+  const message: PaxosMessage = { type: 'changeMembership', client: address('nobody'), id: 0, change };
+  return { to: address(node, REPLICA), message, atMs };
 }
 
 function drawAction(random: Random, mix: Readonly<Record<Action, number>>): Action {

@@ -16,24 +16,34 @@ import { put, remove, txn } from './requests.ts';
 import type { KeyRange } from './span.ts';
 import { isLeaseQuestion } from './validate.ts';
 
+export type Content = ReadonlyMap<string, KeyValue>;
+
 /**
  * The specification says as plainly as possible what the store must answer: it keeps a full copy of its content for every
- * revision. It is far too slow to use; the machine is compared with it.
+ * revision. It is far too slow to use; the machine, and simulated stores of many groups, are compared with it.
  */
 export class StoreSpecification {
-  /** Holds the content at each revision; the first is empty. */
-  readonly contents: Map<string, KeyValue>[] = [new Map(), new Map()];
+  revision: number;
+  /** Holds the content at each revision that was made here. */
+  private readonly contents: Map<number, Content> = new Map();
+  private readonly past: (revision: number) => Content;
   /** Each write of a key and whether it deleted it, by revision. */
   readonly writes: { readonly key: string; readonly revision: number; readonly deletes: boolean }[] = [];
   compacted = -1;
   readonly leases: Set<bigint> = new Set();
 
-  get revision(): number {
-    return this.contents.length - 1;
+  /** It begins empty, or goes on from a past. */
+  constructor(revision = 1, past: (revision: number) => Content = () => new Map()) {
+    this.revision = revision;
+    this.past = past;
   }
 
-  get latest(): Map<string, KeyValue> {
-    return this.contents.at(-1) ?? new Map();
+  get latest(): Content {
+    return this.contentAt(this.revision);
+  }
+
+  private contentAt(revision: number): Content {
+    return this.contents.get(revision) ?? this.past(revision);
   }
 
   execute(request: StoreRequest): StoreResponse {
@@ -52,7 +62,9 @@ export class StoreSpecification {
     const content = new Map(this.latest);
     const writesBefore = this.writes.length;
     const response = this.run(chosen, content);
-    if (this.writes.length > writesBefore) this.contents.push(content);
+    if (this.writes.length === writesBefore) return response;
+    this.revision += 1;
+    this.contents.set(this.revision, content);
     return response;
   }
 
@@ -134,7 +146,7 @@ export class StoreSpecification {
   }
 
   private run(chosen: Chosen, content: Map<string, KeyValue>): OperationResponse {
-    const next = this.contents.length;
+    const next = this.revision + 1;
     const write = (key: string, deletes: boolean) => this.writes.push({ key, revision: next, deletes });
     const revision = () => (this.writes.at(-1)?.revision === next ? next : this.revision);
     switch (chosen.type) {
@@ -143,8 +155,8 @@ export class StoreSpecification {
         return { type: 'txn', revision: revision(), succeeded: chosen.succeeded, responses };
       }
       case 'range': {
-        const asked = chosen.revision > 0 && chosen.revision < revision() ? this.contents[chosen.revision] : content;
-        return rangeOf(chosen, asked ?? content, revision());
+        const asked = chosen.revision > 0 && chosen.revision < revision() ? this.contentAt(chosen.revision) : content;
+        return rangeOf(chosen, asked, revision());
       }
       case 'put': {
         const key = toByteString(chosen.key);
@@ -186,7 +198,7 @@ type Chosen =
   | Exclude<Operation, TxnRequest>
   | { readonly type: 'txn'; readonly succeeded: boolean; readonly operations: readonly Chosen[] };
 
-function rangeOf(request: RangeRequest, content: Map<string, KeyValue>, revision: number): RangeResponse {
+function rangeOf(request: RangeRequest, content: Content, revision: number): RangeResponse {
   const all = keysOf(request, content);
   const count = all.length;
   if (request.countOnly) return { type: 'range', revision, kvs: [], more: false, count };
@@ -223,7 +235,7 @@ function sortKey(kv: KeyValue, sortBy: RangeRequest['sortBy']): string | number 
   }
 }
 
-function keysOf(range: KeyRange, content: Map<string, KeyValue>): KeyValue[] {
+function keysOf(range: KeyRange, content: Content): KeyValue[] {
   const keys = [...content.keys()].filter((key) => isWithin(range, key)).sort(ascending);
   return keys.flatMap((key) => content.get(key) ?? []);
 }
@@ -234,7 +246,7 @@ function isWithin({ key, end }: KeyRange, candidate: string): boolean {
   return toByteString(end) === '\0' || candidate < toByteString(end);
 }
 
-function compareHolds(compare: Compare, content: Map<string, KeyValue>): boolean {
+function compareHolds(compare: Compare, content: Content): boolean {
   const kvs = keysOf(compare, content);
   if (kvs.length > 0) return kvs.every((kv) => compareOne(compare, kv));
   const blank = { key: compare.key, value: new Uint8Array(0), createRevision: 0, modRevision: 0, version: 0 };

@@ -1,0 +1,148 @@
+import { type Address, address, equal, type NodeId, nodeOf, Part, print } from '../../../../kernel/index.ts';
+import type { Call, CallOutcome, Query, Question } from '../../../../protocols/index.ts';
+import type { StoreRequest } from '../../../../store/api/command_pb.ts';
+import { ROUTER } from '../../../../store/groups/map.ts';
+import type { Job } from '../../../../store/groups/router/jobs.ts';
+import type { Route } from '../../../../store/groups/router/router.ts';
+import type { Told, Unfinished } from '../../../../store/machine/machine.ts';
+import { GATEWAY, messageOf } from '../../../../store/machine/node.ts';
+import { TRUSTED } from '../../../../store/machine/principal.ts';
+import { isLeaseQuestion, isReadOnly } from '../../../../store/machine/validate.ts';
+import { type Ask, type ClientMessage, StoreClients } from '../clients.ts';
+import { keyOf } from '../requests.ts';
+import type { Exchange, Revision } from './history.ts';
+import type { Written } from './witness.ts';
+
+/** A client with a ticket turns to another node after so long, often while the first is still at work. Null stands for no ticket. */
+const PATIENCES_MS = [null, null, 3, 30, 300, 600];
+
+type Repeat = { readonly type: 'repeat'; readonly id: number; readonly afterMs: number };
+
+/** These routers were given a job, and so many have said that they never began it. */
+interface Routed {
+  readonly job: Job;
+  readonly nodes: NodeId[];
+  unavailable: number;
+}
+
+class Caller extends Part<Route | Call | Query | Question, Repeat> {
+  ask(to: Address, message: Route | Call | Query | Question): void {
+    this.send(to, message);
+  }
+
+  remind(repeat: Repeat): void {
+    this.setTimer(repeat, repeat.afterMs);
+  }
+}
+
+/** The clients of a store that grows ask a node's core until that says `moved`, and then its router, as a member does. */
+export class ShardClients extends StoreClients {
+  readonly exchanges: Map<number, Exchange> = new Map();
+  readonly written: Map<number, Revision> = new Map();
+  readonly routed: Map<number, Routed> = new Map();
+  readonly moved: Set<NodeId> = new Set();
+  /** Answers have named these revisions. */
+  readonly seen: number[] = [];
+  /** Counts the tickets that two routers have answered. */
+  answeredTwice = 0;
+  partsWritten = 0;
+  readonly caller: Caller = new Caller();
+
+  override onMessage(from: Address, message: ClientMessage | Written): void {
+    if (message.type === 'written') this.onRows(message);
+    else if (message.type === 'answered') this.onReply(nodeOf(from), message.id, message.reply as Told | Unfinished);
+    else if (message.type === 'unavailable') this.onUnavailable(message);
+    else super.onMessage(from, message);
+  }
+
+  override onTimer(timer: 'giveUp' | Ask | Repeat): void {
+    if (timer === 'giveUp' || timer.type === 'ask') return super.onTimer(timer);
+    const routed = this.routed.get(timer.id);
+    const others = this.nodes.filter((node) => !routed?.nodes.includes(node));
+    if (routed === undefined || others.length === 0) return;
+    this.route(timer.id, this.choose(others), routed.job);
+    this.caller.remind({ ...timer, afterMs: 4 * timer.afterMs });
+  }
+
+  /** A negative revision counts back through those that were seen, as nobody can know them in advance. */
+  protected override transmit(id: number, node: NodeId, drawn: StoreRequest): void {
+    const request =
+      'revision' in drawn && drawn.revision < 0 ? { ...drawn, revision: this.seen.at(drawn.revision) ?? 1 } : drawn;
+    this.exchanges.set(id, { request, invokeAt: this.now(), completeAt: Number.POSITIVE_INFINITY, told: null });
+    const message = messageOf(request);
+    if (message.type === 'refused') throw new Error(`a workload asks what is not valid: ${message.message}`);
+    if (this.moved.has(node)) this.askRouter(id, node, request);
+    else this.caller.ask(address(node, GATEWAY), { ...message, id, timeoutMs: this.options.timeoutMs });
+  }
+
+  private askRouter(id: number, node: NodeId, request: StoreRequest): void {
+    this.moved.add(node);
+    const job = { type: 'request', request, principal: TRUSTED } as const;
+    const hasReceipt = !isReadOnly(request) && !isLeaseQuestion(request) && request.type !== 'compact';
+    const afterMs = hasReceipt ? this.choose(PATIENCES_MS) : null;
+    if (afterMs === null) return this.route(id, node, job);
+    const [oldest = id] = this.pending.keys();
+    this.route(id, node, { ...job, ticket: { client: this.self, sequence: id, acknowledged: oldest - 1 } });
+    this.caller.remind({ type: 'repeat', id, afterMs });
+  }
+
+  private route(id: number, node: NodeId, job: Job): void {
+    const routed = this.routed.get(id) ?? { job, nodes: [], unavailable: 0 };
+    this.routed.set(id, routed);
+    routed.nodes.push(node);
+    this.caller.ask(address(node, ROUTER), { type: 'route', id, job, timeoutMs: this.options.timeoutMs });
+  }
+
+  /** An answer enters the history even if its client has given up. */
+  private onReply(node: NodeId, id: number, reply: Told | Unfinished): void {
+    const exchange = this.exchanges.get(id);
+    if (exchange === undefined) return;
+    const { request, told } = exchange;
+    if (reply.type === 'unfinished') return this.route(id, node, { type: 'tell', request, outcome: reply.outcome });
+    if (told !== null) return this.onSecondAnswer(told, reply);
+    const code = reply.type === 'refused' ? reply.code : null;
+    if (code === 'moved') return this.pending.has(id) ? this.askRouter(id, node, request) : undefined;
+    this.exchanges.set(id, { ...exchange, completeAt: this.now(), told: reply });
+    if (reply.type !== 'refused' && reply.revision > 0) this.seen.push(reply.revision);
+    this.onOutcome(code === 'noSpace' ? { type: 'unavailable', id, reason: code } : { type: 'answered', id, reply });
+  }
+
+  private onSecondAnswer(first: Told, second: Told): void {
+    this.answeredTwice += 1;
+    if (first.type === 'answerGone' || second.type === 'answerGone' || equal(first, second)) return;
+    this.notice('linearizable', `one ticket was answered with ${print(first)} and with ${print(second)}`);
+  }
+
+  /** A request that nobody began leaves the history, so that nothing explains its rows if there are any. */
+  private onUnavailable(outcome: CallOutcome): void {
+    const { id } = outcome;
+    const routed = this.routed.get(id);
+    if (routed !== undefined) routed.unavailable += 1;
+    const mayBeExecuted =
+      routed !== undefined && (routed.job.type === 'tell' || routed.unavailable < routed.nodes.length);
+    if (mayBeExecuted || !this.pending.has(id)) return;
+    this.exchanges.delete(id);
+    this.onOutcome(outcome);
+  }
+
+  protected override onOutcome(outcome: CallOutcome): void {
+    this.routed.delete(outcome.id);
+    super.onOutcome(outcome);
+  }
+
+  private onRows({ rows, watermark, isPart }: Written): void {
+    if (isPart && this.moved.size > 0) this.partsWritten += 1;
+    for (const row of rows) {
+      const revision: Revision = this.written.get(row.modRevision) ?? { atMs: this.now(), rows: new Map() };
+      const known = revision.rows.get(keyOf(row)) ?? row;
+      if (!equal(known, row)) this.notice('revisions', `one revision has written ${print(known)} and ${print(row)}`);
+      if (row.modRevision <= watermark)
+        this.notice(
+          'revisions',
+          `${keyOf(row)} is written at ${row.modRevision}, in a group that was complete up to ${watermark}`,
+        );
+      this.written.set(row.modRevision, revision);
+      revision.rows.set(keyOf(row), row);
+    }
+  }
+}

@@ -1,0 +1,65 @@
+import { type Address, type AnyProcess, type NodeId, processOf, World } from '../../../../kernel/index.ts';
+import { Replica } from '../../../../protocols/index.ts';
+import type { SimulatedWorld } from '../../../../runtimes/sim/index.ts';
+import { REPLICA } from '../../../../store/machine/node.ts';
+
+type Placed = readonly [Address, Replica];
+
+/** Shows the replicas of one group as if there were no others, so that all which is said of Multi-Paxos can be said of it. */
+export class GroupWorld extends World implements SimulatedWorld {
+  readonly name: string;
+  readonly seed: number;
+  readonly nowMs: number;
+  readonly #whole: SimulatedWorld;
+  readonly #replicas: readonly Placed[];
+
+  constructor(whole: SimulatedWorld, name: string, replicas: readonly Placed[]) {
+    super();
+    this.name = name;
+    this.seed = whole.seed;
+    this.nowMs = whole.nowMs;
+    this.#whole = whole;
+    this.#replicas = replicas;
+  }
+
+  processes(): readonly Placed[] {
+    return this.#replicas;
+  }
+
+  process(at: Address): AnyProcess | undefined {
+    return this.#whole.process(at);
+  }
+
+  clockMs(node: NodeId): number {
+    return this.#whole.clockMs(node);
+  }
+
+  isUp(node: NodeId): boolean {
+    return this.#whole.isUp(node);
+  }
+
+  isCorrupt(node: NodeId): boolean {
+    return this.#whole.isCorrupt(node);
+  }
+
+  get statistics(): SimulatedWorld['statistics'] {
+    return this.#whole.statistics;
+  }
+}
+
+export function groupIn(world: SimulatedWorld, name: string = REPLICA): GroupWorld {
+  return new GroupWorld(
+    world,
+    name,
+    world.all(Replica).filter(([at]) => processOf(at) === name),
+  );
+}
+
+/** Says what is wrong with the first group with which something is. */
+export function inEachGroup(world: SimulatedWorld, check: (group: GroupWorld) => string | null): string | null {
+  for (const [name, replicas] of Map.groupBy(world.all(Replica), ([at]) => processOf(at))) {
+    const wrong = check(new GroupWorld(world, name, replicas));
+    if (wrong !== null) return wrong;
+  }
+  return null;
+}

@@ -1,0 +1,197 @@
+import { equal, print } from '../../../../kernel/index.ts';
+import type { StoreRequest, StoreResponse } from '../../../../store/api/command_pb.ts';
+import type { KeyValue } from '../../../../store/api/kv_pb.ts';
+import { footprintOf } from '../../../../store/groups/footprint.ts';
+import { toByteString } from '../../../../store/machine/byte-string.ts';
+import type { Told } from '../../../../store/machine/machine.ts';
+import { type Content, StoreSpecification } from '../../../../store/machine/specification.ts';
+import { isLeaseQuestion, isReadOnly, isStale } from '../../../../store/machine/validate.ts';
+
+/** A request that was never answered is never complete: it may take effect at any later time, or not at all. */
+export interface Exchange {
+  readonly request: StoreRequest;
+  readonly invokeAt: number;
+  readonly completeAt: number;
+  readonly told: Told | null;
+}
+
+/** A revision wrote these rows, by key, and the first of them by this time. */
+export interface Revision {
+  readonly atMs: number;
+  readonly rows: Map<string, KeyValue>;
+}
+
+const NOTHING: Content = new Map();
+
+/**
+ * Judges whether all that clients saw is strictly serializable. To find an order is NP-complete (Papadimitriou, 1979), but
+ * revisions claim one, so it is enough to check that:
+ *
+ * 1. each answer is what one sequential store gives at its revision, and no request stands before one that ended before it began;
+ * 2. each revision is the work of one request, and no request has made two.
+ *
+ * The rows that replicas wrote say where requests without an answer stand. They are not believed: by 2, each follows from those before.
+ */
+export class History {
+  readonly #exchanges: readonly Exchange[];
+  readonly #written: ReadonlyMap<number, Revision>;
+  /** The oldest is first. */
+  readonly #contents: (readonly [revision: number, content: Content])[] = [];
+  /** Finds the revision that a request is taken to have made. */
+  readonly #works = new Map<Exchange, number>();
+
+  constructor(exchanges: readonly Exchange[], written: ReadonlyMap<number, Revision>) {
+    this.#exchanges = exchanges.filter(({ request, told }) => !isLeaseQuestion(request) && codeOf(told) !== 'noSpace');
+    this.#written = written;
+    for (const [revision, { rows }] of [...written].sort(([a], [b]) => a - b)) {
+      const all = new Map([...this.contentAt(revision), ...rows]);
+      this.#contents.push([revision, new Map([...all].filter(([, { version }]) => version > 0))]);
+    }
+  }
+
+  contentAt(revision: number): Content {
+    return this.#contents.findLast(([at]) => at <= revision)?.[1] ?? NOTHING;
+  }
+
+  /** Says what is wrong; null if nothing. */
+  judge(): string | null {
+    const made = new Set<number>();
+    for (const exchange of this.#exchanges) {
+      if (exchange.told === null || this.#placesOf(exchange).some((place) => this.#reads(exchange, place))) continue;
+      const revision = revisionOf(exchange) ?? 0;
+      if (!this.#makes(exchange, revision)) return this.#describeWrong(exchange);
+      if (made.has(revision)) return `${describe(exchange.request)} has made revision ${revision}, and so has another`;
+      made.add(revision);
+    }
+    const [orphan] =
+      this.#contents.find(([revision]) => !made.has(revision) && !this.#explain(revision, new Set())) ?? [];
+    if (orphan === undefined) return null;
+    return `${this.#describeRows(orphan)}, and no request accounts for it: one was executed twice, in part, or though it was refused`;
+  }
+
+  /** Two deletions can leave the same rows, so a request is taken from its revision if that finds another (Kuhn, 1955). */
+  #explain(revision: number, tried: Set<Exchange>): boolean {
+    for (const exchange of this.#exchanges) {
+      const isCandidate = exchange.told === null || revisionOf(exchange) === revision;
+      if (!isCandidate || tried.has(exchange) || !this.#makes(exchange, revision)) continue;
+      tried.add(exchange);
+      const other = this.#works.get(exchange);
+      if (other !== undefined && !this.#explain(other, tried)) continue;
+      this.#works.set(exchange, revision);
+      return true;
+    }
+    return false;
+  }
+
+  /** Lists the revisions that a request may have seen. A refusal names none, so any will do that was current meanwhile. */
+  #placesOf(exchange: Exchange): number[] {
+    const [floor, revision] = [this.#floorOf(exchange), revisionOf(exchange)];
+    if (revision !== null) return revision < floor ? [] : [revision];
+    const later = this.#exchanges.filter((other) => other.invokeAt > exchange.completeAt && !mayBeStale(other));
+    const ceiling = Math.min(...later.flatMap((other) => revisionOf(other) ?? []));
+    return [floor, ...this.#written.keys().filter((at) => floor < at && at <= ceiling), ceiling];
+  }
+
+  /** Some client had been told of this revision when the request began. */
+  #floorOf(exchange: Exchange): number {
+    let floor = 1;
+    for (const other of mayBeStale(exchange) ? [] : this.#exchanges)
+      if (precedes(other, exchange)) floor = Math.max(floor, revisionOf(other) ?? 0);
+    return floor;
+  }
+
+  #reads(exchange: Exchange, revision: number): boolean {
+    const store = this.#storeFor(exchange, revision);
+    return this.#fits(exchange, store.execute(exchange.request)) && store.writes.length === 0;
+  }
+
+  #makes(exchange: Exchange, revision: number): boolean {
+    const written = this.#written.get(revision);
+    if (written === undefined || written.atMs < exchange.invokeAt) return false;
+    const store = this.#storeFor(exchange, revision - 1);
+    const content = this.contentAt(revision);
+    return (
+      this.#fits(exchange, store.execute(exchange.request)) &&
+      store.writes.length === written.rows.size &&
+      store.writes.every(({ key }) => written.rows.has(key) && equal(store.latest.get(key), content.get(key))) &&
+      revision > this.#floorOf(exchange)
+    );
+  }
+
+  #fits(exchange: Exchange, expected: StoreResponse): boolean {
+    const { told } = exchange;
+    if (told?.type === 'answerGone') return this.#compactedFor(exchange, true) >= told.revision;
+    return told === null || equal(told, expected);
+  }
+
+  /** Leases and compactions make no revisions. A lease is taken to be as the answer says, which `judgeLeases` checks. */
+  #storeFor(exchange: Exchange, revision: number): StoreSpecification {
+    const { request, told } = exchange;
+    const store = new StoreSpecification(revision, (at) => this.contentAt(at));
+    if ('revision' in request && request.revision > 0)
+      store.compacted = this.#compactedFor(exchange, codeOf(told) === 'compacted');
+    if (request.type !== 'leaseGrant' && codeOf(told) !== 'leaseNotFound')
+      for (const lease of footprintOf(request).leases) store.leases.add(lease);
+    return store;
+  }
+
+  /** Finds how far history was surely compacted when a request began, or at most when it ended. */
+  #compactedFor(exchange: Exchange, isAtMost: boolean): number {
+    const counts = (other: Exchange) =>
+      other !== exchange &&
+      codeOf(other.told) === null &&
+      (isAtMost ? !precedes(exchange, other) : precedes(other, exchange));
+    return Math.max(
+      -1,
+      ...this.#exchanges.filter(counts).map(({ request }) => (request.type === 'compact' ? request.revision : -1)),
+    );
+  }
+
+  #describeWrong(exchange: Exchange): string {
+    const { request, told, invokeAt, completeAt } = exchange;
+    const floor = this.#floorOf(exchange);
+    const revision = revisionOf(exchange) ?? floor;
+    const writer = this.#storeFor(exchange, revision - 1);
+    const response = writer.execute(request);
+    const expected =
+      writer.writes.length > 0 || response.type === 'refused'
+        ? response
+        : this.#storeFor(exchange, revision).execute(request);
+    return [
+      `at ${invokeAt.toFixed(1)} ms, when revision ${floor} was known, a client asked ${describe(request)}`,
+      `at ${completeAt.toFixed(1)} ms it was told ${describe(told)}`,
+      `one store would have told ${describe(expected)}`,
+      this.#describeRows(revision),
+    ].join('\n  ');
+  }
+
+  #describeRows(revision: number): string {
+    return `revision ${revision} wrote ${describe([...(this.#written.get(revision)?.rows.values() ?? [])])}`;
+  }
+}
+
+/** A client asks again in the very moment of an answer. */
+function precedes(one: Exchange, other: Exchange): boolean {
+  return one.completeAt <= other.invokeAt && one.invokeAt < other.invokeAt;
+}
+
+function mayBeStale({ request }: Exchange): boolean {
+  return isReadOnly(request) && isStale(request);
+}
+
+function revisionOf({ told }: Exchange): number | null {
+  return told === null || told.type === 'refused' ? null : told.revision;
+}
+
+export function codeOf(told: Told | null): string | null {
+  return told?.type === 'refused' ? told.code : null;
+}
+
+/** Prints bytes as text, and leaves out the fields that are not set. */
+function describe(value: unknown): string {
+  if (value instanceof Uint8Array) return JSON.stringify(toByteString(value));
+  if (Array.isArray(value)) return `[${value.map(describe).join(', ')}]`;
+  if (typeof value !== 'object' || value === null) return print(value);
+  const fields = Object.entries(value).filter(([, field]) => field && field.length !== 0);
+  return `{${fields.map(([name, field]) => `${name}: ${describe(field)}`).join(', ')}}`;
+}

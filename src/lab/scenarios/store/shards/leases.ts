@@ -1,0 +1,67 @@
+import { footprintOf } from '../../../../store/groups/footprint.ts';
+import {
+  checkLinearizability,
+  describeLinearizability,
+  type KeyValueInput,
+  keyValue,
+} from '../../../histories/index.ts';
+import { codeOf, type Exchange } from './history.ts';
+
+/**
+ * An expiry is a revocation that nobody is told of. It begins when the time is over that the last renewal has promised, by a
+ * clock that may be fast. No id is granted twice.
+ */
+export function expiriesOf(exchanges: readonly Exchange[], driftMax: number): Exchange[] {
+  return exchanges.flatMap(({ request, invokeAt: grantAt }) => {
+    if (request.type !== 'leaseGrant') return [];
+    const { id, ttlSeconds } = request;
+    const renewals = exchanges.filter(
+      ({ told }) => told?.type === 'leaseKeepAlive' && told.id === id && told.ttlSeconds > 0,
+    );
+    const invokeAt =
+      Math.max(grantAt, ...renewals.map((renewal) => renewal.invokeAt)) + 1000 * ttlSeconds * (1 - driftMax);
+    return {
+      request: { type: 'leaseRevoke', id, grantedAt: 0 },
+      invokeAt,
+      completeAt: Number.POSITIVE_INFINITY,
+      told: null,
+    };
+  });
+}
+
+/** Each lease must look like one linearizable key that is there or not. Whoever sees a key that lives by it has seen it there. */
+export function judgeLeases(exchanges: readonly Exchange[]): string | null {
+  const operations = exchanges.flatMap((exchange, client) => {
+    const { invokeAt, completeAt, told } = exchange;
+    return accessesOf(exchange).map(([input, output]) => ({
+      client: `request ${client}`,
+      input,
+      output,
+      invokeAt,
+      completeAt: told === null ? null : completeAt,
+    }));
+  });
+  const result = checkLinearizability(
+    operations.sort((a, b) => a.invokeAt - b.invokeAt),
+    keyValue,
+  );
+  return result.linearizable === true ? null : describeLinearizability(result);
+}
+
+type Access = readonly [input: KeyValueInput, output: unknown];
+
+function accessesOf({ request, told }: Exchange): Access[] {
+  const [lease = 0n] = footprintOf(request).leases;
+  const code = codeOf(told);
+  if (code !== null) return code === 'leaseNotFound' ? seen(lease, false) : [];
+  if (request.type === 'leaseGrant') return [[{ type: 'put', key: `lease ${lease}`, value: 'granted' }, undefined]];
+  if (request.type === 'leaseRevoke') return [[{ type: 'delete', key: `lease ${lease}` }, true]];
+  if (told?.type === 'leaseTimeToLive') return seen(lease, told.ttlSeconds >= 0);
+  if (told?.type === 'put' || (told?.type === 'leaseKeepAlive' && told.ttlSeconds > 0)) return seen(lease, true);
+  const isCurrent = request.type === 'range' && !request.stale && request.revision === 0;
+  return isCurrent && told?.type === 'range' ? told.kvs.flatMap((kv) => seen(kv.lease, true)) : [];
+}
+
+function seen(lease: bigint, isThere: boolean): Access[] {
+  return lease === 0n ? [] : [[{ type: 'get', key: `lease ${lease}` }, isThere ? 'granted' : null]];
+}

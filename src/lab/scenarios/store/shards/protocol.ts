@@ -1,0 +1,77 @@
+import { address, type NodeDefinition, type NodeId } from '../../../../kernel/index.ts';
+import { ChosenValues, oneLeaseholder } from '../../../../protocols/index.ts';
+import type { SimulatedWorld } from '../../../../runtimes/sim/index.ts';
+import { STEWARD } from '../../../../store/groups/map.ts';
+import { type GrowingNodeOptions, growingNode } from '../../../../store/groups/node.ts';
+import { REPLICA, roomOf } from '../../../../store/machine/node.ts';
+import { EVERYTHING, range } from '../../../../store/machine/requests.ts';
+import { CLIENTS, type Input, type Protocol } from '../../protocol.ts';
+import type { Ask, ClientsOptions } from '../clients.ts';
+import { ShardClients } from './clients.ts';
+import { type GroupWorld, groupIn, inEachGroup } from './group-world.ts';
+import { History } from './history.ts';
+import { expiriesOf, judgeLeases } from './leases.ts';
+import { clientsIn, GOALS, isSettled, judgeContent, oneOwner, sameParts } from './spec.ts';
+import { WitnessedCore, WitnessedGroup } from './witness.ts';
+
+export function witnessedNode(options: GrowingNodeOptions): NodeDefinition {
+  return growingNode({ machine: WitnessedCore, groupMachine: WitnessedGroup, ...options });
+}
+
+/** Extends the protocol of a store of one group. What that says of its replicas is said of each group, or of the core. */
+export function withShards(store: Protocol, clients: ClientsOptions): Protocol {
+  const { spec, judges, roles } = store;
+  const exchangesIn = (world: SimulatedWorld) => {
+    const asked = [...clientsIn(world).exchanges.values()];
+    return [...asked, ...expiriesOf(asked, store.driftPpm / 1e6)];
+  };
+  return {
+    ...store,
+    clients: () => new ShardClients(clients),
+    spec: {
+      invariants: {
+        ...spec.invariants,
+        agreement: chosenInEachGroup(),
+        oneLeaseholder: (world) => inEachGroup(world, oneLeaseholder),
+        oneOwner,
+      },
+      goals: { ...ofCore(spec.goals ?? {}), ...GOALS },
+      eventually: { answersWhenHealed: isSettled },
+    },
+    whenHealed: [...store.whenHealed, ...store.nodes.keys().map(lastRead)],
+    judges: {
+      serializable: (_, world) => new History(exchangesIn(world), clientsIn(world).written).judge(),
+      leases: (_, world) => judgeLeases(exchangesIn(world)),
+      nothingLost: (_, world) =>
+        judgeContent(world, new History([], clientsIn(world).written).contentAt(Number.POSITIVE_INFINITY)),
+      ...judges,
+      agreement: (outputs, world) =>
+        inEachGroup(world, (group) => judges['agreement']?.(outputs, group) ?? sameParts(group)),
+    },
+    roles: ofCore(roles),
+    room: (node, hasRoom) => [REPLICA, STEWARD].map((name) => ({ to: address(node, name), message: roomOf(hasRoom) })),
+    checks: { ...store.checks, checkEverySteps: 100 },
+  };
+}
+
+type Looks<T> = Readonly<Record<string, (world: SimulatedWorld) => T>>;
+
+function ofCore<T>(looks: Looks<T>): Looks<T> {
+  return Object.fromEntries(Object.entries(looks).map(([name, look]) => [name, (world) => look(groupIn(world))]));
+}
+
+function chosenInEachGroup(): (world: SimulatedWorld) => string | null {
+  const chosen = new Map<string, ChosenValues>();
+  const check = (group: GroupWorld) => {
+    const values = chosen.get(group.name) ?? new ChosenValues();
+    chosen.set(group.name, values);
+    return values.check(group);
+  };
+  return (world) => inEachGroup(world, check);
+}
+
+function lastRead(node: NodeId): Input {
+  const what = { type: 'request', request: range(EVERYTHING.key, EVERYTHING) } as const;
+  const message: Ask = { type: 'ask', client: `reader at ${node}`, node, what, insists: true };
+  return { to: address(CLIENTS), message };
+}

@@ -1,0 +1,140 @@
+import type { Random } from '../../../../kernel/index.ts';
+import type { StoreRequest } from '../../../../store/api/command_pb.ts';
+import { Compare, type Operation, type RangeRequest } from '../../../../store/api/kv_pb.ts';
+import { NO_BYTES } from '../../../../store/api/wire.ts';
+import { fromByteString } from '../../../../store/machine/byte-string.ts';
+import { TTL_SECONDS_MIN } from '../../../../store/machine/leases.ts';
+import { compact, EVERYTHING, increment, put, range, remove, txn } from '../../../../store/machine/requests.ts';
+import type { KeyRange } from '../../../../store/machine/span.ts';
+import { validate } from '../../../../store/machine/validate.ts';
+
+/** These keys lie between the accounts and the single keys, which have judges of their own, and are only read here. */
+export const ITEMS: readonly string[] = [...'0123456789'].map((digit) => `item${digit}`);
+
+export const KINDS = [
+  'range',
+  'past',
+  'stale',
+  'put',
+  'increment',
+  'delete',
+  'txn',
+  'skew',
+  'lease',
+  'compact',
+] as const;
+export type Kind = (typeof KINDS)[number];
+
+/** Draws requests of every kind, over few keys, so that they meet. */
+export class Requests {
+  readonly #random: Random;
+  /** This share of reads, compares and deletions is of several keys. Where it is high, nearly all transactions conflict. */
+  readonly #wideShare: number;
+  #lastValue = 0;
+  #lastLease = 0;
+
+  constructor(random: Random) {
+    this.#random = random;
+    this.#wideShare = random.pick([0.05, 0.2, 0.5]);
+  }
+
+  draw(kind: Kind): StoreRequest {
+    const request = this.#request(kind);
+    return validate(request) === null ? request : this.draw(kind);
+  }
+
+  #request(kind: Kind): StoreRequest {
+    const random = this.#random;
+    const lease = BigInt(Math.max(0, this.#lastLease - random.pick([0, 0, 0, 1, 1, 2, 4])));
+    switch (kind) {
+      case 'past':
+        return { ...this.#range(), revision: -1 - random.integer(30) };
+      case 'stale':
+        return { ...this.#range(), stale: true };
+      case 'increment':
+        return increment(this.#key(), 1n);
+      case 'skew':
+        return txn([this.#compare()], [this.#operation('put', 0n, 0)], [this.#operation('put', 0n, 0)]);
+      case 'lease':
+        return this.#ofLease(lease);
+      case 'compact':
+        return compact(-random.pick([1, 3, 20]));
+      default:
+        return this.#operation(kind, random.chance(0.4) ? lease : 0n, 0);
+    }
+  }
+
+  #operation(type: Operation['type'], lease: bigint, depth: number): Operation {
+    const random = this.#random;
+    const previous = random.chance(0.3);
+    if (type === 'range') return this.#range(depth === 0 && random.chance(0.4) ? EVERYTHING : this.#keys());
+    if (type === 'delete') return { ...remove(NO_BYTES, { previous }), ...this.#keys() };
+    if (type === 'put') {
+      this.#lastValue += 1000;
+      const ignoreValue = random.chance(0.05);
+      return put(this.#key(), ignoreValue ? NO_BYTES : fromByteString(`${random.pick([1, 9])}${this.#lastValue}`), {
+        lease,
+        previous,
+        ignoreValue,
+      });
+    }
+    const types = ['put', 'put', 'put', 'range', 'delete', depth < 2 ? 'txn' : 'put'] as const;
+    const some = (length: number) =>
+      Array.from({ length }, () => this.#operation(random.pick(types), lease, depth + 1));
+    return txn(
+      Array.from({ length: random.integer(3) }, () => this.#compare()),
+      some(1 + random.integer(3)),
+      some(random.integer(2)),
+    );
+  }
+
+  /** Every other put changes the result of a compare of values. */
+  #compare(): Compare {
+    const random = this.#random;
+    return Compare.of({
+      ...this.#keys(),
+      target: random.pick(['value', 'value', 'version']),
+      value: fromByteString('5'),
+      relation: random.pick(['less', 'greater']),
+      version: random.integer(4),
+    });
+  }
+
+  #range({ key, end }: KeyRange = this.#keys()): RangeRequest {
+    const random = this.#random;
+    if (random.chance(0.7)) return range(key, { end });
+    return range(key, {
+      end,
+      limit: random.integer(4),
+      order: random.pick(['ascend', 'descend']),
+      sortBy: random.pick(['key', 'mod']),
+      countOnly: random.chance(0.2),
+    });
+  }
+
+  #ofLease(id: bigint): StoreRequest {
+    const type = this.#random.pick([
+      'leaseGrant',
+      'leaseGrant',
+      'leaseRevoke',
+      'leaseKeepAlive',
+      'leaseTimeToLive',
+    ] as const);
+    if (type === 'leaseGrant' || id === 0n) {
+      this.#lastLease += 1;
+      return { type: 'leaseGrant', id: BigInt(this.#lastLease), ttlSeconds: TTL_SECONDS_MIN };
+    }
+    if (type === 'leaseRevoke') return { type, id, grantedAt: 0 };
+    return type === 'leaseKeepAlive' ? { type, id } : { type, id, keys: true };
+  }
+
+  #keys(): KeyRange {
+    if (!this.#random.chance(this.#wideShare)) return { key: this.#key(), end: NO_BYTES };
+    const [from = '', to] = [this.#random.pick(ITEMS), this.#random.pick(ITEMS)].sort();
+    return { key: fromByteString(from), end: fromByteString(`${to}~`) };
+  }
+
+  #key(): Uint8Array {
+    return fromByteString(this.#random.pick(ITEMS));
+  }
+}

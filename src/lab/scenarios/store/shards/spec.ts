@@ -1,0 +1,167 @@
+/** What must hold of the groups of a store together, and what is worth reaching. */
+import { address, equal, type NodeId, print } from '../../../../kernel/index.ts';
+import { everyone } from '../../../../protocols/index.ts';
+import type { SimulatedWorld } from '../../../../runtimes/sim/index.ts';
+import { CoreReplica } from '../../../../store/groups/core/replica.ts';
+import { GroupReplica } from '../../../../store/groups/group/replica.ts';
+import { ALL_KEYS, type GroupId, NO_MAP, owns, replicaOf, type StoreMap } from '../../../../store/groups/map.ts';
+import { Router } from '../../../../store/groups/router/router.ts';
+import { Recovery } from '../../../../store/groups/router/write.ts';
+import { LATEST } from '../../../../store/machine/index-nodes.ts';
+import type { Content } from '../../../../store/machine/specification.ts';
+import { CLIENTS } from '../../protocol.ts';
+import type { ShardHappening } from '../scenario.ts';
+import { ShardClients } from './clients.ts';
+import { groupIn } from './group-world.ts';
+import { ITEMS } from './requests.ts';
+
+type Goal = (world: SimulatedWorld) => boolean;
+
+export function clientsIn(world: SimulatedWorld): ShardClients {
+  const process = world.process(address(CLIENTS));
+  if (process instanceof ShardClients) return process;
+  throw new Error('the clients of a store are always up');
+}
+
+function coreLeader(world: SimulatedWorld): CoreReplica | undefined {
+  return world.all(CoreReplica).find(([, replica]) => replica.holdsLease(world.clockMs(replica.node)))?.[1];
+}
+
+function membersIn(world: SimulatedWorld): NodeId[] {
+  const core = coreLeader(world);
+  return core === undefined ? [] : everyone(core.learner.membership).filter((node) => !world.isCorrupt(node));
+}
+
+function mapIn(world: SimulatedWorld): StoreMap {
+  return coreLeader(world)?.machine.state.map ?? NO_MAP;
+}
+
+/** Never would the leaders of two groups answer for one key. */
+export function oneOwner(world: SimulatedWorld): string | null {
+  const serving = world.all(GroupReplica).filter(([, replica]) => {
+    const { learner, leader, node } = replica;
+    return replica.holdsLease(world.clockMs(node)) && learner.chosen >= (leader.term?.foundThrough ?? 0);
+  });
+  for (const key of ITEMS) {
+    const owners = serving.filter(([, { machine }]) => owns(machine.shard, key));
+    if (owners.length > 1) return `${owners.map(([at]) => at).join(' and ')} hold ${key} at once`;
+  }
+  return null;
+}
+
+/** Every member has answered, all leases have run out, and no lock, split or move is left. */
+export function isSettled(world: SimulatedWorld): boolean {
+  const core = coreLeader(world);
+  const { satisfied, pending } = clientsIn(world);
+  const members = membersIn(world);
+  if (
+    core === undefined ||
+    !members.every((node) => satisfied.has(`probe of ${node}`) && satisfied.has(`reader at ${node}`))
+  )
+    return false;
+  const { splits, groups } = core.machine.state.map;
+  const isAsked = pending.values().some(({ ask }) => !ask?.insists);
+  return (
+    !isAsked &&
+    splits.length === 0 &&
+    [...groups].every(([group, { replicas, move }]) => move === null && isGroupSettled(world, group, replicas, members))
+  );
+}
+
+function isGroupSettled(
+  world: SimulatedWorld,
+  group: GroupId,
+  placed: readonly string[],
+  members: readonly string[],
+): boolean {
+  const replicas = groupIn(world, replicaOf(group))
+    .all(GroupReplica)
+    .map(([, replica]) => replica)
+    .filter(({ node }) => members.includes(node));
+  const leader = replicas.find(({ isLeader }) => isLeader);
+  if (leader === undefined) return false;
+  const { participant, holding, leases } = leader.machine;
+  const { membership, chosen } = leader.learner;
+  return (
+    participant.isIdle &&
+    holding.phase === 'settled' &&
+    leases.size === 0 &&
+    [membership.voters, everyone(membership), replicas.map(({ node }) => node)].every((nodes) =>
+      equal(nodes.toSorted(), placed.toSorted()),
+    ) &&
+    replicas.every(
+      ({ learner, catchUp }) => learner.chosen === chosen && learner.executed === null && catchUp.receiving === null,
+    )
+  );
+}
+
+/** In the end each replica has the keys of its shard as the history has left them, and no others; none has outlived its lease. */
+export function judgeContent(world: SimulatedWorld, content: Content): string | null {
+  const { shards, groups } = mapIn(world);
+  for (const [key, { lease }] of shards.length === 0 ? [] : content) {
+    if (lease !== 0n) return `${key} has outlived lease ${lease}`;
+    if (shards.filter((shard) => owns(shard, key)).length !== 1) return `the map has not one owner for ${key}`;
+  }
+  for (const shard of shards) {
+    const expected = [...content.keys()].sort().flatMap((key) => (owns(shard, key) ? [content.get(key)] : []));
+    for (const [at, { node, machine }] of groupIn(world, replicaOf(shard.group)).all(GroupReplica)) {
+      if (!groups.get(shard.group)?.replicas.includes(node)) continue;
+      const held = Array.from(machine.versions.index.within(ALL_KEYS, LATEST), (version) =>
+        machine.versions.read(version),
+      );
+      if (!equal(held, expected)) return `${at} holds ${print(held)}, and the history has left ${print(expected)}`;
+    }
+  }
+  return null;
+}
+
+/** Replicas that have executed the same slots have the same locks, receipts and shard. */
+export function sameParts(group: SimulatedWorld): string | null {
+  const known = new Map<number, unknown>();
+  for (const [at, { learner, catchUp, machine }] of group.all(GroupReplica)) {
+    if (learner.executed !== null || catchUp.receiving !== null) continue;
+    const parts = [machine.state, machine.holding, machine.participant, machine.receipts, machine.reprieves];
+    const others = known.get(learner.chosen) ?? parts;
+    if (!equal(parts, others))
+      return `after slot ${learner.chosen} ${at} has ${print(parts)}, and another ${print(others)}`;
+    known.set(learner.chosen, parts);
+  }
+  return null;
+}
+
+function some(is: (replica: GroupReplica) => boolean): Goal {
+  return (world) => world.all(GroupReplica).some(([, replica]) => is(replica));
+}
+
+export const GOALS: Readonly<Record<ShardHappening, Goal>> = {
+  grown: (world) => mapIn(world).shards.length > 0,
+  split: (world) => mapIn(world).shards.some(({ epoch }) => epoch > 1),
+  'split with a prepared transaction': some(
+    ({ machine }) => machine.holding.phase === 'ceded' && machine.participant.prepared.size > 0,
+  ),
+  'wait for a lock': some(({ machine }) => machine.participant.waiting.size > 0),
+  'attempt refused': some(({ machine }) => machine.participant.refused.size > 0),
+  recovery: (world) =>
+    world.all(Router).some(([, { frames }]) => frames.values().some(({ task }) => task instanceof Recovery)),
+  'ticket answered twice': (world) => clientsIn(world).answeredTwice > 0,
+  'lease expired': some(({ machine }) => machine.state.expired.size > 0),
+  'history compacted': some(({ machine }) => machine.compaction.revision > 0),
+  'order in several steps': (world) => clientsIn(world).partsWritten > 0,
+  'snapshot in a group': some(({ catchUp }) => catchUp.receiving !== null),
+  'group at rest': some(({ rest }) => rest?.isResting === true),
+  move: (world) =>
+    mapIn(world)
+      .groups.values()
+      .some(({ move, replicas, founders }) => move === null && founders.some((node) => !replicas.includes(node))),
+  'move with a prepared transaction': some(
+    ({ learner, machine }) => learner.membership.learners.length > 0 && machine.participant.prepared.size > 0,
+  ),
+  healing: (world) =>
+    mapIn(world)
+      .groups.values()
+      .some(({ move }) => move?.why === 'heal'),
+  'node drained': (world) =>
+    clientsIn(world).nodes.some((node) => mapIn(world).version > 0 && !membersIn(world).includes(node)),
+  'replica on a node that joined': (world) =>
+    some(({ node, learner }) => learner.chosen > 0 && !clientsIn(world).nodes.includes(node))(world),
+};

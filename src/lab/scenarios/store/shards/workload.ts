@@ -1,0 +1,83 @@
+import { address, type NodeId, type Random } from '../../../../kernel/index.ts';
+import { PULSE } from '../../../../protocols/index.ts';
+import { ROUTER, replicaOf } from '../../../../store/groups/map.ts';
+import type { Wish } from '../../../../store/groups/placement/messages.ts';
+import { DEFAULT_SETTINGS, type Settings } from '../../../../store/groups/placement/settings.ts';
+import { CLIENTS, type Input } from '../../protocol.ts';
+import type { Ask } from '../clients.ts';
+import type { ShardsField } from '../scenario.ts';
+import { ITEMS, KINDS, Requests } from './requests.ts';
+
+const CUTS = [...ITEMS, 'account2', 'key1'];
+const WISH_MS = 10_000;
+/** The store is one group for up to this share of a run. */
+const UNGROWN_SHARE = 0.2;
+const GROUPS_MOVED_MAX = 6;
+
+function drawSettings({ settings }: ShardsField, random: Random): Settings {
+  const drawn = Object.entries(settings).map(([name, choices]) => [name, random.pick(choices)]);
+  const all: Settings = { ...DEFAULT_SETTINGS, ...Object.fromEntries(drawn) };
+  return all.partitions > 0
+    ? all
+    : {
+        ...all,
+        bounds: random
+          .shuffle([...CUTS])
+          .slice(0, random.integer(3))
+          .sort(),
+      };
+}
+
+/** Each seed has a mix of its own, from which some kinds are missing. */
+export function drawRequests(field: ShardsField, nodes: readonly NodeId[], untilMs: number, random: Random): Input[] {
+  const mix = [...KINDS.flatMap((kind) => Array.from({ length: random.pick([0, 1, 1, 4]) }, () => kind)), ...ALWAYS];
+  const requests = new Requests(random.fork('requests'));
+  const clients = random.pick(field.clients);
+  const burst = random.pick([1, 1, clients]);
+  return random.times((burst * random.pick(field.thinkMs)) / clients, untilMs).flatMap((atMs) =>
+    Array.from({ length: burst }, () => {
+      const what = { type: 'request', request: requests.draw(random.pick(mix)) } as const;
+      const message: Ask = { type: 'ask', client: `caller${random.integer(clients)}`, node: random.pick(nodes), what };
+      return { to: address(CLIENTS), message, atMs };
+    }),
+  );
+}
+
+const ALWAYS = ['range', 'range', 'put', 'put', 'txn', 'skew', 'skew'] as const;
+
+/** An operator has the store grow, and then wishes this and that without looking. Only the last node is ever drained. */
+export function drawWishes(field: ShardsField, nodes: readonly NodeId[], untilMs: number, random: Random): Input[] {
+  const settings = drawSettings(field, random);
+  const growsAtMs = random.between(0, UNGROWN_SHARE * untilMs);
+  const drawWish = (): Wish => {
+    const type = random.pick(['split', 'split', 'split', 'move', 'move', 'move', 'grow', 'drain', 'undrain'] as const);
+    if (type === 'grow') return { type, settings };
+    if (type === 'split') return { type, at: random.pick(CUTS) };
+    if (type !== 'move') return { type, node: nodes.at(-1) ?? '' };
+    return {
+      type,
+      group: 1 + random.integer(GROUPS_MOVED_MAX),
+      to: random.shuffle([...nodes]).slice(0, settings.replicas),
+    };
+  };
+  const wishes = [
+    ...nodes.map((node) => ({ node, wish: { type: 'grow', settings } as const, afterMs: 0 })),
+    ...random
+      .times(field.wishGapMs, untilMs - growsAtMs)
+      .map((afterMs) => ({ node: random.pick(nodes), wish: drawWish(), afterMs })),
+  ];
+  return wishes.map(({ node, wish, afterMs }, at) => {
+    const message = { type: 'route', id: -1 - at, job: { type: 'wish', wish }, timeoutMs: WISH_MS };
+    return { to: address(node, ROUTER), message, atMs: growsAtMs + afterMs };
+  });
+}
+
+/** Faults strike whole nodes. These change the leaders of single groups, and have nodes suspect one that is well. */
+export function drawHandovers(nodes: readonly NodeId[], untilMs: number, random: Random): Input[] {
+  return random.times(random.pick([50, 300, untilMs]), untilMs).flatMap((atMs) => {
+    const node = random.pick(nodes);
+    const [group, message] = [random.integer(GROUPS_MOVED_MAX), { type: 'disconnected', node }];
+    if (random.chance(0.9)) return { to: address(node, replicaOf(group)), message: { type: 'abdicate' }, atMs };
+    return nodes.filter((other) => other !== node).map((other) => ({ to: address(other, PULSE), message, atMs }));
+  });
+}

@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { replayTrace } from '../../src/kernel/index.ts';
+import { nodesInTrace, storeProtocol, storeTrial } from '../../src/lab/scenarios/index.ts';
+import { witnessedNode } from '../../src/lab/scenarios/store/shards/protocol.ts';
+import { WitnessedGroup } from '../../src/lab/scenarios/store/shards/witness.ts';
+import type { Moment } from '../../src/protocols/index.ts';
+import { Participant } from '../../src/store/groups/group/participant.ts';
+import { Receipts } from '../../src/store/groups/group/receipts.ts';
+import { Holding } from '../../src/store/groups/holding.ts';
+import type { Intent, SplitOrder } from '../../src/store/groups/messages.ts';
+import { scenarioOf, shipped } from './shipped.ts';
+
+/** `npm run hunt` runs more of them. A search ends long before the most, however a change has shifted the seeds. */
+const SEEDS = { least: 5, most: 100 };
+
+for (const name of ['shards', 'partitions']) {
+  test(`a store that grows is strictly serializable and loses nothing, while ${scenarioOf(name).about}`, () => {
+    const trial = shipped(name);
+    const missing = new Set(trial.reaches);
+    for (let seed = 1; seed <= (missing.size > 0 ? SEEDS.most : SEEDS.least); seed += 1) {
+      const { failure, reached } = trial.run(trial.plan(seed));
+      assert.equal(failure, null, `npm run -s coterie -- sim ${name} --seed ${seed}`);
+      for (const what of reached) missing.delete(what);
+    }
+    assert.deepEqual([...missing], [], 'what no seed led to');
+  });
+}
+
+const SHORT = { ...scenarioOf('shards'), swarm: null, durationMs: 3_000, healsWithinMs: 10_000 };
+
+test('the trace of a store that grows is replayed step by step', () => {
+  const trial = storeTrial({ ...SHORT, durationMs: 1_500 });
+  const plan = trial.plan(1);
+  const { trace, reached } = trial.run(plan, { record: true });
+  assert(trace !== null && reached.has('grown'));
+  assert.equal(replayTrace(trace, nodesInTrace(storeProtocol(plan.system))).type, 'same');
+});
+
+/** Each judge has to catch a mistake by itself. The narrow races are in `store/groups/rules.test.ts`. */
+const MUTANTS = [
+  [
+    'serializable',
+    'a write that heeds no lock',
+    class extends WitnessedGroup {
+      protected override claimOf(intent: Intent, at: Moment) {
+        return { ...super.claimOf(intent, at), ...('attempt' in intent ? {} : { locks: [] }) };
+      }
+    },
+  ],
+  [
+    'serializable',
+    'a read that waits for no lock',
+    class extends WitnessedGroup {
+      override readonly participant = new (class extends Participant {
+        override mayChange() {
+          return false;
+        }
+      })();
+    },
+  ],
+  [
+    'serializable',
+    'a group that keeps no receipts',
+    class extends WitnessedGroup {
+      override readonly receipts = new (class extends Receipts {
+        override find() {
+          return null;
+        }
+      })();
+    },
+  ],
+  [
+    'revisions',
+    'a watermark that passes what is prepared',
+    class extends WitnessedGroup {
+      override get watermark() {
+        return this.state.number;
+      }
+    },
+  ],
+  [
+    'leases',
+    "a put with a lease in which the lease's group has no part",
+    class extends WitnessedGroup {
+      protected override isLent() {
+        return true;
+      }
+    },
+  ],
+  [
+    'oneOwner',
+    'a group that keeps the keys which it has ceded',
+    class extends WitnessedGroup {
+      override readonly holding = new (class extends Holding {
+        override execute(order: SplitOrder) {
+          return super.execute({ ...order, kept: { ...order.kept, to: this.shard.to } });
+        }
+      })(this.shard, 'loading');
+    },
+  ],
+] as const;
+
+for (const [property, name, groupMachine] of MUTANTS) {
+  test(`'${property}' catches ${name}`, (t) => {
+    const trial = storeTrial(
+      { ...SHORT, holds: [property] },
+      { node: (options) => witnessedNode({ ...options, groupMachine }) },
+    );
+    for (let seed = 1; seed <= SEEDS.most; seed += 1) {
+      const { failure } = trial.run(trial.plan(seed));
+      if (failure?.property === property) return t.diagnostic(`seed ${seed}: ${failure.what}`);
+    }
+    assert.fail(`${SEEDS.most} seeds did not catch it`);
+  });
+}
