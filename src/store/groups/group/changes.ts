@@ -108,11 +108,13 @@ export class Polls extends Part<PaxosMessage> {
     const { shard, state } = machine;
     const { revision } = rowPosition(question.from);
     if (shard.epoch !== question.epoch) return shard.epoch > question.epoch ? 'outdated' : null;
-    if (state.number < revision && question.poll?.stuck.length !== 0) return null; // it may lag behind the attempt
     const page = changesIn(machine, { ...question, from: poll.cursor });
+    if (revision < page.compacted) return page;
+    const stuck = question.poll?.stuck ?? [];
+    // A replica that has come no further than the feed may lag, so it does not tell of what is stuck there.
+    if (page.to === question.from) return page.stuck.length < stuck.length ? page : null;
     poll.cursor = page.to;
     const isProgressDue = this.now() - poll.sinceMs >= PROGRESS_MS || revision < state.compacted;
-    const isNews = page.events.length > 0 || !page.isLast || !equal(page.stuck, question.poll?.stuck);
-    return isNews || revision < page.compacted || (isProgressDue && page.to > question.from) ? page : null;
+    return page.events.length > 0 || !page.isLast || !equal(page.stuck, stuck) || isProgressDue ? page : null;
   }
 }

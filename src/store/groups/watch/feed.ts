@@ -11,6 +11,8 @@ export class Feed {
   readonly shard: Shard;
   /** All events up to this revision were handed on. */
   through: number;
+  /** Somebody waits for it to come so far. */
+  awaited = 0;
   readonly watchers: Set<Watcher> = new Set();
   /** These are looked at again after the next answer. */
   waiting: Set<Watcher> = new Set();

@@ -118,13 +118,14 @@ export class GrownWatches {
     });
   }
 
-  /** If it is not, it waits for the feeds that are in its way. */
+  /** If it is not, it hurries the feeds that are in its way, and is looked at again when one of them answers. */
   private isReadable(watcher: Watcher): boolean {
     const { watch, isBehind, awaited } = watcher;
     if (!isBehind && awaited === NEVER) return false;
     const late = watcher.feeds.filter((feed) => (isBehind ? feed.holdsUp(watch.span) : feed.through < awaited));
+    late.at(-1)?.waiting.add(watcher);
     for (const feed of late) {
-      feed.waiting.add(watcher);
+      if (!isBehind) feed.awaited = Math.max(feed.awaited, awaited);
       if (!isBehind || feed.isDoubted) this.hurry(feed);
     }
     return late.length === 0;
@@ -170,7 +171,7 @@ export class GrownWatches {
       watcher.watch.arrived = null;
       watcher.watch.wake();
     }
-    if (feed.asked === null) this.ask(feed, null);
+    if (feed.asked === null) this.ask(feed, through < feed.awaited ? this.known : null);
   }
 
   /** The successors of a shard have its history, so their feeds go on where its own has ended. */

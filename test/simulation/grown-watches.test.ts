@@ -1,0 +1,291 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { encode, nodeOf, Random } from '../../src/kernel/index.ts';
+import { membershipOf } from '../../src/protocols/index.ts';
+import { type Fault, linksBetween } from '../../src/runtimes/sim/index.ts';
+import { AuthRequest, type StoreRequest } from '../../src/store/api/command_pb.ts';
+import type { KeyValue } from '../../src/store/api/kv_pb.ts';
+import { only } from '../../src/store/groups/footprint.ts';
+import { Polls } from '../../src/store/groups/group/changes.ts';
+import { Participant } from '../../src/store/groups/group/participant.ts';
+import { GroupReplica } from '../../src/store/groups/group/replica.ts';
+import { CORE, shardsOf } from '../../src/store/groups/map.ts';
+import type { MapChange, Numbers } from '../../src/store/groups/messages.ts';
+import { growingNode } from '../../src/store/groups/node.ts';
+import { ChangeReading } from '../../src/store/groups/router/changes.ts';
+import { Feed } from '../../src/store/groups/watch/feed.ts';
+import { Watcher } from '../../src/store/groups/watch/watcher.ts';
+import { fromByteString as bytes } from '../../src/store/machine/byte-string.ts';
+import type { Told } from '../../src/store/machine/machine.ts';
+import { TRUSTED } from '../../src/store/machine/principal.ts';
+import { compact, EVERYTHING, put, remove, txn } from '../../src/store/machine/requests.ts';
+import { Versions } from '../../src/store/machine/versions.ts';
+import { judgeWatch, Truth } from './watch-guarantees.ts';
+import { type Client, WatchedCluster } from './watched-cluster.ts';
+
+const SEEDS = Number(process.env['SEEDS'] ?? 4);
+const [NODES, KEYS] = [[...'abcde'], [...'acfhkmpsuy']];
+/** Two nodes that fail take the quorum of some groups, and leave that of others. */
+const REPLICAS = [[...'abc'], [...'abc'], [...'cde'], [...'bde']];
+const STORM_MS = 12_000;
+
+const write = (...keys: string[]) =>
+  txn(
+    [],
+    keys.map((key) => put(bytes(key), bytes('v'))),
+  );
+const job = (request: StoreRequest) => ({ type: 'request', request, principal: TRUSTED }) as const;
+const change = (order: MapChange) => ({ type: 'order', group: CORE, order }) as const;
+
+function fiveNodes(options: ConstructorParameters<typeof WatchedCluster>[0] = {}): WatchedCluster {
+  const definition = growingNode({ initial: membershipOf(NODES) });
+  return new WatchedCluster({ nodes: new Map(NODES.map((node) => [node, definition])), paranoid: false, ...options });
+}
+
+function grown(options: Parameters<typeof fiveNodes>[0] = {}): WatchedCluster {
+  const cluster = fiveNodes(options);
+  cluster.begin(change({ type: 'grow', bounds: ['m'], replicas: REPLICAS.slice(0, 3) }));
+  cluster.settle();
+  return cluster;
+}
+
+function faultsOf(random: Random): Fault[] {
+  return Array.from({ length: 8 }, () => {
+    const nodes = [...new Set([random.pick(NODES), random.pick(NODES)])];
+    const links = linksBetween(
+      nodes,
+      NODES.filter((node) => !nodes.includes(node)),
+    );
+    const when = { atMs: random.between(1_000, STORM_MS - 2_500), forMs: random.between(50, 2_500) };
+    return random.pick<Fault>([
+      { type: 'crash', nodes, ...when },
+      { type: 'pause', nodes, ...when },
+      { type: 'partition', links, ...when },
+    ]);
+  });
+}
+
+/** Returns what tells the truth, from the rows that any replica of any group has written meanwhile. */
+function recordRows(): () => Truth {
+  const revisions = new Map<number, KeyValue[]>();
+  const { append } = Versions.prototype;
+  Versions.prototype.append = function (key, kv, sub, before) {
+    append.call(this, key, kv, sub, before);
+    revisions.set(kv.modRevision, Object.assign(revisions.get(kv.modRevision) ?? [], { [sub]: kv }));
+  };
+  return () => {
+    Versions.prototype.append = append;
+    const truth = new Truth();
+    for (const [, kvs] of [...revisions].sort(([a], [b]) => a - b))
+      truth.note(kvs.map((kv) => ({ type: kv.version === 0 ? 'delete' : 'put', kv })));
+    return truth;
+  };
+}
+
+/** Writes at some node, and now and then compacts, moves or splits. */
+function act(cluster: WatchedCluster, random: Random): void {
+  const run = cluster.runnerAt(random.pick(NODES));
+  const [key, other] = [random.pick(KEYS), random.pick(KEYS)];
+  const request = random.pick([
+    write(key),
+    write(key),
+    write(...new Set([key, other])),
+    remove(bytes(key), { end: bytes(`${key}z`) }),
+  ]);
+  run<Told>(job(random.chance(0.03) ? remove(bytes(key), { end: bytes(other) }) : request), 1_000, (told) => {
+    if (told === null || told.type === 'refused' || !random.chance(0.01)) return;
+    cluster.compacted = Math.max(cluster.compacted, told.revision);
+    run(job(compact(told.revision)), 1_000, () => {});
+  });
+  const move = { type: 'move', group: 2 + random.integer(3), to: random.pick(REPLICAS) } as const;
+  if (random.chance(0.01)) run({ type: 'wish', wish: move }, 1_000, () => {});
+  const [shard] = random.chance(0.01) ? shardsOf(cluster.map, only(key)) : [];
+  if (shard !== undefined)
+    run(change({ type: 'split', shard, at: key, replicas: random.pick(REPLICAS) }), 1_000, () => {});
+}
+
+function storm(seed: number): { readonly wrong: string | null; readonly events: number; readonly shards: number } {
+  const random = new Random(seed);
+  const tellTruth = recordRows();
+  const cluster = fiveNodes({ seed, faults: faultsOf(random), network: { loss: 0.002, duplication: 0.02 } });
+  const requests = [
+    EVERYTHING,
+    { ...EVERYTHING, filters: ['noPut'] as const },
+    { key: bytes('f'), end: bytes('q') },
+    ...KEYS.map((key) => ({ key: bytes(key) })),
+  ];
+  const clients = requests.map((request) => cluster.watch({ ...request, previous: true, startRevision: 1 }));
+  for (const client of clients) client.delayMs = random.pick([0, 0, 100]);
+  cluster.call(write(...KEYS));
+  cluster.begin(change({ type: 'grow', bounds: seed % 4 === 0 ? 'hashed' : ['g', 'r'], replicas: REPLICAS }));
+  const resume = (client: Client) => client.moveTo(random.pick(NODES));
+  while (cluster.simulation.nowMs < STORM_MS) {
+    act(cluster, random);
+    for (const client of clients) if (random.chance(client.isServed ? 0.02 : 0.1)) resume(client);
+    cluster.wait(random.pick([0.2, 1, 3, 90]));
+  }
+  const { position } = cluster.reply<Numbers>(cluster.begin({ type: 'position' }));
+  for (const client of clients) client.reach(position);
+  while (clients.some(({ next }) => next <= position)) {
+    assert(cluster.simulation.nowMs < 3 * STORM_MS, `seed ${seed}: a watch does not reach ${position}`);
+    clients.filter(({ isServed }) => !isServed).forEach(resume);
+    cluster.wait(200);
+  }
+  const truth = tellTruth();
+  const wrong =
+    clients
+      .values()
+      .map(({ heard, request }) => judgeWatch(heard, request, truth))
+      .find(Boolean) ?? null;
+  return { wrong, events: clients.flatMap(({ keys }) => keys).length, shards: cluster.map.shards.length };
+}
+
+test(`watches keep the nine guarantees while a store grows, splits, moves, compacts and fails, in ${SEEDS} seeds`, (t) => {
+  let [events, splits] = [0, 0];
+  for (let seed = 1; seed <= SEEDS; seed += 1) {
+    const run = storm(seed);
+    assert.equal(run.wrong, null, `seed ${seed}: ${run.wrong}`);
+    events += run.events;
+    splits += run.shards - 3;
+  }
+  t.diagnostic(`${events} events, ${splits} splits`);
+  assert(events > 100 * SEEDS && splits >= SEEDS / 2);
+});
+
+const { onExecuted } = Polls.prototype;
+const { missedBy } = Feed.prototype;
+const FLAWS: Readonly<Record<string, (mock: TestContext['mock']) => unknown>> = {
+  'a replica that ignores what is prepared': (mock) =>
+    mock.method(Polls.prototype, 'onExecuted', function (this: Polls, slot: number, machine: object) {
+      onExecuted.call(this, slot, Object.create(machine, { participant: { value: new Participant() } }));
+    }),
+  'a watch that does not wait for its other shards': (mock) =>
+    mock.getter(Watcher.prototype, 'complete', function (this: Watcher) {
+      return Math.max(...this.feeds.map(({ through }) => through));
+    }),
+  'a feed that passes over a stuck transaction, and tells nobody': (mock) =>
+    mock.method(Feed.prototype, 'missedBy', function (this: Feed) {
+      return this.newcomers;
+    }),
+  'a new watch that trusts an answer to an older question': (mock) =>
+    mock.method(Feed.prototype, 'missedBy', function (this: Feed, stuck: Feed['stuck']) {
+      this.newcomers.clear();
+      return missedBy.call(this, stuck);
+    }),
+};
+
+for (const [name, inject] of Object.entries(FLAWS)) {
+  test(`simulation catches ${name}`, (t) => {
+    inject(t.mock);
+    for (let seed = 1; seed <= 40; seed += 1) if (storm(seed).wrong !== null) return t.diagnostic(`seed ${seed}`);
+    assert.fail('40 seeds did not catch it');
+  });
+}
+
+test('idle watches let groups rest, outlast compactions and splits, and hear of a write at once', () => {
+  const cluster = grown();
+  const clients = [{ key: bytes('x') }, { key: bytes('c'), end: bytes('y') }].map((keys) => cluster.watch(keys));
+  const replicas = () => cluster.simulation.all(GroupReplica).map(([, replica]) => replica);
+  for (const at of ['p', 'd', 'w']) {
+    cluster.call(write('a', 'z'));
+    cluster.split(at);
+    cluster.compacted = cluster.reply<Numbers>(cluster.begin({ type: 'position' })).position;
+    cluster.call(compact(cluster.compacted));
+    cluster.wait(3_000);
+  }
+  assert(
+    replicas().every(({ machine }) => machine.shard.to === '' || machine.compaction.revision === cluster.compacted),
+  );
+  const rests = () => replicas().every(({ rest }) => rest?.isResting);
+  cluster.until(rests);
+  assert.equal(cluster.simulation.run({ until: () => !rests(), untilMs: cluster.simulation.nowMs + 12_000 }), 'time');
+  cluster.call(write('x'));
+  cluster.wait(20);
+  for (const { keys, cancellations } of clients) assert.deepEqual([keys, cancellations], [['x'], 0]);
+});
+
+test('a group without a quorum holds up only the watches of its keys, and of those that a transaction with it has locked', () => {
+  const cluster = grown();
+  const clients = [{ key: bytes('a') }, { key: bytes('b') }, EVERYTHING].map((keys) => cluster.watch(keys));
+  const heard = () => clients.map(({ keys }) => keys.join(''));
+  cluster.wait(500);
+  for (const node of 'de') cluster.simulation.crash(node);
+  cluster.wait(2_000);
+  const stuck = cluster.begin(job(write('b', 'x')));
+  cluster.wait(100);
+  const a = cluster.call(write('a'));
+  cluster.wait(1_500);
+  assert.deepEqual(heard(), ['a', '', '']);
+  cluster.simulation.restart('d');
+  const b = cluster.reply(stuck);
+  assert(a.type === 'txn' && b.type === 'txn');
+  cluster.wait(2_000);
+  assert.deepEqual(heard(), ['a', 'b', a.revision < b.revision ? 'abx' : 'bxa']);
+});
+
+test('a replica that was cut off with a stuck transaction holds up no watch at its node', (t) => {
+  const cluster = grown();
+  const [at, lagging] =
+    cluster.simulation.all(GroupReplica).find(([, one]) => one.machine.shard.group === 2 && !one.isLeader) ??
+    assert.fail();
+  for (const node of 'de') cluster.simulation.crash(node);
+  const stuck = cluster.begin(job(write('b', 'x')));
+  cluster.wait(4_000);
+  const hear = lagging.onMessage.bind(lagging);
+  t.mock.method(
+    lagging,
+    'onMessage',
+    (...event: Parameters<typeof hear>) => event[1].type === 'consult' && hear(...event),
+  );
+  cluster.simulation.restart('d');
+  cluster.reply(stuck);
+  cluster.wait(4_000);
+  const client = cluster.watch({ key: bytes('b'), startRevision: 1 }, nodeOf(at));
+  client.delayMs = 100;
+  cluster.until(() => client.keys.length === 1);
+});
+
+test('a write costs one small question however many watch, and other keys stay in their group', (t) => {
+  const cluster = grown();
+  const clients = Array.from({ length: 2_000 }, (_, at) => cluster.watch({ key: bytes(`x${at}`) }));
+  cluster.wait(1_000);
+  const questions = t.mock.method(Feed.prototype, 'nextQuestion').mock;
+  const pages = t.mock.method(ChangeReading.prototype, 'onPage').mock;
+  for (let at = 0; at < 20; at += 1) for (const key of ['n', 'y', `x${at * 100}`]) cluster.call(write(key));
+  cluster.wait(20);
+  assert.equal(clients.flatMap(({ keys }) => keys).length, 20);
+  assert(pages.callCount() <= 21 && questions.calls.every(({ result }) => encode(result).length < 4_000));
+  assert.equal(pages.calls.flatMap(({ arguments: [, page] }) => (page === 'outdated' ? [] : page.events)).length, 20);
+});
+
+test('a slow watch forgets what it has no room for and loses nothing, and a revision of many pages comes whole', (t) => {
+  const cluster = grown();
+  const [slow, fast] = [cluster.watch(EVERYTHING), cluster.watch(EVERYTHING)];
+  cluster.wait(500);
+  slow.delayMs = 2_000;
+  const takes = t.mock.method(Watcher.prototype, 'take').mock;
+  const keys = Array.from({ length: 2_500 }, (_, at) => `${'ax'[at % 2]}${at}`);
+  for (let at = 0; at < keys.length; at += 100) cluster.call(write(...keys.slice(at, at + 100)));
+  cluster.call(remove(EVERYTHING.key, EVERYTHING));
+  cluster.wait(10_000);
+  assert(takes.calls.every(({ result = [] }) => result.length <= 4_001));
+  for (const client of [slow, fast]) {
+    assert.deepEqual(client.keys, [...keys, ...keys.toSorted()]);
+    assert.equal(client.heard.filter(({ events }) => events.some(({ type }) => type === 'delete')).length, 1);
+  }
+});
+
+test('a node gives out no event before it knows of the changes of users that came before it', (t) => {
+  const cluster = grown();
+  const node = ['d', 'e'].find((one) => !cluster.doorAt(one)?.core.isLeader);
+  const client = cluster.watch({ key: bytes('x') }, node);
+  const { core } = cluster.doorAt(node ?? '') ?? assert.fail();
+  cluster.wait(500);
+  const deafness = t.mock.method(core, 'onMessage', () => {}).mock;
+  cluster.call(AuthRequest.of({ action: 'addRole', role: 'r' }));
+  cluster.call(write('x'));
+  cluster.wait(100);
+  assert.deepEqual(client.keys, []);
+  deafness.restore();
+  cluster.until(() => client.keys.length === 1);
+});
