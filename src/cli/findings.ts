@@ -55,6 +55,7 @@ export function findingsOf(members: readonly MemberReport[]): Finding[] {
   return [
     ...absences(members),
     ...(marginOf(members) < 0 ? [] : replication(members, answers)),
+    ...leaderlessGroups(answers),
     ...room(answers),
     ...shape(members),
   ];
@@ -66,12 +67,13 @@ function* absences(members: readonly MemberReport[]): Generator<Finding> {
   const margin = marginOf(members);
   const what = `no answer from ${names(absent)}`;
   if (margin < 0) {
-    const remedy = `Start at least ${-margin} of them again. If they are lost for good:\n${programName()} member force-new-cluster --help`;
+    const remedy = `Start at least ${-margin} of them again. If they are lost for good:\n${programName()} ${isGrown(members) ? 'restore' : 'member force-new-cluster'} --help`;
     yield problem('noQuorum', `${what}: without a majority nothing is read or written`, remedy);
     return;
   }
   const join = `${programName()} serve --join ${members.find(({ status }) => status !== null)?.address} --replace ${absent[0]?.name}`;
-  const risk = margin === 0 ? 'one more failure stops the store' : `${margin} more may fail`;
+  const ofCore = margin === 0 ? 'one more failure stops the store' : `${margin} more may fail`;
+  const risk = isGrown(members) ? `'${programName()} shards' shows which groups lack replicas` : ofCore;
   yield problem(
     'noAnswer',
     `${what}; ${risk}`,
@@ -96,6 +98,16 @@ function* replication(members: readonly MemberReport[], answers: readonly StoreS
       'lagging',
       `behind the others: ${lags.join(', ')}`,
       `Stop no other member now. If this lasts, disk or network are too slow.\n${doctor}`,
+    );
+}
+
+export function* leaderlessGroups(answers: readonly StoreStatus[]): Generator<Finding> {
+  const found = answers.find((status) => status.leaderlessGroups);
+  if (found !== undefined)
+    yield problem(
+      'leaderlessGroups',
+      `no leader in ${found.leaderlessGroups} of ${found.groups} groups: their keys are neither read nor written`,
+      `Start the nodes of their replicas again. To see which: ${programName()} shards`,
     );
 }
 
@@ -129,12 +141,16 @@ function* room(answers: readonly StoreStatus[]): Generator<Finding> {
 
 function* shape(members: readonly MemberReport[]): Generator<Finding> {
   const { length } = members.filter(({ learner }) => !learner);
-  if (length % 2 === 0)
+  if (length % 2 === 0 && !isGrown(members))
     yield note(
       'evenVoters',
       `${length} voters survive no more failures than ${length - 1}`,
       `Add one: ${programName()} serve --join ${members.find(({ status }) => status !== null)?.address}`,
     );
+}
+
+export function isGrown(members: readonly MemberReport[]): boolean {
+  return members.some(({ status }) => status?.groups);
 }
 
 function names(members: readonly { readonly name: string }[]): string {

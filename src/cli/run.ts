@@ -75,7 +75,7 @@ async function runGroup(name: string, typed: readonly string[], terminal: Termin
 
 /** Commands of a group have names of two words. */
 function isGroup(commands: readonly Command[]): boolean {
-  return commands.some(({ name }) => name.includes(' '));
+  return commands.length > 0 && commands.every(({ name }) => name.includes(' '));
 }
 
 /** Node puts U+FFFD in place of each byte that is not UTF-8: what would be stored is not what was typed. */
@@ -88,7 +88,8 @@ function checkText(typed: readonly string[]): void {
 async function find(typed: readonly string[]): Promise<Command> {
   const [first = '', second = ''] = typed;
   const commands = await commandsOf(first);
-  const found = commands.find(({ name }) => name === first || name === `${first} ${second}`);
+  const wanted = commands.length === 1 || /^(-|$)/.test(second) ? first : `${first} ${second}`;
+  const found = commands.find(({ name }) => name === wanted);
   if (found !== undefined) return found;
   if (first.startsWith('-')) throw new UsageError(`flags come after a command: got '${first}'; see 'coterie --help'`);
   const names = commands.map(({ name }) => name.slice(first.length + 1));

@@ -1,7 +1,9 @@
-import type { Effect, Event, Trace, TraceStep } from '../kernel/index.ts';
+import { decode, type Effect, type Event, encode, type Trace, type TraceStep } from '../kernel/index.ts';
 import { batchOf, commandsOf, type Value } from '../protocols/index.ts';
 import { StoreRequest } from '../store/api/command_pb.ts';
 import { KeyValue } from '../store/api/kv_pb.ts';
+import { PARTS } from '../store/groups/holding.ts';
+import { seal, unseal } from '../store/groups/messages.ts';
 import { ROWS } from '../store/machine/row.ts';
 
 /**
@@ -13,8 +15,12 @@ export function withoutValues(trace: Trace): Trace {
 }
 
 function blank(data: unknown): unknown {
+  const content = contentOf(data);
+  if (content !== null) return seal(blank(content));
   if (typeof data !== 'object' || data === null || data instanceof Uint8Array || data instanceof Set) return data;
   if (data instanceof Map) return new Map(Array.from(data, ([key, item]) => [key, blank(item)]));
+  if (Array.isArray(data) && data[0] === PARTS && data[1] instanceof Uint8Array)
+    return [PARTS, encode(blank(decode(data[1])))];
   if (Array.isArray(data)) return isRow(data) ? [data[0], blankRow(data[1])] : data.map(blank);
   if (isPacked(data)) return batchOf(blank(commandsOf(data)) as ReturnType<typeof commandsOf>, data.timeMs);
   if ('storage' in data && 'key' in data && 'value' in data) {
@@ -25,7 +31,7 @@ function blank(data: unknown): unknown {
     Object.entries(data).map(([name, part]) => {
       if (!(part instanceof Uint8Array)) return [name, blank(part)];
       if (name === 'value') return [name, dashes(part)];
-      return [name, name === 'body' ? blankRequest(part) : part];
+      return [name, name === 'body' || name === 'written' ? blankRequest(part) : blank(part)];
     }),
   );
 }
@@ -49,7 +55,13 @@ function blankRow(row: Uint8Array): Uint8Array {
   return KeyValue.encode({ ...kv, value: dashes(kv.value) });
 }
 
-function blankRequest(body: Uint8Array): Uint8Array {
+/** Orders and questions of a grown store are sealed, and hold requests and rows. */
+function contentOf(data: unknown): unknown {
+  return data instanceof Uint8Array ? unseal(data) : null;
+}
+
+function blankRequest(body: Uint8Array): unknown {
+  if (contentOf(body) !== null) return blank(body);
   return StoreRequest.encode(blank(StoreRequest.decode(body)) as StoreRequest);
 }
 
@@ -64,6 +76,8 @@ export function readableStep(step: TraceStep): TraceStep {
 }
 
 function readable(data: unknown): unknown {
+  const content = contentOf(data);
+  if (content !== null) return readable(content);
   if (typeof data !== 'object' || data === null || data instanceof Uint8Array || data instanceof Set) return data;
   if (data instanceof Map) return new Map(Array.from(data, ([key, item]) => [key, readable(item)]));
   if (Array.isArray(data)) return data.map(readable);
@@ -72,7 +86,7 @@ function readable(data: unknown): unknown {
   return Object.fromEntries(
     told.map(([name, part]) => [
       name,
-      readable(name === 'body' && part instanceof Uint8Array ? StoreRequest.decode(part) : part),
+      readable(name === 'body' && part instanceof Uint8Array ? (contentOf(part) ?? StoreRequest.decode(part)) : part),
     ]),
   );
 }

@@ -45,9 +45,18 @@ function savedFields(instance: object, depth: number): object {
   return fields;
 }
 
-/** Makes the process whose state was saved from one that its definition has just made, which knows the classes. */
+/**
+ * Makes the process whose state was saved from one that its definition has just made, which knows the classes. A class whose
+ * objects hold some only at times names those in its static `laterClasses`.
+ */
 export function restoreState(made: AnyProcess, saved: unknown): AnyProcess {
   return new Restoration(made).restore(saved, made) as AnyProcess;
+}
+
+interface SavedClass {
+  readonly name: string;
+  readonly prototype: object;
+  readonly laterClasses?: readonly SavedClass[];
 }
 
 class Restoration {
@@ -65,9 +74,14 @@ class Restoration {
       return;
     }
     const kind = kindOf(value);
-    if (kind === 'instance') this.#prototypes.set(classNameOf(value), Object.getPrototypeOf(value));
+    if (kind === 'instance') this.#learnClass(value.constructor);
     if (kind === 'map') for (const part of (value as Map<unknown, unknown>).values()) this.#learn(part);
     else if (kind !== 'bytes' && kind !== 'set') for (const part of Object.values(value)) this.#learn(part);
+  }
+
+  #learnClass({ name, prototype, laterClasses = [] }: SavedClass): void {
+    this.#prototypes.set(name, prototype);
+    for (const later of laterClasses) this.#learnClass(later);
   }
 
   /** @param made  what stands in its place in a new process: it keeps the fields that were left out */

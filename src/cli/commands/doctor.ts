@@ -3,7 +3,7 @@ import type { Arguments } from '../arguments.ts';
 import { columns } from '../columns.ts';
 import { type Command, EXIT, settings } from '../command.ts';
 import { survey } from '../diagnosis.ts';
-import { describeFindings, type Finding, isWell, note, problem } from '../findings.ts';
+import { describeFindings, type Finding, isWell, leaderlessGroups, note, problem } from '../findings.ts';
 import { answer } from '../json.ts';
 import { type Measurement, measureDisk, measureMember, measureSystem } from '../measurements.ts';
 import { connectOptionsOf, ENDPOINT_FLAGS, endpointsOf } from '../store-access.ts';
@@ -47,7 +47,9 @@ async function* examine(given: Arguments, { env }: Terminal): AsyncGenerator<Mea
   yield* measureDisk(given.text('data') ?? './coterie-data');
   yield* measureSystem();
   try {
-    for (const member of await survey(endpointsOf(given, env), options)) yield* measureMember(member, options);
+    const members = await survey(endpointsOf(given, env), options);
+    yield* leaderlessGroups(members.flatMap(({ status }) => status ?? []));
+    for (const member of members) yield* measureMember(member, options);
   } catch (error) {
     if (!(error instanceof UnavailableError)) throw error;
     yield (given.has('endpoints') ? problem : note)('unreachable', 'the network was not measured', error.message);

@@ -20,7 +20,7 @@ export const forceNewCluster: Command = {
   notes: `
 DIR is the data directory of that member, which must not run. It becomes the only member of a new cluster, with all that it had. Writes that it had not
 received yet are lost, though they were acknowledged; so of several that are left take the one with the highest revision. Members of the old cluster can't come back.
-It is refused while another of them answers. Example:
+It is refused while another of them answers, and for a store that has grown. Example:
 
   $0 member force-new-cluster ./coterie-data/c
 `,
@@ -37,6 +37,10 @@ It is refused while another of them answers. Example:
     const old = before.status();
     await before.close();
     if (old.members.length === 1) throw new CommandFailure(`"${owner.node}" is the only member already: start it`);
+    if (old.groups)
+      throw new CommandFailure(
+        `the store has grown, and "${owner.node}" alone may lack whole groups, and parts of transactions: start enough of the other nodes again, or see 'coterie restore --help'`,
+      );
     await assertOthersGone(old, connectOptionsOf(given, terminal.env));
 
     const member = await startMember({ ...options, forceNewCluster: true });

@@ -24,6 +24,8 @@ const COMMANDS: ReadonlyMap<string, () => Promise<readonly Command[]>> = new Map
   ['alarm', async () => (await import('./alarm.ts')).alarm],
   ['doctor', async () => [(await import('./doctor.ts')).doctor]],
   ['member', async () => (await import('./member.ts')).member],
+  ['shards', async () => (await import('./shards.ts')).shards],
+  ['drain', async () => [(await import('./drain.ts')).drain]],
   ['certs', async () => [(await import('./certs.ts')).certs]],
   ['user', async () => (await import('./auth.ts')).user],
   ['role', async () => (await import('./auth.ts')).role],

@@ -62,6 +62,7 @@ export const serve: Command = {
     ...ADVERTISE_FLAG,
     cluster: { value: 'NAME=HOST:PORT,…', help: 'the first members, this one too (default: a store of one)' },
     join: { value: 'HOST:PORT', help: 'become a member of the cluster whose member serves clients there' },
+    domain: { value: 'NAME', help: "its rack or zone: a grown store keeps a group's replicas in different ones" },
     ...UPKEEP_FLAGS,
     record: { help: 'record what it is given, to repeat it step by step after an incident (see below)' },
     'record-to': { value: 'DIR', help: 'with --record: where (default: recording, below its data)' },
@@ -76,6 +77,7 @@ they are. A store of one that listens with --peer becomes the first member of a 
   $0 serve
 
 A machine that joins needs no more than --join: it learns what the others have, and votes then. Started again, it goes on.
+A store that has grown ('$0 shards --help') gives it a share of the groups instead.
 
 Beyond loopback it needs --cert, --key and --ca, which '$0 certs' makes, or else --insecure.
 With --client 0.0.0.0:2379 it listens at all of the machine's addresses. What it tells clients is --advertise's host then,
@@ -114,6 +116,7 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
       ...upkeep,
       ...security,
       tokenTtlMs,
+      domain: given.text('domain'),
       onLog,
       onFailed: failed.resolve,
     });

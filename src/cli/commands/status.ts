@@ -1,7 +1,7 @@
 import { columns } from '../columns.ts';
 import { type Command, EXIT } from '../command.ts';
 import { type MemberReport, survey } from '../diagnosis.ts';
-import { describeFindings, findingsOf, isWell, marginOf, megabytes } from '../findings.ts';
+import { describeFindings, findingsOf, isGrown, isWell, marginOf, megabytes } from '../findings.ts';
 import { answer } from '../json.ts';
 import { connectOptionsOf, ENDPOINT_FLAGS, endpointsOf } from '../store-access.ts';
 
@@ -20,7 +20,10 @@ knows no leader or lags, or writes are refused. Example:
     const members = await survey(endpointsOf(given, terminal.env), connectOptionsOf(given, terminal.env));
     const findings = findingsOf(members);
     const healthy = isWell(findings);
-    const verdict = healthy ? `healthy: every member answers, and ${marginOf(members) || 'none'} may fail\n` : '';
+    const margin = isGrown(members)
+      ? "every group has a leader; the roles above are the core's"
+      : `${marginOf(members) || 'none'} may fail`;
+    const verdict = healthy ? `healthy: every member answers, and ${margin}\n` : '';
     const text = `${table(members)}\n${verdict}${describeFindings(findings)}`;
     await answer(given, terminal, { healthy, members: members.map(toJson), findings }, text);
     return healthy ? EXIT.ok : EXIT.failed;

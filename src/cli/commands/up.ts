@@ -132,6 +132,8 @@ class LocalCluster {
   readonly #processes: LocalNodeProcess[] = [];
   /** Members say that they do not reach each other yet; that waits here until there is a leader, and then it is null. */
   #early: string[] | null = [];
+  /** These have said that they are members no more. */
+  readonly #removed = new Set<string>();
   #stopping = false;
 
   constructor(nodes: readonly LocalNode[], terminal: Terminal, reporting: Reporting, access: ConnectOptions) {
@@ -171,7 +173,10 @@ class LocalCluster {
 
   async #start(node: LocalNode): Promise<void> {
     const { name, client, peer, requestReply } = node;
-    const process = new LocalNodeProcess(node, (line) => this.#complain(line.replace(/^coterie:/, `${name}:`)));
+    const process = new LocalNodeProcess(node, (line) => {
+      if (line.includes('it was removed from its cluster')) this.#removed.add(name);
+      void this.#complain(line.replace(/^coterie:/, `${name}:`));
+    });
     this.#processes.push(process);
     await process.serving;
     const { pid } = process;
@@ -188,7 +193,8 @@ class LocalCluster {
     for (const line of this.#early ?? []) if (line.startsWith(`${node.name}: `)) this.#terminal.warn(line);
     const how = signal === null ? `with code ${code}` : `by ${signal}`;
     const again = `${programName()} serve ${node.serveFlags.map(shellWord).join(' ')}`;
-    const text = `${node.name}: pid ${pid} has ended, ${how}; to start it again:\n  ${again}\n`;
+    const advice = this.#removed.has(node.name) ? '' : `; to start it again:\n  ${again}`;
+    const text = `${node.name}: pid ${pid} has ended, ${how}${advice}\n`;
     await this.#report({ event: 'exited', name: node.name, pid, code, signal }, text);
   }
 

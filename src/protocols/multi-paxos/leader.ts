@@ -91,6 +91,7 @@ export interface Term {
  *     new leader                     prepare    elected, proposes ··· waits ┤ executes, answers
  */
 export class Leader extends Role {
+  static readonly laterClasses: readonly object[] = [CommandSet];
   /** Is null while this replica does not lead. */
   term: Term | null = null;
 

@@ -16,8 +16,8 @@ export interface RecordingOptions {
   readonly bytesMax: number;
   /** Whoever repeats the recording finds the definition of the node by this. */
   readonly subject: string;
-  /** Only these processes are recorded; by default all are. */
-  readonly processes?: readonly string[];
+  /** Tells whether a process is recorded; by default all are. */
+  readonly includes?: (process: string) => boolean;
   /**
    * A file is to begin, with the state of the processes. By default that is done at once. Everything waits while it is written: who
    * can make the state small does so first, and calls `Host.record` then.
@@ -140,7 +140,7 @@ export class FlightRecorder {
   }
 
   #records(process: string): boolean {
-    return this.#options.processes?.includes(process) ?? true;
+    return this.#options.includes?.(process) ?? true;
   }
 
   #pack(event: Event): PackedStep[2] {

@@ -68,6 +68,7 @@ export class EmbeddedBackend implements Backend {
   }
 
   async status(): Promise<StoreStatus> {
+    await this.#member.refresh();
     return { ...this.#member.status() }; // with all that it says by now
   }
 

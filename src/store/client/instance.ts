@@ -142,7 +142,8 @@ async function settled(member: Member, here: Endpoint, size: number, onWaiting: 
     const voters = members.filter(({ learner }) => !learner);
     const isAlone = members.every(({ name, peerAddress }) => peerAddress !== at || name === member.name);
     const votes = voters.some(({ name }) => name === member.name);
-    if (leader !== null && clusterId !== 0n && votes && isAlone && 2 * voters.length > size) return;
+    const hasPlace = member.isGrown || (votes && 2 * voters.length > size); // few nodes of a grown store vote in its core
+    if (leader !== null && clusterId !== 0n && hasPlace && isAlone) return;
     const names = members.map(({ name }) => name).join(', ');
     waiting.for(
       leader === null ? `there is no leader: more than half of ${names} must run` : 'it learns what the others have',

@@ -61,6 +61,7 @@ async function answer(ask: Ask): Promise<unknown> {
       watches.delete(ask.watch);
       return null;
     case 'status':
+      await member.refresh();
       return { ...member.status() }; // with all that it says by now
     case 'close':
       await close();

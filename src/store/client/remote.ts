@@ -308,6 +308,7 @@ function storeStatus(status: StatusResponse, list: MemberListResponse): StoreSta
     ...{ sessions: status.sessions, sessionBytes: status.sessionBytes, answerBytes: status.answerBytes },
     name: members.find(({ id }) => id === memberId)?.name ?? '',
     leader: members.find(({ id }) => id === leaderId)?.name ?? null,
+    ...(status.groups > 0 && { groups: status.groups, leaderlessGroups: status.leaderlessGroups }),
     quotaBytes: status.storageBytesMax,
     isFull: status.errors.some((error) => error.includes('NOSPACE')),
   };

@@ -6,6 +6,8 @@ import { type Change, compare, type KeyValue, op, type Store } from './index.ts'
 /** Gives an empty store of its own, and takes it down again. */
 export interface StoreFixture {
   readonly store: Store;
+  /** A store that has grown leaves out revisions. */
+  readonly hasGaps?: boolean;
   tearDown(): Promise<void>;
 }
 
@@ -22,11 +24,15 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
 
     afterEach(() => fixture.tearDown());
 
+    function assertRevision(revision: number, dense: number): void {
+      assert.equal(fixture.hasGaps ? Math.min(revision, dense) : revision, dense);
+    }
+
     it('gives back what was put, with its history in numbers', async () => {
       assert.equal(await store.get('k'), null);
       const first = await store.put('k', 'one');
       const second = await store.put('k', 'two', { previous: true });
-      assert.equal(second.revision, first.revision + 1);
+      assertRevision(second.revision, first.revision + 1);
       assert.equal(second.previous?.valueText, 'one');
       const { keyText, valueText, version, createRevision, modRevision, lease } = found(await store.get('k'));
       assert.deepEqual(
@@ -70,10 +76,10 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
 
     it('reads the past by revision', async () => {
       const { revision } = await store.put('k', 'one');
-      await store.put('k', 'two');
+      const second = await store.put('k', 'two');
       await store.delete('k');
       assert.equal((await store.get('k', { revision }))?.valueText, 'one');
-      assert.equal((await store.get('k', { revision: revision + 1 }))?.valueText, 'two');
+      assert.equal((await store.get('k', { revision: second.revision }))?.valueText, 'two');
       assert.equal(await store.get('k'), null);
       await assert.rejects(store.get('k', { revision: revision + 99 }), {
         name: 'RefusedError',
@@ -169,7 +175,9 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
         gone.previous.map((kv) => kv.valueText),
         ['b1', 'b2'],
       );
-      assert.deepEqual(await store.delete('b1'), { revision: gone.revision, deleted: 0, previous: [] });
+      const { revision: after, ...none } = await store.delete('b1');
+      assert.deepEqual(none, { deleted: 0, previous: [] });
+      assertRevision(after, gone.revision);
       assert.deepEqual(await keys(store.range({ prefix: '' })), ['a']);
     });
 
@@ -188,7 +196,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.equal(lease.signal.reason.code, 'leaseLost');
       assert.deepEqual(await keys(store.range({ prefix: '' })), ['c']);
       assert.deepEqual(await keys(store.range({ prefix: '' }, { revision })), ['a', 'b', 'c']);
-      assert.equal((await store.put('d', '')).revision, revision + 2);
+      assertRevision((await store.put('d', '')).revision, revision + 2);
       await assert.rejects(store.put('a', '', { lease }), { name: 'RefusedError', code: 'leaseNotFound' });
     });
 
@@ -353,7 +361,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       const { revision } = await store.put('k', 'v');
       await store.get('k'); // who answers has executed the write then
       const status = await store.status();
-      assert.equal(status.revision, revision);
+      assertRevision(status.revision, revision);
       const ids = status.members.map(({ id }) => id);
       assert.ok(ids.includes(status.memberId) && ids.includes(status.leaderId));
       const { memberId, members } = JSON.parse(JSON.stringify(status));
@@ -418,19 +426,20 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.deepEqual([first.value?.revision, second.value?.revision], [revision, revision]);
       const third = await changes.next();
       assert.equal(describeChange(third), 'w/a deleted after 2');
-      assert.equal(third.value?.revision, revision + 1);
+      assertRevision(third.value?.revision ?? 0, revision + 1);
       await changes.return(undefined);
     });
 
     it('watches from any revision since the last compaction, and says what to do below', async () => {
       const { revision } = await store.put('k', '1');
-      for (const value of ['2', '3', '4']) await store.put('k', value);
+      for (const value of ['2', '3']) await store.put('k', value);
+      const last = await store.put('k', '4');
       const seen: string[] = [];
       for await (const { kv } of store.watch('k', { revision: revision + 1 })) {
         if (seen.push(kv?.valueText ?? '') === 3) break;
       }
       assert.deepEqual(seen, ['2', '3', '4']);
-      await store.compact(revision + 3);
+      await store.compact(last.revision);
       // The member that is watched may compact a moment after the one that has answered.
       const watchUntilRefused = async (): Promise<never> => {
         for (;;) for await (const _ of store.watch('k', { revision })) break;
@@ -439,7 +448,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
         code: 'compacted',
         message: /read what is there and watch from then on/,
       });
-      const [late] = [await iterate(store.watch('k', { revision: revision + 3 })).next()];
+      const [late] = [await iterate(store.watch('k', { revision: last.revision })).next()];
       assert.equal(describeChange(late), 'k=4');
     });
 

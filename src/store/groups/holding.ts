@@ -83,7 +83,7 @@ export function keyIn(row: Uint8Array): string {
 }
 
 /** All that has to do with groups is under the prefix `g`, which backups leave out. */
-const PARTS = 'gparts';
+export const PARTS = 'gparts';
 
 /** Writes the fields of a machine's small parts into its storage. */
 export function saveParts(storage: Storage, parts: readonly object[]): void {

@@ -74,6 +74,10 @@ export function replicaOf(group: GroupId): string {
   return group === CORE ? REPLICA : `group/${group}`;
 }
 
+export function isReplica(process: string): boolean {
+  return process === REPLICA || process.startsWith('group/');
+}
+
 export function owns({ from, to, partition }: Shard, key: string): boolean {
   return from <= key && key < to && (partition === null || partitionOf(key, partition.count) === partition.index);
 }

@@ -25,6 +25,7 @@ import { Compaction, sweptBelow } from './compaction.ts';
 import { decimalIn, isInt64, toDecimal } from './decimal.ts';
 import { INDEX, LATEST } from './index-nodes.ts';
 import { LEASES_MAX, Leases, TTL_SECONDS_MIN } from './leases.ts';
+import { NodeKeys } from './node-keys.ts';
 import { CompactedError, finish, Past, type Slices } from './past.ts';
 import { TRUSTED } from './principal.ts';
 import { refuse, refuseDamaged } from './refusal.ts';
@@ -81,6 +82,7 @@ export interface StoreStats {
  * whoever let them in: `toCommand` and `validate`. A machine that is one group's among many gives `More` answers.
  */
 export class StoreMachine<More = StoreResponse> implements StateMachine {
+  static readonly laterClasses: readonly object[] = [Transaction, LeasedKeys, NodeKeys];
   readonly rows: string = ROWS;
   readonly derived: string = INDEX;
   readonly versions: Versions;

@@ -38,6 +38,10 @@ export interface Rules {
  * A part that fails to read the index has changed nothing that it has not noted, so it can be executed again.
  */
 export class Transaction {
+  static get laterClasses(): readonly object[] {
+    return [Choices];
+  }
+
   private readonly operation: Operation | LeasedKeys;
   /** Is null while no choice was needed. */
   private choices: Choices | null = null;

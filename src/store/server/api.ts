@@ -77,6 +77,9 @@ export interface Member {
 
   status(): MemberStatus;
 
+  /** Brings `status` up to date with the groups of a grown store, as far as they answer within a moment. */
+  refresh(): Promise<void>;
+
   /**
    * Watches what this member executes, until `closeWatch`.
    * @param wake  called when there is something to read, as there is at the beginning
@@ -177,6 +180,9 @@ export interface MemberStatus {
   readonly sessionBytes: number;
   /** Large answers under way take so much memory here. */
   readonly answerBytes: number;
+  /** A store that has grown has so many groups besides its core, and so many of them have no leader. */
+  readonly groups?: number;
+  readonly leaderlessGroups?: number;
 }
 
 export interface MemberDescription {

@@ -277,6 +277,8 @@ test('status reports the member as etcd does its own', async (t) => {
     sessions: 1,
     sessionBytes: 72,
     answerBytes: 0,
+    groups: 0,
+    leaderlessGroups: 0,
     storageBytesMax: 0,
     storageVersion: '',
     downgrade: null,

@@ -25,6 +25,7 @@ import { serveMaintenance } from './maintenance.ts';
 import { clientSite, publicSite } from './monitoring/site.ts';
 import { NativeDoor } from './native/door.ts';
 import { serveRangeStream } from './range-stream.ts';
+import { serveShards } from './shards.ts';
 import { Failure, refusalFailure } from './status.ts';
 import { type FrontDoor, receiveOne } from './unary.ts';
 import { refuseOthers } from './unserved.ts';
@@ -67,6 +68,7 @@ export function etcdDoor(member: Member, tls?: ServerTls): EtcdDoor {
   serveRangeStream(door);
   serveKeepAlive(door);
   serveMaintenance(door);
+  serveShards(door);
   serveCluster(door, tls === undefined ? 'http' : 'https');
   serveAuth(door, guard);
   const endWatches = serveWatch(door);

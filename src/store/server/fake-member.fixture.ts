@@ -112,6 +112,8 @@ export class FakeMember implements Member {
     return 'it is alone, and a fake';
   }
 
+  async refresh(): Promise<void> {}
+
   async handOver(): Promise<void> {}
 
   pin(): never {

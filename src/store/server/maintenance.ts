@@ -46,8 +46,9 @@ const NOT_TAKEN_OVER = new Failure(
 export function serveMaintenance(door: FrontDoor): void {
   const { member } = door;
   const own = [['coterie-version', packageVersion()]] as const;
-  registerUnary(door, maintenanceService.status, (_request, caller) => {
+  registerUnary(door, maintenanceService.status, async (_request, caller) => {
     caller.sendHeaders(own);
+    await member.refresh();
     return statusResponse(member.status());
   });
   registerUnary(door, maintenanceService.alarm, async (request, { principal }) => {
@@ -137,12 +138,16 @@ function statusResponse(status: MemberStatus): StatusResponse {
   const { revision, storageBytes, storageBytesInUse, leaderId, chosenSlot, appliedSlot, leader, members } = status;
   const errors = leader === null ? ['etcdserver: no leader'] : [];
   for (const { member } of alarmsOf(status)) errors.push(`memberID:${member} alarm:NOSPACE `);
+  const { groups = 0, leaderlessGroups = 0 } = status;
+  if (leaderlessGroups > 0) errors.push(`coterie: no leader in ${leaderlessGroups} of ${groups} groups`);
   return StatusResponse.of({
     ...identity(status),
     ...{ revision, storageBytes, storageBytesInUse, leaderId, chosenSlot, appliedSlot },
     ...{ sessions: status.sessions, sessionBytes: status.sessionBytes, answerBytes: status.answerBytes },
     version: ETCD_API_VERSION,
     errors,
+    groups,
+    leaderlessGroups,
     storageBytesMax: status.quotaBytes ?? 0,
     learner: members.some(({ id, learner }) => id === status.memberId && learner),
   });

@@ -1,14 +1,11 @@
 import { EventEmitter, once } from 'node:events';
-import { readdirSync, statSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import {
   type Address,
   type AnyProcess,
   address,
   type Boot,
-  hash,
   type Message,
   type NodeDefinition,
   type NodeId,
@@ -47,7 +44,7 @@ import type { Operation, OperationResponse } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
 import type { CoreMachine } from '../groups/core/machine.ts';
 import type { CoreReplica } from '../groups/core/replica.ts';
-import { ROUTER } from '../groups/map.ts';
+import { isReplica, ROUTER } from '../groups/map.ts';
 import type { Numbers } from '../groups/messages.ts';
 import { growingNode } from '../groups/node.ts';
 import type { Job } from '../groups/router/jobs.ts';
@@ -60,16 +57,17 @@ import {
   type Guest,
   type GuestListener,
   type Member,
-  type MemberDescription,
   type MemberStatus,
   type PinnedState,
   type ResponseTo,
   UnavailableError,
 } from './api.ts';
 import { withLeaseId } from './calls.ts';
+import { Census } from './census.ts';
 import { describeEvent, fieldsOf } from './describe-event.ts';
 import { DiskRoom } from './disk-room.ts';
 import { AdmittedGuest } from './guest.ts';
+import { memberStatus } from './member-status.ts';
 import { isMonitorMessage, MONITOR, Monitor } from './monitoring/monitor.ts';
 import { type Answer, Operator } from './operator.ts';
 import { Replicas } from './replicas.ts';
@@ -106,6 +104,8 @@ export interface MemberOptions extends Security, Omit<UpkeepOptions, 'onLog'> {
   readonly peerAddress?: Endpoint;
   /** This member serves clients here, for member lists; empty if nowhere. */
   readonly clientAddress?: string;
+  /** Nodes of one failure domain may fail together, so a grown store puts the replicas of a group into different ones. */
+  readonly domain?: string | undefined;
   readonly timing?: Partial<Timing>;
   /** The tokens that this member gives out expire after this time: five minutes by default. */
   readonly tokenTtlMs?: number | undefined;
@@ -191,7 +191,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
           recording: {
             ...options.recording,
             subject: 'store',
-            processes: [REPLICA, GATEWAY],
+            includes: (process) => process === GATEWAY || isReplica(process),
             onFull: () => running?.trim(),
           },
         }),
@@ -216,6 +216,7 @@ function definitionOf(
     listen,
     peerAddress,
     clientAddress: client = '',
+    domain = name,
     timing = {},
     forceNewCluster = false,
   }: MemberOptions,
@@ -225,7 +226,7 @@ function definitionOf(
   const to = { peer: peerAddress ?? cluster?.get(name) ?? listen ?? null, client };
   const addresses = new Map(voters.map((node) => [node, { peer: cluster?.get(node) ?? null, client: '' }]));
   const initial = hasBegun ? null : { ...membershipOf(voters, null, addresses.set(name, to)), format: FORMAT };
-  const store = growingNode({ initial, timing, forceNewCluster, leavesLongAnswers: true });
+  const store = growingNode({ initial, domain, timing, forceNewCluster, leavesLongAnswers: true });
   const operator = new Operator(address(name, REPLICA), { type: 'move', node: name, to });
   const definition = (boot: Boot): ReadonlyMap<string, AnyProcess> =>
     new Map<string, AnyProcess>([...processesOf(store, boot), [OPERATOR, operator]]);
@@ -241,6 +242,7 @@ class RunningMember implements Member {
   readonly #options: MemberOptions;
   readonly #host: Host;
   readonly #thrift = new Thrift();
+  readonly #census: Census;
   readonly #replicas: Replicas;
   readonly #guests = new Map<string, GuestListener>();
   readonly #operator: EventEmitter;
@@ -271,7 +273,9 @@ class RunningMember implements Member {
     this.auth = this.#machine().auth;
     this.tokenTtlMs = options.tokenTtlMs;
     this.requests = new Requests({ host, core: this.#replica(), assertRunning: () => this.#assertRunning() });
+    this.#census = new Census(this, this.#replica(), host);
     this.monitor = new Monitor({
+      census: this.#census,
       host,
       onLog: options.onLog,
       room: () => this.#room,
@@ -287,10 +291,10 @@ class RunningMember implements Member {
     this.#stopUpgrade = upgradeWhenAllCan(host, this.#replica(), (change) =>
       host.deliver(REPLICA, { type: 'changeMembership', client: address(this.name, REPLICA), id: 0, change }),
     );
-    this.#upkeep = new Upkeep({ member: this, host, replica: this.#replica(), machine: this.#machine() }, options);
+    this.#upkeep = new Upkeep({ member: this, host, replicas: this.#replicas, census: this.#census }, options);
     this.#grownWatches = new GrownWatches(this.#machine(), this.#runThen.bind(this));
     const { directory, onLog = () => undefined } = options;
-    const tell = (room: Room): void => this.#replicas.tellRoom(room);
+    const tell = (room: Room): void => this.#replicas.tell(room);
     const unflushed = (): number => this.#replicas.unflushedBytes;
     this.#room = directory === null ? null : new DiskRoom(directory, unflushed, tell, onLog);
   }
@@ -318,9 +322,9 @@ class RunningMember implements Member {
     return 2 * voters.filter((node) => nodes.has(node)).length > voters.length;
   }
 
-  /** Has the replica keep little in memory, so that its state is soon written down. */
+  /** Has the replicas keep little in memory, so that their state is soon written down. */
   trim(): void {
-    this.#host.deliver(REPLICA, { type: 'trim' });
+    this.#replicas.tell({ type: 'trim' });
   }
 
   onDisconnected(node: NodeId): void {
@@ -474,41 +478,12 @@ class RunningMember implements Member {
     this.#machine().wakeWatches();
   }
 
+  refresh(): Promise<void> {
+    return this.#census.refresh();
+  }
+
   status(): MemberStatus {
-    const replica = this.#replica();
-    const { acceptor, learner, election } = replica;
-    const { membership } = learner;
-    const { revision, compactRevision, bytes } = this.#machine().stats();
-    const { leader } = election;
-    const { directory } = this.#options;
-    return {
-      clusterId: BigInt(`0x0${membership.cluster || (this.#options.joins ?? '')}`),
-      memberId: idOf(membership.cluster, this.name),
-      name: this.name,
-      members: [
-        ...membership.voters.map((node) => describe(node, false, membership)),
-        ...membership.learners.map((node) => describe(node, true, membership)),
-      ],
-      removed: membership.removed,
-      leader,
-      leaderId: leader === null ? 0n : idOf(membership.cluster, leader),
-      round: acceptor.promised.round,
-      chosenSlot: learner.chosen,
-      appliedSlot: learner.chosen,
-      revision,
-      compactRevision,
-      isFull: replica.isFull || this.#machine().alarms.length > 0,
-      alarms: this.#machine().alarms,
-      quotaBytes: this.#options.quotaBytes ?? 0,
-      // Asked of the disk by those only who want to know: every failed call looks at the status, and health all the time.
-      get storageBytes() {
-        return directory === null ? bytes : Math.max(bytesBelow(join(directory, 'storage')), bytes);
-      },
-      storageBytesInUse: bytes,
-      sessions: learner.sessions.sessions.size,
-      sessionBytes: learner.sessions.bytes,
-      answerBytes: this.requests.turns.bytes,
-    };
+    return memberStatus(this.#options, this.#replica(), this.#census, this.requests.turns.bytes);
   }
 
   mayWait(to: Address, { type }: Message): boolean {
@@ -594,23 +569,4 @@ class ForeignClusterError extends Error {
         `and "${member}" does not. To become a member there, start it on an empty directory, with --join in place of --cluster`,
     );
   }
-}
-
-function describe(name: NodeId, learner: boolean, { cluster, addresses }: Membership): MemberDescription {
-  const { peer = null, client = '' } = addresses.get(name) ?? {};
-  const peerAddress = peer === null ? '' : `${peer.host}:${peer.port}`;
-  return { id: idOf(cluster, name), name, peerAddress, clientAddress: client, learner };
-}
-
-function bytesBelow(directory: string): number {
-  const names = readdirSync(directory, { encoding: 'utf8', recursive: true });
-  const files = names.map((name) => statSync(join(directory, name), { throwIfNoEntry: false }));
-  return files.reduce((bytes, file) => bytes + (file?.isFile() ? file.size : 0), 0);
-}
-
-/** Makes a stable id of 63 bits that is not 0, as etcd's clients want for clusters and members. */
-function idOf(...names: readonly string[]): bigint {
-  const { high, low } = hash(names);
-  const id = ((BigInt(high >>> 0) << 32n) | BigInt(low >>> 0)) & 0x7fff_ffff_ffff_ffffn;
-  return id === 0n ? 1n : id;
 }

@@ -1,8 +1,10 @@
 import { setTimeout } from 'node:timers/promises';
 import type { NodeId } from '../../kernel/index.ts';
-import { Replica, type Room } from '../../protocols/index.ts';
+import { type PaxosMessage, Replica } from '../../protocols/index.ts';
 import type { Host } from '../../runtimes/host/index.ts';
 import { CoreReplica } from '../groups/core/replica.ts';
+import { STEWARD } from '../groups/map.ts';
+import { StoreMachine } from '../machine/machine.ts';
 import { REPLICA } from '../machine/node.ts';
 
 /** The heir is elected in much less, if there is one; but a new leader first waits out a lease, of a second at most. */
@@ -18,7 +20,6 @@ export class Replicas {
   readonly core: CoreReplica;
   readonly #host: Host;
   readonly #hasFailed: () => boolean;
-  readonly #rooms = new WeakMap<Replica, string>();
 
   constructor(host: Host, hasFailed: () => boolean) {
     const core = host.inspect(REPLICA);
@@ -28,7 +29,7 @@ export class Replicas {
     this.#hasFailed = hasFailed;
   }
 
-  get all(): (readonly [name: string, replica: Replica])[] {
+  get #all(): (readonly [name: string, replica: Replica])[] {
     return this.#host.processes.flatMap((name) => {
       const process = this.#host.inspect(name);
       return process instanceof Replica ? [[name, process] as const] : [];
@@ -37,30 +38,34 @@ export class Replicas {
 
   /** Counts what is in the log alone. */
   get unflushedBytes(): number {
-    return this.all.reduce((sum, [, { acceptor, learner }]) => sum + acceptor.log.bytesAbove(learner.lowWater), 0);
+    return this.#all.reduce((sum, [, { acceptor, learner }]) => sum + acceptor.log.bytesAbove(learner.lowWater), 0);
   }
 
-  /** A thousand groups are not told of every look at the disk, but when the room has doubled or halved. */
-  tellRoom(room: Room): void {
-    const roughly = `${room.isShort} ${Math.floor(Math.log2(room.flushBytesMax))}`;
-    for (const [name, replica] of this.all) {
-      if (replica === this.core || this.#rooms.get(replica) !== roughly) this.#host.deliver(name, room);
-      this.#rooms.set(replica, roughly);
-    }
+  get isSweeping(): boolean {
+    return this.#all.some(
+      ([, { learner }]) => learner.machine instanceof StoreMachine && learner.machine.compaction.isSweeping,
+    );
+  }
+
+  /** The steward passes it on to the groups. */
+  tell(message: PaxosMessage & { readonly type: 'room' | 'trim' | 'abdicate' }): void {
+    if (this.core.machine.state.map.version > 0) this.#host.deliver(STEWARD, message);
+    this.#host.deliver(REPLICA, message);
   }
 
   /** Leaves the core to the heir; or, if none is named, all that this member leads to whoever is furthest. */
   async handOver(heir?: NodeId): Promise<void> {
-    const asked = heir === undefined ? this.all : [[REPLICA, this.core] as const];
+    const asked = heir === undefined ? this.#all : [[REPLICA, this.core] as const];
     const led = asked.filter(([, { isLeader, learner }]) => isLeader && learner.membership.voters.length > 1);
-    for (const [name] of led) this.#host.deliver(name, { type: 'abdicate', ...(heir === undefined ? {} : { heir }) });
+    if (heir !== undefined) this.#host.deliver(REPLICA, { type: 'abdicate', heir });
+    else if (led.length > 0) this.tell({ type: 'abdicate' });
     const isUnderWay = () => led.some(([, { election, node }]) => [null, node].includes(election.leader));
     await this.#while(isUnderWay, HANDOVER_MS_MAX);
   }
 
   /** Makes what is executed durable where the next start takes it up, and need not execute it again. */
   async settle(bytesMin: number = SETTLED_BYTES_MIN): Promise<void> {
-    const due = this.all.flatMap(([name, { learner }]) =>
+    const due = this.#all.flatMap(([name, { learner }]) =>
       learner.bytesSinceFlush < bytesMin ? [] : [{ name, learner, chosen: learner.chosen }],
     );
     await this.#while(() => {

@@ -47,6 +47,8 @@ export class Requests {
   readonly #core: CoreReplica;
   readonly #assertRunning: () => void;
   #routedBytes = 0;
+  /** The host's timers may not keep the process going, and a request to groups waits for some. */
+  #awake: NodeJS.Timeout | undefined;
 
   constructor({ host, core, assertRunning }: Parts) {
     this.#host = host;
@@ -78,10 +80,11 @@ export class Requests {
     return this.finish(request, answer, options);
   }
 
-  /** Waits until this member has executed all that the core has answered anywhere. */
+  /** Waits until this member has executed all that the core has answered anywhere, and knows the store's revision. */
   async catchUp(options: CallOptions = {}): Promise<void> {
     this.#assertRunning();
     await this.#send(LINEARIZABLE_READ, options);
+    if (this.#core.machine.isGrown) await this.run({ type: 'position' }, options);
   }
 
   #send(message: GatewayMessage, { signal, timeoutMs = TIMEOUT_DEFAULT_MS }: CallOptions): Promise<Told | Unfinished> {
@@ -101,17 +104,20 @@ export class Requests {
   ): Promise<Told | Unfinished> {
     if (this.#routedBytes >= ROUTED_BYTES_MAX * (job.request.type === 'leaseKeepAlive' ? 2 : 1))
       throw new OverloadedError('the member has as many requests waiting as it takes');
+    if (this.#routedBytes === 0) this.#awake = setInterval(() => {}, TIMEOUT_DEFAULT_MS);
     this.#routedBytes += JOB_BYTES + bytes;
     try {
       return await this.run(job, options);
     } finally {
       this.#routedBytes -= JOB_BYTES + bytes;
+      if (this.#routedBytes === 0) clearInterval(this.#awake);
     }
   }
 
   run<Reply>(job: Job, { signal, timeoutMs = TIMEOUT_DEFAULT_MS }: CallOptions = {}): Promise<Reply> {
     this.#assertRunning();
     signal?.throwIfAborted();
+    if (!this.#core.machine.isGrown) assertKnownToAll({ type: 'shards' }, this.#core.learner.membership);
     return this.calls.start(
       job.type === 'request' ? isRepeatable(job.request) : job.type !== 'order',
       signal,

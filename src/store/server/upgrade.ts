@@ -7,7 +7,7 @@ import { UnavailableError } from './api.ts';
 const LOOK_MS = 200;
 
 /** Members of the last release execute these. Any other they would refuse, and so come to differ from the rest. */
-const KNOWN_BEFORE: ReadonlySet<StoreRequest['type']> = new Set([
+const KNOWN_BEFORE: ReadonlySet<string> = new Set<StoreRequest['type']>([
   'range',
   'put',
   'delete',
@@ -26,7 +26,7 @@ export function isUpgraded({ format = 0 }: Membership): boolean {
 }
 
 /** @throws UnavailableError  if the command must not go into the log yet */
-export function assertKnownToAll({ type }: StoreRequest, membership: Membership): void {
+export function assertKnownToAll({ type }: { readonly type: string }, membership: Membership): void {
   if (isUpgraded(membership) || KNOWN_BEFORE.has(type)) return;
   throw new UnavailableError(
     `not executed: '${type}' is new, and not all members are known to run this version; upgrade the rest, or remove those that are gone`,

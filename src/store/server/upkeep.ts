@@ -4,12 +4,14 @@ import type { View } from '../../kernel/index.ts';
 import type { Replica } from '../../protocols/index.ts';
 import type { Host } from '../../runtimes/host/index.ts';
 import type { Log } from '../../runtimes/host/log.ts';
-import type { StoreMachine } from '../machine/machine.ts';
+import type { CoreMachine } from '../groups/core/machine.ts';
 import { REPLICA } from '../machine/node.ts';
 import { corePages, type Page, revisionIn, statePages } from '../machine/portable-state.ts';
 import { compact } from '../machine/requests.ts';
 import { type Member, type PinnedState, UnavailableError } from './api.ts';
+import type { Census } from './census.ts';
 import { pinGroups } from './grown-state.ts';
+import type { Replicas } from './replicas.ts';
 import { type History, Retention } from './retention.ts';
 
 export interface UpkeepOptions {
@@ -24,8 +26,8 @@ export interface UpkeepOptions {
 interface Parts {
   readonly member: Pick<Member, 'call' | 'status' | 'run' | 'isGrown'>;
   readonly host: Host;
-  readonly replica: Replica;
-  readonly machine: StoreMachine<unknown>;
+  readonly replicas: Replicas;
+  readonly census: Census;
 }
 
 const LOOK_MS = 10;
@@ -33,21 +35,25 @@ const FLUSH_MS_MAX = 30_000;
 const SWEEP_MS_MAX = 60_000;
 /** A write waits so long for a compaction to make room, and as long for the alarm. */
 const ALARM_MS_MAX = 1_000;
+/** The groups of a grown store have reported by then what a compaction has freed. */
+const REPORTED_MS = 2_000;
 /** While a state is pinned the storage's file only grows: so there are few, and none for a reader that has stopped. */
 const PINS_MAX = 8;
 const PIN_IDLE_MS_MAX = 60_000;
 
 /** Looks after a member's data: compacts their history, holds them to a quota, and pins them for backups. */
 export class Upkeep {
-  readonly #parts: Parts;
+  readonly #parts: Parts & { readonly replica: Replica; readonly machine: CoreMachine };
   readonly #options: UpkeepOptions;
   readonly #compactions: NodeJS.Timeout | undefined;
   readonly #pins = new Set<string>();
   #raising: Promise<void> | null = null;
+  /** A compaction takes a number in each group, up to about this one: that is no history to compact again. */
+  #quietThrough = 0;
   #isClosed = false;
 
   constructor(parts: Parts, options: UpkeepOptions) {
-    this.#parts = parts;
+    this.#parts = { ...parts, replica: parts.replicas.core, machine: parts.replicas.core.machine };
     this.#options = options;
     if (options.keepHistory === undefined) return;
     const retention = new Retention(options.keepHistory);
@@ -61,16 +67,23 @@ export class Upkeep {
 
   /** Followers look too, so that a new leader knows how old revisions are. */
   #compact(retention: Retention): void {
-    const { member, replica, machine } = this.#parts;
-    const revision = retention.look(performance.now(), machine.stats());
-    if (revision !== null && replica.isLeader) member.call(compact(revision)).catch(() => {}); // the next look asks again
+    const { member, replica, machine, census } = this.#parts;
+    const stats = census.stats();
+    const revision = retention.look(performance.now(), stats);
+    if (revision === null || !replica.isLeader) return;
+    const isByCount = 'revisions' in (this.#options.keepHistory ?? {});
+    if (isByCount && machine.isGrown && stats.revision <= this.#quietThrough) return;
+    member.call(compact(revision)).then(
+      () => (this.#quietThrough = stats.revision + machine.state.map.shards.length),
+      () => {}, // the next look asks again
+    );
   }
 
   /** Tells whether a write has to wait for `raiseAlarm`. */
   get needsAlarm(): boolean {
     const { quotaBytes } = this.#options;
-    const { versions, alarms } = this.#parts.machine;
-    return quotaBytes !== undefined && versions.bytes > quotaBytes && alarms.length === 0;
+    const { machine, census } = this.#parts;
+    return quotaBytes !== undefined && census.bytes > quotaBytes && machine.alarms.length === 0;
   }
 
   /**
@@ -87,8 +100,9 @@ export class Upkeep {
   }
 
   async #raise(): Promise<void> {
-    const { member, machine } = this.#parts;
-    await this.#until(() => !machine.stats().sweeping || !this.needsAlarm, ALARM_MS_MAX);
+    const { member, machine, census } = this.#parts;
+    if (machine.isGrown) await this.#until(() => !this.needsAlarm, REPORTED_MS);
+    else await this.#until(() => !machine.stats().sweeping || !this.needsAlarm, ALARM_MS_MAX);
     if (!this.needsAlarm) return;
     await member.call(
       { type: 'setAlarm', member: member.status().memberId, raised: true },
@@ -96,17 +110,18 @@ export class Upkeep {
     );
     await this.#until(() => !this.needsAlarm, ALARM_MS_MAX); // a follower hears the answer before it executes
     this.#options.onLog?.(
-      `raises NOSPACE: the data take ${machine.versions.bytes} bytes, and the quota is ${this.#options.quotaBytes}. ` +
+      `raises NOSPACE: the data take ${census.bytes} bytes, and the quota is ${this.#options.quotaBytes}. ` +
         "Writes are refused: delete and compact, or raise the quota; then 'coterie alarm disarm'",
-      { level: 'error', event: 'overQuota', bytes: machine.versions.bytes },
+      { level: 'error', event: 'overQuota', bytes: census.bytes },
     );
   }
 
   /** Gives the disk back what is free, with all that the last compaction frees. */
   async reclaim(): Promise<void> {
-    const { host, machine } = this.#parts;
-    await this.#until(() => !machine.stats().sweeping, SWEEP_MS_MAX);
+    const { host, replicas } = this.#parts;
+    await this.#until(() => !replicas.isSweeping, SWEEP_MS_MAX);
     await this.#flush();
+    await replicas.settle(0);
     await host.reclaim();
   }
 

@@ -27,10 +27,10 @@ export function adviceOn(wish: Wish, map: StoreMap, survey: Survey): Advice {
 function onGrow(named: Partial<Settings>, map: StoreMap, { nodes, settings: before }: Survey): Advice {
   const isOfFive = map.version === 0 && nodes.filter(({ core }) => core !== 'learner').length >= 5;
   const settings = { ...before, ...((isOfFive || (named.replicas ?? 0) >= 5) && { coreVoters: 5 }), ...named };
-  const flaw = flawIn(settings);
-  if (flaw !== null) return denied(flaw);
   if (map.groups.size > 0 && !equal([settings.partitions, settings.bounds], [before.partitions, before.bounds]))
     return denied('the store has grown already, and its partitions or first ranges cannot be chosen again');
+  const flaw = flawIn(settings);
+  if (flaw !== null) return denied(flaw);
   return equal(settings, map.settings) ? GRANTED : { type: 'amend', version: map.version, settings };
 }
 

@@ -27,6 +27,7 @@ const BY_SERVICE: Readonly<Record<string, Partial<Record<Rule, string>>>> = {
   },
   '/grpc.health.v1.Health/': { anybody: 'Check Watch' },
   '/coterie.Native/': { user: 'Tell' },
+  '/coterie.Shards/': { root: 'Show', confirmedRoot: 'Change' },
   'native ': { anybody: 'logIn', user: 'open execute read' },
   // Datagrams are not encrypted, so request-reply takes no password and no token: all its callers are strangers.
   'coterie.KeyValue/': { anybody: 'Ping', user: 'Get Put Remove CompareAndSet Increment Wipe Status' },

@@ -35,6 +35,7 @@ export function metricsOf(member: MemberStatus, monitor: Monitor): string {
   const families = [
     ofServer(member, monitor),
     ofStorage(member, monitor),
+    ofGroups(member, monitor),
     ofPeers(member, monitor),
     ofCalls(monitor.calls),
     ofProcess(),
@@ -53,7 +54,7 @@ function ofServer({ name, leader, memberId, chosenSlot }: MemberStatus, monitor:
   ];
 }
 
-function ofStorage(member: MemberStatus, { of: { host, machine, room } }: Monitor): Family[] {
+function ofStorage(member: MemberStatus, { of: { host, machine, room, census } }: Monitor): Family[] {
   const { storageBytes, quotaBytes } = member;
   // Alerts divide by the quota, so 0 can't stand for none.
   const bytesMax = quotaBytes || storageBytes + (room()?.spareBytes ?? process.availableMemory());
@@ -64,9 +65,25 @@ function ofStorage(member: MemberStatus, { of: { host, machine, room } }: Monito
     ['etcd_disk_wal_fsync_duration_seconds', 'Synced writes of the log.', [[{}, host.logWrites]]],
     ['etcd_disk_backend_commit_duration_seconds', 'Flushes of the storage.', [[{}, host.flushes]]],
     ['etcd_debugging_mvcc_current_revision', 'The revision at this member.', member.revision],
-    ['etcd_debugging_mvcc_keys_total', 'Keys in the store.', machine().stats().keys, 'gauge'],
+    ['etcd_debugging_mvcc_keys_total', 'Keys in the store.', census.stats().keys, 'gauge'],
     ['etcd_debugging_mvcc_watcher_total', 'Watches at this member.', machine().watchers, 'gauge'],
-    ['coterie_leases', 'Leases in the store.', machine().leases.size],
+  ];
+}
+
+function ofGroups({ name }: MemberStatus, { of: { census, machine } }: Monitor): Family[] {
+  if (census.overview === null) return [['coterie_leases', 'Leases in the store.', machine().leases.size]];
+  const { groups, splits } = census.overview;
+  return [
+    ['coterie_groups', 'Groups in the store, besides its core.', groups.length],
+    ['coterie_groups_leaderless', 'Groups whose keys cannot be read or written.', census.leaderless.size],
+    ['coterie_groups_moving', 'Groups whose replicas move.', groups.filter(({ move }) => move !== null).length],
+    ['coterie_groups_splitting', 'Groups that split.', splits.length],
+    [
+      'coterie_groups_held',
+      'Groups with a replica here.',
+      groups.filter(({ replicas }) => replicas.includes(name)).length,
+    ],
+    ['coterie_groups_led', 'Groups that this member leads.', groups.filter(({ leader }) => leader === name).length],
   ];
 }
 

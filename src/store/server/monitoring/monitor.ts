@@ -6,6 +6,7 @@ import { Histogram } from '../../../runtimes/host/histogram.ts';
 import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
+import type { Census } from '../census.ts';
 import type { DiskRoom } from '../disk-room.ts';
 import { CallCounts } from './call-counts.ts';
 
@@ -61,6 +62,7 @@ interface Heard {
 
 interface Monitored {
   readonly host: Host;
+  readonly census: Census;
   readonly onLog: Log | undefined;
   readonly room: () => DiskRoom | null;
   readonly replica: () => Replica;

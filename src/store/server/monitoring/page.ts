@@ -4,6 +4,7 @@ import { escaped, writtenPage } from '../../../lab/html.ts';
 import type { MemberDescription, MemberStatus } from '../api.ts';
 import type { HttpResponse } from '../http.ts';
 import type { Election, Monitor, Sample } from './monitor.ts';
+import { SHARDS_STYLE, shardsSection } from './shards-section.ts';
 
 const STYLE = `
 body { max-width: 1000px; padding-top: 24px; font-variant-numeric: tabular-nums; }
@@ -27,7 +28,7 @@ main > dl { grid-template-columns: repeat(auto-fit, minmax(96px, 1fr)); margin-t
 .lane path { fill: var(--blue); opacity: .45; }
 .election { display: flex; flex-wrap: wrap; gap: 0 16px; justify-content: space-between; align-items: baseline; }
 #lost:not([hidden]) + main { opacity: .45; }
-`;
+${SHARDS_STYLE}`;
 
 /** The page replaces itself, unless text is selected; and it says when what it shows is no longer now. */
 const SCRIPT = `
@@ -59,7 +60,7 @@ const LOSSES: Readonly<Record<NonNullable<Election['loss']>['why'], string>> = {
 const NUMBER = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
 
 export function pageOf(status: MemberStatus, monitor: Monitor): HttpResponse {
-  const { samples, elections } = monitor;
+  const { samples, elections, of } = monitor;
   const { headline, advice } = verdictOn(status, samples.at(-1));
   const peak = Math.max(0, ...samples.flatMap(reportsIn).map(({ callsPerSecond }) => callsPerSecond));
   const body = `<p id="lost" class="wrong" role="alert" hidden>✕ ${escaped(status.name)} does not answer. This is what it said last: open another member's page.</p>
@@ -67,10 +68,11 @@ export function pageOf(status: MemberStatus, monitor: Monitor): HttpResponse {
 <p class="quiet">Coterie · cluster ${status.clusterId.toString(16)}, as <b>${escaped(status.name)}</b> sees it at ${timeOf(new Date())}</p>
 ${advice === null ? `<h1><span class="right">✓</span> ${escaped(headline)}</h1>` : `<h1 class="wrong">✕ ${escaped(headline)}</h1><p>${advice}</p>`}
 ${totals(status, monitor)}
+${of.census.overview === null ? '' : shardsSection(of.census.overview, !of.machine().auth.state.isEnabled)}
 <h2>Members</h2>
 <ul>${status.members.map((member) => memberRow(member, status, samples, peak)).join('\n')}</ul>
 <p class="quiet">A lane shows the last ${samples.length} s: thick while the member led, dotted while it did not answer.
-Blue is its load, up to ${NUMBER.format(peak)} calls/s. Lag counts revisions behind the member that is furthest.</p>
+Blue is its load, up to ${NUMBER.format(peak)} calls/s. ${status.groups ? 'Roles and elections are those of the core.' : 'Lag counts revisions behind the member that is furthest.'}</p>
 <h2>Recent elections</h2>
 <ul>${elections.toReversed().map(electionRow).join('\n') || '<li>None since this member started.</li>'}</ul>
 </main>
@@ -81,7 +83,7 @@ Blue is its load, up to ${NUMBER.format(peak)} calls/s. Lag counts revisions beh
 
 /** Says the worst thing first. There is advice only if something is wrong. */
 function verdictOn(
-  { leader, members, isFull }: MemberStatus,
+  { leader, members, isFull, groups, leaderlessGroups }: MemberStatus,
   now: Sample | undefined,
 ): { headline: string; advice: string | null } {
   const down = members.filter(({ name }) => now?.members.get(name) === 'down');
@@ -92,12 +94,19 @@ function verdictOn(
       headline: 'Nobody leads',
       advice: `This member takes no writes until ${quorum} run and reach each other.`,
     };
+  if (leaderlessGroups)
+    return {
+      headline: `No leader in ${leaderlessGroups} of ${groups} groups`,
+      advice:
+        'Their keys are neither read nor written until more than half of their replicas run and reach each other.',
+    };
   if (isFull)
     return {
       headline: 'The store is full',
       advice: 'Writes are refused. Delete keys and compact, or give it more room; then see <code>coterie alarm</code>.',
     };
-  if (down.length === 0) return { headline: `${leader} leads`, advice: null };
+  if (down.length === 0)
+    return { headline: groups ? `All ${groups} groups have leaders` : `${leader} leads`, advice: null };
   const [does, it] = down.length === 1 ? ['does', 'it'] : ['do', 'them'];
   return {
     headline: `${down.map(({ name }) => name).join(', ')} ${does} not answer`,
@@ -105,14 +114,14 @@ function verdictOn(
   };
 }
 
-function totals({ revision, storageBytes }: MemberStatus, { samples, of }: Monitor): string {
+function totals({ revision, storageBytes, storageBytesInUse, groups }: MemberStatus, { samples, of }: Monitor): string {
   const reports = samples.slice(-1).flatMap(reportsIn);
   return figures({
     'calls/s': reports.reduce((sum, { callsPerSecond }) => sum + callsPerSecond, 0),
     revision,
-    keys: of.machine().stats().keys,
-    size: `${NUMBER.format(storageBytes / 1e6)} MB`,
-    leases: of.machine().leases.size,
+    keys: of.census.stats().keys,
+    size: `${NUMBER.format((groups ? storageBytesInUse : storageBytes) / 1e6)} MB`,
+    ...(groups ? { groups } : { leases: of.machine().leases.size }),
     watchers: reports.reduce((sum, { watchers }) => sum + watchers, 0),
   });
 }
@@ -135,7 +144,7 @@ function memberRow(
   const told =
     typeof standing === 'object' &&
     figures({
-      lag: furthest - standing.revision,
+      ...(!status.groups && { lag: furthest - standing.revision }),
       'calls/s': standing.callsPerSecond,
       watchers: standing.watchers,
       'round trip': name === status.name ? 'here' : `${NUMBER.format(standing.roundTripMs)} ms`,

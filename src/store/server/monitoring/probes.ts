@@ -19,7 +19,7 @@ const PROBES = new Map<string, Readonly<Record<string, Check>>>([
       linearizable_read: (member) => read(member, false),
       non_learner: (member) => {
         const learns = member?.status().members.some(({ name, learner }) => learner && name === member.name);
-        return learns ? 'not supported for learner' : null;
+        return learns && !member?.isGrown ? 'not supported for learner' : null; // few nodes of a grown store vote in its core
       },
     },
   ],
@@ -55,8 +55,14 @@ async function health(member: Member | null, query: URLSearchParams): Promise<Ht
 async function illness(member: Member | null, query: URLSearchParams): Promise<string> {
   if (member?.status().isFull && !query.has('exclude', 'NOSPACE')) return 'ALARM NOSPACE';
   const wrong = await (query.has('serializable', 'true') ? isAlive(member) : read(member, false));
-  if (wrong === null) return '';
+  if (wrong === null) return query.has('serializable', 'true') ? '' : lackOfLeaders(member);
   return wrong === NO_LEADER ? 'RAFT NO LEADER' : `RANGE ERROR:${wrong}`;
+}
+
+async function lackOfLeaders(member: Member | null): Promise<string> {
+  await member?.refresh();
+  const { groups, leaderlessGroups = 0 } = member?.status() ?? {};
+  return leaderlessGroups > 0 ? `NO LEADER IN ${leaderlessGroups} OF ${groups} GROUPS` : '';
 }
 
 /** Whoever fails this is restarted, which would not help one that waits for its data. */

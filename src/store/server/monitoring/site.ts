@@ -17,6 +17,7 @@ export function publicSite(member: Member | null): Site {
   return async ({ url }) => {
     if (url.pathname !== '/metrics' || !member?.monitor) return probe(member, url);
     const { metricsOf } = await import('./metrics.ts');
+    await member.refresh();
     return { status: 200, body: metricsOf(member.status(), member.monitor), headers: PROMETHEUS_TEXT };
   };
 }
@@ -32,6 +33,7 @@ export function clientSite(member: Member): Site {
       return WHO_ASKS;
     }
     const { pageOf } = await import('./page.ts');
+    await member.refresh();
     return pageOf(member.status(), member.monitor);
   };
 }

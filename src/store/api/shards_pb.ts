@@ -1,0 +1,12 @@
+// Generated from proto/store/shards.proto by scripts/generate-wire.ts (npm run wire). Do not edit.
+import { message, method, read, type Codec, type Method, write } from './codec.ts';
+import { Empty } from './header_pb.ts';
+
+/** Its forms are in src/store/groups/placement/messages.ts. */
+export interface Document { readonly json: string }
+export const Document: Codec<Document> = message(() => ({ json: read.text(1) }), (m) => write.text(1, m.json));
+
+export const shardsService = {
+  show: method('/coterie.Shards/Show', Empty, Document) as Method<Empty, Document>,
+  change: method('/coterie.Shards/Change', Document, Empty) as Method<Document, Empty>,
+};

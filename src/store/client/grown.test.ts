@@ -1,0 +1,32 @@
+import { after, before, describe } from 'node:test';
+import { grow, PATIENT, type Served, serveMember } from '../server/served.fixture.ts';
+import { connect } from './index.ts';
+import { lockSuite } from './recipes/lock.suite.ts';
+import { queueSuite } from './recipes/queue.suite.ts';
+import { recipesSuite } from './recipes/recipes.suite.ts';
+import { storeSuite } from './store.suite.ts';
+
+/** The bounds lie among the keys of the store's suite. Recipes draw theirs, which only hashing is certain to part. */
+const STORES = [
+  { name: 'a store of ranges', into: ['a050', 'b', 'b050', 'c', 'k1', 'k5', 'w/b'], recipes: [] },
+  { name: 'a store of partitions', into: 3, recipes: [lockSuite, queueSuite, recipesSuite] },
+];
+
+for (const { name, into, recipes } of STORES) {
+  describe(name, () => {
+    let served: Served;
+    after(() => served[Symbol.asyncDispose]());
+    before(async () => {
+      served = await serveMember();
+      await grow([served], into);
+    });
+
+    const connectTo = () => connect(served.address, PATIENT);
+    for (const suite of recipes) suite(name, async () => ({ connect: connectTo, tearDown: async () => {} }));
+    storeSuite(name, async () => {
+      const store = connectTo();
+      await store.delete({ prefix: '' });
+      return { store, hasGaps: true, tearDown: () => store.close() };
+    });
+  });
+}

@@ -1,0 +1,47 @@
+import { escaped } from '../../../lab/html.ts';
+import type { GroupView, Overview } from '../../groups/placement/messages.ts';
+import {
+  describeChanges,
+  describeHolding,
+  describeSize,
+  groupsInOrder,
+  LEGEND,
+  replicaColumns,
+  SIGNS,
+} from '../describe-shards.ts';
+
+const ROWS_MAX = 100;
+
+export const SHARDS_STYLE = `
+.shards { overflow-x: auto; }
+.shards table { width: 100%; border-collapse: collapse; white-space: nowrap; }
+.shards th { color: var(--quiet); font-size: 13px; font-weight: 400; }
+.shards :is(td, th) { padding: 6px 8px; border-bottom: 1px solid var(--line); text-align: left; }
+.shards .bar { width: 18%; background: linear-gradient(var(--blue) 0 0) no-repeat 8px 90% / calc(var(--share) * (100% - 16px)) 3px; }
+.legend { white-space: pre-wrap; }
+`;
+
+/** @param showsKeys  is false once there are users: any of them sees the page, and the bounds of ranges are others' keys */
+export function shardsSection(overview: Overview, showsKeys: boolean): string {
+  const groups = groupsInOrder(overview);
+  const { heads, cellsOf } = replicaColumns(overview);
+  const bar = (one: GroupView, of: 'bytes' | 'load', text: string) =>
+    `<td class="bar" style="--share: ${(one[of] / Math.max(1, ...groups.map((other) => other[of]))).toFixed(3)}">${text}`;
+  const rows = groups.slice(0, ROWS_MAX).map((one) => {
+    const holding = showsKeys || one.shard?.partition !== null ? describeHolding(one) : 'a range';
+    const signs = cellsOf(one).map(
+      (cell) => `<td${cell.includes(SIGNS['is silent']) ? ' class="wrong"' : ''}>${escaped(cell)}`,
+    );
+    return `<tr><td>${one.group}<td>${escaped(holding)}${signs.join('')}<td>${one.keys.toLocaleString('en')}
+${bar(one, 'bytes', describeSize(one.bytes))}${bar(one, 'load', `${Math.round(one.load)}/s`)}`;
+  });
+  const more = groups.length > ROWS_MAX ? `. <code>coterie shards</code> shows all ${groups.length} groups.` : '';
+  const head = ['group', 'holds', ...heads, 'keys', 'size', 'load'].map((name) => `<th>${escaped(name)}`).join('');
+  return `<h2>Shards</h2>
+<div class="shards"><table><tr>${head}${rows.join('\n')}</table></div>
+<p class="quiet legend">${LEGEND}${more}</p>
+<ul>${overview.obstacles.map((one) => `<li class="wrong">${escaped(one)}</li>`).join('')}
+${describeChanges(overview)
+  .map((one) => `<li>${escaped(one)}</li>`)
+  .join('')}</ul>`;
+}

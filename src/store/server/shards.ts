@@ -1,0 +1,63 @@
+import { isCount } from '../../kernel/data/plain.ts';
+import { shardsService } from '../api/shards_pb.ts';
+import { status } from '../api/status-codes.ts';
+import type { Overview, Wish } from '../groups/placement/messages.ts';
+import { DEFAULT_SETTINGS } from '../groups/placement/settings.ts';
+import { refuse } from '../machine/refusal.ts';
+import { Failure, refusalFailure } from './status.ts';
+import { type FrontDoor, registerUnary } from './unary.ts';
+
+/** Every node keeps the bounds of all ranges, so they are short. */
+const BOUND = /^[^\u0100-\uffff]{1,1024}$/;
+
+/** Serves `coterie shards` and `coterie drain`. */
+export function serveShards(door: FrontDoor): void {
+  registerUnary(door, shardsService.show, async (_request, { signal }) => ({
+    json: JSON.stringify(await door.member.run<Overview>({ type: 'overview' }, { signal })),
+  }));
+  registerUnary(door, shardsService.change, async ({ json }, { signal }) => {
+    const wish = wishIn(json);
+    if (wish === null) return refusalFailure(refuse('malformedRequest'));
+    const denial = await door.member.run<string | null>({ type: 'wish', wish }, { signal });
+    return denial === null ? {} : new Failure(status.FAILED_PRECONDITION, `coterie: ${denial}`);
+  });
+}
+
+/** The core takes a wish for what it should be, so only fields that are checked go on. */
+function wishIn(json: string): Wish | null {
+  const { type, settings, at, node, group, to } = fieldsIn(json);
+  switch (type) {
+    case 'grow':
+      return typeof settings === 'object' && settings !== null && Object.entries(settings).every(isSetting)
+        ? { type, settings }
+        : null;
+    case 'split':
+      return isBound(at) ? { type, at } : null;
+    case 'move':
+      return isCount(group) && Array.isArray(to) && to.every((one) => typeof one === 'string')
+        ? { type, group, to }
+        : null;
+    case 'drain':
+    case 'undrain':
+      return typeof node === 'string' ? { type, node } : null;
+    default:
+      return null;
+  }
+}
+
+function fieldsIn(json: string): Readonly<Record<string, unknown>> {
+  try {
+    return { ...JSON.parse(json) };
+  } catch {
+    return {};
+  }
+}
+
+function isSetting([name, value]: readonly [string, unknown]): boolean {
+  if (name === 'bounds') return Array.isArray(value) && value.every(isBound);
+  return Object.hasOwn(DEFAULT_SETTINGS, name) && isCount(value);
+}
+
+function isBound(key: unknown): key is string {
+  return typeof key === 'string' && BOUND.test(key);
+}
