@@ -69,6 +69,17 @@ test('moves under way count against the bound, and one whose target has died is 
   assert.deepEqual([...movesWith(DEAD)], [[0, { to: ['a', 'b', 'd'], why: 'heal' }]]);
 });
 
+test('a group of three is not diverted down to one replica', () => {
+  const move = { from: ['a', 'b', 'c'], to: ['a', 'b'], why: 'heal' } as const;
+  assert.equal(
+    movesFor(
+      changing(surveyOf('a b c', ['a b c'], { b: DEAD, c: DEAD }), () => ({ move })),
+      NONE,
+    ).size,
+    0,
+  );
+});
+
 test('a node that is only silent keeps its replicas, and one without room gets none', () => {
   assert.deepEqual(settled(surveyOf('a b c d', ['a b c'], { c: { health: 'silent' } })).reasons, []);
   assert.deepEqual(settled(surveyOf('a b c d', ['a b c'], { c: DEAD, d: { isClosed: true } })).reasons, []);

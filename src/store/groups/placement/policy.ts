@@ -57,7 +57,7 @@ export function movesFor(survey: Survey, recent: ReadonlySet<GroupId>, layout: L
   return moves;
 }
 
-/** A move whose target fails goes back to a node that has the data, or on to another, or does without. */
+/** A move whose target fails goes back to a node that has the data, or on to another, or does without if most replicas are left. */
 function diverted({ from, to }: Move, layout: Layout): readonly NodeId[] | null {
   const isUnfit = (node: NodeId) => !from.includes(node) && layout.isLive(node) && !layout.isOpen(node);
   const failed = to.find((node) => layout.isGone(node) || isUnfit(node));
@@ -66,7 +66,7 @@ function diverted({ from, to }: Move, layout: Layout): readonly NodeId[] | null 
   const leaving = from.filter((node) => !to.includes(node) && layout.isLive(node));
   const next = leaving[0] ?? layout.best(others);
   if (next !== undefined) return [...others, next];
-  return others.length > 0 ? others : null;
+  return 2 * others.length > from.length ? others : null;
 }
 
 /** A dead member keeps its place while no other can take it, as it may come back. */
