@@ -49,7 +49,9 @@ export interface Term {
   readonly ballot: Ballot;
   /** Phase 1 found these votes: they are proposed again, and all must be chosen before a read is served. */
   readonly found: Map<Slot, Vote>;
-  readonly foundThrough: Slot;
+  foundThrough: Slot;
+  /** No earlier leader's pipeline has reached beyond this slot. */
+  readonly proposedThrough: Slot;
   /** An earlier leader may still read by its lease, so this one takes nothing for chosen, and answers nothing. */
   isWaiting: boolean;
   /** This handover was asked for during the wait, and follows it. */
@@ -109,6 +111,7 @@ export class Leader extends Role {
       ballot,
       found: votes,
       foundThrough,
+      proposedThrough: (foundThrough + replica.limits.pipelineSlotsMax) as Slot,
       isWaiting: waitMs > 0,
       abdication: null,
       leaseMs: 0,
@@ -141,6 +144,19 @@ export class Leader extends Role {
     if (term.abdication !== null) this.send(this.self, term.abdication, EARLY);
     this.setTimer('execute', 0);
     replica.reader.answerConfirmed(replica);
+  }
+
+  /**
+   * Tells whether the state machine may be consulted, and sees to it that it soon may. What an earlier leader found due, and
+   * phase 1 did not find, a third could still have chosen: a lease would end that was renewed here. So those slots are filled first.
+   */
+  settleDue({ learner: { chosen, machine } }: Replica): boolean {
+    const { term } = this;
+    if (term === null || chosen < term.foundThrough) return false;
+    if (chosen >= term.proposedThrough || machine.mayRest?.() !== false) return true;
+    term.foundThrough = term.proposedThrough;
+    this.setTimer('propose', 0);
+    return false;
   }
 
   /** Commands that were proposed may still be chosen; those that waited will not be, by this node. */

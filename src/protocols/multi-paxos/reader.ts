@@ -1,4 +1,5 @@
 import type { Address } from '../../kernel/index.ts';
+import type { Term } from './leader.ts';
 import type { Slot } from './log.ts';
 import type { Consult, Read, ReadIndex, ReadIndexReply } from './messages.ts';
 import type { Replica, ReplicaOptions } from './replica.ts';
@@ -53,22 +54,27 @@ export class Reader extends Role {
   private confirm(reading: Reading, replica: Replica): void {
     const { term } = replica.leader;
     if (term === null) return this.refuseRead(reading);
-    const { begun, chosen } = replica.learner;
+    const { begun } = replica.learner;
     const index = Math.max(begun, term.foundThrough) as Slot;
-    if (chosen >= term.foundThrough && replica.holdsLease(this.now())) return this.answer(reading, index, replica);
+    if (this.isKnown(reading, term, replica) && replica.holdsLease(this.now()))
+      return this.answer(reading, index, replica);
     if (this.unconfirmed.length === 0) this.setTimer('heartbeat', 0);
     this.unconfirmed.push({ index, beat: term.beat + 1, reading });
+  }
+
+  private isKnown({ type }: Reading, { foundThrough }: Term, replica: Replica): boolean {
+    return type === 'consult' ? replica.leader.settleDue(replica) : replica.learner.chosen >= foundThrough;
   }
 
   /** More is chosen, or a heartbeat acknowledged: answers what no longer has to wait. */
   answerConfirmed(replica: Replica): void {
     const { term } = replica.leader;
     if (term === null || term.isWaiting || this.unconfirmed.length === 0) return;
-    const { chosen, membership } = replica.learner;
+    const { membership } = replica.learner;
     const holdsLease = replica.holdsLease(this.now());
     this.unconfirmed = this.unconfirmed.filter(({ index, beat, reading }) => {
       const isConfirmed = holdsLease || replica.leader.isAcknowledged(membership, (progress) => progress.beat >= beat);
-      if (!isConfirmed || chosen < term.foundThrough) return true;
+      if (!isConfirmed || !this.isKnown(reading, term, replica)) return true;
       this.answer(reading, index, replica);
       return false;
     });

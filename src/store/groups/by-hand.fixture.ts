@@ -45,11 +45,12 @@ class Hold {
 export class ByHand extends SimulatedCluster {
   readonly #holds: Hold[];
 
-  constructor(options: Partial<GrowingNodeOptions>) {
+  constructor(options: Partial<GrowingNodeOptions>, { isGrown = true }: { readonly isGrown?: boolean } = {}) {
     const holds: Hold[] = [];
     const node = growingNode({ initial: membershipOf(NODES), ...options, ...heeding(holds, options) });
     super({ nodes: new Map(NODES.map((name) => [name, node])), paranoid: false });
     this.#holds = holds;
+    if (!isGrown) return;
     this.grow(['m']);
     this.settle();
     for (const name of NODES) this.call(range(fromByteString('a'), { end: fromByteString('z') }), name);

@@ -500,19 +500,34 @@ describe('leases', () => {
     assert(isRenewed(renewal()));
   });
 
-  test("a deposed leader's expiry does not end a lease that its successor has renewed", () => {
-    const store = new ByHand({ timing });
-    const first = store.leaderOf(LEASES.group);
-    store.call({ ...GRANT, ttlSeconds: 10 });
-    store.pass(9_700);
-    const cut = store.isolate(LEASES.group, first);
-    store.ask({ ...GRANT, id: 2n }, first); // it takes the slot that the successor will use
-    const second = store.leaderOf(LEASES.group, first);
-    assert(isRenewed(store.call(RENEW, second)));
-    store.isolate(LEASES.group, second);
-    cut.lose();
-    assert(isRenewed(store.call(RENEW, first)));
-  });
+  for (const late of [LEASES.group, HIGH]) {
+    test(`they can be renewed as soon as their time runs, while the growth waits for group ${late}`, () => {
+      const store = new ByHand({}, { isGrown: false });
+      store.call({ ...GRANT, ttlSeconds: 2 });
+      const opening = store.hold(late, 'open');
+      store.grow(['m']);
+      store.until(() => opening.held.length > 0);
+      const renewals = Array.from({ length: 40 }, () => store.ask(RENEW));
+      opening.release();
+      assert(renewals.every((renewal) => isRenewed(renewal())));
+    });
+  }
+
+  for (const group of [CORE, LEASES.group]) {
+    test(`a deposed leader's expiry does not end a lease that its successor has renewed, in group ${group}`, () => {
+      const store = new ByHand({ timing }, { isGrown: group !== CORE });
+      const first = store.leaderOf(group);
+      store.call({ ...GRANT, ttlSeconds: 10 });
+      store.pass(9_700);
+      const cut = store.isolate(group, first);
+      store.ask({ ...GRANT, id: 2n }, first); // it takes the slot that the successor will use
+      const second = store.leaderOf(group, first);
+      assert(isRenewed(store.call(RENEW, second)));
+      store.isolate(group, second);
+      cut.lose();
+      assert(isRenewed(store.call(RENEW, first)));
+    });
+  }
 });
 
 describe('splits', () => {

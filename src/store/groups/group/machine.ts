@@ -28,7 +28,6 @@ import {
   type GroupRequest,
   type Intent,
   type Prepare,
-  seal,
   unseal,
   type Verdict,
   type Vote,
@@ -49,9 +48,6 @@ export type Stamped = readonly [
   isFull: boolean,
   order: Uint8Array,
 ];
-
-/** The leader of this ballot has found that a lease's time is over. */
-type Expiry = { readonly ballot: Ballot; readonly revocation: LeaseRevokeRequest };
 
 type OrderOf<Type> = Extract<GroupOrder, { readonly type: Type }>;
 
@@ -122,9 +118,8 @@ export class GroupMachine extends StoreMachine<Verdict> {
 
   override apply(command: Uint8Array, at: Moment): Executed | null {
     if (this.work !== null) return this.workOn(this.work, at);
-    const stamped = unseal<Stamped | Expiry>(command);
-    if (stamped === null) return NOTHING;
-    if ('revocation' in stamped) return this.expire(stamped, at);
+    const stamped = unseal<Stamped>(command);
+    if (stamped === null) return this.expire(decoded(command), at);
     const [number, ballot, edition, compacted, isFull, sealed] = stamped;
     const order = unseal<GroupOrder>(sealed);
     this.written = null;
@@ -379,14 +374,12 @@ export class GroupMachine extends StoreMachine<Verdict> {
 
   /** A leader renews no lease before its first order is executed, so their time begins only then. */
   override due(nowMs: number): Uint8Array[] {
-    const { ballot } = this.state;
-    if (compareBallots(ballot, this.ledAt) !== 0) return [];
-    return this.leases.ending(nowMs).map((revocation) => seal({ ballot, revocation } satisfies Expiry));
+    return compareBallots(this.state.ballot, this.ledAt) === 0 ? super.due(nowMs) : [];
   }
 
-  /** An expiry is logged first, as no later leader may renew the lease while its keys go. If one may have, it comes too late. */
-  private expire({ ballot, revocation: request }: Expiry, { timeMs }: Moment): Executed {
-    if (compareBallots(ballot, this.state.ballot) < 0 || !this.isMeant(request)) return NOTHING;
+  /** The leader has found that a lease's time is over. That is logged first, as no later leader may renew it while its keys go. */
+  private expire(request: StoreRequest | null, { timeMs }: Moment): Executed {
+    if (request?.type !== 'leaseRevoke' || !this.isMeant(request)) return NOTHING;
     this.state.expired.set(request.id, request.grantedAt);
     this.state.reviewAtMs = Math.min(this.state.reviewAtMs, timeMs + PATIENCE_MS);
     return {

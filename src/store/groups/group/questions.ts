@@ -43,6 +43,7 @@ export function isHeldUp(question: GroupQuestion, machine: GroupMachine): boolea
     case 'vote':
       return participant.mayChange(footprintOf(requestIn(question.body)).keys, question.revision);
     case 'lease': {
+      if (machine.holding.phase === 'loading') return true;
       const request = requestIn(question.body);
       if ('id' in request)
         return participant.mayChange([{ span: leaseSpan(request.id), isExclusive: false }], Number.POSITIVE_INFINITY);

@@ -256,6 +256,7 @@ export class GroupReplica extends Replica {
     const { number, ballot } = this.machine.state;
     if ((question.type === 'watermark' || 'revision' in question) && positionOf(question) <= number) return true;
     if (office === null || office.confirmed < turn || compareBallots(ballot, office.ballot) !== 0) return false;
+    if (question.type === 'lease') return this.leader.settleDue(this);
     return !('revision' in question) || (office.fetch === null && office.numbered <= number);
   }
 }

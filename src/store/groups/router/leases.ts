@@ -12,10 +12,10 @@ import { ask, done, type Need, type Next, type Outlook, PAUSE, POSITION, run, Ta
 export class LeaseInquiry extends Judged<LeaseQuestion> {
   keys: readonly string[] = [];
 
-  /** A lease's time runs on while the core elects, so it is renewed without the sequencer if there are no users to judge by. */
+  /** A lease's time runs on while the core elects or grows, so it is renewed without the sequencer if there are no users to judge by. */
   override begin(outlook: Outlook): Next<Reply> {
     const isFree =
-      this.request.type === 'leaseKeepAlive' && !outlook.auth.state.isEnabled && outlook.map.shards.length > 0;
+      this.request.type === 'leaseKeepAlive' && !outlook.auth.state.isEnabled && outlook.map.groups.size > 0;
     return isFree ? this.onKeys(outlook, []) : super.begin(outlook);
   }
 
