@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { execute } from '../../test/e2e/command.ts';
 import { until } from '../../test/e2e/until.ts';
 import { encode, MAX_KEY } from '../kernel/index.ts';
+import { recordingFiles } from '../runtimes/host/recording-ring.ts';
 import { maintenanceService } from '../store/api/maintenance_pb.ts';
 import { shardsService } from '../store/api/shards_pb.ts';
 import { WatchCreate } from '../store/api/watch_pb.ts';
@@ -181,7 +182,12 @@ describe('the directory of a member that has grown', () => {
       const tells = [trace, withoutValues(trace)].map(({ steps }) => Buffer.from(encode(steps)).includes('secret'));
       assert.deepEqual(tells, [true, false]);
     }
-    assert.match((await runRecorded(['replay', directory])).stdout, /group\/\d/);
+    assert.match((await runRecorded(['replay', directory, '--from', '1'])).stdout, /group\/\d/);
+  });
+
+  it('has one that begins while it leads and is watched, once the oldest files are gone', async () => {
+    for (const path of recordingFiles(join(directory, 'recording')).slice(0, -1)) await rm(path);
+    assert.equal((await repeatRecording(join(directory, 'recording'), {})).divergence, null);
   });
 
   it('is opened by a program, which ends without closing it', async () => {

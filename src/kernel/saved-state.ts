@@ -5,7 +5,8 @@ import type { AnyProcess } from './process.ts';
 /**
  * A process's state as data without classes, which any codec writes: an instance is `{$class, fields}`, and a storage is
  * named by who owns it, as its content outlives the process. A field that holds functions is not state, as those who look
- * at a process from outside may leave there: it is left out. What is not copied never changes: bytes.
+ * at a process from outside may leave there: it is left out, as is one whose class has the static `isUnsaved`.
+ * What is not copied never changes: bytes.
  */
 export function saveState(process: AnyProcess): unknown {
   return save(process, 0);
@@ -23,6 +24,7 @@ function save(value: unknown, depth: number): unknown {
     case 'object':
       return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, save(part, depth + 1)]));
     case 'instance':
+      if ('isUnsaved' in value.constructor) throw NOT_PLAIN;
       return { $class: classNameOf(value), fields: savedFields(value, depth + 1) };
     case 'set':
       return new Set(value as Set<unknown>);

@@ -107,7 +107,7 @@ describe('four nodes under load, whose groups split and move', { skip }, () => {
 
   it('grow, and split by size', async () => {
     await during(coterie('shards grow --at e/m --split-size 16KiB'));
-    await during(shards(({ groups }) => groups.filter(({ shard }) => shard !== null).length >= 3));
+    await during(starting(shards(({ groups }) => groups.filter(({ shard }) => shard !== null).length >= 3)));
     await coterie('shards set --split-size 1GiB');
   });
 

@@ -142,7 +142,7 @@ async function settled(member: Member, here: Endpoint, size: number, onWaiting: 
     const voters = members.filter(({ learner }) => !learner);
     const isAlone = members.every(({ name, peerAddress }) => peerAddress !== at || name === member.name);
     const votes = voters.some(({ name }) => name === member.name);
-    const hasPlace = member.isGrown || (votes && 2 * voters.length > size); // few nodes of a grown store vote in its core
+    const hasPlace = member.isGrown ? await isHealed(member) : votes && 2 * voters.length > size;
     if (leader !== null && clusterId !== 0n && hasPlace && isAlone) return;
     const names = members.map(({ name }) => name).join(', ');
     waiting.for(
@@ -150,6 +150,16 @@ async function settled(member: Member, here: Endpoint, size: number, onWaiting: 
     );
     await localClock.wait(LOOK_MS);
   }
+}
+
+/** Few nodes of a grown store vote in its core. It can do without one more when no group counts on a member that is gone. */
+async function isHealed(member: Member): Promise<boolean> {
+  await member.refresh();
+  const names = new Set(member.status().members.map(({ name }) => name));
+  return (
+    member.monitor?.of.census.overview?.groups.every(({ replicas }) => replicas.every((node) => names.has(node))) ??
+    false
+  );
 }
 
 /** Tells each new reason for a long wait once. */

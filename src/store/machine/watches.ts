@@ -58,6 +58,8 @@ export class Watch {
  * others nothing.
  */
 export class Watches {
+  /** Watches are their callers', and no part of a recording. */
+  static readonly isUnsaved = true;
   private readonly all: Set<Watch> = new Set();
   /** Those that keep up, by what they watch. */
   private readonly bySpan: Intervals<Watch> = new Intervals();

@@ -3,8 +3,10 @@ import { connect as dial } from 'node:net';
 import { after, before, describe, it, test } from 'node:test';
 import { until } from '../../../test/e2e/until.ts';
 import { Channel } from '../../runtimes/host/channel.ts';
+import { FORMAT_BEFORE } from '../../runtimes/host/format.ts';
 import { AuthRequest, StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import { connect } from '../client/index.ts';
+import { GroupReplica } from '../groups/group/replica.ts';
 import { seal } from '../groups/messages.ts';
 import { increment, put, range } from '../machine/requests.ts';
 import { DRAWN_SESSION_MIN, type ToClient, type ToMember } from './native/messages.ts';
@@ -86,6 +88,23 @@ describe('three members that grow while they are written to', () => {
     };
     await until(look, () => `the members were asked ${deletions()} times`);
   });
+
+  it('hand over the groups, and not the core alone', async () => {
+    const leadsGroups = ({ member }: Served) => {
+      const { host } = member.monitor?.of ?? assert.fail();
+      return host.processes
+        .map((name) => host.inspect(name))
+        .some((one) => one instanceof GroupReplica && one.isLeader);
+    };
+    const leader = await until(
+      () => all.find(leadsGroups),
+      () => 'no group has a leader',
+    );
+    await until(
+      () => leader.member.handOver().then(() => !leadsGroups(leader) || undefined),
+      () => 'it leads on',
+    );
+  });
 });
 
 test('a command from before the growth is answered by the core, however late its copy comes', async () => {
@@ -103,6 +122,13 @@ test('a command from before the growth is answered by the core, however late its
     { reason: 'sessionExpired' },
   ]);
   assert.partialDeepStrictEqual(await served.member.call(range(KEY), PATIENT), { kvs: [{ version: 1 }] });
+});
+
+test('a store does not grow while a member may be of the last release', async (t) => {
+  await using served = await serveMember();
+  const { learner } = served.member.monitor?.of.replica() ?? assert.fail();
+  t.mock.property(learner, 'membership', { ...learner.membership, format: FORMAT_BEFORE });
+  await assert.rejects(served.member.run({ type: 'wish', wish: { type: 'grow', settings: {} } }), /upgrade the rest/);
 });
 
 describe('a grown member', () => {

@@ -15,6 +15,7 @@ import { EVERYTHING, range } from '../machine/requests.ts';
 import { isReadOnly, isRepeatable } from '../machine/validate.ts';
 import { AnswerGoneError, type CallOptions, OverloadedError, type ResponseTo, UnavailableError } from './api.ts';
 import { Calls } from './calls.ts';
+import { REPEAT_MS_MAX } from './native/messages.ts';
 import { Turns } from './turns.ts';
 import { assertKnownToAll } from './upgrade.ts';
 
@@ -107,7 +108,10 @@ export class Requests {
     if (this.#routedBytes === 0) this.#awake = setInterval(() => {}, TIMEOUT_DEFAULT_MS);
     this.#routedBytes += JOB_BYTES + bytes;
     try {
-      return await this.run(job, options);
+      return await this.run(
+        job,
+        (options.timeoutMs ?? 0) > REPEAT_MS_MAX ? { ...options, timeoutMs: REPEAT_MS_MAX } : options,
+      );
     } finally {
       this.#routedBytes -= JOB_BYTES + bytes;
       if (this.#routedBytes === 0) clearInterval(this.#awake);

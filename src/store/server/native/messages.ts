@@ -47,7 +47,7 @@ export interface View {
  * the store grew: it answers `moved` if not, and only then does the client ask anew.
  */
 export const DRAWN_SESSION_MIN: number = 2 ** 51;
-/** No command is repeated for longer in a drawn session, so each copy meets its receipt. */
+/** Neither a client nor a router repeats a command for longer in a grown store, so each copy meets its receipt. */
 export const REPEAT_MS_MAX: number = RECEIPT_MS / 2;
 
 export const VIEW_MS = 1_000;
