@@ -218,3 +218,19 @@ function suffer(seed: number, options: GroupOptions): void {
     if (outcome?.type === 'answered') assert.ok(holds(outcome.reply, before), `seed ${seed} reads what is stale`);
   }
 }
+
+test('a listener comes and goes by a value that names no other, and such a value takes no voter away', () => {
+  const group = new Group('abcde', { initial: { ...membershipOf([...'abc']), learners: [...'de'] }, audienceFrom: 2 });
+  group.execute('d', 'first');
+  const { acceptor, learner, reconfiguration } = group.replica('e');
+  for (const change of [
+    { type: 'addLearner', node: 'f' },
+    { type: 'remove', node: 'd' },
+  ] as const) {
+    assert.equal(group.change('a', change), null);
+    group.run(50);
+    assert.deepEqual(acceptor.log.get(learner.chosen)?.value, { type: 'listener', change });
+  }
+  assert.deepEqual(learner.membership.learners, [...'ef']);
+  assert.equal(reconfiguration.afterListener({ type: 'remove', node: 'a' }, learner), learner.membership);
+});

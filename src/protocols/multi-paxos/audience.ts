@@ -1,6 +1,6 @@
 import type { NodeId } from '../../kernel/index.ts';
 import { NO_SLOT, type Slot, slotAfter } from './log.ts';
-import { everyone, isVoter, type Membership } from './membership.ts';
+import { everyone, isVoter, type Membership, type MembershipChange } from './membership.ts';
 import type { News } from './messages.ts';
 import type { Timing } from './options.ts';
 import type { Replica } from './replica.ts';
@@ -39,6 +39,10 @@ export class Audience extends Role {
 
   listens(node: NodeId, membership: Membership): boolean {
     return this.isThere(membership) && !isVoter(membership, node) && !membership.joining.has(node);
+  }
+
+  isOfListener({ type, node }: MembershipChange, membership: Membership): boolean {
+    return (type === 'addLearner' || type === 'move' || type === 'remove') && this.listens(node, membership);
   }
 
   /** Lists the members that do more than listen. */

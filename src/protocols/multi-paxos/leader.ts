@@ -200,7 +200,8 @@ export class Leader extends Role {
       const value = this.valueFor(slot, term, replica);
       if (value === null) return;
       term.next = slotAfter(slot);
-      if (value.type === 'membership' && !this.isFounding(slot)) reconfiguration.slot = slot;
+      if (value.type === 'listener' || (value.type === 'membership' && !this.isFounding(slot)))
+        reconfiguration.slot = slot;
       const bytes = sizeOf(value);
       term.proposedBytes += bytes;
       term.proposals.set(slot, { value, votes: new Set(), bytes, sentAtMs: this.now(), copies: 1 });
@@ -236,9 +237,12 @@ export class Leader extends Role {
     return proposals.size === 0;
   }
 
-  private nextValue(term: Term, { learner, limits, reconfiguration }: Replica): Value | null {
+  private nextValue(term: Term, { audience, learner, limits, reconfiguration }: Replica): Value | null {
     const membership = reconfiguration.next(learner.membership);
-    if (membership !== null) return this.mayChangeMembers(term) ? { type: 'membership', membership } : null;
+    if (membership !== null && !this.mayChangeMembers(term)) return null;
+    const change = membership && reconfiguration.asked?.change;
+    if (change && audience?.isOfListener(change, learner.membership)) return { type: 'listener', change };
+    if (membership !== null) return { type: 'membership', membership };
     // No wall clock enters: leaders' clocks may be any time apart, and none of it must pass for a session.
     const timeMs = term.reachedMs + Math.floor(this.now() - term.sinceMs);
     if (term.due.length > 0) {

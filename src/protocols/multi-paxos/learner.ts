@@ -157,6 +157,9 @@ export class Learner extends Role {
       case 'membership':
         this.membership = value.membership;
         break;
+      case 'listener':
+        this.membership = replica.reconfiguration.afterListener(value.change, this);
+        break;
       case 'tick':
       case 'due':
       case 'packed':

@@ -13,6 +13,8 @@ export type Value =
   | { readonly type: 'commands'; readonly timeMs: number; readonly commands: readonly Command[] }
   /** These are many small commands, as `batch.ts` packs them. */
   | { readonly type: 'packed'; readonly timeMs: number; readonly bytes: Uint8Array }
+  /** A listener comes, moves or goes. The whole membership, sent to each of many, would cost the square of their number. */
+  | { readonly type: 'listener'; readonly change: MembershipChange }
   | { readonly type: 'membership'; readonly membership: Membership };
 
 export type Command = OpenSession | Execute;

@@ -138,6 +138,12 @@ export class Reconfiguration extends Role {
     return null;
   }
 
+  /** Candidates do not look at such a change. So one of an earlier leader, found late, must leave the voters as they are. */
+  afterListener(change: MembershipChange, { membership }: Replica['learner']): Membership {
+    const after = isVoter(membership, change.node) ? membership : changed(membership, change);
+    return typeof after === 'string' ? membership : after;
+  }
+
   /**
    * A change is done, and who left may be switched off, when a quorum of those who stay knows of it: else the rest
    * could still be counting on the votes of who left. Until then a leader that is no member any more leads on.

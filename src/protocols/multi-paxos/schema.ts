@@ -112,6 +112,7 @@ const command = union<Command>({
   execute: { client: text, session: count, sequence: count, acknowledged: count, principal: text, body: bytes },
 });
 const value = union<Value>({
+  listener: { change },
   noop: {},
   tick: { timeMs: time },
   due: { timeMs: time, commands: list(bytes) },

@@ -156,6 +156,7 @@ export class ChosenValues {
         const known = this.values.get(slot) ?? value;
         if (!equal(known, value)) return `slot ${slot} was ${print(known)} and is now ${print(value)} at ${at}`;
         this.values.set(slot, known);
+        if (value.type === 'listener' && slot > this.#changedIn) [this.#membership, this.#changedIn] = [null, slot];
         if (value.type !== 'membership' || slot <= this.#changedIn) continue;
         const before = this.#membership ?? value.membership;
         if (nodesChanged(before, value.membership) > 1)
