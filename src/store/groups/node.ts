@@ -1,5 +1,5 @@
 import { type AnyProcess, address, type Boot, type NodeDefinition, processesOf } from '../../kernel/index.ts';
-import { DEFAULT_LIMITS, DEFAULT_TIMING, PULSE, Pulse } from '../../protocols/index.ts';
+import { DEFAULT_LIMITS, DEFAULT_TIMING, PULSE, Pulse, type Timing } from '../../protocols/index.ts';
 import { type StoreNodeOptions, storeNode } from '../machine/node.ts';
 import { CoreMachine } from './core/machine.ts';
 import { CoreReplica } from './core/replica.ts';
@@ -15,6 +15,8 @@ const GROUP_LIMITS = { flushBytes: 8 << 20, retainedBytes: 16 << 20 };
 export interface GrowingNodeOptions extends StoreNodeOptions {
   /** Nodes of one failure domain, such as a rack or a zone, may fail together. By default each node is its own. */
   readonly domain?: string | undefined;
+  /** A slower pulse costs less, and groups that nobody asks take longer to miss their leader. */
+  readonly pulse?: Partial<Timing>;
   /** Tests break these on purpose. */
   readonly groupMachine?: typeof GroupMachine;
   readonly groupReplica?: typeof GroupReplica;
@@ -30,7 +32,7 @@ export function growingNode(options: GrowingNodeOptions): NodeDefinition {
     new Map<string, AnyProcess>([
       ...processesOf(core, boot),
       [ROUTER, new (options.router ?? Router)({ ...options, node: boot.node, life: boot.life, timing })],
-      [PULSE, new Pulse({ life: boot.life, timing })],
+      [PULSE, new Pulse({ life: boot.life, timing: { ...timing, ...options.pulse } })],
       [STEWARD, new Steward({ node: boot.node, domain: options.domain ?? boot.node, timing })],
     ]);
   const spawn = ({ node, life, storage: own }: Boot, _name: string, seed: unknown): AnyProcess => {

@@ -101,9 +101,11 @@ export class Steward extends Process<StewardMessage, 'period' | 'report', Stewar
       for (const group of this.statuses.keys()) this.unpolled.add(group);
       this.setTimer('period', 0, settingsOf(map).reportMs);
     }
-    this.map = map;
     const concerned = new Set(this.statuses.keys());
-    for (const [group, { replicas }] of map.groups) if (replicas.includes(this.node)) concerned.add(group);
+    map.groups.forEach(({ replicas, version }, group) => {
+      if (version > this.map.version && replicas.includes(this.node)) concerned.add(group);
+    });
+    this.map = map;
     if (concerned.values().some((group) => (map.groups.get(group)?.version ?? 0) > this.floor)) this.save();
     for (const group of concerned) this.keep(group);
   }

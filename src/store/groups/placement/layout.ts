@@ -76,15 +76,16 @@ export class Layout {
     for (const [domain, nodes] of this.domains) {
       const node = nodes.find((one) => !others.includes(one));
       if (node === undefined) continue;
-      const crowd = taken.includes(domain) ? this.crowd(node, others) : 0;
+      const crowd = taken.reduce((sum, other) => sum + levelsShared(domain, other), 0);
       if ((crowd - least || this.burden(node) - this.burden(best ?? node)) < 0) [best, least] = [node, crowd];
     }
     return best;
   }
 
-  /** Counts the others that are in the node's domain. */
+  /** Counts the others that are in the node's domain, once for each level that they share. */
   crowd(node: NodeId, others: readonly NodeId[]): number {
-    return others.filter((other) => other !== node && this.domain(other) === this.domain(node)).length;
+    const domain = this.domain(node);
+    return others.reduce((sum, other) => (other === node ? sum : sum + levelsShared(domain, this.domain(other))), 0);
   }
 
   hasQuorum(voters: readonly NodeId[]): boolean {
@@ -116,6 +117,14 @@ export class Layout {
   private lightestFirst(nodes: NodeId[]): NodeId[] {
     return nodes.sort((a, b) => this.burden(a) - this.burden(b));
   }
+}
+
+/** Domains lie within each other as paths do: `east/rack1` shares one level with `east/rack2`, and two with itself. */
+function levelsShared(one: string, other: string): number {
+  let levels = 0;
+  for (let at = 0; at <= Math.min(one.length, other.length) && (one[at] ?? '/') === (other[at] ?? '/'); at += 1)
+    if ((one[at] ?? '/') === '/') levels += 1;
+  return levels;
 }
 
 export function goalOf({ move, replicas }: Pick<GroupView, 'move' | 'replicas'>): readonly NodeId[] {
