@@ -1,11 +1,11 @@
 /**
- * Measures how fast the simulator is: events a second of trivial processes, which is its own cost; seeds of the whole store under
- * every fault at once, with all checks; and a group of five replicas through its share of a year of a cluster. In
+ * Measures how fast the simulator is: events a second of trivial processes, which is its own cost; and seeds of the whole store under
+ * every fault at once, with all checks. In
  * seconds of processor time, so that what else the machine does counts less.
  */
 import { readFileSync } from 'node:fs';
 import { type Address, address, type NodeDefinition, Process } from '../src/kernel/index.ts';
-import { parseScenario, storeTrial, Year } from '../src/lab/scenarios/index.ts';
+import { parseScenario, storeTrial } from '../src/lab/scenarios/index.ts';
 import { Simulation } from '../src/runtimes/sim/index.ts';
 
 type Ball = { readonly type: 'ball'; readonly count: number };
@@ -122,27 +122,4 @@ function measureStore(seeds: number): void {
   console.log(`${'the store, every fault and every check on'.padEnd(48)} ${rates.join(', ')}`);
 }
 
-function measureYear(groups: number): void {
-  const scenario = scenarioIn('year-of-a-cluster');
-  if (scenario.system !== 'year') throw new Error('the scenario is not about a year');
-  const year = new Year(scenario, 1);
-  let steps = 0;
-  let writes = 0;
-  const seconds = processorSeconds(() => {
-    for (let group = 0; group < groups; group += 1) {
-      const outcome = year.group(group);
-      steps += outcome.steps;
-      writes += outcome.acknowledgedWrites;
-    }
-  });
-  const each = seconds / groups;
-  const rates = [
-    `${each.toFixed(2)} s a group`,
-    `${((each * scenario.groups) / 60).toFixed(1)} min for ${scenario.groups}`,
-    `${(writes / groups).toFixed(0)} writes and ${(steps / groups / 1000).toFixed(0)} k events a group`,
-  ];
-  console.log(`${'a group of five through a year of a cluster'.padEnd(48)} ${rates.join(', ')}`);
-}
-
 measureStore(40);
-measureYear(10);

@@ -256,11 +256,11 @@ test('every shipped scenario is listed in the help', async () => {
 
 test('part of a year of a cluster is simulated, and saved as a picture', async () => {
   const report = join(directory, 'year.html');
-  const typed = ['sim', 'year-of-a-cluster', '--days', '4', '--groups', '2', '--report', report];
+  const typed = ['sim', 'year-of-a-cluster', '--days', '4', '--machines', '20', '--report', report];
   const { code, stdout, stderr } = await runRecorded(typed);
   assert.deepEqual([code, stderr], [0, '']);
-  assert.match(stdout, /^year-of-a-cluster, seed 1: holds: every history is linearizable/);
-  assert.match(stdout, /writes acknowledged {6}[\d,]+\n {2}acknowledged and lost {4}0\n/);
+  assert.match(stdout, /^year-of-a-cluster, seed 1: holds: nothing that was acknowledged is lost/);
+  assert.match(stdout, /writes acknowledged {6}[1-9].* of them over two groups\n {2}acknowledged and lost {4}0\n/);
   assert.match(await readFile(report, 'utf8'), /^<!doctype html>[\s\S]*<svg [\s\S]*<\/html>\n$/);
   const json = JSON.parse((await runRecorded([...typed, '--json'])).stdout);
   assert.deepEqual([json.verdict, json.lostWrites, json.groups.length], ['holds', 0, 2]);

@@ -271,7 +271,7 @@ function kept({ header, steps }: Trace, { seed }: Plan, failure: Failure | null)
 }
 
 /** Finds what a run violates, whether the run says so or throws it; null if nothing. */
-function failureOf(run: () => Failure | null): Failure | null {
+export function failureOf(run: () => Failure | null): Failure | null {
   try {
     return run();
   } catch (error) {

@@ -98,6 +98,11 @@ export class Disk {
     for (const storage of this.storages.values()) storage.crash();
   }
 
+  erase(): void {
+    this.#log.records.clear();
+    this.storages.clear();
+  }
+
   recover(): void {
     if (this.#log.recover().cutTornTail) this.#engine.note(() => `${this.#node} cuts a torn record off its log`);
   }

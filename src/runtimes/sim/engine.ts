@@ -144,6 +144,7 @@ export class Engine {
   deliverRemotely(from: NodeId, message: NetworkMessage): void {
     const link = this.network.link(from, message.endpoint.node);
     if (link.isOutside) return this.deliverLocally(message);
+    if (this.network.isBarred(from, message.endpoint.node)) return this.lose(message, CUT);
     const { breaks } = link;
     const size = (): number => bytesOf(message);
     const reason = this.network.transmit(link, this.nowUs, size, (at, isCopy) => {

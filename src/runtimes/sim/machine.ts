@@ -296,7 +296,7 @@ export class Machine implements Runtime<PendingTimer> {
 
   #onTimerDue(armed: PendingTimer): void {
     if (!armed.resident.isAlive) return;
-    if (this.#isPaused) this.whenRunning(() => this.#fire(armed));
+    if (this.isPaused) this.whenRunning(() => this.#fire(armed));
     else this.#fire(armed);
   }
 

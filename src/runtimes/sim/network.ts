@@ -46,6 +46,8 @@ export class Network {
   readonly #given: ReadonlyMap<number, Mishap['type']> | null;
   /** Messages have suffered this by chance, or as given. */
   readonly mishaps: Mishap[] = [];
+  /** Each tells for two nodes with which chance a message between them is lost. */
+  readonly barriers: Set<(from: NodeId, to: NodeId) => number> = new Set();
   #transmitted = 0;
 
   constructor(
@@ -105,6 +107,11 @@ export class Network {
       arrive(this.#arrival(link, sent + drawUs(latency, this.#random)), true);
     }
     return null;
+  }
+
+  isBarred(from: NodeId, to: NodeId): boolean {
+    for (const lossBetween of this.barriers) if (this.#happens(lossBetween(from, to))) return true;
+    return false;
   }
 
   #befalls(type: Mishap['type'], byChance: boolean): boolean {

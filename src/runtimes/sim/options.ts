@@ -1,6 +1,7 @@
 import type { Address, NodeDefinition, NodeId } from '../../kernel/index.ts';
 import type { Domains, Roles } from './domains.ts';
 import type { Fault } from './faults.ts';
+import type { Machine } from './machine.ts';
 import type { SimulatedSpec, SimulatedWorld } from './world.ts';
 
 /** A random length is at least `minMs`, on average `meanMs`, and has an exponential tail that ends at `maxMs`. */
@@ -88,6 +89,8 @@ export interface SimulationOptions {
   readonly network?: NetworkOptions;
   readonly disk?: Partial<DiskOptions>;
   readonly clocks?: Partial<ClockOptions>;
+  /** Nodes run on this subclass, if their steps are to take time. */
+  readonly machine?: typeof Machine;
   /** Names what shares a rack, a power unit or a data centre, and so fails together. */
   readonly domains?: Domains;
   /** Names for who plays a part at the time when a fault begins: `leader`, for one. */

@@ -131,7 +131,7 @@ export class Simulation extends World implements SimulatedWorld {
 
   #boot(node: NodeId, definition: NodeDefinition, clock: NodeClock): void {
     if (this.#machines.has(node)) throw new Error(`there is a node '${node}' already`);
-    const machine = new Machine(node, definition, clock, this.#engine);
+    const machine = new (this.#options.machine ?? Machine)(node, definition, clock, this.#engine);
     this.#machines.set(node, machine);
     if (this.#options.absent?.includes(node) !== true) this.#engine.at(this.#engine.nowUs, () => machine.boot());
   }
@@ -158,6 +158,13 @@ export class Simulation extends World implements SimulatedWorld {
   crash(node: NodeId, wreckage?: Wreckage): void {
     this.#machine(node).crash(wreckage);
     this.statistics.crashes += 1;
+  }
+
+  /** Takes a node away for ever, with all that is on its disk. */
+  destroy(node: NodeId): void {
+    if (this.isUp(node)) this.crash(node);
+    this.#machine(node).disk.erase();
+    this.#machines.delete(node);
   }
 
   restart(node: NodeId): void {
@@ -193,6 +200,17 @@ export class Simulation extends World implements SimulatedWorld {
       if (link.cuts.size > 0) link.cuts = new Set([...link.cuts].filter((each) => cut !== undefined && each !== cut));
     });
     this.#engine.noteCuts(() => (cut === undefined ? 'heal every partition' : 'heal a partition'));
+  }
+
+  /**
+   * Loses messages between the nodes inside and all others with this chance, until the function returned is called. Thousands
+   * of nodes have too many links to name them.
+   */
+  isolate(isInside: (node: NodeId) => boolean, loss = 1): () => void {
+    const { barriers } = this.#engine.network;
+    const barrier = (from: NodeId, to: NodeId): number => (isInside(from) === isInside(to) ? 0 : loss);
+    barriers.add(barrier);
+    return () => void barriers.delete(barrier);
   }
 
   /** Makes links lossier and slower, until the function returned is called. */

@@ -19,8 +19,7 @@ import { outputOf, requestOf } from './requests.ts';
 export type Ask = {
   readonly type: 'ask';
   readonly client: string;
-  /** Is null for the node that this client asks by itself: another one after each failure. */
-  readonly node: NodeId | null;
+  readonly node: NodeId;
   readonly what: Asked;
   /** It is asked again until it is answered. */
   readonly insists?: boolean;
@@ -36,9 +35,6 @@ export type Asked =
   | { readonly type: 'audit' }
   /** Only a replay of the whole history can judge its answer. */
   | { readonly type: 'request'; readonly request: StoreRequest };
-
-/** From now on clients ask one node instead of another. */
-export type Replace = { readonly type: 'replace'; readonly leaves: NodeId; readonly joins: NodeId };
 
 /** Tells what became of something that a client asked. */
 export interface Attempt extends Settled {
@@ -79,7 +75,7 @@ export function nativeClientOf(member: NodeId): NodeId {
   return `to-${member}`;
 }
 
-export type ClientMessage = Ask | Replace | SessionClientMessage | CallOutcome | ReplicaOutput;
+export type ClientMessage = Ask | SessionClientMessage | CallOutcome | ReplicaOutput;
 
 /** A gateway may go down with its node: so much longer than a call may take, its outcome is waited for. */
 const GRACE_MS = 1_000;
@@ -90,12 +86,9 @@ const REFUSED_PAUSE_MS = 50;
 /** Holds all clients of a store: each asks one thing after the other of some node's gateway, and looks at the answer. */
 export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, Attempt> {
   readonly options: ClientsOptions;
-  nodes: NodeId[];
   backlog: Map<string, Ask[]> = new Map();
   /** These clients wait for an outcome. */
   busy: Set<string> = new Set();
-  /** Counts how often each client had to turn to another node. */
-  turns: Map<string, number> = new Map();
   /** The first of these is given up first. */
   pending: Map<number, Pending> = new Map();
   /** Counts how often nobody could tell whether something was executed. */
@@ -108,28 +101,21 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, 
   /** The first wrong answer of each kind. */
   wrong: Map<'linearizable' | 'balances' | 'revisions', string> = new Map();
   nextId = 1;
-  /** Counts how often a replica began to lead. */
-  leaderships = 0;
 
   constructor(options: ClientsOptions) {
     super();
     this.options = options;
-    this.nodes = [...options.nodes];
   }
 
   override onMessage(_from: Address, message: ClientMessage): void {
     switch (message.type) {
       case 'ask':
         return this.onAsk(message);
-      case 'replace':
-        this.nodes = this.nodes.map((node) => (node === message.leaves ? message.joins : node));
-        return;
       case 'answered':
       case 'unavailable':
       case 'unknownOutcome':
         return this.onOutcome(message);
       case 'leading':
-        this.leaderships += 1;
         return this.announce(message.ballot);
       default:
         return;
@@ -175,9 +161,8 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, 
   }
 
   private act(ask: Ask): void {
-    const { client, what } = ask;
+    const { client, node, what } = ask;
     this.busy.add(client);
-    const node = ask.node ?? this.nodes[(this.turns.get(client) ?? 0) % this.nodes.length] ?? '';
     if (what.type === 'transfer' || what.type === 'audit') return this.call(node, ask, client, null, ALL_ACCOUNTS);
     if (what.type === 'request') return this.call(node, ask, client, null, what.request);
     const input = what.type === 'compareAndSet' ? { ...what, expected: this.lastWritten.get(what.key) ?? '0' } : what;
@@ -225,7 +210,6 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, 
   private onFailure({ client, input, invokeAt }: Pending, isUnknown: boolean): void {
     this.output({ client, input, invokeAt, isAnswered: false, isUnknown, output: undefined, revision: 0 });
     if (isUnknown) this.unknown += 1;
-    this.turns.set(client, (this.turns.get(client) ?? 0) + 1);
   }
 
   private onAnswer({ ask, node, client, input, invokeAt, revisionBefore }: Pending, response: StoreResponse): void {

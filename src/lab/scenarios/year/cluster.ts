@@ -1,53 +1,216 @@
-import { Random } from '../../../kernel/index.ts';
+import { type Address, address, type NodeDefinition, type NodeId, nodeOf, processOf } from '../../../kernel/index.ts';
+import {
+  type Ballot,
+  type CallOutcome,
+  everyone,
+  isMember,
+  type Membership,
+  type MembershipChange,
+  membershipOf,
+  type ReplicaOutput,
+} from '../../../protocols/index.ts';
+import { OUTSIDE, Simulation } from '../../../runtimes/sim/index.ts';
+import { CoreReplica } from '../../../store/groups/core/replica.ts';
+import { CORE, type GroupId, NO_MAP, ROUTER, replicaOf, type StoreMap } from '../../../store/groups/map.ts';
+import type { growingNode } from '../../../store/groups/node.ts';
+import type { Job } from '../../../store/groups/router/jobs.ts';
+import { REPLICA } from '../../../store/machine/node.ts';
+import type { Incident } from './failures.ts';
 import type { YearScenario } from './scenario.ts';
+import { sharedCore } from './shared-core.ts';
 
-/** Machines stand in racks, racks hang on power units; all are numbered from 0. */
-export interface Cluster {
-  readonly racks: number;
-  readonly machines: number;
-  readonly powerUnits: number;
-  rackOf(machine: number): number;
-  powerUnitOf(rack: number): number;
-  /** Each group has these machines. */
-  readonly groups: readonly (readonly number[])[];
+/** A change of members takes about so long. */
+const ENROL_MS = 5;
+
+export interface Machine {
+  readonly number: number;
+  readonly rack: number;
+  /** Is null while the machine has no disk, or has not run on its new one. */
+  node: NodeId | null;
+  /** These keep it down now. */
+  readonly incidents: Set<Incident>;
 }
 
-/** Places each group in as many racks as it has replicas, and no majority of them on one power unit. */
-export function clusterOf(scenario: YearScenario, seed: number): Cluster {
-  const { racks, machines, powerUnits, groups, replicas } = scenario;
-  const rackOf = (machine: number): number => machine % racks;
-  const powerUnitOf = (rack: number): number => rack % powerUnits;
-  const random = new Random(seed).fork('placement');
-  const load = new Array<number>(machines).fill(0);
-  const carried = new Array<number>(racks).fill(0);
-  const perUnitMax = powerUnits === 1 ? replicas : Math.ceil(replicas / 2) - (replicas % 2 === 1 ? 1 : 0);
-  const placed = Array.from({ length: groups }, () => {
-    const chosen: number[] = [];
-    const units = new Array<number>(powerUnits).fill(0);
-    // The racks that carry least come first, in random order where they carry the same.
-    const order = random.shuffle(Array.from({ length: racks }, (_, index) => index));
-    for (const rack of order.sort((a, b) => (carried[a] ?? 0) - (carried[b] ?? 0))) {
-      const unit = powerUnitOf(rack);
-      if (chosen.length === replicas) break;
-      if ((units[unit] ?? 0) >= Math.max(1, perUnitMax)) continue;
-      const machine = leastLoaded(rack, { racks, machines, load });
-      load[machine] = (load[machine] ?? 0) + 1;
-      carried[rack] = (carried[rack] ?? 0) + 1;
-      units[unit] = (units[unit] ?? 0) + 1;
-      chosen.push(machine);
-    }
-    return chosen;
-  });
-  return { racks, machines, powerUnits, rackOf, powerUnitOf, groups: placed };
-}
+/** The machines of one store. The only help that it gets is to be told when a node has lost its disk and a new one is there. */
+export class Cluster {
+  readonly simulation: Simulation;
+  readonly machines: readonly Machine[];
+  /** These are the latest that a leader of the core was seen to have. */
+  map: StoreMap = NO_MAP;
+  membership: Membership;
+  readonly counts = { elections: 0, moves: 0, joins: 0 };
+  /** The core has yet to make these changes. */
+  readonly changes: MembershipChange[] = [];
 
-function leastLoaded(
-  rack: number,
-  { racks, machines, load }: { racks: number; machines: number; load: readonly number[] },
-): number {
-  let best = rack;
-  for (let machine = rack; machine < machines; machine += racks) {
-    if ((load[machine] ?? 0) < (load[best] ?? 0)) best = machine;
+  readonly #nodeFor: (machine: Machine, initial: Membership | null) => NodeDefinition;
+  readonly #machineOf = new Map<NodeId, Machine>();
+  readonly #isolations = new Map<Incident & { readonly racks: ReadonlySet<number> }, () => void>();
+  readonly #calls = new Map<number, { readonly node: NodeId; readonly onReply: (reply: unknown) => void }>();
+  #lastId = 0;
+  /** The last leader of each group had these. */
+  readonly #voters = new Map<string, readonly NodeId[]>();
+  readonly #ballots = new Map<string, Ballot>();
+
+  constructor(scenario: YearScenario, seed: number, node: typeof growingNode) {
+    const { machines, racks, powerUnits, timing, pulse, limits } = scenario;
+    const options = { timing, pulse, limits, ...sharedCore() };
+    const names = Array.from({ length: machines }, (_, number) => `m${number}`);
+    this.#nodeFor = ({ rack }, initial) => node({ ...options, initial, domain: `${rack % powerUnits}/${rack}` });
+    this.membership = { ...membershipOf(names.slice(0, 3)), learners: names.slice(3) };
+    this.machines = names.map((_, number) => ({ number, rack: number % racks, node: null, incidents: new Set() }));
+    this.simulation = new Simulation({
+      seed,
+      nodes: new Map(),
+      network: { latency: { minMs: 0.1, meanMs: 0.5, maxMs: 20 } },
+      clocks: { skewMs: 1_000, driftPpm: 200 },
+      paranoid: false,
+      checkEverySteps: Number.POSITIVE_INFINITY,
+      onOutput: (output, { from }) => this.#onOutput(output as CallOutcome | ReplicaOutput, from),
+    });
+    for (const machine of this.machines) this.#install(machine, `m${machine.number}`, this.membership);
+    this.#attend();
   }
-  return best;
+
+  begin(incident: Incident): void {
+    if ('racks' in incident) {
+      const isInside = (node: NodeId) => incident.racks.has(this.#machineOf.get(node)?.rack ?? -1);
+      this.#isolations.set(incident, this.simulation.isolate(isInside, incident.type === 'lossy' ? incident.loss : 1));
+      return;
+    }
+    for (const machine of this.#hitBy(incident)) {
+      const { node, incidents } = machine;
+      if (node !== null && incidents.size === 0) this.simulation.crash(node);
+      incidents.add(incident);
+      if (node === null || incident.type !== 'disk') continue;
+      this.simulation.destroy(node);
+      machine.node = null;
+    }
+  }
+
+  end(incident: Incident): void {
+    if ('racks' in incident) {
+      this.#isolations.get(incident)?.();
+      this.#isolations.delete(incident);
+      return;
+    }
+    for (const machine of this.#hitBy(incident)) {
+      if (!machine.incidents.delete(incident) || machine.incidents.size > 0) continue;
+      if (machine.node === null) this.#rejoin(machine);
+      else this.simulation.restart(machine.node);
+    }
+  }
+
+  #rejoin(machine: Machine): void {
+    this.counts.joins += 1;
+    const node = `m${machine.number}.${this.counts.joins}`;
+    const earlier = everyone(this.membership).filter((member) => this.#machineOf.get(member) === machine);
+    const unborn = this.changes.findIndex(
+      (one) => one.type === 'addLearner' && this.#machineOf.get(one.node) === machine,
+    );
+    if (unborn !== -1) this.changes.splice(unborn, 1);
+    this.#install(machine, node, null);
+    this.changes.push(
+      { type: 'addLearner', node },
+      ...earlier.map((gone) => ({ type: 'remove', node: gone }) as const),
+    );
+  }
+
+  #install(machine: Machine, node: NodeId, initial: Membership | null): void {
+    machine.node = node;
+    this.#machineOf.set(node, machine);
+    this.simulation.add(node, this.#nodeFor(machine, initial));
+  }
+
+  /** Looks at the core's leader, and asks it for one change after the other, until it has made each. */
+  #attend(): void {
+    this.simulation.after(ENROL_MS, () => this.#attend());
+    const core = this.simulation.process(address(this.leaderOf(CORE), REPLICA));
+    if (!(core instanceof CoreReplica) || !core.isLeader) return;
+    this.membership = core.learner.membership;
+    this.#onMap(core.machine.state.map);
+    for (let change = this.changes.shift(); change !== undefined; change = this.changes.shift()) {
+      if (isMember(this.membership, change.node) === (change.type === 'addLearner')) continue;
+      this.changes.push(change);
+      if (change.type === 'remove' && this.map.groups.values().some(({ replicas }) => replicas.includes(change.node)))
+        return;
+      this.simulation.deliver(core.node, REPLICA, { type: 'changeMembership', client: OUTSIDE, id: 0, change });
+      return;
+    }
+  }
+
+  #onMap(map: StoreMap): void {
+    if (map.version <= this.map.version) return;
+    for (const [group, { move }] of this.map.groups)
+      if (move !== null && map.groups.get(group)?.move === null) this.counts.moves += 1;
+    this.map = map;
+  }
+
+  /** Gives a router a job. The reply is undefined if none has come in time. */
+  call(node: NodeId, job: Job, timeoutMs: number, then: (reply: unknown) => void): void {
+    this.#lastId += 1;
+    const id = this.#lastId;
+    this.#calls.set(id, { node, onReply: then });
+    this.simulation.deliver(node, ROUTER, { type: 'route', id, job, timeoutMs });
+    this.simulation.after(timeoutMs, () => this.#onReply(id, undefined));
+  }
+
+  /** Callers notice when their machine is out of reach. What its router has begun may go on. */
+  hangUp(): void {
+    for (const [id, { node }] of [...this.#calls]) if (!this.isInReach(node)) this.#onReply(id, undefined);
+  }
+
+  #onReply(id: number, reply: unknown): void {
+    const call = this.#calls.get(id);
+    this.#calls.delete(id);
+    call?.onReply(reply);
+  }
+
+  #onOutput(output: CallOutcome | ReplicaOutput, from: Address): void {
+    if (output.type === 'answered') this.#onReply(output.id, output.reply);
+    const replica = processOf(from);
+    if (output.type === 'members' && this.#ballots.get(replica)?.node === nodeOf(from))
+      this.#voters.set(replica, output.membership.voters);
+    if (output.type !== 'leading') return;
+    this.counts.elections += 1;
+    if (output.ballot.round >= (this.#ballots.get(replica)?.round ?? 0)) this.#ballots.set(replica, output.ballot);
+  }
+
+  /** Names who was elected last. */
+  leaderOf(group: GroupId): NodeId {
+    return this.#ballots.get(replicaOf(group))?.node ?? 'm0';
+  }
+
+  /** Clients are on the side of a cut that no incident names. */
+  isInReach(node: NodeId | null): boolean {
+    const machine = this.#machineOf.get(node ?? '');
+    if (machine?.node !== node || machine.incidents.size > 0) return false;
+    return !this.#isolations.keys().some(({ racks }) => racks.has(machine.rack));
+  }
+
+  replicasOf(group: GroupId): readonly NodeId[] {
+    return group === CORE ? this.membership.voters : (this.map.groups.get(group)?.replicas ?? []);
+  }
+
+  /** A group that moves may need a majority of its old nodes, of its new ones, or of those that vote on the way. */
+  hasMajority(group: GroupId, failing: number = 0): boolean {
+    const move = this.map.groups.get(group)?.move;
+    return (
+      move ? [move.from, move.to, this.#voters.get(replicaOf(group)) ?? move.from] : [this.replicasOf(group)]
+    ).every((nodes) => 2 * (nodes.filter((node) => this.isInReach(node)).length - failing) > nodes.length);
+  }
+
+  /** Lists the groups that have such a replica, the core among them. */
+  groupsWith(is: (node: NodeId) => boolean): GroupId[] {
+    return [CORE, ...this.map.groups.keys()].filter((group) => this.replicasOf(group).some(is));
+  }
+
+  groupsHitBy(incident: Incident): GroupId[] {
+    const nodes = new Set(this.#hitBy(incident).map(({ node }) => node));
+    return this.groupsWith((node) => nodes.has(node));
+  }
+
+  #hitBy(incident: Incident): Machine[] {
+    if ('racks' in incident) return this.machines.filter(({ rack }) => incident.racks.has(rack));
+    return incident.machines.flatMap((number) => this.machines[number] ?? []);
+  }
 }

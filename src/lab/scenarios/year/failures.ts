@@ -1,7 +1,14 @@
 import { Random } from '../../../kernel/index.ts';
-import type { Cluster } from './cluster.ts';
-import type { Interval } from './intervals.ts';
 import type { FailureField, FailureKind, YearScenario } from './scenario.ts';
+
+/** Machines stand in racks, and racks hang on power units, each in turn; all are numbered from 0. */
+type Cluster = Pick<YearScenario, 'machines' | 'racks' | 'powerUnits'>;
+
+/** A stretch of the year, its end left out. */
+export interface Interval {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
 
 /** Happens to machines or racks in the year. */
 export type Incident = Interval & { readonly kind: FailureKind } & (
@@ -12,10 +19,10 @@ export type Incident = Interval & { readonly kind: FailureKind } & (
   );
 
 const MINUTE_MS = 60_000;
-const DAY_MS = 86_400_000;
+export const DAY_MS = 86_400_000;
 
 /** Draws all that goes wrong in the cluster, in the order in which it begins. */
-export function drawIncidents(scenario: YearScenario, cluster: Cluster, seed: number): Incident[] {
+export function drawIncidents(scenario: YearScenario, seed: number): Incident[] {
   const random = new Random(seed).fork('failures');
   const incidents: Incident[] = [];
   for (const kind of Object.keys(scenario.failures) as FailureKind[]) {
@@ -24,7 +31,7 @@ export function drawIncidents(scenario: YearScenario, cluster: Cluster, seed: nu
     for (let count = drawCount(field.count, scenario.days, own); count > 0; count -= 1) {
       const fromMs = own.between(0, scenario.days * DAY_MS);
       const toMs = fromMs + own.between(...field.minutes) * MINUTE_MS;
-      incidents.push(...incidentsOf(kind, field, { fromMs, toMs }, cluster, own));
+      incidents.push(...incidentsOf(kind, field, { fromMs, toMs }, scenario, own));
     }
   }
   return incidents.sort((a, b) => a.fromMs - b.fromMs);
@@ -53,7 +60,7 @@ function incidentsOf(
     case 'powerUnit':
     case 'rackMove': {
       const unit = random.integer(cluster.powerUnits);
-      const racks = allRacks(cluster).filter((rack) => cluster.powerUnitOf(rack) === unit);
+      const racks = allRacks(cluster).filter((rack) => rack % cluster.powerUnits === unit);
       return [{ kind, type: 'down', ...interval, machines: racks.flatMap((rack) => machinesIn(cluster, rack)) }];
     }
     case 'rewiring':

@@ -1,12 +1,12 @@
 import { logarithm } from '../../../kernel/index.ts';
 import { grouped } from '../../../runtimes/check/index.ts';
 import { escaped, writtenPage } from '../../html.ts';
+import { DAY_MS } from './failures.ts';
 import { FAILURES } from './scenario.ts';
 import type { KindSummary, YearSummary } from './summary.ts';
 import { lengthOf, textReport } from './text-report.ts';
 import type { Year } from './year.ts';
 
-const DAY_MS = 86_400_000;
 const TICKS_MAX = 12;
 
 /** Lengths of time that the upper picture names, from its floor. */
@@ -28,23 +28,23 @@ export function htmlReport(year: Year, summary: YearSummary): string {
   const [kind, sign, verdict] =
     failure === null
       ? ['right', '✓', `${grouped(summary.lostWrites)} acknowledged writes were lost`]
-      : ['wrong', '✕', `group ${failure.group} violates ${failure.failure.property}`];
+      : ['wrong', '✕', `the store violates ${failure.property}`];
   const told =
     longest === null
       ? 'Nobody noticed a failure.'
       : `A group of replicas answered ${(100 * availability.mean).toFixed(4)}% of the time; the longest outage took
-${lengthOf(longest.toMs - longest.fromMs)}, on day ${dayOf(longest.fromMs)}${longest.cause === null ? '' : ` (${FAILURES[longest.cause]})`}.`;
+${lengthOf(longest.toMs - longest.fromMs)}, on day ${dayOf(longest.fromMs)} (${FAILURES[longest.cause]}).`;
   const about = scenario.about.charAt(0).toUpperCase() + scenario.about.slice(1);
   const failed = summary.kinds.filter(({ incidents }) => incidents > 0).sort((a, b) => b.downMs - a.downMs);
   const body = `<h1><span class="${kind}">${sign}</span> ${escaped(about)}: ${escaped(verdict)}</h1>
-<p>${escaped(failure === null ? told : failure.failure.what)}</p>
+<p>${escaped(failure === null ? told : failure.what)}</p>
 <h2>Outages of ${groups.length} groups, by their length</h2>
 ${outages(year, summary)}
 <h2>What failed, and the outages after it</h2>
 ${failed.map((each) => lane(year, each)).join('\n')}
 <div class="lane"><span></span>${axis(endMs)}<span></span></div>
-<p class="quiet">An outage lasts from an operation that fails, or takes longer than ${lengthOf(scenario.clients.slowMs)}, to the
-next one that does not. What cost most comes first. Seed ${seed}.</p>
+<p class="quiet">An outage lasts from a failure until the group acknowledges a write, if that takes longer than
+${lengthOf(scenario.clients.slowMs)}. What cost most comes first. Seed ${seed}.</p>
 <details><summary>All numbers</summary><pre>${escaped(textReport(year, summary))}</pre></details>`;
   return writtenPage({ title: scenario.about, style: STYLE, body });
 }

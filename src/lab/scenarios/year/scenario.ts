@@ -1,4 +1,5 @@
 import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../../protocols/index.ts';
+import type { Settings } from '../../../store/groups/placement/settings.ts';
 import {
   choices,
   number,
@@ -25,7 +26,7 @@ export const FAILURES = {
   routerFailure: 'router fails',
   blip: '30-second blip',
   machineFailure: 'machine fails',
-  diskFailure: 'disk fails', // what a replica has written is gone: a new one takes its place
+  diskFailure: 'disk fails', // all that the node has written is gone, and the machine joins as a new one
 } as const;
 export type FailureKind = keyof typeof FAILURES;
 export const FAILURE_KINDS: readonly FailureKind[] = Object.keys(FAILURES) as FailureKind[];
@@ -42,16 +43,16 @@ export interface FailureField {
 }
 
 export interface ClientField {
-  /** Each group has this many clients. */
-  readonly count: number;
-  readonly keys: number;
-  /** A client waits so long between two operations: while nothing happens to its group, and while something does. */
-  readonly quietMinutes: number;
-  readonly busySeconds: number;
+  /** Clients ask the routers of so many machines. */
+  readonly gates: number;
+  /** So many of the groups that an incident hits are in a transaction then. */
+  readonly sample: number;
   readonly timeoutMs: number;
-  /** An operation that takes longer than this, or fails, is an outage, until the next one that succeeds. */
+  /** A group that takes longer than this to acknowledge a write has an outage. */
   readonly slowMs: number;
 }
+
+type Placement = Pick<Settings, 'reportMs' | 'deadMs' | 'movesMax'>;
 
 export interface YearScenario {
   readonly system: 'year';
@@ -65,9 +66,11 @@ export interface YearScenario {
   readonly replicas: number;
   readonly failures: Readonly<Record<FailureKind, FailureField>>;
   readonly clients: ClientField;
-  /** A group is simulated without a gap for so long after something has begun or ended. */
+  readonly placement: Placement;
+  /** The store is given so long at most to heal after something has begun or ended. */
   readonly settleSeconds: number;
   readonly timing: Partial<Timing>;
+  readonly pulse: Partial<Timing>;
   readonly limits: Partial<Limits>;
 }
 
@@ -92,20 +95,15 @@ const SCENARIO = object({
   machines: WHOLE,
   racks: WHOLE,
   powerUnits: WHOLE,
-  groups: WHOLE,
+  groups: number({ min: 1, max: 4_096, whole: true }),
   replicas: number({ min: 1, max: 9, whole: true }),
   // Every kind of failure has a field.
   failures: object(Object.fromEntries(FAILURE_KINDS.map((kind) => [kind, FAILURE]))) as Read<YearScenario['failures']>,
-  clients: object({
-    count: WHOLE,
-    keys: WHOLE,
-    quietMinutes: AT_LEAST_ONE,
-    busySeconds: AT_LEAST_ONE,
-    timeoutMs: AT_LEAST_ONE,
-    slowMs: AT_LEAST_ONE,
-  }),
+  clients: object({ gates: WHOLE, sample: WHOLE, timeoutMs: AT_LEAST_ONE, slowMs: AT_LEAST_ONE }),
+  placement: object({ reportMs: number({ min: 10, whole: true }), deadMs: WHOLE, movesMax: WHOLE }),
   settleSeconds: AT_LEAST_ONE,
   timing: otherwise(someNumbers<Timing>(DEFAULT_TIMING), {}),
+  pulse: otherwise(someNumbers<Timing>(DEFAULT_TIMING), {}),
   limits: otherwise(someNumbers<Limits>(DEFAULT_LIMITS), {}),
 });
 
@@ -114,4 +112,22 @@ export function parseYear(part: Part, name: string): YearScenario {
   const scenario = SCENARIO(part);
   if (scenario.replicas <= scenario.racks) return { ...scenario, system: 'year', name };
   throw new ScenarioError(`${where(part)}: there are fewer racks than replicas: give it more`);
+}
+
+/** Makes a cluster of another size, in which each machine carries as much and fails as often. */
+export function resized(scenario: YearScenario, machines: number): YearScenario {
+  const { failures, groups, racks } = scenario;
+  const share = machines / scenario.machines;
+  const scaled = (field: FailureField): FailureField => ({ ...field, count: field.count * share });
+  return {
+    ...scenario,
+    machines,
+    racks: Math.min(racks, machines),
+    groups: Math.ceil(groups * share),
+    failures: {
+      ...failures,
+      machineFailure: scaled(failures.machineFailure),
+      diskFailure: scaled(failures.diskFailure),
+    },
+  };
 }

@@ -1,9 +1,8 @@
 import { grouped } from '../../../runtimes/check/index.ts';
+import { DAY_MS } from './failures.ts';
 import { FAILURES } from './scenario.ts';
 import type { YearSummary } from './summary.ts';
 import type { Year } from './year.ts';
-
-const DAY_MS = 86_400_000;
 
 /** Formats a length of time in the unit that suits it. */
 export function lengthOf(ms: number): string {
@@ -20,27 +19,31 @@ function percent(share: number): string {
 }
 
 /** Tells what a year came to, each number with its name. */
-function facts({ scenario, endMs }: Year, summary: YearSummary): (readonly [name: string, value: string])[] {
-  const { groups, availability, longest, downMs, downWithoutMajorityMs, failure } = summary;
+function facts({ scenario }: Year, summary: YearSummary): (readonly [name: string, value: string])[] {
+  const { groups, availability, longest, downMs, downWithoutMajorityMs } = summary;
   const share = downMs === 0 ? 0 : downWithoutMajorityMs / downMs;
   const shares = `${percent(availability.mean)} mean, ${percent(availability.median)} median, ${percent(availability.least)} least`;
   return [
-    ['cluster', `${grouped(scenario.machines)} machines, ${scenario.racks} racks, ${endMs / DAY_MS} days`],
-    ['groups', `${groups.length} of ${scenario.replicas} replicas`],
-    ['histories', failure === null ? 'linearizable' : `group ${failure.group} is not right`],
-    ['writes acknowledged', grouped(summary.acknowledgedWrites)],
+    ['cluster', `${grouped(scenario.machines)} machines, ${scenario.racks} racks, ${summary.days} days`],
+    ['one store', `${groups.length} groups of ${scenario.replicas} replicas`],
+    [
+      'writes acknowledged',
+      `${grouped(summary.acknowledgedWrites)}, ${grouped(summary.transactions)} of them over two groups`,
+    ],
     ['acknowledged and lost', grouped(summary.lostWrites)],
     ['operations', `${grouped(summary.operations)}, ${grouped(summary.answered)} of them answered`],
     ['availability of a group', shares],
-    ['outages, all groups', `${lengthOf(downMs)}, ${(100 * share).toFixed(1)}% of it without a majority up`],
+    ['outages, all groups', `${lengthOf(downMs)}, ${(100 * share).toFixed(1)}% of it without a majority in reach`],
     ['longest outage', longest === null ? 'none' : describeLongest(longest)],
-    ['leaderships', `${grouped(summary.elections)} begun; ${grouped(summary.replacedReplicas)} replicas replaced`],
+    [
+      'healing',
+      `${grouped(summary.elections)} elections, ${grouped(summary.moves)} moves, ${grouped(summary.joins)} new nodes`,
+    ],
   ];
 }
 
 function describeLongest({ group, fromMs, toMs, cause }: NonNullable<YearSummary['longest']>): string {
-  const why = cause === null ? '' : `, after: ${FAILURES[cause]}`;
-  return `${lengthOf(toMs - fromMs)}, group ${group}, on day ${Math.floor(fromMs / DAY_MS) + 1}${why}`;
+  return `${lengthOf(toMs - fromMs)}, group ${group}, on day ${Math.floor(fromMs / DAY_MS) + 1}, after: ${FAILURES[cause]}`;
 }
 
 /** Shows a year as text: the sums, and a table by kind of failure. `--report` draws when what happened. */
@@ -50,9 +53,9 @@ export function textReport(year: Year, summary: YearSummary): string {
 }
 
 function failureTable({ kinds }: YearSummary): string {
-  const head = ['FAILURE', 'TIMES', 'GROUPS HIT', 'OUTAGES', 'ALL TOGETHER', 'LONGEST'];
-  const rows = kinds.map(({ kind, incidents, groupsHit, outages, downMs, longestMs }) => {
-    return [FAILURES[kind], ...[incidents, groupsHit, outages].map(grouped), lengthOf(downMs), lengthOf(longestMs)];
+  const head = ['FAILURE', 'TIMES', 'OUTAGES', 'ALL TOGETHER', 'LONGEST'];
+  const rows = kinds.map(({ kind, incidents, outages, downMs, longestMs }) => {
+    return [FAILURES[kind], ...[incidents, outages].map(grouped), lengthOf(downMs), lengthOf(longestMs)];
   });
   const all = [head, ...rows];
   const widths = head.map((_, column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));

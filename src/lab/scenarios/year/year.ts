@@ -1,83 +1,198 @@
-import { type Cluster, clusterOf } from './cluster.ts';
-import { drawIncidents, type Incident } from './failures.ts';
-import { fateOf } from './group-fate.ts';
-import { type GroupYear, type GroupYearOptions, simulateGroup } from './group-year.ts';
-import type { Interval } from './intervals.ts';
-import type { FailureKind, YearScenario } from './scenario.ts';
+import { Random } from '../../../kernel/index.ts';
+import { grouped } from '../../../runtimes/check/index.ts';
+import { CORE, type GroupId, LEASES } from '../../../store/groups/map.ts';
+import { growingNode } from '../../../store/groups/node.ts';
+import { DEFAULT_SETTINGS, type Settings } from '../../../store/groups/placement/settings.ts';
+import { failureOf } from '../trial.ts';
+import { Clients, prefixOf } from './clients.ts';
+import { Cluster } from './cluster.ts';
+import { DAY_MS, drawIncidents, type Incident } from './failures.ts';
+import type { YearScenario } from './scenario.ts';
+import { type Edge, type Stretch, stretchesOf } from './stretches.ts';
+import { type Outage, summarise, type YearSummary } from './summary.ts';
 
-const DAY_MS = 86_400_000;
+const LOOK_MS = 250;
+/** In a stretch of this length the store's wait for silent nodes is cut short. A briefer one ends before anything heals. */
+const HEALING_MS_MIN = 300_000;
+/** A stretch goes on for so long while a group that could answer does not. */
+const ANSWER_MS_MAX = 20_000;
+/** The store has so long to grow in the beginning, and to become whole in the end. */
+const PATIENCE_MS = 120_000;
+/** A transaction takes about so long. Those that begin within this time before a failure meet it in each of their phases. */
+const TRANSACTION_MS = 10;
 
-/** Its cause is the failure that had begun or ended last when it began. */
-export type Outage = Interval & { readonly cause: FailureKind | null };
-
-/** A failure is taken for the cause of what comes within so long after it. */
-const CAUSES_WITHIN_MS = 60_000;
-
-/** A year of a cluster made ready: what fails in it is drawn, and its groups can be simulated, in any order. */
+/** One store on all machines of a cluster, through all that fails in a year. The time in which it is calm is left out. */
 export class Year {
   readonly scenario: YearScenario;
   readonly seed: number;
-  readonly cluster: Cluster;
+  readonly endMs: number;
   readonly incidents: readonly Incident[];
-  readonly #options: Pick<GroupYearOptions, 'node'>;
+  readonly cluster: Cluster;
+  readonly clients: Clients;
+  /** These hold keys. */
+  readonly groups: readonly GroupId[];
+  readonly outages: Outage[] = [];
+  /** The year has come so far. */
+  reachedMs = 0;
 
-  constructor(scenario: YearScenario, seed: number, options: Pick<GroupYearOptions, 'node'> = {}) {
-    this.#options = options;
+  readonly #random: Random;
+  /** These groups have yet to acknowledge a write. The year is so far ahead of the simulation for each. */
+  readonly #awaited = new Map<GroupId, { aheadMs: number; lacksMajority: boolean }>();
+
+  /** @param node  makes the nodes: the store's own, or in tests of these tests, broken ones */
+  constructor(scenario: YearScenario, seed: number, node: typeof growingNode = growingNode) {
     this.scenario = scenario;
     this.seed = seed;
-    this.cluster = clusterOf(scenario, seed);
-    this.incidents = drawIncidents(scenario, this.cluster, seed);
+    this.endMs = scenario.days * DAY_MS;
+    this.incidents = drawIncidents(scenario, seed);
+    this.groups = Array.from({ length: scenario.groups }, (_, index) => LEASES.group + 1 + index);
+    this.#random = new Random(seed).fork('clients');
+    this.cluster = new Cluster(scenario, seed, node);
+    this.clients = new Clients(this.cluster, scenario.clients, this.#random);
   }
 
-  get endMs(): number {
-    return this.scenario.days * DAY_MS;
+  /** Says how far it is after each stretch, and is told whether to go on. A year that is cut short is audited, too. */
+  *run(): Generator<string, YearSummary, boolean> {
+    const { clients, cluster, scenario } = this;
+    let isWanted = true;
+    this.#grow();
+    for (const stretch of stretchesOf(this.incidents, this.endMs, cluster)) {
+      if (!isWanted || clients.failure !== null) break;
+      this.#play(stretch);
+      const day = Math.ceil(this.reachedMs / DAY_MS);
+      isWanted =
+        yield `day ${day} of ${scenario.days}, ${grouped(clients.counts.acknowledgedWrites)} writes acknowledged`;
+    }
+    if (clients.failure === null) this.#audit();
+    return summarise(this);
   }
 
-  /** Groups do not know of each other, but the same failures happen to all: so each is simulated by itself. */
-  group(number: number): GroupYear {
-    const fate = fateOf(this.#machinesOf(number), this.cluster, this.incidents, this.endMs);
-    const seed = `${this.seed}/group ${number}`;
-    return simulateGroup(this.scenario, fate, { seed, endMs: this.endMs, ...this.#options });
+  #grow(): void {
+    const { cluster, groups, scenario } = this;
+    this.#set({ ...scenario.placement, replicas: scenario.replicas, bounds: groups.slice(1).map(prefixOf) });
+    if (!this.#runUntil(() => cluster.map.shards.length > 0, PATIENCE_MS))
+      this.clients.fail('theStoreGrows', 'it is still one group');
+    for (const group of groups) this.#transact(group);
+    this.#runFor(1000 * scenario.settleSeconds);
   }
 
-  incidentsOf(number: number): Incident[] {
-    const machines = this.#machinesOf(number);
-    return this.incidents.filter((incident) =>
-      machines.some((machine) =>
-        'racks' in incident ? incident.racks.has(this.cluster.rackOf(machine)) : incident.machines.includes(machine),
-      ),
+  #set(settings: Partial<Settings>): void {
+    const { cluster, scenario } = this;
+    cluster.call(
+      cluster.leaderOf(CORE),
+      { type: 'wish', wish: { type: 'grow', settings } },
+      scenario.clients.timeoutMs,
+      () => undefined,
     );
   }
 
-  outagesOf(number: number, { outages }: GroupYear): Outage[] {
-    const incidents = this.incidentsOf(number);
-    return outages.map((outage) => ({ ...outage, cause: causeOf(outage, incidents) }));
+  #play({ edges, lengthMs }: Stretch): void {
+    const { scenario } = this;
+    this.reachedMs = edges[0]?.atMs ?? this.endMs;
+    const begun = edges.find(({ type }) => type === 'begin')?.incident;
+    const heals = begun !== undefined && begun.type !== 'lossy' && lengthMs >= HEALING_MS_MIN;
+    if (begun !== undefined) this.#set({ deadMs: (heals ? scenario.placement : DEFAULT_SETTINGS).deadMs });
+    this.#strike(edges);
+    this.#runFor(LOOK_MS);
+    const isOver = (groups: readonly GroupId[]) => !groups.some((group) => this.#canAnswer(group));
+    if (heals) this.#runUntil(() => isOver(this.#wounded()), 1000 * scenario.settleSeconds);
+    this.#runUntil(() => isOver([...this.#awaited.keys()]), Math.min(lengthMs, ANSWER_MS_MAX));
+    for (const [group, awaited] of this.#awaited) awaited.lacksMajority ||= !this.#canAnswer(group);
   }
 
-  #machinesOf(number: number): readonly number[] {
-    const machines = this.cluster.groups[number];
-    if (machines === undefined) throw new RangeError(`there is no group ${number}: there are ${this.scenario.groups}`);
-    return machines;
-  }
-}
-
-function causeOf(outage: Interval, incidents: readonly Incident[]): FailureKind | null {
-  let cause: FailureKind | null = null;
-  let latestMs = Number.NEGATIVE_INFINITY;
-  for (const { kind, fromMs, toMs } of incidents) {
-    for (const atMs of [fromMs, toMs]) {
-      if (atMs <= outage.fromMs + SLACK_MS && atMs > latestMs && isNear(outage, { fromMs, toMs })) {
-        latestMs = atMs;
-        cause = kind;
-      }
+  /** Clients ask the groups that lose a leader or a majority, and a sample of the others that are hit. */
+  #strike(edges: readonly Edge[]): void {
+    const { cluster, scenario } = this;
+    const { simulation } = cluster;
+    const hit = this.#groupsHitBy(edges);
+    const sample = this.#random.shuffle([...hit.keys()]).slice(0, scenario.clients.sample);
+    for (const group of sample) simulation.after(this.#random.between(0, TRANSACTION_MS), () => this.#transact(group));
+    this.#runFor(TRANSACTION_MS);
+    for (const { type, incident } of edges) cluster[type](incident);
+    cluster.hangUp();
+    for (const [group, awaited] of this.#awaited)
+      awaited.aheadMs = Math.max(awaited.aheadMs, (hit.get(group)?.atMs ?? this.reachedMs) - simulation.nowMs);
+    for (const [group, edge] of hit) {
+      const isLed = [CORE, group].every(
+        (each) => cluster.isInReach(cluster.leaderOf(each)) && cluster.hasMajority(each),
+      );
+      if (!this.#awaited.has(group) && (!isLed || sample.includes(group))) this.#probe(group, edge);
     }
   }
-  return cause;
-}
 
-/** An outage is noticed by the operation that was under way: it may have begun before the failure. */
-const SLACK_MS = 5_000;
+  /** All groups need the core. */
+  #groupsHitBy(edges: readonly Edge[]): Map<GroupId, Edge> {
+    const hit = new Map(edges.flatMap((edge) => this.cluster.groupsHitBy(edge.incident).map((group) => [group, edge])));
+    return new Map(
+      this.groups.flatMap((group) => {
+        const edge = hit.get(group) ?? hit.get(CORE);
+        return edge === undefined ? [] : [[group, edge]];
+      }),
+    );
+  }
 
-function isNear(outage: Interval, incident: Interval): boolean {
-  return incident.fromMs <= outage.fromMs + SLACK_MS && outage.fromMs <= incident.toMs + CAUSES_WITHIN_MS;
+  #transact(group: GroupId): void {
+    this.clients.write([...new Set([group, this.#random.pick(this.groups)])]);
+  }
+
+  /** A group that has not answered when a stretch ends is out for all the time that is skipped. */
+  #probe(group: GroupId, { atMs: fromMs, incident }: Edge): void {
+    const { simulation } = this.cluster;
+    const awaited = { aheadMs: fromMs - simulation.nowMs, lacksMajority: false };
+    this.#awaited.set(group, awaited);
+    this.clients.probe(group, () => {
+      this.#awaited.delete(group);
+      const toMs = simulation.nowMs + awaited.aheadMs;
+      if (toMs - fromMs > this.scenario.clients.slowMs)
+        this.outages.push({ group, fromMs, toMs, cause: incident.kind, lacksMajority: awaited.lacksMajority });
+    });
+  }
+
+  #canAnswer(group: GroupId): boolean {
+    return this.cluster.hasMajority(CORE) && this.cluster.hasMajority(group);
+  }
+
+  #wounded(): GroupId[] {
+    return this.cluster.groupsWith((node) => !this.cluster.isInReach(node));
+  }
+
+  #audit(): void {
+    const { clients, cluster } = this;
+    for (const incident of this.incidents) cluster.end(incident);
+    const unwell = () => [...this.#awaited.keys(), ...this.#wounded()].map((group) => `group ${group}`);
+    const missing = () => [...unwell(), ...cluster.changes.map(({ node }) => `node ${node}`)];
+    if (!this.#runUntil(() => missing().length === 0, PATIENCE_MS))
+      return clients.fail('theStoreHeals', `all machines are back, and ${missing()[0]} is not as it should be`);
+    this.#runFor(this.scenario.placement.reportMs + this.scenario.clients.timeoutMs); // no transaction begins between the readings of its two groups
+    for (const group of this.groups) clients.readAll(group);
+    if (this.#runUntil(() => clients.unread.size === 0, PATIENCE_MS)) clients.audit();
+    else clients.fail('everyKeyIsRead', `the keys of group ${[...clients.unread][0]} cannot be read`);
+  }
+
+  /** Clients go on with the groups that begin to move meanwhile. */
+  #runUntil(holds: () => boolean, msMax: number): boolean {
+    for (let ms = 0; ms < msMax && this.clients.failure === null && !holds(); ms += LOOK_MS) {
+      const { version } = this.cluster.map;
+      this.#runFor(LOOK_MS);
+      for (const group of this.clients.unread.size > 0 ? [] : this.groups) {
+        const placement = this.cluster.map.groups.get(group);
+        if (placement?.move && placement.version > version)
+          this.cluster.simulation.after(this.#random.between(0, this.scenario.placement.reportMs), () =>
+            this.#transact(group),
+          );
+      }
+    }
+    return holds();
+  }
+
+  #runFor(ms: number): void {
+    const {
+      clients,
+      cluster: { simulation },
+    } = this;
+    clients.failure ??= failureOf(() => {
+      simulation.run({ untilMs: simulation.nowMs + ms });
+      return clients.failure;
+    });
+  }
 }

@@ -58,7 +58,7 @@ export class ShardClients extends StoreClients {
   override onTimer(timer: 'giveUp' | Ask | Repeat): void {
     if (timer === 'giveUp' || timer.type === 'ask') return super.onTimer(timer);
     const routed = this.routed.get(timer.id);
-    const others = this.nodes.filter((node) => !routed?.nodes.includes(node));
+    const others = this.options.nodes.filter((node) => !routed?.nodes.includes(node));
     if (routed === undefined || others.length === 0) return;
     this.route(timer.id, this.choose(others), routed.job);
     this.caller.remind({ ...timer, afterMs: 4 * timer.afterMs });

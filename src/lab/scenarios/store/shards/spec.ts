@@ -161,7 +161,7 @@ export const GOALS: Readonly<Record<ShardHappening, Goal>> = {
       .groups.values()
       .some(({ move }) => move?.why === 'heal'),
   'node drained': (world) =>
-    clientsIn(world).nodes.some((node) => mapIn(world).version > 0 && !membersIn(world).includes(node)),
+    clientsIn(world).options.nodes.some((node) => mapIn(world).version > 0 && !membersIn(world).includes(node)),
   'replica on a node that joined': (world) =>
-    some(({ node, learner }) => learner.chosen > 0 && !clientsIn(world).nodes.includes(node))(world),
+    some(({ node, learner }) => learner.chosen > 0 && !clientsIn(world).options.nodes.includes(node))(world),
 };

@@ -1,0 +1,153 @@
+import { address, type NodeId, type Random } from '../../../kernel/index.ts';
+import type { StoreRequest, StoreResponse } from '../../../store/api/command_pb.ts';
+import type { KeyValue } from '../../../store/api/kv_pb.ts';
+import { type GroupId, ROUTER } from '../../../store/groups/map.ts';
+import { Router } from '../../../store/groups/router/router.ts';
+import { TRUSTED } from '../../../store/machine/principal.ts';
+import { txn } from '../../../store/machine/requests.ts';
+import { keyOf, put, range, textOf } from '../store/requests.ts';
+import type { Failure } from '../trial.ts';
+import type { Cluster } from './cluster.ts';
+import type { ClientField } from './scenario.ts';
+
+/** It puts keys that nothing else does, so the store in the end shows what became of it. */
+interface Write {
+  readonly keys: readonly string[];
+  readonly value: string;
+  /** Is null unless the write was acknowledged. */
+  revision: number | null;
+}
+
+/** The group's range begins with this key. */
+export function prefixOf(group: GroupId): string {
+  return `${String(group).padStart(4, '0')}/`;
+}
+
+/** Writes and reads through the routers of a few machines, and keeps the books. */
+export class Clients {
+  readonly counts = { operations: 0, answered: 0, acknowledgedWrites: 0, transactions: 0, lostWrites: 0 };
+  failure: Failure | null = null;
+  /** The last reading has not heard from these groups. */
+  readonly unread: Set<GroupId> = new Set();
+
+  readonly #cluster: Cluster;
+  readonly #options: ClientField;
+  readonly #random: Random;
+  readonly #writes: Write[] = [];
+  readonly #latest = new Map<GroupId, Write>();
+  readonly #revisions = new Set<number>();
+  readonly #found = new Map<string, KeyValue>();
+  #highest = 0;
+
+  constructor(cluster: Cluster, options: ClientField, random: Random) {
+    this.#cluster = cluster;
+    this.#options = options;
+    this.#random = random;
+  }
+
+  /** Writes to a group until it acknowledges, and then reads what it had acknowledged last. */
+  probe(group: GroupId, then: () => void): void {
+    const last = this.#latest.get(group);
+    this.write([group], (isAcknowledged) => {
+      if (!isAcknowledged) return this.probe(group, then);
+      if (last !== undefined) this.#reread(prefixOf(group) + last.value, last);
+      then();
+    });
+  }
+
+  /** Puts a key in each group, in one transaction. */
+  write(groups: readonly GroupId[], then?: (isAcknowledged: boolean) => void): void {
+    const value = `${this.#writes.length}`;
+    const write: Write = { keys: groups.map((group) => prefixOf(group) + value), value, revision: null };
+    const before = this.#highest;
+    this.#writes.push(write);
+    this.#ask(
+      txn(
+        [],
+        write.keys.map((key) => put(key, value)),
+      ),
+      (response) => {
+        if (response?.type !== 'txn') return then?.(false);
+        const { revision } = response;
+        if (revision <= before || this.#revisions.has(revision))
+          this.fail(
+            'revisionsFollowRealTime',
+            `${write.keys} began after revision ${before}, and got ${revision}, which is not new`,
+          );
+        write.revision = revision;
+        this.#revisions.add(revision);
+        this.#highest = Math.max(this.#highest, revision);
+        for (const group of groups) this.#latest.set(group, write);
+        this.counts.acknowledgedWrites += 1;
+        if (groups.length > 1) this.counts.transactions += 1;
+        then?.(true);
+      },
+    );
+  }
+
+  #reread(key: string, write: Write): void {
+    this.#ask(range(key), (response) => {
+      if (response?.type === 'range' && !isOf(write, response.kvs[0])) this.#lose(write);
+    });
+  }
+
+  /** Reads all keys of a group, for the audit. */
+  readAll(group: GroupId): void {
+    this.unread.add(group);
+    this.#ask(range(prefixOf(group), prefixOf(group + 1)), (response) => {
+      if (response?.type !== 'range') return this.readAll(group);
+      for (const found of response.kvs) this.#found.set(keyOf(found), found);
+      this.unread.delete(group);
+    });
+  }
+
+  /** A write that nobody has heard of again is there whole, or not at all. */
+  audit(): void {
+    for (const write of this.#writes) {
+      const found = write.keys.map((key) => this.#found.get(key));
+      const revision = write.revision ?? found.find((one) => one !== undefined)?.modRevision;
+      if (revision === undefined || found.every((one) => isOf({ ...write, revision }, one))) continue;
+      if (write.revision !== null) this.#lose(write);
+      else this.fail('writesAreAtomic', `${write.keys} were put together and once, and are not so in the store`);
+    }
+  }
+
+  #lose({ keys, revision }: Write): void {
+    this.counts.lostWrites += 1;
+    this.fail('noAcknowledgedWriteIsLost', `${keys}, acknowledged at revision ${revision}, is not so in the store`);
+  }
+
+  fail(property: string, what: string): void {
+    this.failure ??= { property, what, atMs: this.#cluster.simulation.nowMs };
+  }
+
+  #ask(request: StoreRequest, then: (response: StoreResponse | undefined) => void): void {
+    this.counts.operations += 1;
+    this.#cluster.call(
+      this.#gate(),
+      { type: 'request', request, principal: TRUSTED },
+      this.#options.timeoutMs,
+      (reply) => {
+        if (reply !== undefined) this.counts.answered += 1;
+        then(reply as StoreResponse | undefined);
+      },
+    );
+  }
+
+  /** Chooses among the first machines that are ready, as a load balancer would. */
+  #gate(): NodeId {
+    const cluster = this.#cluster;
+    const gates = cluster.machines
+      .values()
+      .map(({ node }) => node ?? '')
+      .filter((node) => {
+        const router = cluster.isInReach(node) && cluster.simulation.process(address(node, ROUTER));
+        return router instanceof Router && router.map.shards.length > 0;
+      });
+    return [...gates.take(1 + this.#random.integer(this.#options.gates))].at(-1) ?? 'm0';
+  }
+}
+
+function isOf({ value, revision }: Write, found: KeyValue | undefined): boolean {
+  return found?.modRevision === revision && found.version === 1 && textOf(found) === value;
+}

@@ -1,0 +1,56 @@
+import { equal } from '../../../kernel/index.ts';
+import type { Membership, MembershipChange, Moment } from '../../../protocols/index.ts';
+import { CoreMachine } from '../../../store/groups/core/machine.ts';
+import { CoreMembers } from '../../../store/groups/core/members.ts';
+import { CoreReplica } from '../../../store/groups/core/replica.ts';
+import type { StoreMap } from '../../../store/groups/map.ts';
+import type { StoreNodeOptions } from '../../../store/machine/node.ts';
+import type { Change } from '../../../store/machine/transaction.ts';
+
+/** A node that is further behind computes for itself. */
+const KEPT_MAX = 3_000;
+
+/**
+ * Every node makes the same maps and memberships of the core's log, and changes none of them. Real nodes have a processor and
+ * memory each for that. Those of one simulation have not, so the first computes each, and the others share it.
+ */
+export function sharedCore(): Required<Pick<StoreNodeOptions, 'machine' | 'replica'>> {
+  const [maps, memberships] = [new Results<StoreMap>(), new Results<Membership>()];
+  class Members extends CoreMembers {
+    override afterListener(change: MembershipChange, learner: CoreReplica['learner']): Membership {
+      const { chosen } = learner;
+      return memberships.get(chosen, change) ?? memberships.keep(chosen, change, super.afterListener(change, learner));
+    }
+  }
+  return {
+    machine: class extends CoreMachine {
+      protected override execute(command: Uint8Array, changes: Change[], at: Moment) {
+        const { state } = this;
+        const { version } = state.map;
+        state.map = maps.get(version, command) ?? state.map;
+        if (state.map.version > version) return [this.versions.revision];
+        const outcome = super.execute(command, changes, at);
+        if (state.map.version > version) maps.keep(version, command, state.map);
+        return outcome;
+      }
+    },
+    replica: class extends CoreReplica {
+      override readonly reconfiguration = new Members();
+    },
+  };
+}
+
+class Results<Result> {
+  private readonly known = new Map<number, { readonly change: unknown; readonly result: Result }>();
+
+  get(version: number, change: unknown): Result | undefined {
+    const known = this.known.get(version);
+    return equal(known?.change, change) ? known?.result : undefined;
+  }
+
+  keep(version: number, change: unknown, result: Result): Result {
+    const [oldest = version] = this.known.set(version, { change, result }).keys();
+    if (this.known.size > KEPT_MAX) this.known.delete(oldest);
+    return result;
+  }
+}
