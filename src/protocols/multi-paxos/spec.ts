@@ -159,7 +159,7 @@ export class ChosenValues {
         if (value.type === 'listener' && slot > this.#changedIn) [this.#membership, this.#changedIn] = [null, slot];
         if (value.type !== 'membership' || slot <= this.#changedIn) continue;
         const before = this.#membership ?? value.membership;
-        if (nodesChanged(before, value.membership) > 1)
+        if (nodesChanged(before, value.membership) > 1 && this.#hasSeenAllBefore(slot))
           return `slot ${slot} changes ${print(before)} to ${print(value.membership)}: more than one node at once`;
         this.#membership = value.membership;
         this.#changedIn = slot;
@@ -168,6 +168,13 @@ export class ChosenValues {
     }
     return null;
   };
+
+  /** A short log may be cut between two looks, and another change with it. */
+  #hasSeenAllBefore(end: Slot): boolean {
+    for (let slot = slotAfter(this.#changedIn); slot < end; slot = slotAfter(slot))
+      if (!this.values.has(slot)) return false;
+    return true;
+  }
 }
 
 /** So many nodes came, went, or got or lost their vote. A new plan brings all its learners at once. */

@@ -39,7 +39,8 @@ export class Mover extends Reconfiguration {
     const isReady = (node: NodeId) => this.isReady(node, replica);
     const step = stepTowards(plan, membership, replica.node, isReady);
     if (step === null || 2 * step.voters.filter(isReady).length <= step.voters.length) return;
-    if (!step.voters.includes(replica.node)) return leader.handOver(replica, step.voters.findLast(isReady));
+    const heir = step.voters.findLast((node) => membership.voters.includes(node) && isReady(node));
+    if (!step.voters.includes(replica.node)) return leader.handOver(replica, heir);
     this.step = step;
     leader.propose(replica);
   }

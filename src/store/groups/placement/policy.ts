@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../../../kernel/index.ts';
 import type { MembershipChange } from '../../../protocols/index.ts';
-import type { GroupId, Move } from '../map.ts';
+import { type GroupId, LEASES, type Move } from '../map.ts';
 import { goalOf, Layout, type Survey, without } from './layout.ts';
 import type { GroupView } from './messages.ts';
 
@@ -154,6 +154,7 @@ export function handoversFor(
   for (const group of groups.toSorted((a, b) => burden(b.leader) - burden(a.leader))) {
     const { leader, move, replicas } = group;
     if (leader === null || move !== null || recent.has(group.group) || heirs.size >= settings.movesMax) continue;
+    if (group.group === LEASES.group) continue; // each new leader gives all leases their full time again
     const [heir = leader] = replicas.filter((node) => layout.isOpen(node)).sort((a, b) => burden(a) - burden(b));
     if (burden(leader) - burden(heir) <= MARGIN * weight(group)) continue;
     heirs.set(group.group, heir);
