@@ -2,21 +2,25 @@
  * Watches, locks and queues on three members of Coterie and on three of Debian's etcd, in turns, through the same TypeScript
  * client in this process. Medians over the rounds but the first, in which one of the two compiles its code as it runs.
  *
- *     node bench/coordination.ts [--rounds 3] [--quick] [--only watcher]
+ *     node bench/coordination.ts [--rounds 3] [--quick] [--only watcher] [--partitions 8]
+ *
+ * With --partitions, a store that has grown into so many takes its turn as well.
  */
 
+import { execFileSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { connect, type Store } from '../src/store/client/index.ts';
-import { Cluster, COTERIE, ETCD, etcdVersion } from './etcd/cluster.ts';
+import { Cluster, COTERIE, ETCD, etcdVersion, MAIN } from './etcd/cluster.ts';
 import { median } from './etcd/quantile.ts';
 
 const { values: flags } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },
     quick: { type: 'boolean', default: false },
+    partitions: { type: 'string' },
     only: { type: 'string', default: '' },
   },
 });
@@ -25,7 +29,8 @@ const size = flags.quick ? 0.25 : 1;
 
 /** This is measured, with its unit, on some clients of one cluster. */
 const MEASURES: Readonly<Record<string, (clients: readonly Store[]) => Promise<number>>> = {
-  'put until its watcher hears of it, ms': ([store]) => watchLatency(store, 200 * size),
+  'put until its watcher hears of it, ms': ([store]) => watchLatency(store, 'watched', 200 * size),
+  'put until the watcher of a prefix hears of it, ms': ([store]) => watchLatency(store, { prefix: 'w' }, 200 * size),
   'events to 1,000 watchers, /s': (clients) => fanOut(clients, 1_000, 20 * size),
   'lock handed over to the next of 8, ms': (clients) => handOver(clients, 100 * size),
   'jobs done by 1 worker, one at a time, /s': (clients) => jobs(clients, 1, 1, 200 * size),
@@ -43,6 +48,19 @@ process.once('SIGINT', () => cleanUp().then(() => process.exit(130)));
 try {
   for (const system of etcdVersion() === null ? [COTERIE] : [COTERIE, ETCD]) {
     clusters.push(await Cluster.start(system, directory));
+  }
+  if (flags.partitions !== undefined) {
+    const grown = await Cluster.start({ ...COTERIE, name: 'grown' }, directory);
+    clusters.push(grown);
+    execFileSync(process.execPath, [
+      MAIN,
+      'shards',
+      'grow',
+      '--partitions',
+      flags.partitions,
+      '--endpoints',
+      await grown.leader(),
+    ]);
   }
   for (let round = 0; round <= rounds; round += 1) {
     for (const [what, measure] of Object.entries(MEASURES)) {
@@ -87,11 +105,15 @@ function counted(store: Store): Store {
   return store;
 }
 
-async function watchLatency(store: Store | undefined, count: number): Promise<number> {
+async function watchLatency(
+  store: Store | undefined,
+  keys: Parameters<Store['watch']>[0],
+  count: number,
+): Promise<number> {
   if (store === undefined) return Number.NaN;
   const times: number[] = [];
   const { revision } = await store.put('watched', 'first');
-  const changes = store.watch('watched', { revision })[Symbol.asyncIterator]();
+  const changes = store.watch(keys, { revision })[Symbol.asyncIterator]();
   await changes.next();
   while (times.length < count) {
     const beganAt = performance.now();

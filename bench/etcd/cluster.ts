@@ -10,7 +10,7 @@ import { Client, credentials } from '@grpc/grpc-js';
 import { maintenanceService, type StatusResponse } from '../../src/store/api/maintenance_pb.ts';
 import type { Network } from './network.ts';
 
-const MAIN = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
+export const MAIN: string = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 const NOTHING = Buffer.alloc(0);
 const READY_MS_MAX = 180_000; // etcd reads all its keys when it starts

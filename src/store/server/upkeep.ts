@@ -5,6 +5,7 @@ import type { Replica } from '../../protocols/index.ts';
 import type { Host } from '../../runtimes/host/index.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import type { CoreMachine } from '../groups/core/machine.ts';
+import { GRACE_MS } from '../groups/group/reprieves.ts';
 import { REPLICA } from '../machine/node.ts';
 import { corePages, type Page, revisionIn, statePages } from '../machine/portable-state.ts';
 import { compact } from '../machine/requests.ts';
@@ -101,7 +102,8 @@ export class Upkeep {
 
   async #raise(): Promise<void> {
     const { member, machine, census } = this.#parts;
-    if (machine.isGrown) await this.#until(() => !this.needsAlarm, REPORTED_MS);
+    const graceMs = machine.state.compacted < 0 ? 0 : GRACE_MS;
+    if (machine.isGrown) await this.#until(() => !this.needsAlarm, graceMs + REPORTED_MS);
     else await this.#until(() => !machine.stats().sweeping || !this.needsAlarm, ALARM_MS_MAX);
     if (!this.needsAlarm) return;
     await member.call(
@@ -119,6 +121,7 @@ export class Upkeep {
   /** Gives the disk back what is free, with all that the last compaction frees. */
   async reclaim(): Promise<void> {
     const { host, replicas } = this.#parts;
+    if (this.#parts.machine.isGrown) await setTimeout(GRACE_MS + 10 * LOOK_MS); // only then do groups begin to sweep
     await this.#until(() => !replicas.isSweeping, SWEEP_MS_MAX);
     await this.#flush();
     await replicas.settle(0);

@@ -1,7 +1,7 @@
 import type { Reprieve } from '../messages.ts';
 
 /** A feed that keeps up has passed a compaction by then, also if it had to turn to another replica. */
-const GRACE_MS = 2_000;
+export const GRACE_MS = 2_000;
 
 /**
  * A compaction counts for clients as soon as the core has logged it. A group keeps the history a little longer for the feeds
