@@ -180,6 +180,16 @@ describe('a grown member', () => {
     );
   });
 
+  it('writes the bytes that it was given, though the caller uses their memory again at once', async () => {
+    const value = Uint8Array.of(1);
+    const written = served.member.call(put(KEY, value), PATIENT);
+    value.fill(2);
+    await written;
+    assert.partialDeepStrictEqual(await served.member.call(range(KEY), PATIENT), {
+      kvs: [{ value: Uint8Array.of(1) }],
+    });
+  });
+
   it('tells nothing from an outcome that is made up', async () => {
     await assert.rejects(served.member.tell(put(KEY, KEY, { previous: true }), [2 ** 50, 1], PATIENT), {
       code: 'answerGone',

@@ -73,8 +73,10 @@ export class Requests {
       if (isCores || answer.type !== 'refused' || answer.code !== 'moved') return this.finish(request, answer, options);
     }
     const { length } = message.type === 'call' ? message.body : (options.encoded ?? StoreRequest.encode(request));
+    // The router encodes a request at each attempt, and a caller in this process may have changed its bytes by then.
+    const own = message.type === 'call' && options.encoded === undefined ? StoreRequest.decode(message.body) : request;
     const answer = await this.route(
-      { type: 'request', request, principal: options.principal ?? TRUSTED },
+      { type: 'request', request: own, principal: options.principal ?? TRUSTED },
       length,
       options,
     );
