@@ -49,6 +49,9 @@ export class CoreMembers extends Reconfiguration {
       },
     } = replica;
     if (change.type === 'promote') return 'a store that has grown chooses the voters of its core by itself';
+    // Groups would take the newcomer for the node that had its name: for its votes, and for the tickets of its router.
+    if ((change.type === 'join' || change.type === 'addLearner') && membership.removed.includes(change.node))
+      return `${change.node} was a member before: give the new one another name`;
     if (change.type === 'join') {
       const { node, to, replaces } = change;
       if (replaces === null || map.draining.includes(replaces) || isMember(membership, node))

@@ -80,6 +80,7 @@ test('no member is removed that a group needs, and one that is replaced drains f
   cluster.simulation.restart('e');
   cluster.wait(500);
   assert.equal(cluster.changeMembers({ type: 'remove', node: 'd' }), null);
+  assert.match(cluster.changeMembers({ type: 'addLearner', node: 'd' }) ?? '', /another name/);
   cluster.join('f', 'e');
   cluster.growBy({ movesMax: 8 });
   cluster.until(() => cluster.members.removed.includes('e'));
