@@ -43,5 +43,5 @@ export {
   SessionClient,
   type SessionClientMessage,
 } from './session-client.ts';
-export { NO_SESSION, SECRET_SESSION_MIN, Sessions } from './sessions.ts';
+export { NO_SESSION, outcomeBytes, SECRET_SESSION_MIN, Sessions } from './sessions.ts';
 export { ChosenValues, type ClockedWorld, multiPaxosSpec, oneLeaseholder } from './spec.ts';

@@ -76,7 +76,7 @@ export class Sessions {
     const outcome = run();
     if (outcome === null) return { type: 'unfinished' };
     session.outcomes = renewed(session.outcomes, command.sequence).set(command.sequence, outcome);
-    this.bytes += bytesOf(outcome);
+    this.bytes += outcomeBytes(outcome);
     while (this.bytes > this.limits.outcomeBytesMax) this.endIdlest();
     return { type: 'executed', outcome };
   }
@@ -88,7 +88,7 @@ export class Sessions {
     for (const [sequence, outcome] of session.outcomes) {
       if (sequence > through) break;
       session.outcomes.delete(sequence);
-      this.bytes -= bytesOf(outcome);
+      this.bytes -= outcomeBytes(outcome);
     }
   }
 
@@ -103,7 +103,7 @@ export class Sessions {
   }
 
   private end(id: number): void {
-    for (const outcome of this.sessions.get(id)?.outcomes.values() ?? []) this.bytes -= bytesOf(outcome);
+    for (const outcome of this.sessions.get(id)?.outcomes.values() ?? []) this.bytes -= outcomeBytes(outcome);
     this.sessions.delete(id);
     this.unsaved.add(id);
   }
@@ -135,7 +135,7 @@ export class Sessions {
     for (const [, row] of this.storage.entries('s/', afterPrefix('s/'))) {
       const [id, activeAtMs, acknowledged, outcomes] = decode(row) as [number, number, number, Map<number, Outcome>];
       this.sessions.set(id, { activeAtMs, acknowledged, outcomes });
-      for (const outcome of outcomes.values()) this.bytes += bytesOf(outcome);
+      for (const outcome of outcomes.values()) this.bytes += outcomeBytes(outcome);
     }
   }
 }
@@ -147,7 +147,7 @@ function secretSession(secret: string, count: number): number {
 }
 
 /** Guesses what an outcome takes in memory. */
-function bytesOf(outcome: Outcome): number {
+export function outcomeBytes(outcome: Outcome): number {
   return 64 + 8 * outcome.length;
 }
 

@@ -17,6 +17,7 @@ import type { Vote } from './messages.ts';
 /** Only these can touch several groups. */
 export type Divisible = Operation | LeaseRevokeRequest;
 type Writing = PutRequest | DeleteRequest | LeaseRevokeRequest;
+type Pieces = readonly [first: number, end: number];
 
 export interface Decision {
   readonly revision: number;
@@ -56,14 +57,15 @@ class Tally {
 
   private readonly votes: readonly Vote[];
   private readonly compares: readonly Compare[];
-  private readonly pieces: readonly Span[];
+  /** Finds the piece that begins at a bound. */
+  private readonly pieces: ReadonlyMap<string, number>;
   private readonly left: readonly { readonly shard: Shard; readonly counts: number[] }[];
 
   constructor(footprint: Footprint, participants: readonly Shard[], votes: readonly Vote[]) {
     this.revision = Math.max(...votes.map(({ number }) => number));
     this.votes = votes;
     this.compares = footprint.compares;
-    this.pieces = piecesOf(footprint);
+    this.pieces = new Map(piecesOf(footprint).map(({ from }, at) => [from, at]));
     this.left = participants.map((shard, at) => ({ shard, counts: [...(votes[at]?.counts ?? [])] }));
   }
 
@@ -83,7 +85,7 @@ class Tally {
         return this.delete(request, this.piecesIn(keysOf(request)));
       case 'leaseRevoke':
         this.need(request.id);
-        return this.delete(request, [0]);
+        return this.delete(request, [0, 1]);
       default:
         return request satisfies never;
     }
@@ -106,7 +108,7 @@ class Tally {
 
   private put(request: PutRequest): void {
     const span = keysOf(request);
-    const [piece = 0] = this.piecesIn(span);
+    const [piece] = this.piecesIn(span);
     this.need(request.lease);
     if ((request.ignoreValue || request.ignoreLease) && !this.votes.some(({ counts }) => counts[piece] === 1))
       this.writeRefusal ??= 'keyNotFound';
@@ -117,15 +119,13 @@ class Tally {
     }
   }
 
-  private delete(request: Writing, pieces: readonly number[]): void {
+  private delete(request: Writing, [first, end]: Pieces): void {
     const before = this.written;
     for (const { shard, counts } of this.left) {
-      this.write(
-        shard,
-        request,
-        pieces.reduce((sum, piece) => sum + (counts[piece] ?? 0), 0),
-      );
-      for (const piece of pieces) counts[piece] = 0;
+      let keys = 0;
+      for (let piece = first; piece < end; piece += 1) keys += counts[piece] ?? 0;
+      counts.fill(0, first, end);
+      this.write(shard, request, keys);
     }
     this.told.push(this.written - before);
   }
@@ -135,7 +135,8 @@ class Tally {
     this.written += keys;
   }
 
-  private piecesIn({ from, to }: Span): number[] {
-    return this.pieces.flatMap((piece, at) => (from <= piece.from && piece.to <= to ? [at] : []));
+  private piecesIn({ from, to }: Span): Pieces {
+    const { pieces } = this;
+    return [pieces.get(from) ?? pieces.size, pieces.get(to) ?? pieces.size];
   }
 }

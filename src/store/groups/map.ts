@@ -8,6 +8,9 @@ export type GroupId = number;
 /** The store begins as this group. When it grows, the core keeps members, users, the map and the sequencer, and no keys. */
 export const CORE: GroupId = 0;
 
+/** The bounds of ranges travel in many messages, so they are short, however long keys are. */
+export const BOUND_BYTES_MAX = 1_024;
+
 /** A group holds these keys. */
 export interface Shard {
   readonly group: GroupId;

@@ -1,14 +1,14 @@
 import { isCount } from '../../kernel/data/plain.ts';
 import { shardsService } from '../api/shards_pb.ts';
 import { status } from '../api/status-codes.ts';
+import { BOUND_BYTES_MAX } from '../groups/map.ts';
 import type { Overview, Wish } from '../groups/placement/messages.ts';
 import { DEFAULT_SETTINGS } from '../groups/placement/settings.ts';
 import { refuse } from '../machine/refusal.ts';
 import { Failure, refusalFailure } from './status.ts';
 import { type FrontDoor, registerUnary } from './unary.ts';
 
-/** Every node keeps the bounds of all ranges, so they are short. */
-const BOUND = /^[^\u0100-\uffff]{1,1024}$/;
+const BYTE_STRING = /^[^\u0100-\uffff]+$/;
 
 /** Serves `coterie shards` and `coterie drain`. */
 export function serveShards(door: FrontDoor): void {
@@ -59,5 +59,5 @@ function isSetting([name, value]: readonly [string, unknown]): boolean {
 }
 
 function isBound(key: unknown): key is string {
-  return typeof key === 'string' && BOUND.test(key);
+  return typeof key === 'string' && key.length <= BOUND_BYTES_MAX && BYTE_STRING.test(key);
 }

@@ -1,14 +1,14 @@
-import type { Outcome } from '../../../protocols/index.ts';
+import { DEFAULT_LIMITS, type Outcome, outcomeBytes } from '../../../protocols/index.ts';
 import type { Bequest, Ticket } from '../messages.ts';
 
 /** A client that repeats a request after so long may have it executed twice. */
 export const RECEIPT_MS = 600_000;
 const CLIENTS_MAX = 20_000;
-const OUTCOMES_MAX = 65_536;
 
 interface Account {
   usedAtMs: number;
   acknowledged: number;
+  bytes: number;
   readonly outcomes: Map<number, Outcome>;
 }
 
@@ -20,6 +20,8 @@ interface Account {
 export class Receipts {
   /** The client that was silent longest is first. */
   accounts: Map<string, Account> = new Map();
+  /** All outcomes take about so much. They travel in one message, to an heir or to a replica that lags. */
+  bytes = 0;
 
   find({ client, sequence }: Ticket): Outcome | 'acknowledged' | null {
     const account = this.accounts.get(client);
@@ -30,28 +32,53 @@ export class Receipts {
   note({ client, sequence, acknowledged }: Ticket, outcome: Outcome, timeMs: number): void {
     const account = this.use(client, timeMs);
     account.acknowledged = Math.max(account.acknowledged, acknowledged);
-    for (const oldest of account.outcomes.keys()) {
-      if (oldest > account.acknowledged && account.outcomes.size < OUTCOMES_MAX) break;
-      account.acknowledged = Math.max(account.acknowledged, oldest);
-      account.outcomes.delete(oldest);
+    this.forget(account, account.bytes);
+    this.keep(account, sequence, outcome);
+    while (this.bytes > DEFAULT_LIMITS.outcomeBytesMax) {
+      const largest = this.accounts.values().reduce((a, b) => (b.bytes > a.bytes ? b : a));
+      this.forget(largest, largest.bytes / 2);
     }
-    account.outcomes.set(sequence, outcome);
   }
 
-  inherit({ receipts }: Bequest, usedAtMs: number): void {
-    for (const [client, { acknowledged, outcomes }] of receipts)
-      this.accounts.set(client, { usedAtMs, acknowledged, outcomes: new Map(outcomes) });
+  inherit({ receipts }: Bequest, timeMs: number): void {
+    for (const [client, { acknowledged, outcomes }] of receipts) {
+      const account = this.use(client, timeMs);
+      account.acknowledged = acknowledged;
+      for (const [sequence, outcome] of outcomes) this.keep(account, sequence, outcome);
+    }
+  }
+
+  private keep(account: Account, sequence: number, outcome: Outcome): void {
+    if (account.outcomes.has(sequence)) return;
+    account.outcomes.set(sequence, outcome);
+    this.charge(account, outcomeBytes(outcome));
+  }
+
+  /** An outcome that goes for want of room counts as acknowledged: a copy of its request is neither answered nor executed. */
+  private forget(account: Account, bytesMax: number): void {
+    for (const [oldest, outcome] of account.outcomes) {
+      if (oldest > account.acknowledged && account.bytes <= bytesMax) return;
+      account.acknowledged = Math.max(account.acknowledged, oldest);
+      account.outcomes.delete(oldest);
+      this.charge(account, -outcomeBytes(outcome));
+    }
+  }
+
+  private charge(account: Account, bytes: number): void {
+    account.bytes += bytes;
+    this.bytes += bytes;
   }
 
   private use(client: string, timeMs: number): Account {
     const known = this.accounts.get(client);
     if (known?.usedAtMs === timeMs) return known;
     this.accounts.delete(client);
-    for (const [idlest, { usedAtMs }] of this.accounts) {
+    for (const [idlest, { usedAtMs, bytes }] of this.accounts) {
       if (timeMs - usedAtMs < RECEIPT_MS && this.accounts.size < CLIENTS_MAX) break;
       this.accounts.delete(idlest);
+      this.bytes -= bytes;
     }
-    const account = { acknowledged: 0, outcomes: new Map(), ...known, usedAtMs: timeMs };
+    const account = { acknowledged: 0, bytes: 0, outcomes: new Map(), ...known, usedAtMs: timeMs };
     this.accounts.set(client, account);
     return account;
   }

@@ -1,5 +1,6 @@
 /** Finds the keys at which to split, from samples: no scan holds up a leader. */
 import type { Versions } from '../../machine/versions.ts';
+import { BOUND_BYTES_MAX } from '../map.ts';
 
 const SAMPLES = 64;
 const FIRST_RANGES_MAX = 64;
@@ -34,7 +35,8 @@ export function boundsOf(samples: readonly Sample[], count: number): string[] {
   const part = sumOf(samples) / count;
   const bounds: string[] = [];
   let [below, parts] = [0, 0];
-  for (const [key, same] of [...Map.groupBy(samples, ([key]) => key)].sort(([a], [b]) => (a < b ? -1 : 1))) {
+  const byBound = Map.groupBy(samples, ([key]) => key.slice(0, BOUND_BYTES_MAX));
+  for (const [key, same] of [...byBound].sort(([a], [b]) => (a < b ? -1 : 1))) {
     const reached = Math.floor((below + sumOf(same) / 2) / part);
     if (reached > parts && below > 0) bounds.push(key);
     [below, parts] = [below + sumOf(same), reached];

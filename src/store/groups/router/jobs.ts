@@ -15,6 +15,9 @@ import { isSpecial, SpecialReading } from './special-keys.ts';
 import { done, type Need, type Next, type Outlook, order, type Remote, Task } from './task.ts';
 import { Writing } from './write.ts';
 
+/** A group compares the locks of transactions pair by pair, in one step. Only nested ones can have so many. */
+const OPERATIONS_MAX = 4_096;
+
 export type Job =
   /**
    * Executes a valid request, other than those for users and alarms, which stay the core's; the reply is a `Reply`. A client
@@ -42,10 +45,24 @@ export function taskOf(job: Job, ticket: Ticket): Task<unknown> {
   if (job.type === 'overview') return new Surveying();
   if (job.type !== 'request') return new Errand([job]);
   const { request, principal } = job;
+  if (operationsIn(request) > OPERATIONS_MAX) return new Oversized();
   if (request.type === 'compact') return new Compacting(request, principal);
   if (request.type === 'range' && isSpecial(request)) return new SpecialReading(request, principal);
   if (isLeaseQuestion(request)) return new LeaseInquiry(request, principal);
   return isReadOnly(request) ? new Reading(request, principal) : new Writing(request, principal, job.ticket ?? ticket);
+}
+
+/** Counts the compares and operations of a transaction, at any depth. */
+function operationsIn(request: StoreRequest): number {
+  if (request.type !== 'txn') return 0;
+  const { compares, success, failure } = request;
+  return [...success, ...failure].reduce((sum, operation) => sum + 1 + operationsIn(operation), compares.length);
+}
+
+class Oversized extends Task<Reply> {
+  begin(): Next<Reply> {
+    return done(refuse('tooManyOperations'));
+  }
 }
 
 /** Waits for some needs, and has the result of the first. */

@@ -1,5 +1,6 @@
+import { afterPrefix } from '../../../kernel/index.ts';
 import type { Span } from '../../machine/span.ts';
-import { ascending } from '../map.ts';
+import { ascending, BOUND_BYTES_MAX } from '../map.ts';
 
 /** A few spans, in order and apart, which include all keys that a node watches in a shard. Each poll carries them. */
 export type Cover = readonly Span[];
@@ -12,7 +13,8 @@ export function covers(cover: Cover, key: string): boolean {
 }
 
 /** Returns the same cover if it includes the span. If there are too many, the two that are most alike become one. */
-export function widened(cover: Cover, span: Span): Cover {
+export function widened(cover: Cover, watched: Span): Cover {
+  const span = withShortBounds(watched);
   if (cover.some(({ from, to }) => from <= span.from && span.to <= to)) return cover;
   const before = cover.filter(({ to }) => to < span.from);
   const after = cover.filter(({ from }) => from > span.to);
@@ -21,6 +23,12 @@ export function widened(cover: Cover, span: Span): Cover {
   const likeness = spans.slice(1).map(({ from }, at) => commonLength(spans[at]?.to ?? '', from));
   const at = likeness.indexOf(Math.max(...likeness));
   return spans.toSpliced(at, 2, spans.slice(at, at + 2).reduce(hull));
+}
+
+/** The span stays within its shard, whose own bounds are no longer. */
+function withShortBounds({ from, to }: Span): Span {
+  const end = to.length > BOUND_BYTES_MAX ? afterPrefix(to.slice(0, BOUND_BYTES_MAX)) : to;
+  return { single: false, from: from.slice(0, BOUND_BYTES_MAX), to: end };
 }
 
 function hull(a: Span, b: Span): Span {

@@ -1,0 +1,60 @@
+/** No client can make a message, the map or a step of a group as large as it likes. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { encode } from '../../kernel/index.ts';
+import { fromByteString } from '../machine/byte-string.ts';
+import { remove, txn } from '../machine/requests.ts';
+import { SimulatedCluster } from './cluster.fixture.ts';
+import { only } from './footprint.ts';
+import { Receipts } from './group/receipts.ts';
+import { boundsOf } from './placement/cuts.ts';
+import { type Cover, covers, widened } from './watch/cover.ts';
+
+const LONG_KEYS = [...'abc\xff'].map((letter) => letter.repeat(100_000));
+
+test('a transaction has 4,096 compares and operations at most, however they are nested', () => {
+  const cluster = new SimulatedCluster({ paranoid: false });
+  cluster.grow(2);
+  cluster.settle();
+  const inner = txn(
+    [],
+    Array.from({ length: 63 }, (_, at) => remove(fromByteString(`${at}`))),
+  );
+  assert.equal(cluster.call(txn([], Array(64).fill(inner))).type, 'txn');
+  const response = cluster.call(txn([], Array(64).fill(inner), [txn([], [])]));
+  assert.equal(response.type === 'refused' && response.code, 'tooManyOperations');
+});
+
+test("a client that acknowledges nothing loses its own oldest receipts and nobody else's, also after a split", () => {
+  const ticket = (client: string, sequence: number) => ({ client, sequence, acknowledged: 0 });
+  const long = Array(1_000).fill(1);
+  const [source, heir] = [new Receipts(), new Receipts()];
+  source.note(ticket('modest', 1), [7], 0);
+  for (let sequence = 1; sequence <= 1_500; sequence += 1) source.note(ticket('greedy', sequence), long, 0);
+  heir.inherit({ receipts: source.accounts, through: 0, compacted: -1, reprieves: [], leases: [] }, 0);
+  assert.equal(heir.find(ticket('greedy', 1)), long);
+  for (let sequence = 1_501; sequence <= 3_000; sequence += 1) heir.note(ticket('greedy', sequence), long, 0);
+  assert(heir.find(ticket('greedy', 1)) === 'acknowledged');
+  assert.equal(heir.find(ticket('greedy', 3_000)), long);
+  assert.deepEqual(heir.find(ticket('modest', 1)), [7]);
+});
+
+test('a poll stays small however long the watched keys are', () => {
+  const cover = LONG_KEYS.map(only).reduce<Cover>(widened, []);
+  assert(encode(cover).length < 20_000);
+  assert.deepEqual(
+    [...LONG_KEYS, 'b'].map((key) => covers(cover, key)),
+    [true, true, true, true, false],
+  );
+});
+
+test('a range of long keys splits at a short one', () => {
+  const bounds = boundsOf(
+    LONG_KEYS.map((key) => [key, 1]),
+    2,
+  );
+  assert.deepEqual(
+    bounds.map((bound) => [bound[0], bound.length]),
+    [['c', 1_024]],
+  );
+});
