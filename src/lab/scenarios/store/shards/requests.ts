@@ -2,6 +2,7 @@ import type { Random } from '../../../../kernel/index.ts';
 import type { StoreRequest } from '../../../../store/api/command_pb.ts';
 import { Compare, type Operation, type RangeRequest } from '../../../../store/api/kv_pb.ts';
 import { NO_BYTES } from '../../../../store/api/wire.ts';
+import { conflict, footprintOf } from '../../../../store/groups/footprint.ts';
 import { fromByteString } from '../../../../store/machine/byte-string.ts';
 import { TTL_SECONDS_MIN } from '../../../../store/machine/leases.ts';
 import { compact, EVERYTHING, increment, put, range, remove, txn } from '../../../../store/machine/requests.ts';
@@ -40,7 +41,7 @@ export class Requests {
 
   draw(kind: Kind): StoreRequest {
     const request = this.#request(kind);
-    return validate(request) === null ? request : this.draw(kind);
+    return validate(request) === null && !mayWriteTwice(request) ? request : this.draw(kind);
   }
 
   #request(kind: Kind): StoreRequest {
@@ -137,4 +138,15 @@ export class Requests {
   #key(): Uint8Array {
     return fromByteString(this.#random.pick(ITEMS));
   }
+}
+
+/** etcd lets a nested transaction delete what an earlier one has put. A history has one row for each key of a revision. */
+function mayWriteTwice(request: StoreRequest): boolean {
+  if (request.type !== 'txn') return false;
+  return [request.success, request.failure].some((list) => {
+    const writes = list
+      .filter(({ type }) => type === 'txn')
+      .map((one) => footprintOf(one).keys.filter(({ isExclusive }) => isExclusive));
+    return list.some(mayWriteTwice) || writes.some((locks, at) => conflict(locks, writes.slice(0, at).flat()));
+  });
 }
