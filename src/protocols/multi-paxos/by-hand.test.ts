@@ -269,3 +269,16 @@ test("a deposed leader's change of members does not undo its successor's", () =>
   group.heartbeat('c', 'ac');
   assert.deepEqual(group.replica('c').learner.membership.learners, ['y']);
 });
+
+test('a page of the log that arrives twice asks for the next one once', () => {
+  const group = new HandGroup('abc', { pageBytesMax: 1 });
+  group.begin('a');
+  for (const sequence of [1, 2, 3]) {
+    group.give('a', run(sequence, 'missed'));
+    group.settle('ab');
+  }
+  group.fire('a', 'heartbeat');
+  group.settle('ac', is('learn'));
+  for (const page of group.take(is('learn'))) for (const copy of [page, page]) group.deliver(copy);
+  assert.equal(group.take(is('fetch')).length, 1);
+});

@@ -54,10 +54,10 @@ function check(replica: typeof Replica): Result<unknown, unknown> {
 }
 
 describe('every run of a member that catches up by a snapshot while the other writes on', () => {
-  test('leaves both with the same rows: 161,398 states', () => {
+  test('leaves both with the same rows: 161,163 states', () => {
     const result = check(Synod);
     assert.equal(result.verdict, 'holds', print(result.violations[0]));
-    assert.equal(result.states, 161_398);
+    assert.equal(result.states, 161_163);
     for (const [goal, witness] of Object.entries(result.goals)) assert.ok(witness !== null, `never: ${goal}`);
   });
 

@@ -114,6 +114,9 @@ export class CatchUp extends Role {
   onLearn({ ballot, from: first, values, chosen }: Learn, source: NodeId, replica: Replica): void {
     const { acceptor, learner } = replica;
     if (this.receiving !== null && this.source !== null) return; // from another, who has only heard how far this one is
+    // If each copy of a page asked for the next, they would multiply: the Sorcerer's Apprentice of RFC 1123, 4.2.3.1.
+    const isCopy = values.length > 0 && slotAfter(first, values.length - 1) <= learner.chosen;
+    if (isCopy && this.source !== null && learner.lacks(chosen)) return;
     const at = compareBallots(ballot, acceptor.promised) < 0 ? acceptor.promised : ballot;
     values.forEach((value, index) => {
       const slot = slotAfter(first, index);
