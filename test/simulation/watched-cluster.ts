@@ -35,10 +35,6 @@ export class WatchedCluster extends SimulatedCluster {
     client.moveTo(node);
     return client;
   }
-
-  wait(ms: number): void {
-    this.simulation.run({ untilMs: this.simulation.nowMs + ms });
-  }
 }
 
 /** It reads only when it is woken, and resumes at whichever node it is sent to. */

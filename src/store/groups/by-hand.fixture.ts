@@ -5,7 +5,7 @@ import type { StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import { fromByteString, toByteString } from '../machine/byte-string.ts';
 import { TRUSTED } from '../machine/principal.ts';
 import { range } from '../machine/requests.ts';
-import { SimulatedCluster } from './cluster.fixture.ts';
+import { NODES, SimulatedCluster } from './cluster.fixture.ts';
 import { CoreReplica } from './core/replica.ts';
 import { GroupReplica } from './group/replica.ts';
 import { type GroupId, replicaOf } from './map.ts';
@@ -13,7 +13,6 @@ import { type GroupOrder, type Ticket, unseal } from './messages.ts';
 import { type GrowingNodeOptions, growingNode } from './node.ts';
 import { Router, type RouterMessage } from './router/router.ts';
 
-const NODES = ['a', 'b', 'c'];
 /** It is long enough for whatever is not held up, and too short for any timeout. */
 const MOMENT_MS = 80;
 
@@ -90,12 +89,8 @@ export class ByHand extends SimulatedCluster {
   /** Lets a request come as far as it can, and returns the way to wait for its answer. */
   ask(request: StoreRequest, node: NodeId = 'a', ticket?: Ticket): () => StoreResponse {
     const id = this.begin({ type: 'request', request, principal: TRUSTED, ...(ticket && { ticket }) }, node);
-    this.pass(MOMENT_MS);
+    this.wait(MOMENT_MS);
     return () => this.reply(id);
-  }
-
-  pass(ms: number): void {
-    this.simulation.run({ untilMs: this.simulation.nowMs + ms });
   }
 
   /** Lists the keys that are there at a revision, or now. */

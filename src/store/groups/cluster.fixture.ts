@@ -14,7 +14,7 @@ import type { Job } from './router/jobs.ts';
 import { Router } from './router/router.ts';
 import type { RunJob } from './watch/watches.ts';
 
-const NODES = ['a', 'b', 'c'];
+export const NODES: readonly NodeId[] = ['a', 'b', 'c'];
 const TIMEOUT_MS = 20_000;
 
 /** Three simulated nodes of a store that a test grows and splits by hand. */
@@ -108,6 +108,10 @@ export class SimulatedCluster {
     const outcome = this.#outcomes.get(id);
     assert(outcome?.type === 'answered', `the call has ended as ${outcome?.type}`);
     return outcome.reply as Reply;
+  }
+
+  wait(ms: number): void {
+    this.simulation.run({ untilMs: this.simulation.nowMs + ms });
   }
 
   until(holds: () => boolean): void {

@@ -1,5 +1,5 @@
 /**
- * What becomes of a request follows from the votes of its participants alone, so the coordinator, each group, and whoever
+ * A request's outcome follows from the votes of its participants alone, so the coordinator, each group, and whoever
  * finishes for a dead coordinator all decide the same ("Parallel Commits", CockroachDB, 2018). The outcome, and the place of
  * each write within the revision, are those that a store of one group would have come to.
  */
@@ -16,14 +16,14 @@ import type { Vote } from './messages.ts';
 
 /** Only these can touch several groups. */
 export type Divisible = Operation | LeaseRevokeRequest;
-type Writing = PutRequest | DeleteRequest | LeaseRevokeRequest;
+type WriteRequest = PutRequest | DeleteRequest | LeaseRevokeRequest;
 type Pieces = readonly [first: number, end: number];
 
 export interface Decision {
   readonly revision: number;
   readonly outcome: Outcome;
   /** The group executes its part of the request from this place within the revision on. */
-  readonly writes: readonly { readonly shard: Shard; readonly sub: number; readonly request: Writing }[];
+  readonly writes: readonly { readonly shard: Shard; readonly sub: number; readonly request: WriteRequest }[];
 }
 
 /** The votes are in the order of the participants. */
@@ -119,7 +119,7 @@ class Tally {
     }
   }
 
-  private delete(request: Writing, [first, end]: Pieces): void {
+  private delete(request: WriteRequest, [first, end]: Pieces): void {
     const before = this.written;
     for (const { shard, counts } of this.left) {
       let keys = 0;
@@ -130,7 +130,7 @@ class Tally {
     this.told.push(this.written - before);
   }
 
-  private write(shard: Shard, request: Writing, keys: number): void {
+  private write(shard: Shard, request: WriteRequest, keys: number): void {
     if (keys > 0) this.writes.push({ shard, sub: this.written, request });
     this.written += keys;
   }

@@ -3,11 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encode } from '../../kernel/index.ts';
 import { fromByteString } from '../machine/byte-string.ts';
-import { remove, txn } from '../machine/requests.ts';
+import { TRUSTED } from '../machine/principal.ts';
+import { put, range, remove, txn } from '../machine/requests.ts';
+import { ByHand } from './by-hand.fixture.ts';
 import { SimulatedCluster } from './cluster.fixture.ts';
 import { only } from './footprint.ts';
 import { Receipts } from './group/receipts.ts';
 import { boundsOf } from './placement/cuts.ts';
+import type { Reply } from './router/read.ts';
 import { type Cover, covers, widened } from './watch/cover.ts';
 
 const LONG_KEYS = [...'abc\xff'].map((letter) => letter.repeat(100_000));
@@ -57,4 +60,18 @@ test('a range of long keys splits at a short one', () => {
     bounds.map((bound) => [bound[0], bound.length]),
     [['c', 1_024]],
   );
+});
+
+test('many long reads at once are left for when there is room, and their values do not travel before', () => {
+  const store = new ByHand({ leavesLongAnswers: true });
+  const key = fromByteString('k');
+  store.call(put(key, new Uint8Array(1_000_000)));
+  const values = store.holdAll(({ message }) => message.type === 'readReply' && encode(message).length > 1_000_000);
+  const job = { type: 'request', request: range(key), principal: TRUSTED } as const;
+  const reads = Array.from({ length: 100 }, () => store.begin(job));
+  store.wait(100);
+  assert.equal(values.held.length, 0);
+  assert(reads.every((read) => store.reply<Reply>(read).type === 'unfinished'));
+  values.lose();
+  assert.equal(store.call(range(key)).type, 'range');
 });

@@ -1,5 +1,5 @@
 /**
- * What routers ask of groups. An *order* goes through a group's log, and a *question* does not. Both travel as the bytes of
+ * Routers ask two things of groups. An *order* goes through a group's log, and a *question* does not. Both travel as the bytes of
  * Multi-Paxos's own `request` and `consult`, and both may be repeated at any time without harm.
  */
 
@@ -163,7 +163,7 @@ export interface Point {
   readonly writes: number;
 }
 
-interface Reading extends Point {
+interface SpanAtPoint extends Point {
   /** It is null for whoever copies what the group has ceded. */
   readonly epoch: number | null;
   /** The answer waits for what may still commit on these keys up to the point. */
@@ -207,13 +207,18 @@ export interface Changes {
 
 export type GroupQuestion =
   | ChangesQuestion
-  | (Reading & { readonly type: 'keys'; readonly range: Uint8Array; readonly keysMax: number })
-  | (Reading & { readonly type: 'count' })
-  | (Reading & { readonly type: 'vote'; readonly body: Uint8Array })
-  | (Reading & { readonly type: 'rows'; readonly from: string })
-  | (Reading & { readonly type: 'liveRows'; readonly from: string })
+  | (SpanAtPoint & {
+      readonly type: 'keys';
+      readonly range: Uint8Array;
+      readonly keysMax: number;
+      readonly bytesMax: number;
+    })
+  | (SpanAtPoint & { readonly type: 'count' })
+  | (SpanAtPoint & { readonly type: 'vote'; readonly body: Uint8Array })
+  | (SpanAtPoint & { readonly type: 'rows'; readonly from: string })
+  | (SpanAtPoint & { readonly type: 'liveRows'; readonly from: string })
   | { readonly type: 'allLeases'; readonly revision: number }
-  | (Reading & { readonly type: 'leased'; readonly condition: LeaseCondition; readonly keysMax: number })
+  | (SpanAtPoint & { readonly type: 'leased'; readonly condition: LeaseCondition; readonly keysMax: number })
   | { readonly type: 'bequest'; readonly revision: number }
   /** A list of all leases waits for the revocations that were prepared up to a position. */
   | { readonly type: 'lease'; readonly body: Uint8Array; readonly through: number }
@@ -227,8 +232,11 @@ export type Question = GroupQuestion | PlacementQuestion | { readonly type: 'num
 export type Miss = 'outdated' | 'compacted';
 
 export interface Answers {
-  /** So many keys were `found`, of which those are left out that the limit would cut anyway. */
-  readonly keys: { readonly kvs: readonly KeyValue[]; readonly found: number; readonly rest: Span | null } | Miss;
+  /** So many keys were `found`, of which those are left out that the limit would cut anyway. A page beyond `bytesMax` is `long`. */
+  readonly keys:
+    | { readonly kvs: readonly KeyValue[]; readonly found: number; readonly rest: Span | null }
+    | Miss
+    | 'long';
   readonly count: number | Miss;
   readonly vote: Vote | Miss;
   /** These are all rows of the span below `to`. Revisions below `compacted` may lack some. */

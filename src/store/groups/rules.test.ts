@@ -89,7 +89,7 @@ function race(late: number, { holdsNumbers = false } = {}): Run {
     const write = store.ask(set('a'));
     prepare.release();
     const response = transaction();
-    store.pass(50);
+    store.wait(50);
     numbers?.release();
     return response.type === 'txn' && response.succeeded === response.revision > revisionOf(write());
   };
@@ -108,9 +108,9 @@ describe('numbers', () => {
       orders.lose();
       const repeats = store.hold(LOW, 'write', old);
       for (const { to, message } of orders.held) store.simulation.deliver(next, processOf(to), message);
-      store.pass(50);
+      store.wait(50);
       const read = store.call(get('a'), old);
-      store.pass(timing.leaseMs);
+      store.wait(timing.leaseMs);
       for (const hold of [cut, repeats]) hold.lose();
       return (keysIn(read) === 'a') === revisionOf(write()) <= revisionOf(read);
     },
@@ -293,7 +293,7 @@ describe('locks', () => {
       const inquiries = store.hold(LOW, 'inquire');
       for (const node of 'ab') store.ask(BOTH, node);
       for (const prepare of prepares) prepare.release();
-      store.pass(2 * PATIENCE_MS);
+      store.wait(2 * PATIENCE_MS);
       return inquiries.held.length === 0 && store.keys() === 'bx';
     },
     withParts({
@@ -345,7 +345,7 @@ describe('finishing', () => {
           .all(GroupReplica)
           .every(([, { machine }]) => machine.shard.group === LEASES.group || isDue(machine.participant)),
       );
-      store.pass(50);
+      store.wait(50);
       prepare.release();
       return store.keys(revisionOf(transaction())) === 'bx';
     };
@@ -432,9 +432,9 @@ describe('reads', () => {
       const commit = store.hold(LOW, 'commit');
       store.call(BOTH);
       store.ask(compact(revisionOf(store.call(set('y')))));
-      store.pass(5_000);
+      store.wait(5_000);
       commit.release();
-      store.pass(5_000);
+      store.wait(5_000);
       return store.simulation
         .all(GroupReplica)
         .every(([, { machine }]) => machine.stats().rows === machine.stats().keys);
@@ -495,7 +495,7 @@ describe('leases', () => {
     const old = store.leaderOf(LEASES.group);
     store.isolate(LEASES.group, old);
     const renewal = store.ask(RENEW, store.leaderOf(LEASES.group, old));
-    store.pass(3_000);
+    store.wait(3_000);
     numbers.release();
     assert(isRenewed(renewal()));
   });
@@ -518,7 +518,7 @@ describe('leases', () => {
       const store = new ByHand({ timing }, { isGrown: group !== CORE });
       const first = store.leaderOf(group);
       store.call({ ...GRANT, ttlSeconds: 10 });
-      store.pass(9_700);
+      store.wait(9_700);
       const cut = store.isolate(group, first);
       store.ask({ ...GRANT, id: 2n }, first); // it takes the slot that the successor will use
       const second = store.leaderOf(group, first);

@@ -37,10 +37,6 @@ function contents(cluster: SimulatedCluster): string {
   return response.kvs.map(({ key, value }) => `${toByteString(key)}=${toByteString(value)}`).join(' ');
 }
 
-function pass({ simulation }: SimulatedCluster, ms: number): void {
-  simulation.run({ untilMs: simulation.nowMs + ms });
-}
-
 describe('a transaction over groups', () => {
   test('is answered when all have prepared, and a read then waits for it', () => {
     const cluster = grown();
@@ -54,19 +50,19 @@ describe('a transaction over groups', () => {
     const found = new Set<string>();
     for (let steps = 1; steps < 90; steps += 4) {
       cluster.call(both('old'), 'c');
-      pass(cluster, 50);
+      cluster.wait(50);
       const mend = cluster.simulation.degrade(AROUND_C, { loss: 0.2, extraMs: 0 });
       cluster.begin(job(both('new')), 'c');
       cluster.simulation.run({ steps });
       cluster.simulation.crash('c');
       mend();
-      pass(cluster, 3_000);
+      cluster.wait(3_000);
       found.add(contents(cluster));
       cluster.until(() =>
         [LOW, HIGH].flatMap((group) => machinesOf(cluster, group)).every(({ participant }) => participant.isIdle),
       );
       cluster.simulation.restart('c');
-      pass(cluster, 50);
+      cluster.wait(50);
     }
     assert.deepEqual(found, new Set(['a=old z=old', 'a=new z=new']));
   });
@@ -94,7 +90,7 @@ describe('a transaction over groups', () => {
         simulation.after(ms, () =>
           cluster.begin(job({ ...reader, success: reader.success.with(2, set(`n${ms}`)) }), 'b'),
         );
-      pass(cluster, 50);
+      cluster.wait(50);
       cluster.call(request);
       assert(simulation.nowMs < endMs);
     });
@@ -127,12 +123,12 @@ describe('a lease over groups', () => {
     cluster.split('t');
     for (let seconds = 0; seconds < 5; seconds += 1) {
       assert.partialDeepStrictEqual(cluster.call({ type: 'leaseKeepAlive', id: 7n }), { ttlSeconds: 3 });
-      pass(cluster, 1_000);
+      cluster.wait(1_000);
     }
     assert.partialDeepStrictEqual(cluster.call({ type: 'leaseTimeToLive', id: 7n, keys: true }), {
       keys: [...'anz'].map(bytes),
     });
-    pass(cluster, 3_000);
+    cluster.wait(3_000);
     assert.equal(contents(cluster), '');
     const last = cluster.map.shards
       .flatMap(({ group }) => machinesOf(cluster, group))
@@ -146,7 +142,7 @@ describe('a lease over groups', () => {
     const numberOf = (group: GroupId) => Math.max(...machinesOf(cluster, group).map(({ state }) => state.number));
     cluster.call(LeaseGrantRequest.of({ id: 7n, ttlSeconds: 60 }));
     cluster.call(set('a', '', 7n));
-    pass(cluster, 100);
+    cluster.wait(100);
     const before = [LEASES.group, HIGH].map(numberOf);
     cluster.call(set('b', '', 7n));
     assert.equal(numberOf(LEASES.group), before[0]);
@@ -213,7 +209,7 @@ describe('what the core decides', () => {
       ['noSpace', 'noSpace'],
     );
     cluster.call(remove(EVERYTHING.key, EVERYTHING));
-    pass(cluster, 100);
+    cluster.wait(100);
     const now = cluster.call(range(bytes('a')));
     assert(now.type === 'range');
     cluster.call(compact(now.revision));

@@ -16,7 +16,7 @@ export function* readRange(request: RangeRequest, past: Past, revision: number):
   const count = isCounted(request) ? (past.countAtOnce(span) ?? (yield* past.countOneByOne(span))) : null;
   if (countOnly) return { type: 'range', revision, kvs: [], more: false, count: count ?? 0 };
   const keysFetched = keysToFetch(request);
-  const found = yield* past.find(span, sortBy === 'key' && order === 'descend', keysFetched, passes(request));
+  const found = yield* past.find(span, isBackward(request), keysFetched, passes(request));
   const sorted = sortBy === 'key' ? found : yield* sort(found, sortBy, order, past);
   const more = limit > 0 && sorted.length > limit;
   if (more) sorted.length = limit;
@@ -28,6 +28,10 @@ export function* readRange(request: RangeRequest, past: Past, revision: number):
 /** Tells whether the keys have to be counted apart from those that are fetched. */
 export function isCounted(request: RangeRequest): boolean {
   return request.countOnly || (!request.uncounted && (request.limit > 0 || isFiltered(request)));
+}
+
+export function isBackward({ sortBy, order }: RangeRequest): boolean {
+  return sortBy === 'key' && order === 'descend';
 }
 
 export function keysToFetch(request: RangeRequest): number {

@@ -1,14 +1,14 @@
 import { clone, MAX_KEY } from '../../../kernel/index.ts';
 import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
 import { finish, Past } from '../../machine/past.ts';
-import { isFiltered, passes } from '../../machine/range.ts';
+import { isBackward, isFiltered, passes } from '../../machine/range.ts';
 import { rowKey } from '../../machine/row.ts';
-import { justAfter } from '../../machine/span.ts';
+import { justAfter, type Span } from '../../machine/span.ts';
 import { withoutValue } from '../../machine/versions.ts';
 import { footprintOf, leaseSpan } from '../footprint.ts';
 import { keyIn, rowsOf } from '../holding.ts';
 import type { Answers, GroupQuestion } from '../messages.ts';
-import { isBackward, shortlist } from '../sorting.ts';
+import { bytesOf, shortlist } from '../pages.ts';
 import { changesIn, unfinishedIn } from './changes.ts';
 import { breaking, findingsOn } from './findings.ts';
 import { loansOf } from './loans.ts';
@@ -131,7 +131,7 @@ function readPast(
 }
 
 function pageOfKeys(
-  { span, range, keysMax }: GroupQuestion & { type: 'keys' },
+  { span, range, keysMax, bytesMax }: GroupQuestion & { type: 'keys' },
   past: Past,
   { versions, pageRowsMax }: GroupMachine,
 ): Answers['keys'] {
@@ -140,6 +140,7 @@ function pageOfKeys(
   const isWanted = passes(request);
   const kvs: KeyValue[] = [];
   let bytes = 0;
+  let rest: Span | null = null;
   for (const [at, version] of finish(past.find(span, isBackward(request), visitsMax, () => true)).entries()) {
     if (isWanted(version)) {
       const kv = request.keysOnly && request.sortBy !== 'value' ? withoutValue(version) : versions.read(version);
@@ -147,8 +148,9 @@ function pageOfKeys(
       bytes += kv.key.length + kv.value.length;
     }
     if (span.single || (at + 1 < visitsMax && kvs.length < keysMax && bytes < PAGE_BYTES)) continue;
-    const rest = isBackward(request) ? { ...span, to: version.key } : { ...span, from: justAfter(version.key) };
-    return { found: kvs.length, kvs: shortlist(kvs, request), rest };
+    rest = isBackward(request) ? { ...span, to: version.key } : { ...span, from: justAfter(version.key) };
+    break;
   }
-  return { found: kvs.length, kvs: shortlist(kvs, request), rest: null };
+  const kept = shortlist(kvs, request);
+  return bytesOf(kept) > bytesMax ? 'long' : { found: kvs.length, kvs: kept, rest };
 }

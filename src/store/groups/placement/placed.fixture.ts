@@ -123,10 +123,6 @@ export class PlacedCluster extends SimulatedCluster {
     assert.notEqual(this.simulation.run({ until: happens, untilMs: this.simulation.nowMs + ms }), 'condition');
   }
 
-  wait(ms: number): void {
-    this.simulation.run({ untilMs: this.simulation.nowMs + ms });
-  }
-
   put(key: string, value: string = `${this.simulation.nowMs}`): void {
     assert.equal(this.call(put(fromByteString(key), fromByteString(value))).type, 'put');
     this.written.set(key, value);

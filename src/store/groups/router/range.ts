@@ -1,15 +1,13 @@
 import { type KeyValue, RangeRequest, type RangeResponse } from '../../api/kv_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import { isCounted, isFiltered, keysToFetch } from '../../machine/range.ts';
+import { isBackward, isCounted, isFiltered, keysToFetch } from '../../machine/range.ts';
 import { type Span, spanOf } from '../../machine/span.ts';
 import { clip, type Shard, type StoreMap, shardsOf, successorsOf } from '../map.ts';
 import type { Answers, Point } from '../messages.ts';
-import { isBackward, shortlist, sorted } from '../sorting.ts';
+import { bytesOf, shortlist, sorted } from '../pages.ts';
 import { ask, done, type Next, type Outlook, PAUSE, Task } from './task.ts';
 
 const PAGES_AT_ONCE_MAX = 16;
-/** A key takes about so much memory besides its bytes. */
-const KEY_BYTES = 256;
 
 /** This part of the range is still to be counted or read, and has given so many keys. */
 interface Piece {
@@ -64,15 +62,15 @@ export class RangeReading extends Task<Result> {
     const isInTurn = Number.isFinite(wanted) && unread[0]?.shard.partition === null;
     if (unread.length === 0 || (isInTurn && this.found >= wanted)) return done(this.response());
     const range = RangeRequest.encode(request);
-    const questions = unread
-      .slice(0, isInTurn ? 1 : PAGES_AT_ONCE_MAX)
-      .map(({ shard: { group, epoch }, span, found }) =>
-        ask(
-          group,
-          { type: 'keys', epoch, span, ...point, range, keysMax: wanted - (isInTurn ? this.found : found) },
-          request.stale,
-        ),
-      );
+    const asked = unread.slice(0, isInTurn ? 1 : PAGES_AT_ONCE_MAX);
+    const bytesMax = this.bytesMax / asked.length;
+    const questions = asked.map(({ shard: { group, epoch }, span, found }) =>
+      ask(
+        group,
+        { type: 'keys', epoch, span, ...point, range, bytesMax, keysMax: wanted - (isInTurn ? this.found : found) },
+        request.stale,
+      ),
+    );
     return this.afterAll(questions, 'onPages');
   }
 
@@ -95,7 +93,7 @@ export class RangeReading extends Task<Result> {
     const { length } = this.kvs;
     this.kvs = shortlist(this.kvs, this.request);
     if (this.kvs.length < length) this.bytes = bytesOf(this.kvs);
-    return this.bytes > this.bytesMax ? done('long') : this.afterMisses(pages);
+    return this.bytes > this.bytesMax || pages.includes('long') ? done('long') : this.afterMisses(pages);
   }
 
   private afterMisses(answers: readonly unknown[]): Next<Result> {
@@ -135,8 +133,4 @@ export class RangeReading extends Task<Result> {
       count: isCounted(request) || !isWhole ? this.count : found,
     };
   }
-}
-
-function bytesOf(kvs: readonly KeyValue[]): number {
-  return kvs.reduce((bytes, { key, value }) => bytes + KEY_BYTES + key.length + value.length, 0);
 }

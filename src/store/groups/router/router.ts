@@ -28,8 +28,8 @@ export type RouterMessage = Route | Cancel | CoreNews | GroupRequest | Numbered 
 const IDS_PER_LIFE = 2 ** 36;
 /** Work that nobody waits for is given up after so long: a group that needs it asks again. */
 const CHORE_MS = 30_000;
-/** The largest value fits into a brief answer. */
-const BRIEF_BYTES = 2 * 1024 * 1024;
+/** The jobs under way share the room for brief answers. While they are few, the largest value fits into one. */
+const BRIEF_BYTES = { least: 64 << 10, most: 2 << 20, shared: 64 << 20 };
 const PAUSE_MS = { least: 2, most: 10 };
 
 /** A task waits for the needs with the ids from `first` on. */
@@ -83,18 +83,18 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
 
   readonly node: NodeId;
   readonly timing: Timing;
-  readonly answerBytesMax: number;
+  readonly leavesLongAnswers: boolean;
 
   constructor({
     node,
     life,
     timing,
-    leavesLongAnswers,
+    leavesLongAnswers = false,
   }: Pick<Boot, 'node' | 'life'> & StoreMachineOptions & { readonly timing: Timing }) {
     super();
     this.node = node;
     this.timing = timing;
-    this.answerBytesMax = leavesLongAnswers ? BRIEF_BYTES : Number.POSITIVE_INFINITY;
+    this.leavesLongAnswers = leavesLongAnswers;
     this.lastId = life * IDS_PER_LIFE;
   }
 
@@ -159,6 +159,13 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
     for (const name of before.map(Splitting.nameOf)) if (!driven.has(name)) this.stop(name);
     for (const [name, split] of driven) this.start(name, new Splitting(split), Number.POSITIVE_INFINITY);
     this.resume();
+  }
+
+  get answerBytesMax(): number {
+    const { least, most, shared } = BRIEF_BYTES;
+    return this.leavesLongAnswers
+      ? Math.max(least, Math.min(most, shared / this.roots.size))
+      : Number.POSITIVE_INFINITY;
   }
 
   uniqueName(): string {

@@ -1,9 +1,13 @@
+/** Groups and routers weigh, sort and cut the pages of a range alike. */
 import type { KeyValue, RangeRequest } from '../api/kv_pb.ts';
 import { compareBytes } from '../machine/byte-string.ts';
 import { keysToFetch, RANKS } from '../machine/range.ts';
 
-export function isBackward({ sortBy, order }: RangeRequest): boolean {
-  return sortBy === 'key' && order === 'descend';
+/** A key takes about so much memory besides its bytes. */
+const KEY_BYTES = 256;
+
+export function bytesOf(kvs: readonly KeyValue[]): number {
+  return kvs.reduce((bytes, { key, value }) => bytes + KEY_BYTES + key.length + value.length, 0);
 }
 
 /** Keeps of some keys of a range those that can be in its answer whatever the others are, and one to show that there are more. */
