@@ -11,7 +11,7 @@ import {
   replicaColumns,
   totalsOf,
 } from '../store/server/describe-shards.ts';
-import { columns } from './columns.ts';
+import { columns, counted } from './columns.ts';
 import { programName } from './program-name.ts';
 
 const BAR_LENGTH = 10;
@@ -44,10 +44,6 @@ export function describeSettings({
   const size = splitBytes % 2 ** 20 === 0 ? `${splitBytes / 2 ** 20}MiB` : splitBytes;
   const shape = partitions > 0 ? `--partitions ${partitions}` : `--split-size ${size} --split-load ${splitLoad}`;
   return `settings: ${shape} --replicas ${replicas} --core-voters ${coreVoters} --dead-after ${deadMs / 1000}s --moves ${movesMax}\n`;
-}
-
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 function groupTable(overview: Overview): string {

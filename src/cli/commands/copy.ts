@@ -4,6 +4,7 @@ import { type ConnectOptions, connectNatively } from '../../store/client/connect
 import { copyStore } from '../../store/client/copy.ts';
 import { EmbeddedBackend } from '../../store/client/embedded.ts';
 import { Arguments } from '../arguments.ts';
+import { counted } from '../columns.ts';
 import { type Command, UsageError } from '../command.ts';
 import { diagnose } from '../diagnosis.ts';
 import { answer } from '../json.ts';
@@ -79,8 +80,4 @@ async function withSide<T>(
 function isSameStore(one: StoreStatus, other: StoreStatus): boolean {
   const addresses = ({ members }: StoreStatus): string => members.map(({ clientAddress }) => clientAddress).join();
   return one.clusterId !== 0n && one.clusterId === other.clusterId && addresses(one) === addresses(other);
-}
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

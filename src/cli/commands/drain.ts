@@ -1,10 +1,10 @@
 import type { Overview } from '../../store/groups/placement/messages.ts';
 import { describeSize } from '../../store/server/describe-shards.ts';
+import { counted } from '../columns.ts';
 import { type Command, CommandFailure } from '../command.ts';
 import { answer } from '../json.ts';
 import { programName } from '../program-name.ts';
 import { Shards } from '../shards-access.ts';
-import { counted } from '../shards-picture.ts';
 import { ENDPOINT_FLAGS } from '../store-access.ts';
 
 export const drain: Command = {

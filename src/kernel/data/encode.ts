@@ -63,7 +63,7 @@ export function encodeParts(value: unknown, headBytes = 0): Uint8Array[] {
   }
 }
 
-/** The same in one piece. */
+/** Encodes a value in one piece, behind so many free bytes. */
 export function encodeBehind(headBytes: number, value: unknown): Uint8Array {
   if (pool.length - start < POOL_LEFT_MIN) {
     pool = new Uint8Array(POOL_BYTES);

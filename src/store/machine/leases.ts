@@ -61,8 +61,8 @@ export class Leases {
   reload(storage: Storage): void {
     this.granted = new Map();
     this.looks = new SortedMap();
-    for (const [key, row] of storage.entries(LEASES, afterPrefix(LEASES))) {
-      this.add(BigInt.asIntN(64, BigInt(`0x${key.slice(LEASES.length)}`)), GrantedLease.decode(row));
+    for (const [key, row] of storage.entries(LEASE_PREFIX, afterPrefix(LEASE_PREFIX))) {
+      this.add(BigInt.asIntN(64, BigInt(`0x${key.slice(LEASE_PREFIX.length)}`)), GrantedLease.decode(row));
     }
   }
 
@@ -129,7 +129,7 @@ export function leaseRow(id: bigint, granted: GrantedLease): readonly [key: stri
 }
 
 function leaseKey(id: bigint): string {
-  return LEASES + leaseDigits(id);
+  return LEASE_PREFIX + leaseDigits(id);
 }
 
 /** Returns always 16 digits. */
@@ -138,7 +138,7 @@ export function leaseDigits(id: bigint): string {
 }
 
 /** Leases are no rows of the store's, but under the prefix of all that it keeps beside them. */
-export const LEASES = 'mlease';
+export const LEASE_PREFIX = 'mlease';
 /** The revocation of such a lease is under way, and nothing brings it back. */
 const ENDING = Number.NEGATIVE_INFINITY;
 const ENDING_AT_ONCE_MAX = 100;

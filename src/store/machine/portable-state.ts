@@ -1,7 +1,7 @@
 import { afterPrefix, type Storage, type View } from '../../kernel/storage.ts';
 import { ALARMS } from './alarms.ts';
 import { COMPACTION, Compaction } from './compaction.ts';
-import { LEASES } from './leases.ts';
+import { LEASE_PREFIX } from './leases.ts';
 import { ROWS, rowPosition } from './row.ts';
 import { Tokens } from './tokens.ts';
 import { EMPTY, lastRow, Versions } from './versions.ts';
@@ -28,7 +28,7 @@ export function* statePages(view: () => View, prefixes: readonly string[] = [ROW
 
 /** Reads the part of the state that stays with the core when a store grows. */
 export function corePages(view: View): Page[] {
-  const stays = ([key]: Page[number]): boolean => key !== COMPACTION && !key.startsWith(LEASES);
+  const stays = ([key]: Page[number]): boolean => key !== COMPACTION && !key.startsWith(LEASE_PREFIX);
   return Array.from(
     statePages(() => view, [BESIDE_ROWS]),
     (page) => page.filter(stays),

@@ -61,7 +61,7 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
       case 'hold':
       case 'cede':
       case 'purge':
-        return this.handOver(order);
+        return this.onSplitOrder(order);
       case 'reserve':
         state.limit = Math.max(state.limit, order.limit);
         return;
@@ -73,7 +73,7 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
     }
   }
 
-  private handOver(order: SplitOrder): void {
+  private onSplitOrder(order: SplitOrder): void {
     const { state, versions, compaction, leases } = this;
     if (!this.holding.execute(order)) return;
     compaction.isPaused = this.holding.keepsRows;

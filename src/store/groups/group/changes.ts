@@ -60,7 +60,7 @@ export function changesIn(machine: GroupMachine, question: ChangesQuestion): Cha
   return { ...page, to: end };
 }
 
-interface Poll {
+interface HeldPoll {
   readonly id: number;
   readonly question: ChangesQuestion;
   readonly sinceMs: number;
@@ -74,7 +74,7 @@ interface Poll {
  * executed: so a poll needs no lease and no timer, and lets the group rest.
  */
 export class Polls extends Part<PaxosMessage> {
-  readonly held: Map<Address, Poll> = new Map();
+  readonly held: Map<Address, HeldPoll> = new Map();
   /** All were last looked at when this slot was executed. */
   slot = 0;
 
@@ -96,14 +96,14 @@ export class Polls extends Part<PaxosMessage> {
     }
   }
 
-  private answer(client: Address, poll: Poll, machine: GroupMachine): void {
+  private answer(client: Address, poll: HeldPoll, machine: GroupMachine): void {
     const reply = this.newsFor(poll, machine);
     if (reply === null) return;
     this.held.delete(client);
     this.send(client, { type: 'readReply', id: poll.id, reply }, EARLY);
   }
 
-  private newsFor(poll: Poll, machine: GroupMachine): Answers['changes'] | null {
+  private newsFor(poll: HeldPoll, machine: GroupMachine): Answers['changes'] | null {
     const { question } = poll;
     const { shard, state } = machine;
     const { revision } = rowPosition(question.from);

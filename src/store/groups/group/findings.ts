@@ -1,4 +1,4 @@
-/** What a group finds among its own keys. Rows of keys that it has given away may still be there, and never count. */
+/** A group locks, compares and counts only its own keys. Rows of keys that it has given away may still be there, and never count. */
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { Compare } from '../../api/kv_pb.ts';
 import type { LeaseCondition } from '../../machine/auth.ts';

@@ -204,7 +204,7 @@ export class GroupReplica extends Replica {
 
   // --------------------------------------------------------------------------------------------------- questions
 
-  /** What is no question, or none that this follower can answer, goes the way of any consultation: to the leader. */
+  /** A probe, or a question that this follower cannot answer, goes to the leader as any consultation does. */
   private onQuestion(from: Address, consult: Consult): void {
     const { office } = this;
     const question = unseal<GroupQuestion>(consult.question);

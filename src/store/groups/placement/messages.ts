@@ -1,4 +1,4 @@
-/** What operators, stewards and replicas say about where groups are. */
+/** In these messages operators, stewards and replicas say where groups are. */
 import type { NodeId } from '../../../kernel/index.ts';
 import type { Ballot } from '../../../protocols/index.ts';
 import type { GroupId, Move, Shard, Split } from '../map.ts';
