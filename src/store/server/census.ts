@@ -1,4 +1,4 @@
-import type { Host } from '../../runtimes/host/index.ts';
+import type { Host } from '../../runtimes/host/host.ts';
 import type { CoreReplica } from '../groups/core/replica.ts';
 import { type GroupId, ROUTER } from '../groups/map.ts';
 import type { Overview } from '../groups/placement/messages.ts';
