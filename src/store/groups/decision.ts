@@ -11,8 +11,8 @@ import { holdsForNone } from '../machine/compare.ts';
 import { refusedOutcome } from '../machine/machine.ts';
 import type { Span } from '../machine/span.ts';
 import { type Footprint, footprintOf, keysOf } from './footprint.ts';
-import { owns, type Shard } from './map.ts';
-import type { Vote } from './messages.ts';
+import { LEASES, liesBefore, owns, type Shard } from './map.ts';
+import type { Vote, Votes } from './messages.ts';
 
 /** Only these can touch several groups. */
 export type Divisible = Operation | LeaseRevokeRequest;
@@ -23,12 +23,43 @@ export interface Decision {
   readonly revision: number;
   readonly outcome: Outcome;
   /** The group executes its part of the request from this place within the revision on. */
-  readonly writes: readonly { readonly shard: Shard; readonly sub: number; readonly request: WriteRequest }[];
+  readonly writes: readonly { readonly sub: number; readonly request: WriteRequest }[];
 }
 
-/** The votes are in the order of the participants. */
-export function decide(request: Divisible, participants: readonly Shard[], votes: readonly Vote[]): Decision {
-  const tally = new Tally(footprintOf(request), participants, votes);
+export const NO_VOTE: Vote = { number: 0, compacted: -1, compares: [], counts: [], missingLeases: [], refusal: null };
+const [BEFORE, OWN, AFTER] = [0, 1, 2];
+
+/** Returns the vote that one group with the keys of both would have given. */
+function sumOf(a: Vote, b: Vote): Vote {
+  if (a === NO_VOTE || b === NO_VOTE) return a === NO_VOTE ? b : a;
+  return {
+    number: Math.max(a.number, b.number),
+    compacted: Math.max(a.compacted, b.compacted),
+    compares: b.compares.map((holds, at) => holds !== false && (a.compares[at] ?? holds)),
+    counts: b.counts.map((count, at) => count + (a.counts[at] ?? 0)),
+    missingLeases: [...a.missingLeases, ...b.missingLeases],
+    refusal: a.refusal ?? b.refusal,
+  };
+}
+
+/** Sums the votes up for each participant. They are in the order of the participants. */
+export function votesForEach(votes: readonly Vote[]): Votes[] {
+  const sums = [NO_VOTE];
+  for (const vote of votes.toReversed()) sums.push(sumOf(vote, sums.at(-1) ?? NO_VOTE));
+  let before = NO_VOTE;
+  return votes.map((own, at) => {
+    before = sumOf(before, votes[at - 1] ?? NO_VOTE);
+    return [before, own, sums[votes.length - 1 - at] ?? NO_VOTE];
+  });
+}
+
+/** A router decides as a group does that comes first and has no keys. */
+export function outcomeOf(request: Divisible, votes: readonly Vote[]): Outcome {
+  return decide(request, LEASES, [NO_VOTE, NO_VOTE, votes.reduce(sumOf)]).outcome;
+}
+
+export function decide(request: Divisible, shard: Shard, votes: Votes): Decision {
+  const tally = new Tally(footprintOf(request), shard, votes);
   tally.follow(request);
   const { revision, written, told, writes } = tally;
   const refusal = votes.find((vote) => vote.refusal !== null)?.refusal ?? tally.writeRefusal ?? tally.readRefusal;
@@ -59,14 +90,16 @@ class Tally {
   private readonly compares: readonly Compare[];
   /** Finds the piece that begins at a bound. */
   private readonly pieces: ReadonlyMap<string, number>;
-  private readonly left: readonly { readonly shard: Shard; readonly counts: number[] }[];
+  private readonly shard: Shard;
+  private readonly left: readonly number[][];
 
-  constructor(footprint: Footprint, participants: readonly Shard[], votes: readonly Vote[]) {
+  constructor(footprint: Footprint, shard: Shard, votes: Votes) {
     this.revision = Math.max(...votes.map(({ number }) => number));
     this.votes = votes;
     this.compares = footprint.compares;
     this.pieces = new Map(piecesOf(footprint).map(({ from }, at) => [from, at]));
-    this.left = participants.map((shard, at) => ({ shard, counts: [...(votes[at]?.counts ?? [])] }));
+    this.shard = shard;
+    this.left = votes.map(({ counts }) => [...counts]);
   }
 
   follow(request: Divisible): void {
@@ -112,26 +145,26 @@ class Tally {
     this.need(request.lease);
     if ((request.ignoreValue || request.ignoreLease) && !this.votes.some(({ counts }) => counts[piece] === 1))
       this.writeRefusal ??= 'keyNotFound';
-    for (const { shard, counts } of this.left) {
-      if (!owns(shard, span.from)) continue;
-      counts[piece] = 1;
-      this.write(shard, request, 1);
-    }
+    const elsewhere = liesBefore(this.shard, span.from) ? BEFORE : AFTER;
+    const side = owns(this.shard, span.from) ? OWN : elsewhere;
+    const counts = this.left[side] ?? [];
+    counts[piece] = 1;
+    this.write(side, request, 1);
   }
 
   private delete(request: WriteRequest, [first, end]: Pieces): void {
     const before = this.written;
-    for (const { shard, counts } of this.left) {
+    for (const [side, counts] of this.left.entries()) {
       let keys = 0;
       for (let piece = first; piece < end; piece += 1) keys += counts[piece] ?? 0;
       counts.fill(0, first, end);
-      this.write(shard, request, keys);
+      this.write(side, request, keys);
     }
     this.told.push(this.written - before);
   }
 
-  private write(shard: Shard, request: WriteRequest, keys: number): void {
-    if (keys > 0) this.writes.push({ shard, sub: this.written, request });
+  private write(side: number, request: WriteRequest, keys: number): void {
+    if (side === OWN && keys > 0) this.writes.push({ sub: this.written, request });
     this.written += keys;
   }
 

@@ -85,6 +85,11 @@ export function owns({ from, to, partition }: Shard, key: string): boolean {
   return from <= key && key < to && (partition === null || partitionOf(key, partition.count) === partition.index);
 }
 
+/** Tells whether a key lies in a shard that comes before this one in the map. */
+export function liesBefore({ from, partition }: Shard, key: string): boolean {
+  return partition === null ? key < from : partitionOf(key, partition.count) < partition.index;
+}
+
 /** Returns the part of a span in which a shard may have keys; null if there is none. */
 export function clip(span: Span, shard: Shard): Span | null {
   if (span.single) return owns(shard, span.from) ? span : null;

@@ -41,6 +41,9 @@ export interface Attempt {
   readonly id: string;
   /** The sequencer had reached this position before any group heard of the attempt. */
   readonly begun: number;
+  /** Counts the participants. */
+  readonly size: number;
+  /** They are in the order of the map. The first is told of all, and each other only of the first and of itself. */
   readonly participants: readonly Shard[];
 }
 
@@ -71,6 +74,9 @@ export interface Vote {
   readonly refusal: StoreErrorCode | null;
 }
 
+/** A participant needs only the sums of the votes before and after its own, however many there are. */
+export type Votes = readonly [before: Vote, own: Vote, after: Vote];
+
 /** A group keeps its history from a revision on for so long, whatever is compacted. */
 export interface Reprieve {
   readonly name: string;
@@ -99,7 +105,7 @@ export type GroupOrder =
   | Write
   | Prepare
   | { readonly type: 'inquire'; readonly attempt: Attempt } // prepared, or else refused from now on
-  | { readonly type: 'commit'; readonly id: string; readonly votes: readonly Vote[] }
+  | { readonly type: 'commit'; readonly id: string; readonly votes: Votes }
   | { readonly type: 'drop'; readonly id: string; readonly begun: number } // some group has refused, or all have committed
   | SplitOrder
   | { readonly type: 'load'; readonly from: string; readonly to: string; readonly rows: Page }

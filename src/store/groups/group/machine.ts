@@ -315,8 +315,9 @@ export class GroupMachine extends StoreMachine<Verdict> {
     const { prepare } = this.participant.prepared.get(id) ?? {};
     if (prepare === undefined) return { type: 'done', number };
     const request = requestIn(prepare.body) as Divisible;
-    const { revision, outcome, writes } = decide(request, prepare.attempt.participants, votes);
-    const steps = writes.flatMap((write) => (write.shard.group === this.shard.group ? this.stepsOf(write) : []));
+    const shard = prepare.attempt.participants.find(({ group }) => group === this.shard.group) ?? this.shard;
+    const { revision, outcome, writes } = decide(request, shard, votes);
+    const steps = writes.flatMap((write) => this.stepsOf(shard, write));
     if (request.type === 'leaseRevoke' && this.holdsLeases && refusalIn(outcome) === null) this.endLease(request);
     if (steps.length > 0) noteDisorder(this.versions, slot);
     this.versions.revision = revision - 1;
@@ -324,7 +325,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
   }
 
   /** The shard is that of the prepare: keys that were ceded since are still written here, and copied afterwards. */
-  private stepsOf({ shard, sub, request }: Decision['writes'][number]): Step[] {
+  private stepsOf(shard: Shard, { sub, request }: Decision['writes'][number]): Step[] {
     const place = { type: 'place', sub } as const;
     if (request.type === 'leaseRevoke') {
       const keys = new LeasedKeys(request.id);
@@ -440,7 +441,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
     const { state, participant } = this;
     const attempts = participant.review(timeMs).map((attempt) => ({ type: 'recover', attempt }) as const);
     const leases = [...state.expired].map(([lease, grantedAt]) => ({ type: 'expired', lease, grantedAt }) as const);
-    state.reviewAtMs = participant.isIdle && leases.length === 0 ? NEVER : timeMs + PATIENCE_MS / 2;
+    state.reviewAtMs = Math.max(timeMs + PATIENCE_MS / 2, leases.length === 0 ? participant.dueAtMs : 0);
     return [...attempts, ...leases];
   }
 

@@ -3,6 +3,8 @@ import type { Attempt, Intent, Prepare, Vote } from '../messages.ts';
 
 /** An attempt that is not finished after so long has probably lost its coordinator. */
 export const PATIENCE_MS = 1_000;
+/** One over very many groups takes longer, and must not be refused for that again and again. */
+const PATIENCE_MS_PER_GROUP = 20;
 /** All that is prepared travels in one message to a replica that lags. */
 const PREPARED_BYTES_MAX = 8 * 1024 * 1024;
 /** No key is empty. */
@@ -134,8 +136,20 @@ export class Participant {
       this.horizon = Math.max(this.horizon, refusal.begun + 1);
       this.refused.delete(id);
     }
-    const unfinished = [...this.prepared.values(), ...this.committed.values()].filter(isOld);
-    return unfinished.map((one) => ('prepare' in one ? one.prepare : one).attempt);
+    return this.unfinished.filter(({ dueAtMs }) => dueAtMs <= timeMs).map(({ attempt }) => attempt);
+  }
+
+  /** No review has anything to do before this time. */
+  get dueAtMs(): number {
+    if (this.waiting.size + this.refused.size > 0) return 0;
+    return this.unfinished.reduce((first, { dueAtMs }) => Math.min(first, dueAtMs), Number.POSITIVE_INFINITY);
+  }
+
+  private get unfinished(): { readonly attempt: Attempt; readonly dueAtMs: number }[] {
+    return [...this.prepared.values(), ...this.committed.values()].map((one) => {
+      const { attempt } = 'prepare' in one ? one.prepare : one;
+      return { attempt, dueAtMs: one.sinceMs + Math.max(PATIENCE_MS, attempt.size * PATIENCE_MS_PER_GROUP) };
+    });
   }
 }
 

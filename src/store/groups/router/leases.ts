@@ -3,6 +3,7 @@ import type { LeaseCondition } from '../../machine/auth.ts';
 import { fromByteString } from '../../machine/byte-string.ts';
 import { refuse } from '../../machine/refusal.ts';
 import type { LeaseQuestion } from '../../machine/validate.ts';
+import { ANYWHERE } from '../group/loans.ts';
 import { ALL_KEYS, inOrder, LEASES, type Shard, successorsOf } from '../map.ts';
 import type { Answers, Numbers } from '../messages.ts';
 import { Judged, type Reply } from './read.ts';
@@ -76,13 +77,59 @@ class LeasedKeySearch extends Task<string[]> {
 
   onLoans({ map }: Outlook, loans: readonly Shard[]): Next<string[]> {
     const { condition, keysMax, position: revision } = this;
-    const questions = inOrder(loans.flatMap((loan) => successorsOf(map, loan))).map(({ group, epoch }) =>
-      ask(group, { type: 'leased', epoch, span: ALL_KEYS, revision, writes: 0, condition, keysMax }),
+    const questions = inOrder(loans.flatMap((loan) => successorsOf(map, loan))).map((shard) =>
+      askLeased(shard, condition, { revision, keysMax }),
     );
     return this.afterAll(questions, 'onKeys');
   }
 
   onKeys(_outlook: Outlook, answers: Answers['leased'][]): Next<string[]> {
     return answers.includes('outdated') ? this.after(PAUSE, 'begin') : done(answers.flat().sort());
+  }
+}
+
+function askLeased(
+  { group, epoch }: Shard,
+  condition: LeaseCondition,
+  bounds: { readonly revision: number; readonly keysMax: number },
+): Need<Answers['leased']> {
+  return ask(group, { type: 'leased', epoch, span: ALL_KEYS, writes: 0, condition, ...bounds });
+}
+
+/** While a lease has these loans, only the successors of the borrowers can have keys of it. */
+export type Lending = { readonly loans: readonly Shard[]; readonly borrowers: readonly Shard[] };
+
+/**
+ * Finds who takes part in a revocation. All groups are asked about a lease from before the growth, which is far cheaper than to
+ * have them all commit: one that has no key of it can get none without a loan of its own.
+ */
+export class BorrowerSearch extends Task<Lending> {
+  readonly lease: bigint;
+  loans: readonly Shard[] = [];
+  asked: readonly Shard[] = [];
+
+  constructor(lease: bigint) {
+    super();
+    this.lease = lease;
+  }
+
+  begin(): Next<Lending> {
+    return this.after(ask(LEASES.group, { type: 'loans', lease: this.lease }), 'onLoans');
+  }
+
+  onLoans({ map }: Outlook, loans: readonly Shard[]): Next<Lending> {
+    this.loans = loans;
+    this.asked = loans.some(({ group }) => group === ANYWHERE.group) ? map.shards : [];
+    const condition = { lease: this.lease, within: [] };
+    return this.afterAll(
+      this.asked.map((shard) => askLeased(shard, condition, { revision: 0, keysMax: 1 })),
+      'onKeys',
+    );
+  }
+
+  onKeys(_outlook: Outlook, answers: Answers['leased'][]): Next<Lending> {
+    const { loans, asked } = this;
+    const unsure = asked.filter((_, at) => answers[at] === 'outdated' || answers[at]?.length !== 0);
+    return done({ loans, borrowers: [...unsure, ...loans.filter(({ group }) => group !== ANYWHERE.group)] });
   }
 }

@@ -6,7 +6,7 @@ import { briefAnswer, refusalIn, type Told, type Unfinished } from '../../machin
 import { finish, type Slices } from '../../machine/past.ts';
 import { spanOf } from '../../machine/span.ts';
 import { isOperation } from '../../machine/validate.ts';
-import { decide } from '../decision.ts';
+import { NO_VOTE, outcomeOf } from '../decision.ts';
 import { footprintOf } from '../footprint.ts';
 import { ALL_KEYS, inOrder, shardsOf } from '../map.ts';
 import type { Answers, Numbers, Vote } from '../messages.ts';
@@ -78,15 +78,8 @@ export class Reading extends Judged<RangeRequest | TxnRequest> {
   onVotes(_outlook: Outlook, answers: Answers['vote'][]): Next<Reply> {
     const votes = answers.filter((answer) => typeof answer !== 'string');
     if (votes.length < answers.length) return this.after(PAUSE, 'begin');
-    const own: Vote = {
-      number: this.position,
-      compacted: this.compacted,
-      compares: [],
-      counts: [],
-      missingLeases: [],
-      refusal: null,
-    };
-    return this.after(run(new Telling(this.request, decide(this.request, [], [own, ...votes]).outcome)), 'onTold');
+    const own: Vote = { ...NO_VOTE, number: this.position, compacted: this.compacted };
+    return this.after(run(new Telling(this.request, outcomeOf(this.request, [own, ...votes]))), 'onTold');
   }
 
   /** If a compaction has overtaken the read, a new position is above that, or shows that the revision asked for is gone. */

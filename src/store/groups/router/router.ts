@@ -109,7 +109,7 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
       case 'needNumbers':
         return this.fetch(message);
       case 'recover':
-        return this.start(`recover ${message.attempt.id}`, new Recovery(message.attempt), CHORE_MS);
+        return this.start(`recover ${message.attempt.id} for ${from}`, new Recovery(message.attempt), CHORE_MS);
       case 'expired': {
         const request = { type: 'leaseRevoke', id: message.lease, grantedAt: message.grantedAt } as const;
         return this.start(

@@ -7,11 +7,11 @@ import { toByteString } from '../../machine/byte-string.ts';
 import { readsKeys, refusalIn } from '../../machine/machine.ts';
 import { isOperation, takesRoom } from '../../machine/validate.ts';
 import type { Divisible } from '../decision.ts';
-import { decide } from '../decision.ts';
+import { outcomeOf, votesForEach } from '../decision.ts';
 import { footprintOf } from '../footprint.ts';
 import { inOrder, LEASES, owns, type Shard, shardsOf, successorsOf } from '../map.ts';
 import type { Attempt, Prepare, Ticket, Verdict, Vote } from '../messages.ts';
-import { breachOf } from './leases.ts';
+import { BorrowerSearch, breachOf, type Lending } from './leases.ts';
 import { type Reply, Telling } from './read.ts';
 import { ask, done, NEVER, type Need, type Next, type Outlook, order, PAUSE, run, Task } from './task.ts';
 
@@ -46,20 +46,19 @@ export class Writing extends Task<Reply> {
     this.edition = edition;
     this.denial = auth.judge(principal, request)?.code ?? (hasAlarm && takesRoom(request) ? 'noSpace' : null);
     this.conditions = auth.leaseConditions(principal, request);
-    if (request.type === 'leaseRevoke')
-      return this.after(ask(LEASES.group, { type: 'loans', lease: request.id }), 'send');
+    if (request.type === 'leaseRevoke') return this.after(run(new BorrowerSearch(request.id)), 'send');
     return this.conditions.length === 0
-      ? this.send(outlook, [])
+      ? this.send(outlook)
       : this.afterAll(this.conditions.map(breachOf), 'onBreaches');
   }
 
   onBreaches(outlook: Outlook, breaches: string[][]): Next<Reply> {
     if (breaches.flat().length > 0) this.denial ??= 'permissionDenied';
-    return this.send(outlook, []);
+    return this.send(outlook);
   }
 
   /** A denial goes to a group, too: only there is it known whether another router had the request executed before. */
-  send(outlook: Outlook, loans: readonly Shard[]): Next<Reply> {
+  send(outlook: Outlook, { loans, borrowers }: Lending = { loans: [], borrowers: [] }): Next<Reply> {
     const { map, known } = outlook;
     const { request, ticket, edition, denial, conditions } = this;
     const { keys, leases } = footprintOf(request);
@@ -70,8 +69,9 @@ export class Writing extends Task<Reply> {
       denial === null &&
       (request.type === 'leaseRevoke' || (isOperation(request) && (shards.length > 1 || this.needsLeases)))
     ) {
-      const lenders = leases.length > 0 ? [LEASES, ...loans.flatMap((loan) => successorsOf(map, loan))] : [];
-      const attempt = { id: outlook.uniqueName(), begun: known, participants: inOrder([...shards, ...lenders]) };
+      const lenders = leases.length > 0 ? [LEASES, ...borrowers.flatMap((shard) => successorsOf(map, shard))] : [];
+      const participants = inOrder([...shards, ...lenders]);
+      const attempt = { id: outlook.uniqueName(), begun: known, size: participants.length, participants };
       return this.after(
         run(new Coordination(request, { type: 'prepare', ...intent, attempt, loans, conditions })),
         'onHeard',
@@ -96,7 +96,7 @@ export class Writing extends Task<Reply> {
     if (verdict.type === 'unwanted') return this.after(NEVER, 'begin');
     if (verdict.type !== 'unlent') return this.after(turnAfter(heard), 'begin');
     this.needsLeases = true;
-    return this.send(outlook, []);
+    return this.send(outlook);
   }
 
   /** A client that lies may repeat a ticket with another request, which must not read what it may not. */
@@ -131,6 +131,8 @@ class Coordination extends Task<Heard> {
     const orders = prepare.attempt.participants.map((shard) =>
       order(shard.group, {
         ...prepare,
+        attempt: attemptFor(prepare.attempt, shard),
+        loans: shard.group === LEASES.group ? prepare.loans : [],
         body: StoreRequest.encode(request.type === 'leaseRevoke' ? request : partFor(request, shard)),
       }),
     );
@@ -141,7 +143,7 @@ class Coordination extends Task<Heard> {
     const { attempt } = this.prepare;
     const votes = votesIn(verdicts);
     if (votes !== null) {
-      const { outcome } = decide(this.request, attempt.participants, votes);
+      const outcome = outcomeOf(this.request, votes);
       return {
         ...done({ shard: LEASES, verdict: { type: 'executed', outcome, response: null } }),
         aside: new Finishing(attempt, votes),
@@ -154,6 +156,11 @@ class Coordination extends Task<Heard> {
       ? this.afterAll(said('waiting').map(turnAfter), 'begin')
       : { ...done(end), aside: new Finishing(attempt, null) };
   }
+}
+
+function attemptFor(attempt: Attempt, shard: Shard): Attempt {
+  const [first = shard] = attempt.participants;
+  return first.group === shard.group ? attempt : { ...attempt, participants: [first, shard] };
 }
 
 /** Each group gets the whole request, to decide as all others do, but only its own values. */
@@ -181,16 +188,12 @@ class Finishing extends Task<unknown> {
   }
 
   begin(): Next<unknown> {
-    const {
-      attempt: { id, participants },
-      votes,
-    } = this;
-    return votes === null
-      ? this.drop()
-      : this.afterAll(
-          participants.map(({ group }) => order(group, { type: 'commit', id, votes })),
-          'drop',
-        );
+    if (this.votes === null) return this.drop();
+    const { id, participants } = this.attempt;
+    const commits = votesForEach(this.votes).map((votes, at) =>
+      order((participants[at] ?? LEASES).group, { type: 'commit', id, votes }),
+    );
+    return this.afterAll(commits, 'drop');
   }
 
   drop(): Next<unknown> {
@@ -202,7 +205,10 @@ class Finishing extends Task<unknown> {
   }
 }
 
-/** Finishes for a coordinator that may be dead. A group that has not prepared by now never will. */
+/**
+ * Finishes for a coordinator that may be dead. A group that has not prepared by now never will. One that does not know all
+ * participants asks the first: if that has a vote it will finish for all, and else the attempt is refused, or over everywhere.
+ */
 export class Recovery extends Task<unknown> {
   readonly attempt: Attempt;
 
@@ -214,12 +220,15 @@ export class Recovery extends Task<unknown> {
   begin(): Next<unknown> {
     const { attempt } = this;
     return this.afterAll(
-      attempt.participants.map(({ group }) => order(group, { type: 'inquire', attempt })),
+      attempt.participants.map((shard) => order(shard.group, { type: 'inquire', attempt: attemptFor(attempt, shard) })),
       'onVerdicts',
     );
   }
 
   onVerdicts(_outlook: Outlook, verdicts: Verdict[]): Next<unknown> {
-    return this.after(run(new Finishing(this.attempt, votesIn(verdicts))), 'end');
+    const votes = votesIn(verdicts);
+    return votes !== null && votes.length < this.attempt.size
+      ? done(null)
+      : this.after(run(new Finishing(this.attempt, votes)), 'end');
   }
 }
