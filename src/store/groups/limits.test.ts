@@ -8,7 +8,7 @@ import { put, range, remove, txn } from '../machine/requests.ts';
 import { ByHand } from './by-hand.fixture.ts';
 import { SimulatedCluster } from './cluster.fixture.ts';
 import { only } from './footprint.ts';
-import { Receipts } from './group/receipts.ts';
+import { CLIENTS_MAX, RECEIPT_MS, Receipts } from './group/receipts.ts';
 import { boundsOf } from './placement/cuts.ts';
 import type { Reply } from './router/read.ts';
 import { type Cover, covers, widened } from './watch/cover.ts';
@@ -74,4 +74,18 @@ test('many long reads at once are left for when there is room, and their values 
   assert(reads.every((read) => store.reply<Reply>(read).type === 'unfinished'));
   values.lose();
   assert.equal(store.call(range(key)).type, 'range');
+});
+
+test('no number of other clients makes a group forget a receipt early', () => {
+  const receipts = new Receipts();
+  const ticketOf = (client: number | string) => ({ client: String(client), sequence: 1, acknowledged: 0 });
+  for (let client = 0; client <= CLIENTS_MAX; client += 1) receipts.note(ticketOf(client), [7], 0);
+  receipts.expire(RECEIPT_MS - 1);
+  assert.deepEqual(receipts.find(ticketOf(0)), [7]);
+  assert.deepEqual(
+    [0, 'a/router', 'new'].map((client) => receipts.hasRoomFor(ticketOf(client))),
+    [true, true, false],
+  );
+  receipts.expire(RECEIPT_MS);
+  assert(receipts.hasRoomFor(ticketOf('new')));
 });

@@ -147,7 +147,7 @@ export type Verdict =
   | { readonly type: 'prepared'; readonly vote: Vote }
   /** That request holds or awaits a lock that this one needs. An attempt that is refused is so for ever; the other may go on. */
   | { readonly type: 'waiting' | 'refused'; readonly number: number; readonly behind: string | null }
-  /** The client asks for this ticket no more: another router has answered it, or it has given up. */
+  /** The client asks for this ticket no more, or there is no room for its receipts: this copy goes unanswered. */
   | { readonly type: 'unwanted' }
   /** No key here lives by the lease, so its group has to take part. */
   | { readonly type: 'unlent' }

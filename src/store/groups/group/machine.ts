@@ -172,6 +172,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
   private conclude(verdict: Verdict, number: number, { timeMs }: Moment): void {
     const { state } = this;
     this.verdict = verdict;
+    this.receipts.expire(timeMs);
     state.number = number;
     this.versions.revision = number;
     if (!this.participant.isIdle) state.reviewAtMs = Math.min(state.reviewAtMs, timeMs + PATIENCE_MS);
@@ -218,7 +219,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
   protected objectionTo(intent: Intent, epoch: number, number: number): Verdict | null {
     if (this.participant.waiting.size > 0) this.participant.waiting.delete(holderOf(intent));
     const outcome = this.receipts.find(intent.ticket);
-    if (outcome === 'acknowledged') return { type: 'unwanted' };
+    if (outcome === 'acknowledged' || !this.receipts.hasRoomFor(intent.ticket)) return { type: 'unwanted' };
     if (outcome !== null) return { type: 'executed', outcome, response: null };
     const isOutdated = epoch !== this.shard.epoch || intent.edition < this.state.edition;
     return isOutdated ? { type: 'refused', number, behind: null } : null;

@@ -1,9 +1,10 @@
 import { DEFAULT_LIMITS, type Outcome, outcomeBytes } from '../../../protocols/index.ts';
+import { ROUTER } from '../map.ts';
 import type { Bequest, Ticket } from '../messages.ts';
 
 /** A client that repeats a request after so long may have it executed twice. */
 export const RECEIPT_MS = 600_000;
-const CLIENTS_MAX = 20_000;
+export const CLIENTS_MAX = 100_000;
 
 interface Account {
   usedAtMs: number;
@@ -27,6 +28,19 @@ export class Receipts {
     const account = this.accounts.get(client);
     if (account === undefined) return null;
     return account.outcomes.get(sequence) ?? (sequence <= account.acknowledged ? 'acknowledged' : null);
+  }
+
+  /** No client is forgotten early, as its repeat would be executed again: a newcomer has to wait. Routers are few. */
+  hasRoomFor({ client }: Ticket): boolean {
+    return this.accounts.size < CLIENTS_MAX || this.accounts.has(client) || client.endsWith(ROUTER);
+  }
+
+  expire(timeMs: number): void {
+    for (const [idlest, { usedAtMs, bytes }] of this.accounts) {
+      if (timeMs - usedAtMs < RECEIPT_MS) return;
+      this.accounts.delete(idlest);
+      this.bytes -= bytes;
+    }
   }
 
   note({ client, sequence, acknowledged }: Ticket, outcome: Outcome, timeMs: number): void {
@@ -73,11 +87,6 @@ export class Receipts {
     const known = this.accounts.get(client);
     if (known?.usedAtMs === timeMs) return known;
     this.accounts.delete(client);
-    for (const [idlest, { usedAtMs, bytes }] of this.accounts) {
-      if (timeMs - usedAtMs < RECEIPT_MS && this.accounts.size < CLIENTS_MAX) break;
-      this.accounts.delete(idlest);
-      this.bytes -= bytes;
-    }
     const account = { acknowledged: 0, bytes: 0, outcomes: new Map(), ...known, usedAtMs: timeMs };
     this.accounts.set(client, account);
     return account;
