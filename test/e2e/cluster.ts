@@ -49,6 +49,10 @@ export class TestNode {
     return this.#child !== null;
   }
 
+  get exited(): Promise<number | null> {
+    return this.#exited;
+  }
+
   get pid(): number {
     const pid = this.#child?.pid;
     assert(pid !== undefined, `${this.name} runs`);

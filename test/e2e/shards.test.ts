@@ -130,7 +130,8 @@ describe('four nodes under load, whose groups split and move', { skip }, () => {
   it('take in a fifth, and drain one', async () => {
     await node('e').start();
     await during(starting(coterie('drain b')));
-    await node('b').kill();
+    await node('b').complaint(/is done: other nodes have its keys/);
+    assert.equal(await node('b').exited, 0);
     await starting(
       shards(({ groups }) => groups.some(({ replicas, move }) => move === null && replicas.includes('e'))),
     );

@@ -46,6 +46,9 @@ const RECORDING_BYTES_MIN = 4 * 2 ** 20;
 /** However badly it goes, a member that is told to end is gone after this. */
 const CLOSE_MS_MAX = 10_000;
 
+/** A grown store removes only a node that its groups can do without. */
+const DRAINED = 'is done: other nodes have its keys, and it was removed from its cluster. Its data may be deleted';
+
 export const serve: Command = {
   name: 'serve',
   summary: 'Run a member of a store: the only one, or one of a cluster',
@@ -137,13 +140,15 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
     await announceReady(given, terminal, { options, client, requestReply });
     onLog('serves clients', { level: 'info', event: 'serving', client: formatEndpoint(client) });
     const why = await Promise.race([interrupted, failed.promise]);
-    if (why instanceof Error) onLog(why.message, { level: 'error', event: 'failed' });
+    const isDrained = member.isGrown && why instanceof Error && 'code' in why && why.code === 'removed';
+    if (isDrained) onLog(DRAINED, { level: 'info', event: 'drained' });
+    else if (why instanceof Error) onLog(why.message, { level: 'error', event: 'failed' });
     else onLog('was told to stop', { level: 'info', event: 'stopping' });
     // Callers of the others wait for no lease, and those whose calls are under way here get their answers.
     await member.handOver();
     await closeInTime(open);
     onLog('has stopped', { level: 'info', event: 'stopped' });
-    if (why instanceof Error) throw withRemedy(why, options, client, given);
+    if (why instanceof Error && !isDrained) throw withRemedy(why, options, client, given);
     return EXIT.ok;
   },
 };
