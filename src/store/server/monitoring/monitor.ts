@@ -17,6 +17,8 @@ const SAMPLES_MAX = 300;
 const ELECTIONS_MAX = 10;
 /** A member that has not answered for so many samples is shown as down. */
 const SILENT_SAMPLES = 3;
+/** So many members that are well are asked at a time: else a large store would do little but ask. */
+const PINGS_MAX = 8;
 
 /** A member says this of itself. */
 export interface Report {
@@ -38,7 +40,7 @@ export function isMonitorMessage(message: Message): message is MonitorMessage {
 /** A member of the last release is `connected` and reports nothing. */
 export type Standing = (Report & { readonly roundTripMs: number }) | 'connected' | 'down';
 
-/** The cluster looked so from here. All members were asked at once, so their revisions can be compared. */
+/** The cluster looked so from here. The members of a small one were asked at once, so their revisions can be compared. */
 export interface Sample {
   readonly leader: NodeId | null;
   readonly members: ReadonlyMap<NodeId, Standing>;
@@ -70,7 +72,7 @@ interface Monitored {
 }
 
 /**
- * Keeps what `/metrics` and the page show, and asks every other member once a second how it is. It is no process: nothing
+ * Keeps what `/metrics` and the page show, and asks other members once a second how they are. It is no process: nothing
  * that the store does depends on it.
  */
 export class Monitor {
@@ -84,6 +86,7 @@ export class Monitor {
   readonly #timer: NodeJS.Timeout;
   #loss: Loss | null = null;
   #load = { atMs: performance.now(), calls: 0, perSecond: 0 };
+  #seconds = 0;
   #own: Report | null = null;
   #logged = { raised: false, enabled: false };
 
@@ -133,9 +136,13 @@ export class Monitor {
     };
     this.#own = this.#report();
     const { voters, learners } = this.of.replica().learner.membership;
-    const others = [...voters, ...learners].filter((node) => node !== this.of.host.node);
-    for (const node of this.heard.keys()) if (!others.includes(node)) this.heard.delete(node);
-    for (const node of others) this.#ping(node);
+    const { host } = this.of;
+    const members = new Set([...voters, ...learners]);
+    for (const node of this.heard.keys()) if (!members.has(node)) this.heard.delete(node);
+    this.#seconds += 1;
+    const due = inTurn([...members], host.node, this.#seconds);
+    members.delete(host.node);
+    for (const node of members) if (due.includes(node) || this.heard.get(node)?.unanswered !== 0) this.#ping(node);
   }
 
   /** The machine says nothing when these change, by a command or a snapshot, so they are looked at. */
@@ -187,4 +194,11 @@ export class Monitor {
   #send(node: NodeId, message: MonitorMessage): void {
     this.of.host.sendAsGuest(MONITOR, address(node, MONITOR), message);
   }
+}
+
+/** Picks whom a member asks in one second. Each begins behind itself, so that not all ask the same. */
+export function inTurn(members: readonly NodeId[], own: NodeId, second: number): NodeId[] {
+  const others = members.filter((node) => node !== own);
+  const first = (members.indexOf(own) + second * PINGS_MAX) % others.length;
+  return [...others.slice(first), ...others.slice(0, first)].slice(0, PINGS_MAX);
 }
