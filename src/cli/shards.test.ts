@@ -33,7 +33,17 @@ const reportOften = ({ member }: Served) =>
 
 test('the picture shows leaders, moves, splits and the silent, and no key steers a terminal or a browser', (t: TestContext) => {
   const shard = { group: 2, epoch: 1, from: '', to: '<b>\x1b\xff', partition: null };
-  const group = { shard: null, replicas: ['a', 'b', 'c'], move: null, leader: 'a', keys: 0, bytes: 0, load: 0 };
+  const group = {
+    shard: null,
+    replicas: ['a', 'b', 'c'],
+    move: null,
+    leader: 'a',
+    keys: 0,
+    bytes: 0,
+    load: 0,
+    leases: 0,
+    revisions: 0,
+  };
   const move = { from: ['a', 'b', 'c'], to: ['a', 'c', 'd'], why: 'drain' } as const;
   const overview: Overview = {
     version: 9,
@@ -156,6 +166,31 @@ test('the quota counts all groups together, and compaction by itself makes room 
   await eventually('room', async () => (await store.status()).storageBytesInUse < 150_000);
   await at(served, 'alarm disarm');
   await store.put('k', '');
+});
+
+test('groups report their leases, and each revision once, by which history is kept', async () => {
+  await using served = await serveMember({ keepHistory: { revisions: 4 } });
+  await grow([served], ['m']);
+  await reportOften(served);
+  await using store = connect(served.address, PATIENT);
+  const write = () => store.txn().then(op.put('a', ''), op.put('z', '')).commit();
+  await served.member.call({ type: 'leaseGrant', id: 1n, ttlSeconds: 600 }, PATIENT);
+  const { revision } = await write();
+  await store.delete('absent');
+  await store.put('a', '');
+  await write();
+  await eventually('three revisions', async () => (await served.member.monitor?.of.census.countRevisions()) === 3);
+  await eventually('the lease', async () =>
+    (await (await fetch(`http://${served.address}/metrics`)).text()).includes('\ncoterie_leases 1\n'),
+  );
+  assert(await store.get('a', { revision }));
+  await eventually('a compaction', async () => {
+    await store.put('a', '');
+    return store.get('a', { revision }).then(
+      () => false,
+      ({ code }) => code === 'compacted',
+    );
+  });
 });
 
 describe('the directory of a member that has grown', () => {

@@ -49,6 +49,15 @@ export class Census {
     return this.#totals.bytes;
   }
 
+  /** Counts the revisions that were written since the store grew; null unless all groups report. */
+  async countRevisions(): Promise<number | null> {
+    await this.#member.run({ type: 'position' });
+    const { groups } = await this.#member.run<Overview>({ type: 'overview' });
+    return groups.some(({ leader }) => leader === null)
+      ? null
+      : groups.reduce((sum, { revisions }) => sum + revisions, 0);
+  }
+
   async refresh(): Promise<void> {
     if (!this.#core.machine.isGrown || this.#core.election.leader === null) return;
     const answers = Promise.allSettled([

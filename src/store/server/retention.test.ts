@@ -16,3 +16,10 @@ test('by count, history is compacted when it is a tenth too long', () => {
     new Retention({ revisions: 100 }).look(0, { revision, compactRevision });
   assert.deepEqual([look(50, -1), look(111, -1), look(120, 11), look(121, 11)], [null, 11, null, 21]);
 });
+
+test('in a grown store only written revisions count, however far apart they are', () => {
+  const retention = new Retention({ revisions: 100 });
+  const look = (written: number, revision: number) => retention.lookAtCount(written, { revision, compactRevision: -1 });
+  assert.deepEqual([look(10, 30), look(60, 200), look(60, 10_200), look(109, 20_000)], [null, null, null, null]);
+  assert.deepEqual([look(110, 20_001), look(160, 20_100)], [30, 10_200]);
+});

@@ -8,11 +8,14 @@ const PARTS = 10;
 const LOOK_MS_MAX = 60_000;
 const COUNT_EVERY_MS = 500;
 
+/** The store had this revision at a time, or at a count. */
+type Look = { readonly at: number; readonly revision: number };
+
 /** Finds what may be compacted. Revisions have no time of day, so it notes which one the store had at each look. */
 export class Retention {
   readonly lookEveryMs: number;
   readonly #kept: History;
-  readonly #looks: { readonly atMs: number; readonly revision: number }[] = [];
+  readonly #looks: Look[] = [];
 
   constructor(kept: History) {
     this.#kept = kept;
@@ -27,8 +30,22 @@ export class Retention {
       const due = revision - kept.revisions;
       return due - oldest >= kept.revisions / PARTS ? due : null;
     }
-    if (this.#looks.at(-1)?.revision !== revision) this.#looks.push({ atMs: nowMs, revision });
-    const last = this.#looks.findLastIndex(({ atMs }) => nowMs - atMs >= kept.seconds * 1000);
+    return this.#dueAfter(kept.seconds * 1000, { at: nowMs, revision }, oldest);
+  }
+
+  /** The revisions of a grown store have gaps, so they age by a count of those that were written, up to this one at least. */
+  lookAtCount(
+    written: number,
+    { revision, compactRevision }: Pick<StoreStats, 'revision' | 'compactRevision'>,
+  ): number | null {
+    if (!('revisions' in this.#kept)) return null;
+    if (this.#looks.at(-1)?.at === written) this.#looks.pop();
+    return this.#dueAfter(this.#kept.revisions, { at: written, revision }, Math.max(1, compactRevision));
+  }
+
+  #dueAfter(age: number, now: Look, oldest: number): number | null {
+    if (this.#looks.at(-1)?.revision !== now.revision) this.#looks.push(now);
+    const last = this.#looks.findLastIndex(({ at }) => now.at - at >= age);
     const due = this.#looks[last]?.revision ?? 0;
     this.#looks.splice(0, last);
     return due > oldest ? due : null;

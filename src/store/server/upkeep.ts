@@ -6,6 +6,7 @@ import type { Host } from '../../runtimes/host/index.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import type { CoreMachine } from '../groups/core/machine.ts';
 import { GRACE_MS } from '../groups/group/reprieves.ts';
+import { settingsOf } from '../groups/map.ts';
 import { REPLICA } from '../machine/node.ts';
 import { corePages, type Page, revisionIn, statePages } from '../machine/portable-state.ts';
 import { compact } from '../machine/requests.ts';
@@ -38,6 +39,7 @@ const SWEEP_MS_MAX = 60_000;
 const ALARM_MS_MAX = 1_000;
 /** The groups of a grown store have reported by then what a compaction has freed. */
 const REPORTED_MS = 2_000;
+const REPORTS_BEHIND = 3;
 /** While a state is pinned the storage's file only grows: so there are few, and none for a reader that has stopped. */
 const PINS_MAX = 8;
 const PIN_IDLE_MS_MAX = 60_000;
@@ -49,8 +51,7 @@ export class Upkeep {
   readonly #compactions: NodeJS.Timeout | undefined;
   readonly #pins = new Set<string>();
   #raising: Promise<void> | null = null;
-  /** A compaction takes a number in each group, up to about this one: that is no history to compact again. */
-  #quietThrough = 0;
+  #isLooking = false;
   #isClosed = false;
 
   constructor(parts: Parts, options: UpkeepOptions) {
@@ -67,17 +68,24 @@ export class Upkeep {
   }
 
   /** Followers look too, so that a new leader knows how old revisions are. */
-  #compact(retention: Retention): void {
+  async #compact(retention: Retention): Promise<void> {
     const { member, replica, machine, census } = this.#parts;
-    const stats = census.stats();
-    const revision = retention.look(performance.now(), stats);
-    if (revision === null || !replica.isLeader) return;
-    const isByCount = 'revisions' in (this.#options.keepHistory ?? {});
-    if (isByCount && machine.isGrown && stats.revision <= this.#quietThrough) return;
-    member.call(compact(revision)).then(
-      () => (this.#quietThrough = stats.revision + machine.state.map.shards.length),
-      () => {}, // the next look asks again
-    );
+    if (this.#isLooking) return;
+    this.#isLooking = true;
+    const hasGaps = machine.isGrown && 'revisions' in (this.#options.keepHistory ?? {});
+    const revision = hasGaps ? await this.#count(retention) : retention.look(performance.now(), census.stats());
+    this.#isLooking = false;
+    if (revision !== null && replica.isLeader) await member.call(compact(revision)).catch(() => {}); // the next look asks again
+  }
+
+  /** Waits until the groups have reported all that is written by now. Learners may be thousands, and do not ask. */
+  async #count(retention: Retention): Promise<number | null> {
+    const { replica, machine, census } = this.#parts;
+    if (!replica.learner.membership.voters.includes(replica.node)) return null;
+    const { revision } = census.stats();
+    await setTimeout(REPORTS_BEHIND * settingsOf(machine.state.map).reportMs, undefined, { ref: false });
+    const written = await census.countRevisions().catch(() => null);
+    return written === null ? null : retention.lookAtCount(written, { ...census.stats(), revision });
   }
 
   /** Tells whether a write has to wait for `raiseAlarm`. */

@@ -61,6 +61,8 @@ interface GroupState {
   /** Nobody renews these leases any more, and a router is asked to revoke them; with when each was granted. */
   readonly expired: Map<bigint, number>;
   reviewAtMs: number;
+  /** Counts the revisions whose first row was written here, so each counts in one group. */
+  revisions: number;
 }
 
 /** Rows are being written, perhaps in several steps. */
@@ -87,6 +89,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
     isFull: false,
     expired: new Map(),
     reviewAtMs: NEVER,
+    revisions: 0,
   };
   readonly holding: Holding;
   readonly participant: Participant = new Participant();
@@ -257,6 +260,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
     const executed = super.apply(work.type === 'write' ? work.write.body : NO_COMMAND, { ...at, slot: work.number });
     if (executed === null) return null;
     this.work = null;
+    if (work.type === 'write' && this.versions.revision === work.number) this.state.revisions += 1;
     if (work.type === 'write' && refusalIn(executed.outcome) === null) this.written = work.write.body;
     this.conclude(
       work.type === 'write' ? this.receipt(work.write, executed.outcome, at) : this.release(work, at),
@@ -320,6 +324,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
     const { revision, outcome, writes } = decide(request, shard, votes);
     const steps = writes.flatMap((write) => this.stepsOf(shard, write));
     if (request.type === 'leaseRevoke' && this.holdsLeases && refusalIn(outcome) === null) this.endLease(request);
+    if (writes[0]?.sub === 0) this.state.revisions += 1;
     if (steps.length > 0) noteDisorder(this.versions, slot);
     this.versions.revision = revision - 1;
     return { type: 'commit', number, id, outcome, steps };

@@ -50,6 +50,9 @@ export interface GroupView {
   readonly bytes: number;
   /** Counts requests a second. */
   readonly load: number;
+  readonly leases: number;
+  /** Counts the revisions that it has ever written. One that several groups share counts in one of them. */
+  readonly revisions: number;
 }
 
 /** A group is to have these voters and no learners, by the map of this version. */
@@ -59,7 +62,7 @@ export interface Plan {
   readonly voters: readonly NodeId[];
 }
 
-export interface Usage extends Pick<GroupView, 'keys' | 'bytes' | 'load'> {
+export interface Usage extends Pick<GroupView, 'keys' | 'bytes' | 'load' | 'leases' | 'revisions'> {
   /** The shard of this epoch is too large or too busy, and this key halves it. */
   readonly cut: { readonly epoch: number; readonly at: string } | null;
 }

@@ -23,7 +23,18 @@ function surveyOf(
     nodes: nodes.split(' ').map((node) => ({ node, domain: node.charAt(0), ...usual, ...unusual[node] })),
     groups: groups.map((names, group) => {
       const replicas = names.split(' ');
-      return { group, shard: null, replicas, move: null, leader: replicas[0] ?? null, keys: 0, bytes: 0, load: 0 };
+      return {
+        group,
+        shard: null,
+        replicas,
+        move: null,
+        leader: replicas[0] ?? null,
+        keys: 0,
+        bytes: 0,
+        load: 0,
+        leases: 0,
+        revisions: 0,
+      };
     }),
     splits: [],
   };

@@ -99,16 +99,22 @@ export class Tenant extends Part<Status | Tombstone, 'flush'> {
       isLeader,
       learner,
       leader: { term },
-      machine: { shard, versions },
+      machine: { shard, versions, leases, state },
     } = replica;
     const { plan = 0, voters } = learner.membership;
     if (!isLeader) this.gauge = new Gauge();
     const { load, cut } = this.gauge;
+    const counts = {
+      keys: versions.index.size,
+      bytes: versions.bytes,
+      leases: leases.size,
+      revisions: state.revisions,
+    };
     this.told = { isLeader, isStored: isStored(replica), chosen };
     this.tell({
       type: 'status',
       group: shard.group,
-      lead: term && { round: term.ballot.round, keys: versions.index.size, bytes: versions.bytes, load, cut },
+      lead: term && { round: term.ballot.round, ...counts, load, cut },
       stored: this.told.isStored ? { type: 'plan', version: plan, voters: voters.toSorted() } : null,
     });
   }

@@ -71,9 +71,12 @@ function ofStorage(member: MemberStatus, { of: { host, machine, room, census } }
 }
 
 function ofGroups({ name }: MemberStatus, { of: { census, machine } }: Monitor): Family[] {
-  if (census.overview === null) return [['coterie_leases', 'Leases in the store.', machine().leases.size]];
+  const reported = census.overview?.groups.reduce((sum, { leases }) => sum + leases, 0);
+  const leases: Family = ['coterie_leases', 'Leases in the store.', reported ?? machine().leases.size];
+  if (census.overview === null) return [leases];
   const { groups, splits } = census.overview;
   return [
+    leases,
     ['coterie_groups', 'Groups in the store, besides its core.', groups.length],
     ['coterie_groups_leaderless', 'Groups whose keys cannot be read or written.', census.leaderless.size],
     ['coterie_groups_moving', 'Groups whose replicas move.', groups.filter(({ move }) => move !== null).length],
