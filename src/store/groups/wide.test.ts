@@ -69,3 +69,14 @@ test('a lease from before the growth is revoked only where it has keys', () => {
   assert.equal(store.keys(), '');
   assert.equal(prepares.length, 5);
 });
+
+test('orders to many groups leave a few at a time, and all in the end though none is answered', () => {
+  const store = grown([...'bcdefghijklmnopqrstuvwx']);
+  const prepares = store.holdAll(({ message }) => typeOf(message) === 'prepare' && message.type === 'request');
+  const reached = () => new Set(prepares.held.map(({ to }) => to)).size;
+  const deletion = store.ask(CLEAR);
+  assert(reached() < 20);
+  store.until(() => reached() === 24);
+  prepares.release();
+  assert.partialDeepStrictEqual(deletion(), { deleted: 3 });
+});

@@ -30,6 +30,11 @@ const IDS_PER_LIFE = 2 ** 36;
 const CHORE_MS = 30_000;
 /** The jobs under way share the room for brief answers. While they are few, the largest value fits into one. */
 const BRIEF_BYTES = { least: 64 << 10, most: 2 << 20, shared: 64 << 20 };
+/**
+ * A task has so many orders under way, and one more for each tick, as some groups may be down. A thousand groups that woke at
+ * once would keep their nodes too busy with heartbeats to answer, and so stay awake.
+ */
+const ORDERS_AT_ONCE = 16;
 const PAUSE_MS = { least: 2, most: 10 };
 
 /** A task waits for the needs with the ids from `first` on. */
@@ -41,13 +46,15 @@ interface Frame {
   readonly isOne: boolean;
   readonly results: unknown[];
   missing: number;
+  /** These orders wait for their turn, with their ids. */
+  readonly queued: (readonly [number, Need<unknown>])[];
 }
 
 /** No other task waits for this one. */
 interface Root {
   /** It is the id of a caller's job, or the name of a chore. */
   readonly name: number | string;
-  readonly deadlineMs: number;
+  deadlineMs: number;
   /** A group has answered an order of it, and may yet execute a copy of that. */
   hasOrdered: boolean;
 }
@@ -141,6 +148,7 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
     for (const { name, deadlineMs } of this.roots.values()) if (this.now() >= deadlineMs) this.giveUp(name);
     this.unfetched = this.unfetched.filter(({ id, group }) => group !== null || this.waiters.has(id));
     this.links.onTick(this);
+    for (const frame of this.frames.values()) this.orderNext(frame);
     if (this.roots.size > 0 || this.fetching !== null) this.tick();
   }
 
@@ -196,7 +204,7 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
     if (next.aside !== undefined) this.start(this.uniqueName(), next.aside, CHORE_MS);
     if (next.type === 'done') return id === root ? this.answer(root, next.result) : this.settle(id, next.result);
     const { needs, handler, isOne } = next;
-    const frame = {
+    const frame: Frame = {
       task,
       root,
       first: this.lastId + 1,
@@ -204,14 +212,25 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
       isOne,
       results: needs.map(() => null),
       missing: needs.length,
+      queued: [],
     };
     this.lastId += needs.length;
     this.frames.set(id, frame);
     if (needs.length === 0) return this.goOn(id, frame);
     for (const [at, need] of needs.entries()) {
       this.waiters.set(frame.first + at, id);
-      this.meet(frame.first + at, root, need);
+      if (need.type === 'order' && at >= ORDERS_AT_ONCE) frame.queued.push([frame.first + at, need]);
+      else this.meet(frame.first + at, root, need);
     }
+  }
+
+  /** A chore is not given up before all its orders have left, or the next would only repeat the first of them. */
+  private orderNext({ root, queued }: Frame): void {
+    const next = queued.shift();
+    if (next === undefined) return;
+    const chore = this.roots.get(root);
+    if (typeof chore?.name === 'string') chore.deadlineMs = Math.max(chore.deadlineMs, this.now() + CHORE_MS);
+    this.meet(next[0], root, next[1]);
   }
 
   private meet(id: number, root: number, need: Need<unknown>): void {
@@ -243,6 +262,7 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
     frame.results[need - frame.first] = result;
     frame.missing -= 1;
     if (frame.missing === 0) this.goOn(id, frame);
+    else if (frame.missing - frame.queued.length < ORDERS_AT_ONCE) this.orderNext(frame);
   }
 
   private goOn(id: number, { task, root, handler, isOne, results }: Frame): void {
