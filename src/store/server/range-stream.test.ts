@@ -82,3 +82,9 @@ test('what etcd refuses to stream is refused in its words, as is what no range c
   const future = 'etcdserver: mvcc: required revision is a future revision';
   await refused({ revision: 9 }, status.OUT_OF_RANGE, future);
 });
+
+test('large values come in parts that a client takes with its default limit', async (t) => {
+  const { member, stream } = await start(t, 0);
+  for (const key of 'abcde') await member.call(PutRequest.of({ key: Buffer.from(key), value: Buffer.alloc(1e6) }));
+  assert.equal((await partsOf(stream())).flatMap(({ kvs }) => kvs).length, 5);
+});

@@ -1,4 +1,4 @@
-import { kvService, RangePart, type RangeRequest, type RangeResponse } from '../api/kv_pb.ts';
+import { type KeyValue, kvService, RangePart, type RangeRequest, type RangeResponse } from '../api/kv_pb.ts';
 import { status } from '../api/status-codes.ts';
 import { isFiltered } from '../machine/range.ts';
 import { isRefused } from '../machine/refusal.ts';
@@ -10,6 +10,8 @@ import type { FrontDoor } from './unary.ts';
 
 const SORTED = new Failure(status.UNIMPLEMENTED, 'RangeStream does not support custom sort orders');
 const FILTERED = new Failure(status.UNIMPLEMENTED, 'RangeStream does not support revision filters');
+/** gRPC's clients take no message above 4 MiB, unless they are told to. */
+const PART_BYTES = 1024 * 1024;
 
 /**
  * Serves the RangeStream of etcd 3.7: a range in parts, all at one revision. Only the last has a header, a count and
@@ -37,13 +39,33 @@ export function serveRangeStream(door: FrontDoor): void {
       told += page.kvs.length;
       const { revision, count } = first;
       const isLast = !page.more || told === limit;
-      yield isLast ? RangePart.encode({ part: signature.under({ ...page, revision, count }) }) : withoutHeader(page);
+      const runs = runsOf(page.kvs);
+      const kvs = runs.pop() ?? [];
+      for (const run of runs) yield withoutHeader(run);
+      yield isLast
+        ? RangePart.encode({ part: signature.under({ ...page, kvs, revision, count }) })
+        : withoutHeader(kvs);
     }
   }
 
   registerServerStream(door, kvService.rangeStream, parts);
 }
 
-function withoutHeader({ kvs }: RangeResponse): Uint8Array {
+/** A page is asked for by its number of keys, so it may be far larger than a part. */
+function runsOf(kvs: readonly KeyValue[]): KeyValue[][] {
+  const runs: KeyValue[][] = [];
+  let bytes = PART_BYTES;
+  for (const kv of kvs) {
+    if (bytes >= PART_BYTES) {
+      runs.push([]);
+      bytes = 0;
+    }
+    runs.at(-1)?.push(kv);
+    bytes += kv.key.length + kv.value.length;
+  }
+  return runs;
+}
+
+function withoutHeader(kvs: RangeResponse['kvs']): Uint8Array {
   return RangePart.encode({ part: { kvs } as RangeResponse });
 }
