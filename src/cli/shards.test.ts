@@ -43,6 +43,7 @@ test('the picture shows leaders, moves, splits and the silent, and no key steers
     load: 0,
     leases: 0,
     revisions: 0,
+    isFilled: true,
   };
   const move = { from: ['a', 'b', 'c'], to: ['a', 'c', 'd'], why: 'drain' } as const;
   const overview: Overview = {
@@ -113,7 +114,8 @@ describe('an operator of three members', () => {
   });
 
   it('grows it, splits a range and changes a setting', async () => {
-    assert.match((await at(a, 'shards grow --at p,g --moves 0')).stdout, /^4 groups on 3 nodes/);
+    await at(a, 'put early 1');
+    assert.match((await at(a, 'shards grow --at p,g --moves 0')).stdout, /^4 groups on 3 nodes: 1 key/);
     assert.match((await at(a, 'shards split ü')).stdout, /^group 5 holds the range from "ü", on a, b, c/);
     assert.match((await at(a, 'shards set --dead-after 5m')).stdout, /--dead-after 300s --moves 0/);
     assert.match((await at(a, 'shards grow --partitions 2')).stderr, /has grown already/);

@@ -69,9 +69,7 @@ Waits until the groups have all keys; after Ctrl-C the store goes on growing. Ex
     const settings = settingsOf(given);
     return Shards.use(given, terminal, async (store) => {
       await store.change({ type: 'grow', settings });
-      const overview = await store.follow((now) =>
-        now.groups.some(({ shard }) => shard !== null) ? null : copied(now),
-      );
+      const overview = await store.follow(growthIn);
       return answer(given, terminal, overviewToJson(overview), pictureOf(overview));
     });
   },
@@ -149,6 +147,13 @@ Waits until they are there. The store may move them again for its balance, unles
 };
 
 export const shards: readonly Command[] = [show, grow, set, split, move];
+
+/** Waits for the groups' reports too, or the picture would show a store without keys. */
+function growthIn(overview: Overview): string | null {
+  const serving = overview.groups.filter(({ shard }) => shard !== null);
+  if (serving.length === 0) return copied(overview);
+  return serving.every(({ isFilled }) => isFilled) ? null : 'the groups count their keys';
+}
 
 function copied({ groups }: Overview): string {
   return `${describeSize(groups.reduce((sum, { shard, bytes }) => sum + (shard === null ? bytes : 0), 0))} are copied`;

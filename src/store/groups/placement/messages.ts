@@ -53,6 +53,8 @@ export interface GroupView {
   readonly leases: number;
   /** Counts the revisions that it has ever written. One that several groups share counts in one of them. */
   readonly revisions: number;
+  /** The figures were reported when it had all its keys. */
+  readonly isFilled: boolean;
 }
 
 /** A group is to have these voters and no learners, by the map of this version. */
@@ -62,7 +64,7 @@ export interface Plan {
   readonly voters: readonly NodeId[];
 }
 
-export interface Usage extends Pick<GroupView, 'keys' | 'bytes' | 'load' | 'leases' | 'revisions'> {
+export interface Usage extends Pick<GroupView, 'keys' | 'bytes' | 'load' | 'leases' | 'revisions' | 'isFilled'> {
   /** The shard of this epoch is too large or too busy, and this key halves it. */
   readonly cut: { readonly epoch: number; readonly at: string } | null;
 }

@@ -107,10 +107,30 @@ export class Placer {
   survey(map: StoreMap, nowMs: number): Survey {
     const shards = new Map(map.shards.map((shard) => [shard.group, shard]));
     const groups = [...map.groups].map(([group, { replicas, move }]) => {
-      const { node = null, keys = 0, bytes = 0, load = 0, leases = 0, revisions = 0 } = this.leads.get(group) ?? {};
+      const {
+        node = null,
+        keys = 0,
+        bytes = 0,
+        load = 0,
+        leases = 0,
+        revisions = 0,
+        isFilled = false,
+      } = this.leads.get(group) ?? {};
       const leader =
         node !== null && replicas.includes(node) && this.healthOf(node, map, nowMs) === 'live' ? node : null;
-      return { group, shard: shards.get(group) ?? null, replicas, move, leader, keys, bytes, load, leases, revisions };
+      return {
+        group,
+        shard: shards.get(group) ?? null,
+        replicas,
+        move,
+        leader,
+        keys,
+        bytes,
+        load,
+        leases,
+        revisions,
+        isFilled,
+      };
     });
     const draining = new Set(map.draining);
     const nodes = everyone(this.membership).map((node): NodeView => {

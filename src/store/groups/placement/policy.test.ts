@@ -34,6 +34,7 @@ function surveyOf(
         load: 0,
         leases: 0,
         revisions: 0,
+        isFilled: true,
       };
     }),
     splits: [],

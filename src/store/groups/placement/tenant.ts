@@ -99,7 +99,7 @@ export class Tenant extends Part<Status | Tombstone, 'flush'> {
       isLeader,
       learner,
       leader: { term },
-      machine: { shard, versions, leases, state },
+      machine: { shard, versions, leases, state, holding },
     } = replica;
     const { plan = 0, voters } = learner.membership;
     if (!isLeader) this.gauge = new Gauge();
@@ -114,7 +114,7 @@ export class Tenant extends Part<Status | Tombstone, 'flush'> {
     this.tell({
       type: 'status',
       group: shard.group,
-      lead: term && { round: term.ballot.round, ...counts, load, cut },
+      lead: term && { round: term.ballot.round, ...counts, isFilled: holding.phase !== 'loading', load, cut },
       stored: this.told.isStored ? { type: 'plan', version: plan, voters: voters.toSorted() } : null,
     });
   }
