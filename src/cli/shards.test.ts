@@ -139,6 +139,8 @@ describe('an operator of three members', () => {
 
   it('sees everywhere that a group has no leader, while the members stay ready', async () => {
     const get = async (path: string) => (await fetch(`http://${a.address}${path}`)).text();
+    assert.match((await at(a, 'shards move 2 c')).stderr, /would lose replicas: name all 3 nodes/);
+    await at(a, 'shards set --replicas 1');
     assert.equal((await at(a, 'shards move 2 c')).stdout, 'group 2 is on c\n');
     await reportOften(a);
     await all[2]?.[Symbol.asyncDispose]();

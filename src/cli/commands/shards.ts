@@ -138,7 +138,15 @@ Waits until they are there. The store may move them again for its balance, unles
     const group = wholeNumber(given.at(0), 'GROUP', ANY);
     const groupIn = ({ groups }: Overview) => groups.find((one) => one.group === group);
     return Shards.use(given, terminal, async (store) => {
-      await store.change({ type: 'move', group, to: given.at(1).split(',') });
+      const to = given.at(1).split(',');
+      const before = await store.follow(() => null);
+      const least = Math.min(before.settings.replicas, groupIn(before)?.replicas.length ?? 0);
+      if (to.length < least) {
+        throw new CommandFailure(
+          `group ${group} would lose replicas: name all ${least} nodes that are to have one, or first 'shards set --replicas ${to.length}'`,
+        );
+      }
+      await store.change({ type: 'move', group, to });
       const overview = await store.follow((now) => (groupIn(now)?.move ? describeChanges(now).join('; ') : null));
       const { replicas = [] } = groupIn(overview) ?? {};
       return answer(given, terminal, { group, replicas }, `group ${group} is on ${replicas.toSorted().join(', ')}\n`);

@@ -50,7 +50,8 @@ export function flawIn(settings: Settings): string | null {
     if (!Number.isInteger(value) || value < least || value > most)
       return `${name} is ${value}: give a whole number from ${least} ${most === ANY ? 'on' : `to ${most}`}`;
   }
-  if (coreVoters !== 3 && coreVoters !== 5) return `coreVoters is ${coreVoters}: give 3 or 5`;
+  if (coreVoters !== 3 && coreVoters !== 5)
+    return `the number of the core's voters cannot be ${coreVoters}: give 3 or 5`;
   if (partitions > 0 && bounds.length > 0) return 'hashed partitions have no bounds: give one or the other';
   const isAscending = bounds.every((bound, at) => bound > (bounds[at - 1] ?? ''));
   if (isAscending && bounds.length < FIRST_SHARDS_MAX) return null;

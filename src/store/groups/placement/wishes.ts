@@ -70,6 +70,7 @@ function onDrain({ type, node }: Wish & { node: NodeId }, { draining, version }:
     return draining.includes(node) ? { type: 'amend', version, draining: without(draining, node) } : GRANTED;
   const left = nodes.filter(({ isDraining }) => !isDraining).length - 1;
   if (left >= settings.replicas) return { type: 'amend', version, draining: [...draining, node] };
+  if (left === 0) return denied(`${node} is the last node: add another first`);
   return denied(
     `each group should have ${settings.replicas} replicas, and without ${node} there would be nodes for ${left}: add a node first, or ask for fewer replicas`,
   );
