@@ -1,0 +1,92 @@
+/** Throughput against the number of nodes: the store's own code in the simulator, at the speed of this machine. */
+import { writeFile } from 'node:fs/promises';
+import { parseArgs } from 'node:util';
+import { grouped } from '../src/runtimes/check/index.ts';
+import { chartOf } from './scale/chart.ts';
+import type { Load } from './scale/load.ts';
+import { packetUs, realRequestUs, syncCosts } from './scale/real.ts';
+import { type Point, simulate } from './scale/simulated.ts';
+
+const COMPARED_ROUNDS = 60;
+const USAGE = `usage: npm run -s bench:scale -- [flags]
+  --nodes 1,2,3,8,16,32,64  the sizes of the store
+  --across 0,10,100         so many of a hundred requests are transactions over two groups
+  --callers 256             requests under way at each node
+  --rounds 3                answers to each caller that are measured
+  --svg FILE                draws the curves
+  --json`;
+
+const { values: flags } = parseArgs({
+  options: {
+    nodes: { type: 'string', default: '1,2,3,8,16,32,64' },
+    across: { type: 'string', default: '0,10,100' },
+    callers: { type: 'string', default: '256' },
+    rounds: { type: 'string', default: '3' },
+    svg: { type: 'string' },
+    json: { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
+  },
+});
+if (flags.help) {
+  console.log(USAGE);
+  process.exit(0);
+}
+const [sizes, shares] = [numbersOf('nodes', 1, 999), numbersOf('across', 0, 100)];
+const [[callers = 1], [rounds = 1]] = [numbersOf('callers', 1, 10_000), numbersOf('rounds', 1, 1_000)];
+
+const costs = { packetUs: await packetUs(), ...(await syncCosts()), factor: 1 };
+for (const across of [null, 50, 0]) measure({ nodes: 3, across, callers }); // has the code compiled
+const calibration = await compare({ nodes: 3, across: 0, callers });
+costs.factor = calibration.realUs / calibration.requestUs;
+const oneGroup = await compare({ nodes: 3, across: null, callers });
+// Real nodes share the cores. With many callers a transaction would take so long that its coordinator is taken for dead.
+const checks = [oneGroup, await compare({ nodes: 3, across: 100, callers: 32 })];
+const curves = shares.map((across) => sizes.map((nodes) => measure({ nodes, across, callers })));
+
+if (flags.svg !== undefined) await writeFile(flags.svg, chartOf(curves, oneGroup));
+console.log(flags.json ? JSON.stringify({ costs, checks, curves }, null, 2) : report());
+
+function numbersOf(flag: 'nodes' | 'across' | 'callers' | 'rounds', least: number, most: number): number[] {
+  const numbers = flags[flag].split(',').map(Number);
+  if (numbers.every((each) => Number.isInteger(each) && each >= least && each <= most)) return numbers;
+  console.error(`--${flag} is '${flags[flag]}': give whole numbers from ${least} to ${most}\n${USAGE}`);
+  process.exit(2);
+}
+
+function measure(load: Load): Point {
+  console.error(`simulating ${nameOf(load)}`);
+  return simulate(load, costs, rounds);
+}
+
+async function compare(load: Load): Promise<Point & { readonly realUs: number }> {
+  console.error(`running ${nameOf(load)}`);
+  return { realUs: await realRequestUs(load), ...simulate(load, costs, COMPARED_ROUNDS) };
+}
+
+function nameOf({ nodes, across }: Load): string {
+  return `${nodes} ${nodes === 1 ? 'node' : 'nodes'}, ${across === null ? 'one group' : `${across}% over two groups`}`;
+}
+
+function report(): string {
+  const whole = (value: number) => grouped(Math.round(value));
+  const cell = ({ perSecond, requestUs, packets, busy }: Point) =>
+    `${whole(perSecond)} · ${whole(requestUs)} · ${packets.toFixed(1)} · ${whole(100 * busy)}%`;
+  const head = ['nodes', ...shares.map((across) => `${across}% over two groups`)];
+  const rows = sizes.map((nodes) => [
+    `${nodes}`,
+    ...curves
+      .flat()
+      .filter((point) => point.nodes === nodes)
+      .map(cell),
+  ]);
+  const line = (cells: string[]) => `| ${cells.map((each, at) => each.padStart(at === 0 ? 5 : 28)).join(' | ')} |`;
+  return `A cell has requests a second, µs of all processors and packets for each, and how busy the average processor is.
+
+${[head, head.map(() => '--:'), ...rows].map(line).join('\n')}
+
+${nameOf(oneGroup)}: ${cell(oneGroup)}
+
+A packet costs ${whole(costs.packetUs)} µs, a sync ${whole(costs.syncUs)} µs and ${costs.diskMs.toFixed(2)} ms of waiting.
+All work counts ${costs.factor.toFixed(2)} times, to match real processes (${nameOf(calibration)}: ${whole(calibration.realUs)} µs a request).
+${checks.map((each) => `Check, ${nameOf(each)}: ${whole(each.requestUs)} µs simulated, ${whole(each.realUs)} µs in real processes.`).join('\n')}`;
+}

@@ -1,0 +1,101 @@
+/** The store and its callers, which are the same in the simulator and in real processes. */
+import assert from 'node:assert/strict';
+import { type Message, type NodeDefinition, type NodeId, Random } from '../../src/kernel/index.ts';
+import { type CallOutcome, membershipOf } from '../../src/protocols/index.ts';
+import type { StoreRequest, StoreResponse } from '../../src/store/api/command_pb.ts';
+import { ROUTER } from '../../src/store/groups/map.ts';
+import { growingNode } from '../../src/store/groups/node.ts';
+import type { Route } from '../../src/store/groups/router/router.ts';
+import { fromByteString } from '../../src/store/machine/byte-string.ts';
+import { GATEWAY, messageOf } from '../../src/store/machine/node.ts';
+import { TRUSTED } from '../../src/store/machine/principal.ts';
+import { put, txn } from '../../src/store/machine/requests.ts';
+
+export interface Load {
+  readonly nodes: number;
+  /** So many of a hundred requests put two keys of two groups, and the others one key; null in a store that has not grown. */
+  readonly across: number | null;
+  /** Each node has so many, with a request under way each. */
+  readonly callers: number;
+}
+
+/** All nodes together have come so far. */
+export interface Reading {
+  readonly answered: number;
+  readonly busyUs: number;
+}
+
+const VALUE = new Uint8Array(256);
+const KEYS_PER_GROUP = 100_000;
+const TIMEOUT_MS = 60_000;
+
+export function namesOf({ nodes }: Load): NodeId[] {
+  return Array.from({ length: nodes }, (_, index) => `n${index}`);
+}
+
+/** Real processes share this machine's cores, and must not take each other for dead because of that. */
+export function nodeFor(load: Load): NodeDefinition {
+  const names = namesOf(load);
+  const initial = { ...membershipOf(names.slice(0, 3)), learners: names.slice(3) };
+  return growingNode({ initial, timing: { electionMs: 1_000, retryMs: 1_000 } });
+}
+
+/** The store places the ranges and their leaders by itself. None splits, so that a run measures one state. */
+export function growthFor(load: Load): Route {
+  const bounds = Array.from({ length: groupsOf(load) - 1 }, (_, index) => prefixOf(index + 1));
+  const wish = { type: 'grow', settings: { bounds, splitLoad: Number.MAX_SAFE_INTEGER } } as const;
+  return { type: 'route', id: 0, job: { type: 'wish', wish }, timeoutMs: TIMEOUT_MS };
+}
+
+function groupsOf({ nodes }: Load): number {
+  return Math.max(2, nodes);
+}
+
+function prefixOf(group: number): string {
+  return String(group).padStart(3, '0');
+}
+
+/** A node's callers ask it for keys of any group, each as soon as it has its last answer. */
+export class Callers {
+  answered = 0;
+  #lastId = 0;
+  readonly #load: Load;
+  readonly #random: Random;
+  readonly #deliver: (process: string, message: Message) => void;
+
+  constructor(load: Load, node: NodeId, deliver: (process: string, message: Message) => void) {
+    this.#load = load;
+    this.#random = new Random(node);
+    this.#deliver = deliver;
+  }
+
+  begin(): void {
+    for (let caller = 0; caller < this.#load.callers; caller += 1) this.#ask();
+  }
+
+  onOutput(process: string, output: unknown): void {
+    const outcome = output as CallOutcome;
+    if (process !== ROUTER && process !== GATEWAY) return;
+    assert(outcome.type === 'answered', 'a request was not answered');
+    if (outcome.id === 0) return assert.equal(outcome.reply, null);
+    assert.notEqual((outcome.reply as StoreResponse).type, 'refused');
+    this.answered += 1;
+    this.#ask();
+  }
+
+  #ask(): void {
+    this.#lastId += 1;
+    const [request, id, timeoutMs] = [this.#draw(), this.#lastId, TIMEOUT_MS];
+    const route: Route = { type: 'route', id, job: { type: 'request', request, principal: TRUSTED }, timeoutMs };
+    if (this.#load.across === null) this.#deliver(GATEWAY, Object.assign(messageOf(request), { id, timeoutMs }));
+    else this.#deliver(ROUTER, route);
+  }
+
+  #draw(): StoreRequest {
+    const [random, groups] = [this.#random, groupsOf(this.#load)];
+    const putIn = (group: number) => put(fromByteString(prefixOf(group) + random.integer(KEYS_PER_GROUP)), VALUE);
+    const first = random.integer(groups);
+    if (random.integer(100) >= (this.#load.across ?? 0)) return putIn(first);
+    return txn([], [putIn(first), putIn((first + 1 + random.integer(groups - 1)) % groups)]);
+  }
+}

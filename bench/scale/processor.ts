@@ -1,0 +1,179 @@
+import { GCProfiler } from 'node:v8';
+import { encodeParts } from '../../src/kernel/data/encode.ts';
+import {
+  type Address,
+  address,
+  type Event,
+  type Message,
+  nodeOf,
+  type PendingTimer,
+  processOf,
+  type Resident,
+  type TimerSetting,
+  type Writing,
+} from '../../src/kernel/index.ts';
+import { FrameReader } from '../../src/runtimes/host/frame.ts';
+import { decodeMessageFrame, encodeMessageFrame } from '../../src/runtimes/host/message-frame.ts';
+import type { Engine } from '../../src/runtimes/sim/engine.ts';
+import { OUTSIDE } from '../../src/runtimes/sim/index.ts';
+import { Machine } from '../../src/runtimes/sim/machine.ts';
+
+/** What the simulator does not run takes so much of a processor. */
+export interface Costs {
+  /** One node writes to a socket, and another reads it; each pays half. */
+  readonly packetUs: number;
+  readonly syncUs: number;
+  /** The disk takes so long for a sync, while the processor is free. */
+  readonly diskMs: number;
+  /** A real process takes so many times as long as all this and its steps: it has LMDB and a garbage collector, too. */
+  readonly factor: number;
+}
+
+/** This is assumed: a packet takes about so long through a data centre. */
+const LATENCY_US = 100;
+
+/**
+ * A machine with one processor, which works in turns as the host's event loop does: it handles all that has arrived, then the
+ * timers that gather batches, and then writes once to each peer. A turn lasts as long as it takes this thread to run it, with
+ * the host's own encoding of messages and records.
+ */
+export class Processor extends Machine {
+  busyUs = 0;
+  packetsRead = 0;
+  /** Turns take no time while it is null. */
+  costs: Costs | null = null;
+  readonly #engine: Engine;
+  readonly #frames = new FrameReader();
+  #arrived: (() => void)[] = [];
+  #local: (readonly [process: string, Event])[] = [];
+  #gathering: PendingTimer[] = [];
+  #packets = new Map<Processor, Uint8Array[]>();
+  #last: { readonly message: Message; readonly parts: readonly Uint8Array[] } | null = null;
+  /** A step took so long in the last turn. */
+  #stepUs = 0;
+  #state: 'idle' | 'busy' | 'running' = 'idle';
+
+  constructor(...given: ConstructorParameters<typeof Machine>) {
+    super(...given);
+    this.#engine = given[3];
+  }
+
+  override get isPaused(): boolean {
+    return this.costs !== null && this.#state !== 'running';
+  }
+
+  override whenRunning(run: () => void): void {
+    const { costs } = this;
+    if (costs === null) return run();
+    this.#arrived.push(run);
+    if (this.#state !== 'idle') return;
+    this.#state = 'busy';
+    this.#engine.at(this.#engine.nowUs, () => this.#turn(costs));
+  }
+
+  /** Takes a message from the node itself, during a turn. */
+  deliver(process: string, message: Message, from: Address = OUTSIDE): void {
+    this.#local.push([process, { type: 'message', from, message }]);
+  }
+
+  #turn(costs: Costs): void {
+    const engine = this.#engine;
+    const { packetsRead } = this;
+    const { syncs, steps } = engine.statistics;
+    const stepsUs = timed(() => this.#run()) ?? (engine.statistics.steps - steps) * this.#stepUs;
+    this.#stepUs = stepsUs / Math.max(1, engine.statistics.steps - steps);
+    const socketsUs = ((this.packetsRead - packetsRead + this.#packets.size) * costs.packetUs) / 2;
+    const us = Math.ceil(costs.factor * (stepsUs + socketsUs + (engine.statistics.syncs - syncs) * costs.syncUs));
+    this.busyUs += us;
+    for (const [peer, parts] of this.#packets) {
+      const packet = Buffer.concat(parts);
+      engine.at(engine.nowUs + us + LATENCY_US, () => peer.whenRunning(() => peer.#read(this, packet)));
+    }
+    this.#packets.clear();
+    engine.at(engine.nowUs + us, () => {
+      if (this.#arrived.length + this.#gathering.length > 0) this.#turn(costs);
+      else this.#state = 'idle';
+    });
+  }
+
+  #run(): void {
+    this.#state = 'running';
+    for (const run of this.#arrived.splice(0)) {
+      run();
+      this.#drain();
+    }
+    for (const armed of this.#gathering.splice(0))
+      if (this.node.take(armed.resident, armed)) this.step(armed.resident, { type: 'timer', timer: armed.timer });
+    this.#drain();
+    this.#state = 'busy';
+  }
+
+  #drain(): void {
+    for (const [process, event] of this.#local) {
+      const resident = this.node.residents.get(process);
+      if (resident !== undefined) this.step(resident, event);
+    }
+    this.#local = [];
+  }
+
+  #read(peer: Processor, packet: Buffer): void {
+    this.packetsRead += 1;
+    for (const payload of this.#frames.read(packet, () => packet.length)) {
+      const { to, from, message } = decodeMessageFrame(payload);
+      this.deliver(to, message, address(peer.id, from));
+    }
+  }
+
+  override send(resident: Resident<PendingTimer>, to: Address, message: Message): void {
+    if (this.costs === null) return super.send(resident, to, message);
+    if (nodeOf(to) === this.id) return this.deliver(processOf(to), message, resident.address);
+    const peer = this.#engine.endpoint(to).machine;
+    if (!(peer instanceof Processor)) return;
+    if (this.#last?.message !== message)
+      this.#last = {
+        message,
+        parts: encodeMessageFrame({ to: processOf(to), from: resident.name, message, logged: 0 }).parts,
+      };
+    const parts = this.#packets.get(peer) ?? [];
+    parts.push(...this.#last.parts);
+    this.#packets.set(peer, parts);
+  }
+
+  override write(resident: Resident<PendingTimer>, entry: Writing): number {
+    encodeParts(entry);
+    return super.write(resident, entry);
+  }
+
+  /** A timer that is due at once comes at the end of a turn, and not in the simulator's next microsecond. */
+  override arm(
+    resident: Resident<PendingTimer>,
+    key: string,
+    setting: TimerSetting,
+    before: PendingTimer | undefined,
+  ): PendingTimer {
+    const armed = super.arm(resident, key, setting, before);
+    if (this.costs === null || setting.maxMs > 0) return armed;
+    this.disarm(armed);
+    this.#gathering.push(armed);
+    return armed;
+  }
+}
+
+/**
+ * Returns the processor time of some work, so other programs do not count. It is null if the garbage of the whole simulation
+ * was collected meanwhile: charged to one node, that pause would hold up all.
+ */
+function timed(work: () => void): number | null {
+  const collections = new GCProfiler();
+  collections.start();
+  const beganUs = threadUs();
+  work();
+  const us = threadUs() - beganUs;
+  return collections.stop().statistics.length === 0 ? us : null;
+}
+
+function threadUs(): number {
+  process.cpuUsage(); // without it, Linux counts a thread's time in ticks of some milliseconds
+  const { user, system } = process.threadCpuUsage();
+  return user + system;
+}

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { type NodeId, nodeOf, processOf } from '../../src/kernel/index.ts';
+import { Simulation } from '../../src/runtimes/sim/index.ts';
+import { ROUTER } from '../../src/store/groups/map.ts';
+import { Callers, growthFor, type Load, namesOf, nodeFor } from './load.ts';
+import { type Costs, Processor } from './processor.ts';
+
+export interface Point extends Load {
+  readonly perSecond: number;
+  /** All nodes together work so long for a request. */
+  readonly requestUs: number;
+  /** Counts writes to sockets for a request. */
+  readonly packets: number;
+  /** The average processor works for this share of the time. */
+  readonly busy: number;
+}
+
+/** The store has its leader by then, and then its groups and their leaders where it wants them. */
+const [ELECTED_MS, PLACED_MS] = [3_000, 25_000];
+const WARMING_ROUNDS = 2;
+const REQUESTS_MIN = 10_000;
+/** So many fit into the young generation: no node is charged for collecting the garbage of all. */
+const STEPS_PER_COLLECTION = 10_000;
+
+/** Measures the time in which the average caller gets so many answers. */
+export function simulate(load: Load, costs: Costs, rounds: number): Point {
+  const { simulation, nodes } = storeFor(load, costs);
+  for (const { processor, callers } of nodes) {
+    processor.costs = costs;
+    processor.whenRunning(() => callers.begin());
+  }
+  const answered = () => nodes.reduce((sum, { callers }) => sum + callers.answered, 0);
+  const after = (requests: number) => {
+    for (const goal = answered() + requests; answered() < goal; gc?.({ type: 'minor' }))
+      simulation.run({ steps: STEPS_PER_COLLECTION });
+    const busyUs = nodes.reduce((sum, { processor }) => sum + processor.busyUs, 0);
+    const packets = nodes.reduce((sum, { processor }) => sum + processor.packetsRead, 0);
+    return { answered: answered(), busyUs, packets, atUs: 1000 * simulation.nowMs };
+  };
+  gc?.();
+  const from = after(WARMING_ROUNDS * load.nodes * load.callers);
+  const to = after(Math.max(REQUESTS_MIN, rounds * load.nodes * load.callers));
+  const [requests, busyUs, us] = [to.answered - from.answered, to.busyUs - from.busyUs, to.atUs - from.atUs];
+  return {
+    ...load,
+    perSecond: (1e6 * requests) / us,
+    requestUs: busyUs / requests,
+    packets: (to.packets - from.packets) / requests,
+    busy: busyUs / us / load.nodes,
+  };
+}
+
+function storeFor(load: Load, { diskMs }: Costs) {
+  const nodes = new Map<NodeId, { readonly processor: Processor; readonly callers: Callers }>();
+  const simulation = new Simulation({
+    seed: 1,
+    nodes: new Map(namesOf(load).map((node) => [node, nodeFor(load)])),
+    disk: { sync: { minMs: diskMs, meanMs: diskMs, maxMs: diskMs } },
+    paranoid: false,
+    onOutput: (output, { from }) => nodes.get(nodeOf(from))?.callers.onOutput(processOf(from), output),
+    machine: class extends Processor {
+      override boot(): void {
+        nodes.set(this.id, { processor: this, callers: new Callers(load, this.id, this.deliver.bind(this)) });
+        super.boot();
+      }
+    },
+  });
+  if (load.across !== null) simulation.at(ELECTED_MS, () => simulation.deliver('n0', ROUTER, growthFor(load)));
+  assert.equal(simulation.run({ untilMs: PLACED_MS }), 'time');
+  return { simulation, nodes: [...nodes.values()] };
+}
