@@ -13,9 +13,6 @@ test('a member that begins a new cluster has all that it voted for, and is alone
   group.settle('a', tellNobody);
   group.give('a', run(3, 'last'));
   group.settle('ac', tellNobody);
-  const change = { type: 'addLearner', node: 'x' } as const;
-  group.give('a', { type: 'changeMembership', client: address('outside', 'one'), id: 1, change });
-  group.settle('ac', tellNobody);
   assert.deepEqual(group.journal('c'), []);
 
   group.crash('c');
@@ -25,8 +22,20 @@ test('a member that begins a new cluster has all that it voted for, and is alone
   group.boot('c');
   group.elect('c', 'c');
   const { membership } = group.replica('c').learner;
-  assert.deepEqual([membership.voters, membership.learners, membership.removed], [['c'], [], ['a', 'b', 'x']]);
+  assert.deepEqual([membership.voters, membership.learners, membership.removed], [['c'], [], ['a', 'b']]);
   group.give('c', run(4, 'new'));
   group.settle('c');
   assert.deepEqual(group.journal('c'), ['first', 'last', 'new']);
+});
+
+test('a learner for whose admission it had only voted is a stranger to the new cluster, too', () => {
+  const group = new HandGroup('abc');
+  group.begin('a');
+  const change = { type: 'addLearner', node: 'x' } as const;
+  group.give('a', { type: 'changeMembership', client: address('outside', 'one'), id: 1, change });
+  group.settle('ac', ({ message }) => message.type === 'accepted');
+  assert.deepEqual(group.replica('c').learner.membership.learners, []);
+  group.crash('c');
+  group.boot('c', { forceNewCluster: true });
+  assert.deepEqual(group.replica('c').learner.membership.removed, ['a', 'b', 'x']);
 });
