@@ -83,6 +83,8 @@ function conversation(random: Random): Buffer {
   return random.chance(0.2) ? mutate(random, bytes) : bytes;
 }
 
+const OTHERS = [GATEWAY, 'operator', 'monitor', 'router', 'steward', 'pulse', 'group/2', '', '/'];
+
 function someFrame(random: Random): Buffer {
   const [type, sound] = random.pick(Object.entries(messages(random)));
   const ballot = random.chance(0.9) ? OLD : { round: 0, node: distort(random, OLD.node) };
@@ -93,7 +95,7 @@ function someFrame(random: Random): Buffer {
     { type, ballot, promised: ballot, released: ballot },
     type === 'snapshot' && { slot: 0 },
   );
-  const process = (): string => (random.chance(0.7) ? REPLICA : random.pick([GATEWAY, 'operator', 'monitor', '', '/']));
+  const process = (): string => (random.chance(0.7) ? REPLICA : random.pick(OTHERS));
   const frame = Buffer.concat(encodeMessageFrame({ to: process(), from: process(), message, logged: 0 }).parts);
   return random.chance(0.05) ? frameOf(frame.subarray(8, 8 + random.integer(frame.length))) : frame;
 }
@@ -101,7 +103,7 @@ function someFrame(random: Random): Buffer {
 function messages(random: Random): Record<string, object> {
   const count = (): number => random.pick(COUNTS);
   const body = StoreRequest.encode(PUT);
-  const client = random.pick(['A/gateway', `a/${REPLICA}`, 'a/operator', 'nobody']);
+  const client = random.pick(['A/gateway', `a/${REPLICA}`, 'a/operator', 'a/router', 'a/steward', 'nobody']);
   const execute = { type: 'execute', client, session: 99, sequence: count(), acknowledged: 0, principal: '', body };
   const value = { type: 'commands', timeMs: 0, commands: [execute] };
   const beat = { beat: count(), sentAtMs: count(), leaseMs: count(), chosen: count() };

@@ -89,3 +89,10 @@ test('no number of other clients makes a group forget a receipt early', () => {
   receipts.expire(RECEIPT_MS);
   assert(receipts.hasRoomFor(ticketOf('new')));
 });
+
+test('an answer that is no list of instructions does not end the node of a steward', () => {
+  const cluster = new SimulatedCluster();
+  cluster.grow([]);
+  for (const reply of [null, [7]]) cluster.simulation.deliver('a', 'steward', { type: 'readReply', id: 0, reply });
+  assert.doesNotThrow(() => cluster.wait(10));
+});

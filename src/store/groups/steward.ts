@@ -68,7 +68,7 @@ export class Steward extends Process<StewardMessage, 'period' | 'report', Stewar
       case 'tombstone':
         return this.onTombstone(message);
       case 'readReply':
-        for (const [group, instruction] of message.reply as Instruction[]) this.tell([group], instruction);
+        for (const [group, instruction] of instructionsIn(message.reply)) this.tell([group], instruction);
         return;
       case 'room':
         return this.onRoom(message);
@@ -179,4 +179,9 @@ export class Steward extends Process<StewardMessage, 'period' | 'report', Stewar
   private tell(groups: Iterable<GroupId>, message: StewardMessage): void {
     for (const group of groups) if (this.statuses.has(group)) this.send(address(this.node, replicaOf(group)), message);
   }
+}
+
+/** The schema of peers' messages lets a reply be anything. */
+function instructionsIn(reply: unknown): readonly Instruction[] {
+  return Array.isArray(reply) ? reply.filter((each): each is Instruction => Array.isArray(each)) : [];
 }
