@@ -26,7 +26,7 @@ export function chartOf(curves: readonly (readonly Point[])[], oneGroup: Point):
     return `<g stroke="${colour}" fill="none" stroke-linecap="round"><path d="M${places.join('L')}" stroke-width="2"/>
 <path d="M${places.join('h0M')}h0" stroke-width="6"/></g>${text(LEFT + WIDTH + 10, y(perSecond), `${across}% over two groups`, 'start', colour)}`;
   });
-  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 740 440" font-family="sans-serif" font-size="13">
+  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 740 440" font-family="sans-serif" font-size="13"><title>Writes a second against the number of nodes</title>
 <rect width="740" height="440" fill="#fff"/>
 ${text(LEFT, 22, 'Writes a second, simulated with one processor a node', 'start', '#000')}
 ${[...grid, ...ticks.map((count) => text(x(count), y(0) + 14, `${count}`, 'middle')), ...lines].join('\n')}
