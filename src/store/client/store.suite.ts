@@ -352,8 +352,8 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
     });
 
     it('reads stale when asked to', async () => {
-      await store.put('k', 'v');
-      const kv = await store.get('k', { consistency: 'stale' });
+      await store.put('stale', 'v'); // no other test has this key, whose older values could be read
+      const kv = await store.get('stale', { consistency: 'stale' });
       assert(kv === null || kv.valueText === 'v');
     });
 
