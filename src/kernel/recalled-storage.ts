@@ -1,5 +1,4 @@
 import { SortedMap } from './data/sorted-map.ts';
-import { entriesThrough, getThrough, type Layer } from './layers.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import type { FoundRow, PinnedState, StorageState } from './observed-storage.ts';
 import type { View } from './storage.ts';
@@ -8,7 +7,7 @@ import type { View } from './storage.ts';
 export class RecalledStorage extends MemoryStorage {
   private readonly calls: Map<string, number>;
   private pinCalls: number;
-  private readonly pinnedRows: Map<string, Layer> = new Map();
+  private readonly pinnedRows: Map<string, SortedMap<Uint8Array>> = new Map();
 
   constructor({ pinCalls, pinned }: StorageState) {
     super();
@@ -29,14 +28,10 @@ export class RecalledStorage extends MemoryStorage {
     this.calls.set(name, this.pinCalls);
   }
 
+  /** Only the rows that were read are known: a recording does not say what was flushed, or being flushed, when it began. */
   override pinned(name: string): View | undefined {
-    const below = super.pinned(name);
-    const rows = this.pinnedRows.get(placeOf({ name, call: this.calls.get(name) ?? 0 }));
-    if (below === undefined || rows === undefined) return below;
-    return {
-      get: (key) => getThrough([rows], below, key),
-      entries: (from, to, order) => entriesThrough([rows], below, from, to, order),
-    };
+    if (super.pinned(name) === undefined) return undefined;
+    return this.pinnedRows.get(placeOf({ name, call: this.calls.get(name) ?? 0 })) ?? new SortedMap();
   }
 }
 
