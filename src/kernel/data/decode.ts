@@ -24,6 +24,7 @@ import { DEPTH_MAX } from './plain.ts';
 import { readText } from './text.ts';
 
 let bytes: Uint8Array = new Uint8Array(0);
+let memory: ArrayBufferLike | null = null;
 let at = 0;
 
 /**
@@ -40,6 +41,7 @@ export function decode(input: Uint8Array): unknown {
     return value;
   } finally {
     bytes = EMPTY;
+    memory = null;
   }
 }
 
@@ -58,7 +60,7 @@ function read(depth: number): unknown {
   const tag = bytes[at] as number;
   at += 1;
   if (tag < TAG_STRING_SHORT) return tag;
-  if (tag < TAG_ARRAY_SHORT) return readString(tag - TAG_STRING_SHORT);
+  if (tag < TAG_ARRAY_SHORT) return readWord(tag - TAG_STRING_SHORT, words);
   if (tag < TAG_OBJECT_SHORT) return readArray(tag - TAG_ARRAY_SHORT, depth + 1);
   if (tag < TAG_UNDEFINED) return readFields(tag - TAG_OBJECT_SHORT, depth + 1);
   return readLong(tag, depth + 1);
@@ -102,6 +104,13 @@ function readLong(tag: number, depth: number): unknown {
 }
 
 function readVarint(): number {
+  const first = bytes[at] ?? 0x80;
+  if (first >= 0x80) return readLongVarint();
+  at += 1;
+  return first;
+}
+
+function readLongVarint(): number {
   const from = at;
   let value = 0;
   let scale = 1;
@@ -142,42 +151,40 @@ function readString(length: number): string {
   return text;
 }
 
-const NAME_BYTES_MAX = 32;
-const names: string[] = new Array(512).fill('');
+const WORD_BYTES_MAX = 32;
+const PLACES = 1_024;
+const names: string[] = new Array(PLACES).fill('');
+/** Short values have places of their own, so that those which never come again push no names out. */
+const words: string[] = new Array(PLACES).fill('');
 
 /**
- * A field name. Few names come again and again, and making a string that can be one takes longer than to recognise it:
- * each is kept at a place that its bytes determine, until another needs the place.
+ * Reads a field's name or a short string. Few come again and again, and making a string takes longer than to recognise it:
+ * each is kept at a place that some of its bytes determine, until another needs the place.
  */
-function readName(length: number): string {
-  need(length, 'a name');
-  if (length > NAME_BYTES_MAX) return readString(length);
-  let place = length;
-  for (let index = 0; index < length; index += 1) place = (Math.imul(place, 31) + (bytes[at + index] as number)) | 0;
-  place = (place ^ (place >>> 9)) & (names.length - 1);
-  const known = names[place] as string;
-  if (!isNext(known, length)) {
-    const name = readString(length);
-    if (name.length === length) names[place] = name;
-    return name;
+function readWord(length: number, kept: string[]): string {
+  const input = bytes;
+  const from = at;
+  if (length === 0 || length > WORD_BYTES_MAX || from + length > input.length) return readString(length);
+  const ends = ((input[from] as number) << 8) | (input[from + length - 1] as number);
+  const mixed = Math.imul((ends << 16) | ((input[from + (length >> 1)] as number) << 8) | length, 0x9e37_79b1);
+  const place = (mixed >>> 22) % PLACES;
+  const known = kept[place] as string;
+  let same = 0;
+  if (known.length === length) while (same < length && known.charCodeAt(same) === input[from + same]) same += 1;
+  if (same === length) {
+    at = from + length;
+    return known;
   }
-  at += length;
-  return known;
-}
-
-/** Tells whether the next bytes are that name, of as many bytes as characters. */
-function isNext(name: string, length: number): boolean {
-  if (name.length !== length) return false;
-  for (let index = 0; index < length; index += 1) {
-    if (name.charCodeAt(index) !== bytes[at + index]) return false;
-  }
-  return true;
+  const word = readString(length);
+  if (word.length === length) kept[place] = word;
+  return word;
 }
 
 /** Makes a plain Uint8Array, even of a subclass's memory. */
 function readBytes(length: number): Uint8Array {
   need(length, 'bytes');
-  const view = new Uint8Array(bytes.buffer, bytes.byteOffset + at, length);
+  memory ??= bytes.buffer;
+  const view = new Uint8Array(memory, bytes.byteOffset + at, length);
   at += length;
   return view;
 }
@@ -195,7 +202,7 @@ function readBigint(length: number): bigint {
 /** Every part takes at least a byte, so a count above what is left is refused before anything is allocated. */
 function enter(count: number, bytesEach: number, depth: number): void {
   if (depth > DEPTH_MAX) throw failure('tooDeep', at, `nested deeper than ${DEPTH_MAX} levels`);
-  need(count * bytesEach, `a collection of ${count}`);
+  if (count * bytesEach > bytes.length - at) throw truncated(`a collection of ${count}`);
 }
 
 function readArray(count: number, depth: number): unknown[] {
@@ -210,7 +217,7 @@ function readFields(count: number, depth: number): object {
   const from = at;
   const result: Record<string, unknown> = {};
   for (let index = 0; index < count; index += 1) {
-    const name = readName(readVarint());
+    const name = readWord(readVarint(), names);
     if (name === '__proto__') throw failure('badName', from, "an object with a field called '__proto__'");
     result[name] = read(depth);
   }

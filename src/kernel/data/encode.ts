@@ -32,6 +32,8 @@ const VARINT_BYTES_MAX = 8;
 const PART_BYTES_MIN = 4096;
 
 let pool: Uint8Array = new Uint8Array(POOL_BYTES);
+/** To ask the pool for it, as `subarray` does, costs as much as to write a small message. */
+let memory = pool.buffer;
 let start = 0;
 let at = 0;
 /** The output goes here in parts; null if it is to be one piece. */
@@ -67,6 +69,7 @@ export function encodeParts(value: unknown, headBytes = 0): Uint8Array[] {
 export function encodeBehind(headBytes: number, value: unknown): Uint8Array {
   if (pool.length - start < POOL_LEFT_MIN) {
     pool = new Uint8Array(POOL_BYTES);
+    memory = pool.buffer;
     start = 0;
   }
   at = start;
@@ -77,7 +80,7 @@ export function encodeBehind(headBytes: number, value: unknown): Uint8Array {
   } catch (error) {
     throw error === NOT_PLAIN ? explain('encode', value, 'no instances') : error;
   }
-  const result = pool.subarray(start, at);
+  const result = new Uint8Array(memory, start, at - start);
   start = at;
   return result;
 }
@@ -92,34 +95,21 @@ function grow(count: number): void {
   const larger = new Uint8Array(Math.max(POOL_BYTES, written * 4, written + count + POOL_LEFT_MIN));
   larger.set(pool.subarray(start, at));
   pool = larger;
+  memory = pool.buffer;
   start = 0;
   at = written;
 }
 
+/** V8 answers these comparisons in place, where a `switch` has it look the type's name up. */
 function write(value: unknown, depth: number): void {
-  switch (typeof value) {
-    case 'number':
-      writeNumber(value);
-      break;
-    case 'string':
-      writeString(value);
-      break;
-    case 'boolean':
-      writeByte(value ? TAG_TRUE : TAG_FALSE);
-      break;
-    case 'undefined':
-      writeByte(TAG_UNDEFINED);
-      break;
-    case 'bigint':
-      writeBigint(value);
-      break;
-    case 'object':
-      if (value === null) writeByte(TAG_NULL);
-      else writeObject(value, depth + 1);
-      break;
-    default:
-      throw NOT_PLAIN;
-  }
+  if (typeof value === 'number') writeNumber(value);
+  else if (typeof value === 'string') writeString(value);
+  else if (value === null) writeByte(TAG_NULL);
+  else if (typeof value === 'object') writeObject(value, depth + 1);
+  else if (typeof value === 'boolean') writeByte(value ? TAG_TRUE : TAG_FALSE);
+  else if (value === undefined) writeByte(TAG_UNDEFINED);
+  else if (typeof value === 'bigint') writeBigint(value);
+  else throw NOT_PLAIN;
 }
 
 function writeByte(byte: number): void {
@@ -256,10 +246,18 @@ function writeFields(value: object, depth: number): void {
   writeCount(count, TAG_OBJECT_SHORT, TAG_OBJECT);
   for (const name in value) {
     if (name === '__proto__') throw NOT_PLAIN;
-    reserve(VARINT_BYTES_MAX + name.length * BYTES_PER_UNIT_MAX);
-    writeCountedText(name);
+    writeName(name);
     write((value as Record<string, unknown>)[name], depth);
   }
+}
+
+function writeName(name: string): void {
+  const bytesMax = name.length * BYTES_PER_UNIT_MAX;
+  reserve(VARINT_BYTES_MAX + bytesMax);
+  if (bytesMax > 0x7f) return writeCountedText(name);
+  const lengthAt = at;
+  at = writeText(name, pool, lengthAt + 1);
+  pool[lengthAt] = at - lengthAt - 1;
 }
 
 function writeArray(value: readonly unknown[], depth: number): void {

@@ -41,7 +41,7 @@ function equalFields(a: object, b: object): boolean {
   let left = 0;
   for (const _ in b) left += 1;
   for (const name in a) {
-    const part = (b as Record<string, unknown>)[name];
+    const part: unknown = Reflect.get(b, name); // with `b[name]` V8 compiles and discards this function without end
     if (part === undefined && !Object.hasOwn(b, name)) return false;
     if (!equal((a as Record<string, unknown>)[name], part)) return false;
     left -= 1;

@@ -26,12 +26,12 @@ export class PlainDataError extends Error {
 }
 
 export function kindOf(value: object): ObjectKind {
+  if (ArrayBuffer.isView(value)) return value instanceof Uint8Array ? 'bytes' : 'other';
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Object.prototype || prototype === null) return 'object';
   if (prototype === Array.prototype) return 'array';
   if (prototype === Map.prototype) return 'map';
   if (prototype === Set.prototype) return 'set';
-  if (prototype === Uint8Array.prototype) return 'bytes';
   if (knownClasses.has(prototype as object)) return 'instance';
   return rareKindOf(value, prototype as object);
 }
@@ -44,8 +44,7 @@ const knownClasses = new WeakSet<object>();
  * have a tag of their own, or extend what has one.
  */
 function rareKindOf(value: object, prototype: object): ObjectKind {
-  if (value instanceof Uint8Array) return 'bytes';
-  if (value instanceof Map || value instanceof Set || ArrayBuffer.isView(value)) return 'other';
+  if (value instanceof Map || value instanceof Set) return 'other';
   if (Object.prototype.toString.call(value) !== '[object Object]') return 'other';
   knownClasses.add(prototype);
   return 'instance';

@@ -89,10 +89,12 @@ export class Simulation extends World implements SimulatedWorld {
     return this.#engine.nowUs / 1000;
   }
 
-  *processes(): Iterable<readonly [Address, AnyProcess]> {
+  processes(): Iterable<readonly [Address, AnyProcess]> {
+    const all: (readonly [Address, AnyProcess])[] = [];
     for (const machine of this.#machines.values()) {
-      for (const resident of machine.node.residents.values()) yield [resident.address, resident.process];
+      for (const resident of machine.node.residents.values()) all.push([resident.address, resident.process]);
     }
+    return all;
   }
 
   process(at: Address): AnyProcess | undefined {
