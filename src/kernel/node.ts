@@ -54,7 +54,7 @@ export class Resident<A extends ArmedTimer = ArmedTimer> {
   /** So many came to the node before it. */
   readonly rank: number;
   /** Each timer is found by its key; they are in the order in which they were set. */
-  readonly timers: Map<string, A> = new Map();
+  timers: Map<string, A> = new Map();
   /** These wait, in order, until the log's entry of that number is durable. */
   held: { readonly after: number; readonly effect: Departing }[] = [];
   /** This process's last entry in the log has this number. */
@@ -197,7 +197,11 @@ export class Node<A extends ArmedTimer = ArmedTimer> {
 
   /** Tells whether a timer that is due is still the one that was set last, which it is only once. */
   take(resident: Resident<A>, armed: A): boolean {
-    return resident.timers.get(armed.key) === armed && resident.timers.delete(armed.key);
+    if (resident.timers.get(armed.key) !== armed) return false;
+    // V8 takes longer to shrink a map that has become empty than to make a new one.
+    if (resident.timers.size === 1) resident.timers = new Map();
+    else resident.timers.delete(armed.key);
+    return true;
   }
 
   get holders(): readonly Resident<A>[] {

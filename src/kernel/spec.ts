@@ -19,8 +19,10 @@ export abstract class World {
    * const leaders = world.all(Server).filter(([, server]) => server.leads);
    */
   all<P extends AnyProcess>(kind: ProcessClass<P>): (readonly [Address, P])[] {
+    const isOfKind = (entry: readonly [Address, AnyProcess]): entry is readonly [Address, P] =>
+      entry[1] instanceof kind;
     const found: (readonly [Address, P])[] = [];
-    for (const [at, process] of this.processes()) if (process instanceof kind) found.push([at, process]);
+    for (const entry of this.processes()) if (isOfKind(entry)) found.push(entry);
     return found;
   }
 }

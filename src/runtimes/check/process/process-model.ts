@@ -347,7 +347,7 @@ class ModelOfProcesses<H> {
   ): number[] {
     const after = state.slice();
     after[index] = transition.state;
-    if (taken !== null) after.splice(after.indexOf(taken, this.#first), 1);
+    if (taken !== null) removeAt(after, after.indexOf(taken, this.#first));
     for (const message of transition.sent) this.#insert(after, message);
     if (this.#obsolete !== null) this.#leaveOut(this.#obsolete, after, index, transition.sent);
     if (this.#options.history !== undefined) this.#remember(after, transition, input);
@@ -360,7 +360,7 @@ class ModelOfProcesses<H> {
       const message = state[at] as number;
       if (this.#cache.targetOf(message) !== changed && !sent.includes(message)) continue;
       if (!obsolete.has(state, message)) continue;
-      state.splice(at, 1);
+      removeAt(state, at);
       obsolete.follow(state.slice(), message);
     }
   }
@@ -370,7 +370,8 @@ class ModelOfProcesses<H> {
     let at = state.length;
     while (at > this.#first && this.#orderOf(state[at - 1] as number) > key) at -= 1;
     if (this.#options.network === 'set' && at > this.#first && state[at - 1] === message) return;
-    state.splice(at, 0, message);
+    for (let to = state.push(message) - 1; to > at; to -= 1) state[to] = state[to - 1] as number;
+    state[at] = message;
   }
 
   #orderOf(message: number): number {
@@ -494,4 +495,10 @@ function fairnessOf(action: Action): string | null {
 function inWords(timers: number): string {
   if (timers === 0) return 'no timer fires';
   return `at most ${timers} ${timers === 1 ? 'timer fires' : 'timers fire'} in a run`;
+}
+
+/** A loop moves so few numbers faster than `splice` does. */
+function removeAt(state: number[], at: number): void {
+  for (let to = at + 1; to < state.length; to += 1) state[to - 1] = state[to] as number;
+  state.pop();
 }
