@@ -46,6 +46,8 @@ function commit(storage: string): void {
       });
     }
   });
+  // This thread collects its garbage seldom, and would keep the memory of several flushes.
+  for (const { buffer } of slicesOf(storage)) if (buffer instanceof ArrayBuffer) buffer.transfer(0);
   gathered.delete(storage);
 }
 
