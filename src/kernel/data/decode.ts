@@ -151,11 +151,12 @@ function readString(length: number): string {
   return text;
 }
 
-const WORD_BYTES_MAX = 32;
-const PLACES = 1_024;
-const names: string[] = new Array(PLACES).fill('');
+/** A secret such as a token is longer, so it is neither kept nor compared with what others send. */
+const WORD_BYTES_MAX = 20;
+const PLACE_BITS = 10;
+const names: string[] = new Array(1 << PLACE_BITS).fill('');
 /** Short values have places of their own, so that those which never come again push no names out. */
-const words: string[] = new Array(PLACES).fill('');
+const words: string[] = new Array(1 << PLACE_BITS).fill('');
 
 /**
  * Reads a field's name or a short string. Few come again and again, and making a string takes longer than to recognise it:
@@ -167,7 +168,7 @@ function readWord(length: number, kept: string[]): string {
   if (length === 0 || length > WORD_BYTES_MAX || from + length > input.length) return readString(length);
   const ends = ((input[from] as number) << 8) | (input[from + length - 1] as number);
   const mixed = Math.imul((ends << 16) | ((input[from + (length >> 1)] as number) << 8) | length, 0x9e37_79b1);
-  const place = (mixed >>> 22) % PLACES;
+  const place = mixed >>> (32 - PLACE_BITS);
   const known = kept[place] as string;
   let same = 0;
   if (known.length === length) while (same < length && known.charCodeAt(same) === input[from + same]) same += 1;
