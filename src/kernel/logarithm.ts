@@ -13,7 +13,7 @@ export function logarithm(x: number): number {
   const s = (mantissa - 1) / (mantissa + 1);
   const square = s * s;
   let sum = 0;
-  for (let term = 0; term < ODD_RECIPROCALS.length; term += 1) sum = sum * square + (ODD_RECIPROCALS[term] as number);
+  for (let odd = LAST_ODD_POWER; odd >= 1; odd -= 2) sum = sum * square + 1 / odd;
   return exponent * Math.LN2 + 2 * s * sum;
 }
 
@@ -35,5 +35,5 @@ function twoTo(exponent: number): number {
 }
 
 /** The series leave out less than half a unit in the last place. */
-const ODD_RECIPROCALS = Float64Array.of(21, 19, 17, 15, 13, 11, 9, 7, 5, 3, 1).map((odd) => 1 / odd);
+const LAST_ODD_POWER = 21;
 const LAST_POWER = 17;

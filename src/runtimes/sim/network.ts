@@ -110,7 +110,6 @@ export class Network {
   }
 
   isBarred(from: NodeId, to: NodeId): boolean {
-    if (this.barriers.size === 0) return false;
     for (const lossBetween of this.barriers) if (this.#happens(lossBetween(from, to))) return true;
     return false;
   }
@@ -171,7 +170,6 @@ export class Network {
 
   #isLost(link: Link): boolean {
     if (this.#happens(link.options.loss)) return true;
-    if (link.degradations.size === 0) return false;
     for (const { loss } of link.degradations.values()) {
       if (this.#happens(loss)) return true;
     }
@@ -186,7 +184,7 @@ export class Network {
   /** Finds when a message arrives that would at `drawn` if its link were well and did not keep the order. */
   #arrival(link: Link, drawn: number): number {
     let at = drawn;
-    if (link.degradations.size > 0) for (const { extraMs } of link.degradations.values()) at += toUs(extraMs);
+    for (const { extraMs } of link.degradations.values()) at += toUs(extraMs);
     if (at >= link.lastArrivalAt) {
       link.lastArrivalAt = at;
     } else if (link.options.fifo) {
@@ -210,7 +208,6 @@ export class Network {
 
 function bandwidth({ options, degradations }: Link): number {
   let least = options.bytesPerSecond;
-  if (degradations.size === 0) return least;
   for (const { bytesPerSecond = least } of degradations.values()) least = Math.min(least, bytesPerSecond);
   return least;
 }
