@@ -158,3 +158,9 @@ test('random bytes are decoded or refused, and touch no prototype', () => {
   );
   assert.deepEqual(Object.keys(Object.prototype), []);
 });
+
+test('short strings that begin, end and are as long as one read before are not taken for it', () => {
+  for (const word of ['a1-1z', 'a2-1z', 'a1-2z', 'a1-1z', 'aé-éz', 'aè-éz']) {
+    assert.deepEqual(decode(encode({ [word]: word })), { [word]: word });
+  }
+});
