@@ -9,7 +9,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { connect as dial } from 'node:net';
+import { connect as dial, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -34,7 +34,18 @@ if (flags.help) {
 }
 const seconds = Number(flags.seconds);
 const VALUE = new Uint8Array(256);
-const ECHO = `net.createServer({ noDelay: true }, (s) => s.on('data', (d) => s.write(d)))
+const ECHO = 'const answer = (socket, bytes) => socket.write(bytes);';
+/** It answers when the bytes are on its disk and on the next one's. As in a member, its event loop does not wait for the disk. */
+const RELAY = `const [, path, port] = process.argv;
+  const file = fs.openSync(path, fs.constants.O_CREAT | fs.constants.O_RDWR | fs.constants.O_DSYNC);
+  const next = port && net.connect({ host: '127.0.0.1', port, noDelay: true });
+  const answer = (socket, bytes) => {
+    let left = next ? 2 : 1;
+    const done = () => --left || socket.write(bytes);
+    next?.once('data', done).write(bytes);
+    fs.write(file, bytes, 0, bytes.length, 0, done);
+  };`;
+const SERVE = `net.createServer({ noDelay: true }, (socket) => socket.on('data', (bytes) => answer(socket, bytes)))
   .listen(0, '127.0.0.1', function () { process.stdout.write(String(this.address().port)); })`;
 
 await using started = new AsyncDisposableStack();
@@ -63,7 +74,8 @@ for (const workload of await workloads(directory, VALUE.length)) {
         await calibrate(leader, workload, concurrency, { seconds, warmUpSeconds: 0.2 }),
       );
     });
-    if (workload.name === 'put' && inFlight === 1) contenders.set('fdatasync, 2 round trips', floor);
+    if (workload.name === 'put' && inFlight === 1)
+      contenders.set('fdatasync, 2 round trips', floor).set('2 relays with a disk', relays);
     await compare(`${workload.name} ×${inFlight}`, contenders);
   }
 }
@@ -119,18 +131,36 @@ async function load(ask: () => Promise<unknown>, inFlight: number): Promise<Samp
 /** A put can't do with less than a round trip to the leader, one to a follower, and a write to a file that has its size. */
 async function floor(): Promise<Sample> {
   using opened = new DisposableStack();
-  const echo = opened.use(spawn(process.execPath, ['-e', ECHO]));
-  const [port] = await once(echo.stdout, 'data');
-  const socket = opened.adopt(dial({ host: '127.0.0.1', port: Number(String(port)), noDelay: true }), (one) =>
-    one.destroy(),
-  );
+  const socket = reach(opened, await serve(opened, ECHO));
   const file = opened.adopt(openSync(join(directory, 'floor'), 'w'), closeSync);
   return await load(async () => {
-    for (let trip = 0; trip < 2; trip += 1) {
-      socket.write(VALUE);
-      await once(socket, 'data');
-    }
+    await roundTrip(socket);
+    await roundTrip(socket);
     writeSync(file, VALUE, 0, VALUE.length, 0);
     fdatasyncSync(file);
   }, 1);
+}
+
+/** Bytes take the way of a put through a leader and a follower that have neither a protocol nor a store. */
+async function relays(): Promise<Sample> {
+  using opened = new DisposableStack();
+  const follower = await serve(opened, RELAY, join(directory, 'follower'));
+  const socket = reach(opened, await serve(opened, RELAY, join(directory, 'leader'), follower));
+  return await load(() => roundTrip(socket), 1);
+}
+
+/** Starts a program that defines `answer`, and returns its port. */
+async function serve(opened: DisposableStack, program: string, ...words: string[]): Promise<string> {
+  const { stdout } = opened.use(spawn(process.execPath, ['-e', program + SERVE, ...words]));
+  const [port] = await once(stdout, 'data');
+  return String(port);
+}
+
+function reach(opened: DisposableStack, port: string): Socket {
+  return opened.adopt(dial({ host: '127.0.0.1', port: Number(port), noDelay: true }), (socket) => socket.destroy());
+}
+
+function roundTrip(socket: Socket): Promise<unknown> {
+  socket.write(VALUE);
+  return once(socket, 'data');
 }
