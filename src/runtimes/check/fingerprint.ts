@@ -25,22 +25,21 @@ export class Hasher {
 
   /** Feeds the low 32 bits of a whole number. */
   word(value: number): this {
-    let k = Math.imul(value, 0x239b961b);
-    k = Math.imul((k << 15) | (k >>> 17), 0xab0e9789);
-    let h = this.first ^ k;
-    h = ((h << 19) | (h >>> 13)) + this.second;
-    this.first = (Math.imul(h, 5) + 0x561ccd1b) | 0;
-    k = Math.imul(value, 0x38b34ae5);
-    k = Math.imul((k << 16) | (k >>> 16), 0xa1e38b93);
-    h = this.second ^ k;
-    h = ((h << 17) | (h >>> 15)) + this.first;
-    this.second = (Math.imul(h, 5) + 0x0bcaa747) | 0;
+    this.first = mixFirst(this.first, this.second, value);
+    this.second = mixSecond(this.second, this.first, value);
     this.length += 1;
     return this;
   }
 
   words(values: ArrayLike<number>): this {
-    for (let index = 0; index < values.length; index += 1) this.word(values[index] as number);
+    let { first, second } = this;
+    for (let index = 0; index < values.length; index += 1) {
+      first = mixFirst(first, second, values[index] as number);
+      second = mixSecond(second, first, values[index] as number);
+    }
+    this.first = first;
+    this.second = second;
+    this.length += values.length;
     return this;
   }
 
@@ -67,6 +66,18 @@ export class Hasher {
 
 const FIRST_SEED = 0x2f1b7a63;
 const SECOND_SEED = 0x51ed270b;
+
+function mixFirst(lane: number, other: number, value: number): number {
+  const k = Math.imul(value, 0x239b961b);
+  const h = lane ^ Math.imul((k << 15) | (k >>> 17), 0xab0e9789);
+  return (Math.imul(((h << 19) | (h >>> 13)) + other, 5) + 0x561ccd1b) | 0;
+}
+
+function mixSecond(lane: number, other: number, value: number): number {
+  const k = Math.imul(value, 0x38b34ae5);
+  const h = lane ^ Math.imul((k << 16) | (k >>> 16), 0xa1e38b93);
+  return (Math.imul(((h << 17) | (h >>> 15)) + other, 5) + 0x0bcaa747) | 0;
+}
 
 function finalMix(value: number): number {
   let h = value;

@@ -21,8 +21,7 @@ export class Interner<T> {
 
   id(value: T): number {
     if (!this.#merges) return this.#values.push(value) - 1;
-    const { high, low } = hashInOrder(value);
-    const key = high * 2 ** 21 + (low >>> 11);
+    const key = hashInOrder(value).low >>> 2; // a small integer is found fastest
     const ids = this.#byHash.get(key);
     if (ids !== undefined) for (const id of ids) if (equalInOrder(this.#values[id], value)) return id;
     const id = this.#values.length;

@@ -32,6 +32,9 @@ export class Symmetry<H> {
   readonly #cache: TransitionCache;
   readonly #histories: Interner<H>;
   readonly #exchanges: readonly Exchange[];
+  readonly #ofTwo: readonly Exchange[];
+  /** `representative` notes here the exchanges that make the nodes' part least. */
+  readonly #ways: Exchange[] = [];
   readonly #unordered: ReadonlySet<string>;
   readonly #nodes: number;
   readonly #first: number;
@@ -50,34 +53,30 @@ export class Symmetry<H> {
     this.#isFifo = options.network === 'fifo';
     const cuts = options.cuts ?? cache.nodes.map((node) => [node]);
     this.#exchanges = renamingsOf(symmetric).map((renaming) => this.#exchange(renaming, cuts));
+    this.#ofTwo = this.#exchanges.filter(({ sources }) => sources.filter((from, to) => from !== to).length === 2);
   }
 
   /** Returns the state that stands for all that this one is symmetric to: the nodes' part seldom leaves more than one way. */
   representative(state: WorldState): WorldState {
-    let least: number[] | null = null;
-    let ways: Exchange[] = [];
+    const ways = this.#ways;
+    let count = 0;
     for (const exchange of this.#exchanges) {
-      const nodes = this.#nodesUnder(exchange, state, least);
-      if (nodes === null) continue;
-      if (least === null || isLess(nodes, least)) {
-        least = nodes;
-        ways = [exchange];
-      } else ways.push(exchange);
+      const order = count === 0 ? -1 : this.#compareNodes(exchange, ways[0] as Exchange, state);
+      if (order > 0) continue;
+      count = order < 0 ? 1 : count + 1;
+      ways[count - 1] = exchange;
     }
-    let best: number[] | null = null;
-    for (const exchange of ways) {
-      const whole = this.#restUnder(exchange, state, [...(least ?? [])]);
-      if (best === null || isLess(whole, best)) best = whole;
+    let best = this.#under(ways[0] as Exchange, state);
+    for (let way = 1; way < count; way += 1) {
+      const whole = this.#under(ways[way] as Exchange, state);
+      if (isLess(whole, best)) best = whole;
     }
-    return best ?? state;
+    return best;
   }
 
   /** The same states with two nodes exchanged, for any two that are interchangeable: those exchanges make up all others. */
   exchanged(states: readonly WorldState[]): readonly (readonly WorldState[])[] {
-    const ofTwo = this.#exchanges.filter(
-      ({ renaming }) => [...renaming].filter(([from, to]) => from !== to).length === 2,
-    );
-    return ofTwo.map((exchange) => states.map((state) => this.#under(exchange, state)));
+    return this.#ofTwo.map((exchange) => states.map((state) => this.#under(exchange, state)));
   }
 
   /** Throws if the nodes said to be interchangeable are not even so at the start. */
@@ -104,41 +103,26 @@ export class Symmetry<H> {
     return `the nodes are not interchangeable at the start: they are sent or given different messages; ${advice}`;
   }
 
-  #under(exchange: Exchange, state: WorldState): number[] {
-    return this.#restUnder(exchange, state, this.#nodesUnder(exchange, state, null) ?? []);
-  }
-
-  /** Returns the nodes' part of a state under an exchange; null as soon as it turns out greater than the best one's. */
-  #nodesUnder(exchange: Exchange, state: WorldState, best: readonly number[] | null): number[] | null {
-    const nodes: number[] = [];
-    let isBetter = best === null;
+  #compareNodes(one: Exchange, other: Exchange, state: WorldState): number {
     for (let index = 0; index < this.#nodes; index += 1) {
-      const id = this.#stateUnder(exchange, state[exchange.sources[index] as number] as number);
-      if (!isBetter) {
-        const other = best?.[index] as number;
-        if (id > other) return null;
-        isBetter = id < other;
-      }
-      nodes.push(id);
+      const order = this.#nodeUnder(one, state, index) - this.#nodeUnder(other, state, index);
+      if (order !== 0) return order;
     }
-    return nodes;
+    return 0;
   }
 
-  #restUnder(exchange: Exchange, state: WorldState, nodes: number[]): number[] {
-    const moved = nodes;
-    for (let counter = 0; counter < layout.COUNTERS; counter += 1) {
-      moved.push(this.#counterUnder(exchange, counter, state[this.#nodes + counter] as number));
-    }
-    for (let at = this.#first; at < state.length; at += 1) {
-      this.#insert(moved, this.#messageUnder(exchange, state[at] as number));
-    }
+  #under(exchange: Exchange, state: WorldState): number[] {
+    const moved = state.slice();
+    let at = 0;
+    for (; at < this.#nodes; at += 1) moved[at] = this.#nodeUnder(exchange, state, at);
+    for (; at < this.#first; at += 1) moved[at] = this.#counterUnder(exchange, at - this.#nodes, state[at] as number);
+    for (; at < state.length; at += 1) this.#insert(moved, at, this.#messageUnder(exchange, state[at] as number));
     return moved;
   }
 
-  /** Puts a message behind those that come before it: by channel if channels keep their order. */
-  #insert(moved: number[], message: number): void {
-    let at = moved.length;
-    moved.push(message);
+  /** Sorts a message in among those before a place: by channel if channels keep their order. */
+  #insert(moved: number[], end: number, message: number): void {
+    let at = end;
     const order = this.#orderOf(message);
     while (at > this.#first && this.#orderOf(moved[at - 1] as number) > order) {
       moved[at] = moved[at - 1] as number;
@@ -160,7 +144,8 @@ export class Symmetry<H> {
     return moved;
   }
 
-  #stateUnder({ states, renaming }: Exchange, id: number): number {
+  #nodeUnder({ sources, states, renaming }: Exchange, state: WorldState, index: number): number {
+    const id = state[sources[index] as number] as number;
     states[id] ??= this.#cache.states.id(this.#renamed(this.#cache.states.get(id), renaming));
     return states[id];
   }

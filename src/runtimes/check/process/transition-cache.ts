@@ -48,6 +48,7 @@ export class TransitionCache {
   readonly #indices: ReadonlyMap<NodeId, number>;
   readonly #listener: Address | null;
   readonly #network: Network;
+  readonly #mayCrash: boolean;
   readonly #mayDuplicate: boolean;
   readonly #skipsUseless: boolean;
   readonly #moves: (NodeMoves | undefined)[][];
@@ -68,6 +69,7 @@ export class TransitionCache {
     this.#indices = new Map(this.nodes.map((node, index) => [node, index]));
     this.#listener = options.listener ?? null;
     this.#network = network;
+    this.#mayCrash = (options.budgets?.crashes ?? 0) > 0;
     this.#mayDuplicate = network !== 'set' && (options.budgets?.duplicates ?? 0) > 0;
     this.#skipsUseless = skipsUseless;
     this.#moves = this.nodes.map(() => []);
@@ -178,6 +180,7 @@ export class TransitionCache {
    * latter is like a crash that comes later still, if all that the node would have let go are messages under way.
    */
   #crashesOf({ unsynced, held }: NodeState): NodeEvent[] {
+    if (!this.#mayCrash) return [];
     const isSeen = ({ effect }: Held): boolean => effect.type === 'output' || !this.#indices.has(nodeOf(effect.to));
     return [null, ...unsynced].flatMap((_, survivors) => {
       const tells = held.some((each) => each.after <= survivors && isSeen(each));
