@@ -6,7 +6,7 @@
  * a seeded random generator, and traces. Imports nothing.
  */
 export * from './address.ts';
-export * from './data/clone.ts';
+export { clone } from './data/clone.ts';
 export { CodecError, type CodecErrorCode } from './data/codec.ts';
 export * from './data/decode.ts';
 export * from './data/diff.ts';

@@ -112,8 +112,8 @@ function matchAll(items: readonly unknown[], among: unknown[]): boolean {
  * program can tell them apart. `hashInOrder` agrees. What the checker takes for one state is equal in this sense.
  */
 export function equalInOrder(a: unknown, b: unknown): boolean {
-  if (Object.is(a, b)) return true;
-  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
+  if (a === b) return a !== 0 || Object.is(a, b);
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return Object.is(a, b);
   const kind = kindOf(a);
   if (kind !== kindOf(b)) return false;
   switch (kind) {
@@ -136,36 +136,17 @@ export function equalInOrder(a: unknown, b: unknown): boolean {
   }
 }
 
-/** Holds the names of the fields of all objects that are being compared, the innermost last. */
-const names: string[] = [];
-
-/** The engine reads the names of fields fastest in a for-in loop, and lists of entries would have to be collected again. */
+/** The engine reads all names and all values at once faster than it finds fields by their names. */
 function equalFieldsInOrder(a: object, b: object): boolean {
-  const from = names.length;
-  for (const name in a) names.push(name);
-  const isEqual = hasNamesFrom(b, from) && hasEqualFields(a, b, from, names.length);
-  names.length = from;
-  return isEqual;
-}
-
-function hasNamesFrom(value: object, from: number): boolean {
-  let index = from;
-  for (const name in value) {
-    if (names[index] !== name) return false;
+  const names = Object.keys(b);
+  const parts: unknown[] = Object.values(b);
+  let index = 0;
+  for (const name in a) {
+    if (name !== names[index] || !equalInOrder((a as Record<string, unknown>)[name], parts[index])) return false;
     index += 1;
   }
   return index === names.length;
 }
-
-function hasEqualFields(a: object, b: object, from: number, to: number): boolean {
-  for (let index = from; index < to; index += 1) {
-    const name = names[index] as string;
-    if (!equalInOrder((a as Fields)[name], (b as Fields)[name])) return false;
-  }
-  return true;
-}
-
-type Fields = Readonly<Record<string, unknown>>;
 
 function equalMapsInOrder(a: ReadonlyMap<unknown, unknown>, b: ReadonlyMap<unknown, unknown>): boolean {
   if (a.size !== b.size) return false;

@@ -29,7 +29,7 @@ export class Disk {
   #isRotten = false;
   #hasFlushed = false;
   #flushes: Flush[] = [];
-  #syncs = new Set<Sync>();
+  #sync: Sync | null = null;
   #stalledUntil = 0;
 
   constructor(node: string, engine: Engine) {
@@ -67,12 +67,11 @@ export class Disk {
     return storage;
   }
 
-  /** Makes all entries of now durable in a while, unless the node crashes before. */
+  /** Makes all entries of now durable in a while, unless the node crashes before. The last sync has to be over. */
   sync(done: (upTo: number) => void): void {
-    const sync: Sync = { upTo: this.#log.last, done };
+    this.#sync = { upTo: this.#log.last, done };
     this.#engine.statistics.syncs += 1;
-    this.#syncs.add(sync);
-    this.#runSync(sync);
+    this.#runSync();
   }
 
   /** Sets aside at once what is in the process's storage; the disk takes one flush after the other. */
@@ -92,7 +91,7 @@ export class Disk {
     statistics.lostRecords += lost;
     if (torn && lost > 0) statistics.tornRecords += 1;
     statistics.lostFlushes += this.#flushes.length;
-    this.#syncs.clear();
+    this.#sync = null;
     this.#log.crash({ survivors: surviving, torn });
     this.#flushes = [];
     for (const storage of this.storages.values()) storage.crash();
@@ -157,14 +156,16 @@ export class Disk {
    * counts.
    */
   #hasten(): void {
-    for (const sync of this.#syncs) this.#runSync(sync);
+    this.#runSync();
     this.#runFlush();
   }
 
-  #runSync(sync: Sync): void {
-    if (this.#isBlocked) return;
+  #runSync(): void {
+    const sync = this.#sync;
+    if (sync === null || this.#isBlocked) return;
     this.#engine.at(this.#finishes(this.#engine.disk.sync), () => {
-      if (!this.#syncs.delete(sync)) return;
+      if (this.#sync !== sync) return;
+      this.#sync = null;
       this.#log.makeDurable(sync.upTo);
       sync.done(sync.upTo);
     });
@@ -189,7 +190,7 @@ export class Disk {
   #finishes(delay: Delay): number {
     const { nowUs, random } = this.#engine;
     // The slownesses are not multiplied: those that overlap would make one sync outlast the run.
-    const factor = Math.max(1, ...this.#slownesses.values());
+    const factor = this.#slownesses.size === 0 ? 1 : Math.max(1, ...this.#slownesses.values());
     return Math.max(nowUs, this.#stalledUntil) + Math.max(1, Math.round(drawUs(delay, random.disk) * factor));
   }
 

@@ -1,8 +1,6 @@
 import {
   type Address,
-  decode,
   encode,
-  equal,
   type Message,
   type NodeId,
   type PendingTimer,
@@ -24,28 +22,13 @@ export interface Endpoint {
 
 export interface NetworkMessage extends SentMessage {
   readonly endpoint: Endpoint;
-  /** The message was encoded so when it was sent, in paranoid runs; null otherwise. */
-  readonly sealed: Uint8Array | null;
+  /** In paranoid runs the receiver gets this copy, which was made when the message was sent; null otherwise. */
+  readonly copy: Message | null;
 }
 
 /** A packet takes this much on the wire besides its content: about the headers of Ethernet, IP and TCP. */
 const MESSAGE_OVERHEAD_BYTES = 66;
 
-export function bytesOf({ message, sealed }: NetworkMessage): number {
-  return MESSAGE_OVERHEAD_BYTES + (sealed ?? encode(message)).length;
-}
-
-/** A message's bytes at the time it is sent; what is not plain data is refused. */
-export function sealed(message: Message, failure: (why: unknown) => Error): Uint8Array {
-  try {
-    return encode(message);
-  } catch (error) {
-    throw failure(error);
-  }
-}
-
-/** Gives its receiver a copy of the message that shares nothing, if nobody changed it meanwhile. */
-export function unsealed(message: Message, bytes: Uint8Array, changed: () => Error): Message {
-  if (!equal(encode(message), bytes)) throw changed();
-  return decode(bytes) as Message;
+export function bytesOf({ message }: SentMessage): number {
+  return MESSAGE_OVERHEAD_BYTES + encode(message).length;
 }

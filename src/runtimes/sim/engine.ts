@@ -1,3 +1,4 @@
+import { cloneAsSent } from '../../kernel/data/clone.ts';
 import { EventQueue } from '../../kernel/event-queue.ts';
 import {
   type Address,
@@ -5,11 +6,14 @@ import {
   clone,
   type Effect,
   type Event,
+  equalInOrder,
   type Message,
   type NodeId,
   nodeOf,
+  type PendingTimer,
   print,
   Random,
+  type Resident,
   type SentMessage,
   type StepContext,
   step,
@@ -17,7 +21,8 @@ import {
 } from '../../kernel/index.ts';
 import { Checks } from './checks.ts';
 import type { Names } from './domains.ts';
-import { bytesOf, type Endpoint, type NetworkMessage, sealed, unsealed } from './endpoint.ts';
+import { bytesOf, type Endpoint, type NetworkMessage } from './endpoint.ts';
+import type { Machine } from './machine.ts';
 import { CUT, type Link, Network } from './network.ts';
 import { DEFAULT_DISK, type DiskOptions, type SimulationOptions } from './options.ts';
 import { Recorder } from './recorder.ts';
@@ -25,9 +30,7 @@ import { noStatistics, type Statistics } from './statistics.ts';
 import { type Finding, InvariantViolation, ProcessFailure, type SimulatedWorld, WorldBefore } from './world.ts';
 
 /** The engine's queue holds what is to happen. */
-interface Happening {
-  happen(us: number): void;
-}
+type Happening = (() => void) | PendingTimer;
 
 /** All machines share an engine: time and what it will bring, chance, the network, and the way into a step. */
 export class Engine {
@@ -77,15 +80,11 @@ export class Engine {
     const happening = this.#queue.pop();
     if (happening === undefined) return;
     this.nowUs = nextAt;
-    happening.happen(nextAt);
+    if (typeof happening === 'function') happening();
+    else happening.happen(nextAt);
   }
 
-  at(us: number, run: () => void): void {
-    this.#queue.push(us, { happen: run });
-  }
-
-  /** Lets something happen that needs no closure. */
-  push(us: number, happening: Happening): void {
+  at(us: number, happening: Happening): void {
     this.#queue.push(us, happening);
   }
 
@@ -123,9 +122,12 @@ export class Engine {
   /** Makes a message ready to go, as it is now. */
   message(from: Address, to: Address, message: Message): NetworkMessage {
     const endpoint = this.endpoint(to);
-    if (!this.paranoid || endpoint.isClient) return { from, to, message, endpoint, sealed: null };
-    const refuse = (why: unknown): Error => this.#failure(`a message of ${from} cannot cross the network`, why);
-    return { from, to, message, endpoint, sealed: sealed(message, refuse) };
+    if (!this.paranoid || endpoint.isClient) return { from, to, message, endpoint, copy: null };
+    try {
+      return { from, to, message, endpoint, copy: cloneAsSent(message) };
+    } catch (error) {
+      throw this.#failure(`a message of ${from} cannot cross the network`, error);
+    }
   }
 
   /**
@@ -145,14 +147,16 @@ export class Engine {
     const link = this.network.link(from, message.endpoint.node);
     if (link.isOutside) return this.deliverLocally(message);
     if (this.network.isBarred(from, message.endpoint.node)) return this.lose(message, CUT);
-    const { breaks } = link;
-    const size = (): number => bytesOf(message);
-    const reason = this.network.transmit(link, this.nowUs, size, (at, isCopy) => {
-      this.at(at, () => this.#arrive(message, link, breaks));
-      if (this.recorder !== null) this.#noteArrival(this.recorder, message, link, at, isCopy);
-    });
+    const reason = this.network.transmit(link, this.nowUs, message, this.#expect);
     if (reason !== null) this.lose(message, reason);
   }
+
+  readonly #expect = (sent: NetworkMessage, link: Link, at: number, isCopy: boolean): void => {
+    const message = isCopy ? { ...sent, copy: clone(sent.copy) } : sent;
+    const { breaks } = link;
+    this.at(at, () => this.#arrive(message, link, breaks));
+    if (this.recorder !== null) this.#noteArrival(this.recorder, message, link, at, isCopy);
+  };
 
   #noteArrival(recorder: Recorder, message: SentMessage, link: Link, at: number, isCopy: boolean): void {
     const nowMs = this.nowUs / 1000;
@@ -166,22 +170,18 @@ export class Engine {
   receive(message: NetworkMessage): void {
     const { resident, machine } = message.endpoint;
     if (resident === null || machine === null) return this.#loseAtReceiver(message);
-    if (machine.isPaused) {
-      const crashed = (): void => this.lose(message, `${machine.id} crashed before it looked at it`);
-      machine.whenRunning(
-        () => (resident.isAlive ? this.receive(message) : this.#loseAtReceiver(message)),
-        crashed,
-        () => bytesOf(message),
-      );
-      return;
-    }
-    machine.step(resident, { type: 'message', from: message.from, message: this.#unsealed(message) });
+    if (machine.isPaused) return this.#receiveLater(message, machine, resident);
+    const { from, message: sent, copy } = message;
+    if (copy !== null && !equalInOrder(sent, copy))
+      throw this.#failure(`a message of ${from} was changed after it was sent`, print(sent));
+    machine.step(resident, { type: 'message', from, message: copy ?? sent });
   }
 
-  #unsealed({ from, message, sealed }: NetworkMessage): Message {
-    if (sealed === null) return message;
-    return unsealed(message, sealed, () =>
-      this.#failure(`a message of ${from} was changed after it was sent`, message),
+  #receiveLater(message: NetworkMessage, machine: Machine, resident: Resident): void {
+    machine.whenRunning(
+      () => (resident.isAlive ? this.receive(message) : this.#loseAtReceiver(message)),
+      () => this.lose(message, `${machine.id} crashed before it looked at it`),
+      () => bytesOf(message),
     );
   }
 

@@ -369,6 +369,6 @@ function timeOf(clock: NodeClock, engine: Engine): Time {
     now: () => clock.read(engine.nowUs),
     draw: (minMs, maxMs) => toUs(minMs === maxMs ? minMs : engine.random.timers.between(minMs, maxMs)),
     whenShows: (local) => clock.whenShows(local, engine.nowUs + 1),
-    at: (us, armed) => engine.push(us, armed),
+    at: (us, armed) => engine.at(us, armed),
   };
 }

@@ -1,6 +1,7 @@
 import type { NodeId, Random } from '../../kernel/index.ts';
 import { drawUs, toUs } from './delay.ts';
 import type { Names } from './domains.ts';
+import { bytesOf, type NetworkMessage } from './endpoint.ts';
 import { DEFAULT_LINK, type LinkOptions, type LinkOverride, type Mishap, type SimulationOptions } from './options.ts';
 import type { Statistics } from './statistics.ts';
 
@@ -18,7 +19,7 @@ export interface Link {
   readonly options: LinkOptions;
   /** It suffers from these faults; they may overlap, and each ends by itself. */
   cuts: ReadonlySet<object>;
-  degradations: ReadonlyMap<object, Degradation>;
+  degradations: readonly Degradation[];
   lastArrivalAt: number;
   /** The last message that was sent is on the wire at this time. */
   busyUntil: number;
@@ -28,7 +29,7 @@ export interface Link {
 
 /** Thousands of nodes have millions of links, most of which nothing ever happens to: they share these. */
 const NO_CUTS: Link['cuts'] = new Set();
-const NO_DEGRADATIONS: Link['degradations'] = new Map();
+const NO_DEGRADATIONS: Link['degradations'] = [];
 
 /** A message on a link that a partition cuts is lost for this reason. */
 export const CUT = 'the link is cut';
@@ -82,9 +83,14 @@ export class Network {
 
   /**
    * Finds when a message sent at `now` arrives, calling `arrive` once for each copy; if it is lost, not at all, and the
-   * reason is returned. Its size is asked for only where bandwidth is limited.
+   * reason is returned.
    */
-  transmit(link: Link, now: number, size: () => number, arrive: (at: number, isCopy: boolean) => void): string | null {
+  transmit(
+    link: Link,
+    now: number,
+    message: NetworkMessage,
+    arrive: (message: NetworkMessage, link: Link, at: number, isCopy: boolean) => void,
+  ): string | null {
     const { latency, duplication } = link.options;
     this.#transmitted += 1;
     if (link.cuts.size > 0) {
@@ -99,17 +105,18 @@ export class Network {
       this.#statistics.lost += 1;
       return 'the network loses it';
     }
-    const sent = this.#sent(link, now, size);
+    const sent = this.#sent(link, now, message);
     if (sent === null) return 'too many bytes wait for the link already';
-    arrive(this.#arrival(link, sent + underWayUs), false);
+    arrive(message, link, this.#arrival(link, sent + underWayUs), false);
     if (this.#befalls('duplicated', isDuplicated)) {
       this.#statistics.duplicated += 1;
-      arrive(this.#arrival(link, sent + drawUs(latency, this.#random)), true);
+      arrive(message, link, this.#arrival(link, sent + drawUs(latency, this.#random)), true);
     }
     return null;
   }
 
   isBarred(from: NodeId, to: NodeId): boolean {
+    if (this.barriers.size === 0) return false;
     for (const lossBetween of this.barriers) if (this.#happens(lossBetween(from, to))) return true;
     return false;
   }
@@ -121,7 +128,7 @@ export class Network {
   }
 
   /** Finds when a message is on the wire, behind those before it; null if too many wait already. */
-  #sent(link: Link, now: number, size: () => number): number | null {
+  #sent(link: Link, now: number, message: NetworkMessage): number | null {
     const bytesPerSecond = bandwidth(link);
     if (bytesPerSecond === Number.POSITIVE_INFINITY) return now;
     const usPerByte = 1e6 / bytesPerSecond;
@@ -131,7 +138,7 @@ export class Network {
       return null;
     }
     if (begins > now) this.#statistics.queued += 1;
-    link.busyUntil = begins + Math.ceil(size() * usPerByte);
+    link.busyUntil = begins + Math.ceil(bytesOf(message) * usPerByte);
     return link.busyUntil;
   }
 
@@ -170,7 +177,7 @@ export class Network {
 
   #isLost(link: Link): boolean {
     if (this.#happens(link.options.loss)) return true;
-    for (const { loss } of link.degradations.values()) {
+    for (const { loss } of link.degradations) {
       if (this.#happens(loss)) return true;
     }
     return false;
@@ -184,7 +191,7 @@ export class Network {
   /** Finds when a message arrives that would at `drawn` if its link were well and did not keep the order. */
   #arrival(link: Link, drawn: number): number {
     let at = drawn;
-    for (const { extraMs } of link.degradations.values()) at += toUs(extraMs);
+    for (const { extraMs } of link.degradations) at += toUs(extraMs);
     if (at >= link.lastArrivalAt) {
       link.lastArrivalAt = at;
     } else if (link.options.fifo) {
@@ -208,6 +215,6 @@ export class Network {
 
 function bandwidth({ options, degradations }: Link): number {
   let least = options.bytesPerSecond;
-  for (const { bytesPerSecond = least } of degradations.values()) least = Math.min(least, bytesPerSecond);
+  for (const { bytesPerSecond = least } of degradations) least = Math.min(least, bytesPerSecond);
   return least;
 }

@@ -113,7 +113,7 @@ export interface SimulationOptions {
    */
   readonly onRoom?: (node: NodeId, hasRoom: boolean) => void;
   readonly onOutput?: (output: unknown, observed: Observed) => void;
-  /** Passes messages and records through the codec, and finds those that cannot be, or change after. Default true. */
+  /** Copies messages and records, and finds those that the codec refuses, and messages changed under way. Default true. */
   readonly paranoid?: boolean;
   /** Records the run as a trace; costs time and memory. Default false. */
   readonly record?: boolean;

@@ -306,3 +306,27 @@ test('a message that is changed after it was sent is found', () => {
   });
   assert.throws(() => sim.run({ untilMs: 100 }), ProcessFailure);
 });
+
+test('copies of a message share nothing', () => {
+  const lengths: number[] = [];
+  type List = { readonly type: 'list'; readonly items: number[] };
+  class Taker extends Process<List> {
+    override onStart(): void {
+      if (this.self === 'a') this.send(address('b'), { type: 'list', items: [] });
+    }
+    override onMessage(_: Address, { items }: List): void {
+      lengths.push(items.push(0));
+    }
+  }
+  const nodes = new Map(['a', 'b'].map((node) => [node, () => new Taker()]));
+  new Simulation({ seed: 1, nodes, network: { duplication: 1 } }).run();
+  assert.deepEqual(lengths, [1, 1]);
+});
+
+test('a message that the codec would refuse is found when it is sent', () => {
+  const sim = new Simulation({ seed: 1, nodes: new Map([['a', () => new Mutator()]]) });
+  assert.throws(
+    () => sim.deliver('a', '', { type: 'list', items: [new Mutator()] }),
+    /cannot cross the network.*'items\[0\]': it is an instance of Mutator/,
+  );
+});

@@ -217,12 +217,12 @@ export class Simulation extends World implements SimulatedWorld {
 
   /** Makes links lossier and slower, until the function returned is called. */
   degrade(links: readonly DirectedLink[], degradation: Degradation): () => void {
-    const key = {};
+    const own = { ...degradation };
     this.#engine.note(() => `degrade ${links.length} links by ${print(degradation)}`);
-    const affected = links.map(([from, to]) => this.#engine.network.link(from, to));
-    for (const link of affected) link.degradations = new Map([...link.degradations, [key, degradation]]);
+    const affected = new Set(links.map(([from, to]) => this.#engine.network.link(from, to)));
+    for (const link of affected) link.degradations = [...link.degradations, own];
     return () => {
-      for (const link of affected) link.degradations = new Map([...link.degradations].filter(([each]) => each !== key));
+      for (const link of affected) link.degradations = link.degradations.filter((each) => each !== own);
     };
   }
 
