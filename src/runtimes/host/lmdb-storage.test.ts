@@ -8,6 +8,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { KeyOrder } from '../../kernel/data/sorted-map.ts';
 import { storageSuite } from '../../kernel/storage.suite.ts';
 import { MAX_KEY } from '../../kernel/storage.ts';
+import { currentEnvironment } from './lmdb-compaction.ts';
 import { LmdbEngine } from './lmdb-engine.ts';
 import { type LmdbStorage, STORAGE_KEY_BYTES_MAX } from './lmdb-storage.ts';
 
@@ -58,6 +59,24 @@ test('thousands of numbered storages keep apart, also when pinned, erased and co
     assert.deepEqual([keys('ascending'), keys('descending').reverse()], [keysOf(name), keysOf(name)]);
   }
   await second.close();
+});
+
+test('rows that grow before others fill their pages', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const engine = LmdbEngine.open(directory);
+  const storage = engine.storage('kv');
+  const rows = (prefix: string, count: number, length: number): [string, number[]][] =>
+    Array.from({ length: count }, (_, row) => [`${prefix}${100_000 + row}`, Array(length).fill(row % 256)]);
+  const [growing, behind] = [rows('k', 20_000, 80), rows('n', 20, 300)];
+  for (const part of [behind, growing.slice(0, 10_000), growing.slice(10_000)]) {
+    for (const [key, value] of part) storage.set(key, bytes(...value));
+    await storage.flush();
+  }
+  assert.deepEqual(content(storage), [...growing, ...behind]);
+  await engine.close();
+  const { size } = await stat(join(currentEnvironment(directory), 'data.mdb'));
+  // Other systems may have larger pages.
+  if (process.arch === 'x64') assert.ok(size < 170 * growing.length, `a row takes ${size / growing.length} bytes`);
 });
 
 test('what was flushed outlives the engine, what was not is lost', async (t) => {

@@ -2,6 +2,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Database } from 'lmdb';
 import { openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './lmdb-environment.ts';
+import { breakPages } from './lmdb-pages.ts';
 import { unpackWrites, type WriterInput, type WriterOutput } from './lmdb-writes.ts';
 
 if (parentPort === null || typeof workerData !== 'string') throw new Error('this file is for a thread of LmdbWriter');
@@ -39,11 +40,13 @@ function commit(storage: string): void {
   root.transactionSync(beginFreeList);
   root.transactionSync(() => {
     for (const slice of slicesOf(storage)) {
-      unpackWrites(slice, (key, value) => {
+      const writes = unpackWrites(slice);
+      breakPages(database, writes);
+      for (const { key, value } of writes) {
         if (value !== null) database.putSync(key, value);
         else if (storage === SHARED && key.length === PREFIX_BYTES) erase(database, key);
         else database.removeSync(key);
-      });
+      }
     }
   });
   // This thread collects its garbage seldom, and would keep the memory of several flushes.

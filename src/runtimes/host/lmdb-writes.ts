@@ -41,8 +41,14 @@ export function* packWrites(writes: Iterable<Write>): Generator<Uint8Array, void
   if (end > 0) yield slice.subarray(0, end);
 }
 
-/** Gives each write of a slice, a value with the checksum of its key and itself behind it. */
-export function unpackWrites(slice: Uint8Array, write: (key: Uint8Array, sealed: Uint8Array | null) => void): void {
+/** A value has the checksum of its key and itself behind it. */
+export interface SealedWrite {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | null;
+}
+
+export function unpackWrites(slice: Uint8Array): SealedWrite[] {
+  const writes: SealedWrite[] = [];
   const { buffer, byteOffset, length } = slice;
   const numbers = new DataView(buffer, byteOffset, length);
   const part = (from: number, to: number): Uint8Array => new Uint8Array(buffer, byteOffset + from, to - from);
@@ -53,8 +59,9 @@ export function unpackWrites(slice: Uint8Array, write: (key: Uint8Array, sealed:
     const isDeleted = valueBytes === DELETED;
     at = isDeleted ? valueAt : valueAt + valueBytes;
     if (!isDeleted) numbers.setUint32(at - CHECKSUM_BYTES, crc32(part(keyAt, at - CHECKSUM_BYTES)), true);
-    write(part(keyAt, valueAt), isDeleted ? null : part(valueAt, at));
+    writes.push({ key: part(keyAt, valueAt), value: isDeleted ? null : part(valueAt, at) });
   }
+  return writes;
 }
 
 /** Returns the value without its checksum; null if that is not the one of this key and this value. */
