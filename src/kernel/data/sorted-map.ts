@@ -52,7 +52,7 @@ export class SortedMap<V> {
       this.root = { keys: [key], values: [value] };
       return this;
     }
-    insert(this.root, key, value, isAboveAll(this.root, key));
+    insert(this.root, key, value, isAtEnd(this.root, key));
     if (isFull(this.root)) {
       const left = this.root;
       const { separator, right } = split(left, false);
@@ -164,8 +164,8 @@ function isFull<V>(node: Node<V>): boolean {
 }
 
 /** Returns the index of the first key that is not below this one. */
-function lowerBound(keys: readonly string[], key: string): number {
-  let low = 0;
+function lowerBound(keys: readonly string[], key: string, from = 0): number {
+  let low = from;
   let high = keys.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
@@ -218,29 +218,26 @@ class Path<V> {
   }
 }
 
-/** Rows and logs grow at their end, where one comparison finds the place. False also if the last leaf is empty. */
-function isAboveAll<V>(root: Node<V>, key: string): boolean {
+/** Rows and logs grow at their end, or before one last key: there few comparisons find the place. */
+function isAtEnd<V>(root: Node<V>, key: string): boolean {
   let node = root;
   while (!isLeaf(node)) node = node.children[node.keys.length] as Node<V>;
-  return (node.keys.at(-1) ?? key) < key;
+  return (node.keys.at(-2) ?? key) < key;
 }
 
 /** Tells whether the key is new. It may leave the node one over full, which is its parent's to mend. */
 function insert<V>(node: Node<V>, key: string, value: V, isLast: boolean): boolean {
   if (isLeaf(node)) {
-    if (isLast) {
-      node.keys.push(key);
-      node.values.push(value);
-      return true;
+    const { keys, values } = node;
+    const at = lowerBound(keys, key, isLast ? keys.length - 1 : 0);
+    const isNew = at === keys.length || keys[at] !== key;
+    for (let to = keys.length; isNew && to > at; to -= 1) {
+      keys[to] = keys[to - 1] as string;
+      values[to] = values[to - 1] as V;
     }
-    const at = lowerBound(node.keys, key);
-    if (node.keys[at] === key) {
-      node.values[at] = value;
-      return false;
-    }
-    node.keys.splice(at, 0, key);
-    node.values.splice(at, 0, value);
-    return true;
+    keys[at] = key;
+    values[at] = value;
+    return isNew;
   }
   const index = isLast ? node.keys.length : upperBound(node.keys, key);
   const child = node.children[index] as Node<V>;

@@ -37,8 +37,16 @@ function isSmall(command: Command): command is Execute {
 /** Returns the commands of clients in a value. Bytes that no leader has packed hold none, for every replica alike. */
 export function commandsOf(value: Value): readonly Command[] {
   if (value.type !== 'packed') return value.type === 'commands' ? value.commands : [];
+  if (last?.bytes !== value.bytes) last = { bytes: value.bytes, commands: commandsIn(value.bytes) };
+  return last.commands;
+}
+
+/** A leader forgets a batch right after it has executed it, so the last one is not unpacked again. It is no part of any state. */
+let last: { readonly bytes: Uint8Array; readonly commands: readonly Command[] } | null = null;
+
+function commandsIn(bytes: Uint8Array): readonly Command[] {
   try {
-    const runs = decode(value.bytes);
+    const runs = decode(bytes);
     const commands: Execute[] = [];
     return Array.isArray(runs) && runs.every((run) => Array.isArray(run) && unpack(run, commands)) ? commands : [];
   } catch (error) {

@@ -213,8 +213,8 @@ export class Learner extends Role {
    */
   protected executeCommands(at: Moment, commands: readonly Command[], isLeader: boolean): number | null {
     let asked = at;
-    for (const [index, command] of commands.entries()) {
-      if (index < (this.executed ?? 0)) continue;
+    for (let index = this.executed ?? 0; index < commands.length; index += 1) {
+      const command = commands[index] as Command;
       if (command.type === 'open') {
         const session = this.sessions.open(at.timeMs, command.isSecret ? command.nonce : null);
         if (isLeader) this.send(command.client, { type: 'opened', nonce: command.nonce, session }, EARLY);

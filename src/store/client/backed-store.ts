@@ -1,4 +1,5 @@
 import { renewed } from '../../kernel/data/renewed.ts';
+import type { StoreRefusal } from '../api/command_pb.ts';
 import type { Operation, RangeRequest } from '../api/kv_pb.ts';
 import { LeaseGrantRequest, LeaseKeepAliveRequest, LeaseRevokeRequest } from '../api/lease_pb.ts';
 import { compareBytes } from '../machine/byte-string.ts';
@@ -7,6 +8,7 @@ import { compact } from '../machine/requests.ts';
 import { isUnbounded, type KeyRange } from '../machine/span.ts';
 import { isRepeatable } from '../machine/validate.ts';
 import type { ResponseTo } from '../server/api.ts';
+import { onAbort } from '../server/api.ts';
 import { PageSize, pagesOf } from '../server/pages.ts';
 import type { Backend, EtcdRequest, StoreStatus } from './backend.ts';
 import type { Bytes } from './bytes.ts';
@@ -43,8 +45,7 @@ import { type Change, changesOf, type WatchOptions } from './watch.ts';
 export class BackedStore implements Store {
   readonly clock: Clock;
   readonly #backend: Backend;
-  /** Each of these ends a call under way before its time. */
-  #underway = new Map<number, () => void>();
+  #underway = new Map<number, { readonly read: boolean; readonly reject: (error: Error) => void }>();
   /** These end with the store, also if nobody reads them just then. */
   readonly #watches = new Set<AbortController>();
   #calls = 0;
@@ -215,7 +216,7 @@ export class BackedStore implements Store {
   }
 
   async #close(): Promise<void> {
-    for (const giveUp of this.#underway.values()) giveUp();
+    for (const { read, reject } of this.#underway.values()) reject(closedUnderway(read));
     for (const watch of this.#watches) watch.abort();
     this.#letProcessEnd ??= this.clock.keepProcess();
     await this.#backend.close().finally(() => this.#mayEnd());
@@ -241,32 +242,43 @@ export class BackedStore implements Store {
     { consistency, signal }: ReadOptions,
   ): Promise<ResponseTo<Request>> {
     const asked = consistency === 'stale' ? staleRead(request) : request;
-    return this.#guarded(signal, isRepeatable(request), async () => {
-      const response = await this.#backend.call(asked, signal);
-      if (isRefused(response)) throw new RefusedError(response.code, response.message);
-      return response;
-    });
+    return this.#guarded(signal, isRepeatable(request), () => this.#backend.call(asked, signal));
   }
 
   /** A call ends when it is done, when its caller gives it up, or when the store is closed, whichever is first. */
-  #guarded<T>(signal: AbortSignal | undefined, read: boolean, call: () => Promise<T>): Promise<T> {
+  #guarded<T extends object>(
+    signal: AbortSignal | undefined,
+    read: boolean,
+    call: () => Promise<T | StoreRefusal>,
+  ): Promise<T> {
     if (this.#closed !== null) return Promise.reject(new ClosedError('the store was closed: open it again to use it'));
     if (signal?.aborted) return Promise.reject(signal.reason);
     return new Promise((resolve, reject) => {
-      const abort = (): void => reject(signal?.reason);
-      const giveUp = (): void => reject(closedUnderway(read));
+      const answer = call();
       this.#letProcessEnd ??= this.clock.keepProcess();
       this.#calls += 1;
       const id = this.#calls;
-      this.#underway = renewed(this.#underway, id).set(id, giveUp);
-      signal?.addEventListener('abort', abort, { once: true });
-      const end = (): void => {
-        this.#underway.delete(id);
-        if (this.#underway.size === 0 && this.#closed === null) this.#mayEnd();
-        signal?.removeEventListener('abort', abort);
-      };
-      call().then(resolve, reject).then(end); // `finally` would make three promises more
+      this.#underway = renewed(this.#underway, id).set(id, { read, reject });
+      const stopListening = signal && onAbort(signal, () => reject(signal.reason));
+      // `finally` would make three promises more.
+      answer.then(
+        (result) => {
+          this.#end(id, stopListening);
+          if (isRefused(result)) reject(new RefusedError(result.code, result.message));
+          else resolve(result);
+        },
+        (error) => {
+          this.#end(id, stopListening);
+          reject(error);
+        },
+      );
     });
+  }
+
+  #end(id: number, stopListening: (() => void) | undefined): void {
+    this.#underway.delete(id);
+    if (this.#underway.size === 0 && this.#closed === null) this.#mayEnd();
+    stopListening?.();
   }
 
   #mayEnd(): void {

@@ -1,4 +1,4 @@
-import { Compare, DeleteRequest, type Operation, PutRequest, RangeRequest, TxnRequest } from '../api/kv_pb.ts';
+import { Compare, DeleteRequest, type Operation, type PutRequest, RangeRequest, TxnRequest } from '../api/kv_pb.ts';
 import type { KeyRange } from '../machine/span.ts';
 import { type Bytes, describe, toBytes, toKey } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
@@ -52,8 +52,15 @@ export const op: {
 } = {
   get: (keys, shape = {}) => rangeRequest(toKeyRange(keys), shape, false),
   count: (keys) => rangeRequest(toKeyRange(keys), {}, true),
-  put: (key, value, { lease = 0n, ...shape } = {}) =>
-    PutRequest.of({ ...shape, key: toKey(key), value: toBytes(value, 'a value'), lease: leaseId(lease) }),
+  put: (key, value, { lease = 0n, previous = false } = {}) => ({
+    type: 'put',
+    key: toKey(key),
+    value: toBytes(value, 'a value'),
+    lease: leaseId(lease),
+    previous,
+    ignoreValue: false,
+    ignoreLease: false,
+  }),
   delete: (keys, shape = {}) => DeleteRequest.of({ ...shape, ...toKeyRange(keys) }),
   txn: ({ compares = [], success = [], failure = [] }) => TxnRequest.of({ compares, success, failure }),
 };

@@ -25,7 +25,7 @@ import { justAfter, type Span } from './span.ts';
  */
 export class KeyIndex {
   private readonly nodes: IndexNodes;
-  /** It leads down to the newest version of a key that was looked for last: its place in each node. So a write takes one way. */
+  /** It leads down to the newest version of a key that was looked for last: its place in each node. So writes of one key take one way. */
   private way: number[] = [];
   private wayTo: string | null = null;
 
@@ -56,15 +56,17 @@ export class KeyIndex {
   /** Finds the version of a key that a reader at the revision sees, unless it deleted the key. */
   find(key: string, revision: number): Version | undefined {
     const { nodes, way } = this;
+    const isKnown = revision === LATEST && key === this.wayTo;
+    this.wayTo = null; // a node on the way may be damaged
     let node = nodes.get(nodes.root);
     let depth = 0;
     while (node.type === 'inner') {
-      const at = childFor(node, key, revision);
+      const at = isKnown ? (way[depth] as number) : childFor(node, key, revision);
       way[depth] = at;
       depth += 1;
       node = nodes.get(node.items[at] as Child);
     }
-    const at = after(node, key, revision);
+    const at = isKnown ? (way[depth] as number) : after(node, key, revision);
     way[depth] = at;
     this.wayTo = revision === LATEST ? key : null;
     const version = node.keys.before(at, key, node.items);
@@ -120,13 +122,12 @@ export class KeyIndex {
   /** Adds the newest version of a key. */
   append(version: Version): void {
     if (this.wayTo !== version.key) this.find(version.key, LATEST);
-    this.wayTo = null;
     const { nodes } = this;
     const { root } = nodes;
     const node = nodes.get(root);
     const size = root.live + this.insert(node, 0, version);
     root.live = size;
-    if (isFull(node, version)) nodes.root = nodes.add(innerOf([root, this.split(root, node)]), size);
+    if (isFull(node, version)) nodes.root = nodes.add(innerOf([root, this.split(root, node, version)]), size);
   }
 
   /** Removes the oldest version of a key. */
@@ -217,22 +218,25 @@ export class KeyIndex {
       const grown = this.insert(below, depth + 1, version);
       child.live += grown;
       if (isFull(below, version)) {
-        const right = this.split(child, below);
+        const right = this.split(child, below, version);
         node.keys.insert(at + 1, right, node.items);
       }
       return grown;
     }
     const newest = node.keys.before(at, version.key, node.items);
     node.keys.insert(at, version, node.items);
+    this.way[depth] = at + 1;
     if (newest === undefined) return liveIn(version);
     const before = liveIn(newest);
     newest.replacedAt = version.modRevision;
     return liveIn(version) - before;
   }
 
-  /** Moves the upper half of a child's node to a new one on its right. */
-  private split(left: Child, node: Node): Child {
-    const middle = middleOf(node.items);
+  /** Moves the upper half of a child's node to a new one on its right; only a few if a leaf grows at its end, so that it stays full. */
+  private split(left: Child, node: Node, added: Version): Child {
+    this.wayTo = null;
+    const { items } = node;
+    const middle = middleOf(items, items.at(-1) === added ? items.length - 2 : undefined);
     const keys = node.keys.slice(middle, node.items.slice(middle));
     const right =
       node.type === 'leaf' ? leafOf(node.items.splice(middle), keys) : innerOf(node.items.splice(middle), keys);
@@ -328,8 +332,8 @@ function weigh(items: readonly Position[]): number {
 }
 
 /** Returns where to split, or 0: never between two writes of one transaction to one key, which positions do not tell apart. */
-function middleOf(items: readonly Position[]): number {
-  let middle = items.length >>> 1;
+function middleOf(items: readonly Position[], wanted: number = items.length >>> 1): number {
+  let middle = wanted;
   while (middle > 0 && isSamePosition(items[middle], items[middle - 1])) middle -= 1;
   return middle;
 }

@@ -1,5 +1,5 @@
 import type { DamagedRowError } from '../../kernel/storage.ts';
-import type { StoreErrorCode, StoreRefusal, StoreResponse } from '../api/command_pb.ts';
+import type { StoreErrorCode, StoreRefusal } from '../api/command_pb.ts';
 
 /** The texts are etcd's, word for word, because clients tell errors apart by them. */
 export const MESSAGES: { readonly [Code in StoreErrorCode]: string } = {
@@ -41,8 +41,8 @@ export const MESSAGES: { readonly [Code in StoreErrorCode]: string } = {
   moved: 'coterie: the store is growing into many groups: ask again',
 };
 
-export function isRefused(response: StoreResponse): response is StoreRefusal {
-  return response.type === 'refused';
+export function isRefused(response: object): response is StoreRefusal {
+  return 'type' in response && response.type === 'refused';
 }
 
 /** Names what is damaged. */

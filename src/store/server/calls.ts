@@ -3,12 +3,12 @@ import { renewed } from '../../kernel/data/renewed.ts';
 import type { CallOutcome } from '../../protocols/index.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import { refuse } from '../machine/refusal.ts';
-import { OverloadedError, UnavailableError, UnknownOutcomeError } from './api.ts';
+import { OverloadedError, onAbort, UnavailableError, UnknownOutcomeError } from './api.ts';
 
 interface Waiting<Answer> {
   readonly resolve: (response: Answer | StoreRefusal) => void;
   readonly reject: (error: Error) => void;
-  readonly forget: () => void;
+  readonly stopListening: (() => void) | undefined;
   /** A query that was never answered had no effect. */
   readonly isQuery: boolean;
 }
@@ -37,18 +37,15 @@ export class Calls<Answer> {
     const id = this.#next;
     this.#next += 1;
     return new Promise((resolve, reject) => {
-      const abort = () => {
-        this.#waiting.delete(id);
-        cancel(id);
-        if (!isQuery) this.onFailedWrite();
-        reject(signal?.reason);
-      };
-      const forget = () => {
-        this.#waiting.delete(id);
-        signal?.removeEventListener('abort', abort);
-      };
-      signal?.addEventListener('abort', abort, { once: true });
-      this.#waiting = renewed(this.#waiting, id).set(id, { resolve, reject, forget, isQuery });
+      const stopListening =
+        signal &&
+        onAbort(signal, () => {
+          this.#waiting.delete(id);
+          cancel(id);
+          if (!isQuery) this.onFailedWrite();
+          reject(signal.reason);
+        });
+      this.#waiting = renewed(this.#waiting, id).set(id, { resolve, reject, stopListening, isQuery });
       send(id);
     });
   }
@@ -57,7 +54,8 @@ export class Calls<Answer> {
   settle(outcome: CallOutcome, why: UnavailableError | null = null): void {
     const waiting = this.#waiting.get(outcome.id);
     if (waiting === undefined) return;
-    waiting.forget();
+    this.#waiting.delete(outcome.id);
+    waiting.stopListening?.();
     if (outcome.type !== 'answered' && !waiting.isQuery) this.onFailedWrite();
     switch (outcome.type) {
       case 'answered':
@@ -74,10 +72,11 @@ export class Calls<Answer> {
 
   /** This member answers no more. */
   failAll(why: string): void {
-    for (const { forget, reject, isQuery } of [...this.#waiting.values()]) {
-      forget();
+    for (const { stopListening, reject, isQuery } of this.#waiting.values()) {
+      stopListening?.();
       reject(isQuery ? new UnavailableError(why) : new UnknownOutcomeError(why));
     }
+    this.#waiting.clear();
   }
 }
 
