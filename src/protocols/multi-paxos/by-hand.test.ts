@@ -282,3 +282,44 @@ test('a page of the log that arrives twice asks for the next one once', () => {
   for (const page of group.take(is('learn'))) for (const copy of [page, page]) group.deliver(copy);
   assert.equal(group.take(is('fetch')).length, 1);
 });
+
+/** Asks the leader a to remove a member, and returns what tells whether it has said that this is done. */
+function removing(group: HandGroup, node: string, among: string): () => boolean {
+  group.give('a', { type: 'changeMembership', client: address('outside'), id: 1, change: { type: 'remove', node } });
+  assert.notEqual(group.replica('a').reconfiguration.asked, null);
+  group.settle(among);
+  group.heartbeat('a', among);
+  return () => group.replica('a').reconfiguration.asked === null;
+}
+
+for (const [leaves, stays] of [
+  ['a', 'b'],
+  ['b', 'a'],
+] as const) {
+  test(`when ${leaves} is removed, ${stays} does without it, also after a crash`, () => {
+    const group = new HandGroup('ab');
+    group.begin('a');
+    assert.ok(removing(group, leaves, 'ab')());
+    group.crash(stays);
+    group.boot(stays);
+    group.elect(stays, stays);
+  });
+}
+
+test('a removal is not done while those who stay have their state in memory alone', () => {
+  const group = new HandGroup('abc', { retainedBytes: 0 });
+  group.begin('a');
+  group.give('a', run(1, 'x'));
+  group.settle('ab');
+  group.flush('a');
+  group.heartbeat('a', 'abc');
+  assert.ok(group.replica('c').learner.adopting);
+  const isDone = removing(group, 'b', 'abc');
+  assert.ok(!isDone());
+  group.finishFlush('c');
+  group.heartbeat('a', 'ac');
+  assert.ok(isDone());
+  group.crash('c');
+  group.boot('c');
+  assert.deepEqual([group.journal('c'), group.replica('c').learner.membership.voters], [['x'], ['a', 'c']]);
+});

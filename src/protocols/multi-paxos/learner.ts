@@ -51,6 +51,8 @@ export class Learner extends Role {
   flushBytesMax: number = Number.POSITIVE_INFINITY;
   /** A snapshot was adopted and is not flushed yet: a crash would take back what is chosen here. */
   adopting = false;
+  /** The voters have changed, and no record may say so yet. */
+  hasNewVoters = false;
 
   constructor({ initial, storage, machine, limits }: ReplicaOptions) {
     super();
@@ -65,7 +67,7 @@ export class Learner extends Role {
     this.sessions = new Sessions(storage, limits);
   }
 
-  /** A vote's record may say only this of `chosen`: a crash does not take it back. */
+  /** Records and acknowledgements may say only this of `chosen`: a crash does not take its state away. */
   get durablyChosen(): Slot {
     return this.adopting ? NO_SLOT : this.chosen;
   }
@@ -78,6 +80,19 @@ export class Learner extends Role {
   /** Tells whether others have to be asked for what is chosen up to here. Entries that take long are no reason. */
   lacks(through: Slot): boolean {
     return this.chosen < through && this.executed === null && this.waiting === null;
+  }
+
+  /**
+   * A leader takes a change of voters for done when heartbeats are acknowledged behind it, and who left is then switched off.
+   * So a crash must not bring the old voters back: the next acknowledgement waits for a record of what is chosen.
+   */
+  recordVoters({ acceptor }: Replica): void {
+    if (!this.hasNewVoters || this.adopting) return;
+    this.hasNewVoters = false;
+    const vote = acceptor.log.get(this.chosen);
+    if (vote === undefined) return; // it is flushed
+    this.persist({ type: 'accepted', vote, chosen: this.chosen });
+    acceptor.kept = NO_BALLOT;
   }
 
   // ---------------------------------------------------------------------------------------------- recovery
@@ -155,6 +170,7 @@ export class Learner extends Role {
       case 'noop':
         break;
       case 'membership':
+        this.hasNewVoters ||= value.membership.voters.length !== this.membership.voters.length;
         this.membership = value.membership;
         break;
       case 'listener':
@@ -281,9 +297,9 @@ export class Learner extends Role {
 
   onFlushed({ chosen }: Flushed, replica: Replica): void {
     this.flushing = false;
+    this.adopting = false;
     if (chosen === this.lowWater) return;
     this.lowWater = chosen;
-    this.adopting = false;
     if (this.flushesToTrim > 0) this.setTimer('flush', 0);
     replica.acceptor.log.shrink(chosen, replica.limits.retainedBytes);
     // To begin the log anew is to write every vote above the low-water mark again: not before they are few beside the rest.

@@ -109,10 +109,12 @@ export class Reconfiguration extends Role {
     if (typeof after === 'string') return after;
     if (change.type === 'remove' || change.type === 'demote') return this.objectionToLoss(change.node, after, replica);
     if (change.type !== 'promote') return null;
-    const lagMax = 10 * limits.pipelineSlotsMax;
-    const behind = learner.chosen - (term.progress.get(change.node)?.chosen ?? NO_SLOT);
-    if (behind > lagMax) return `${change.node} is ${behind} slots behind: promote it when it has caught up`;
-    return leader.isAlive(change.node, replica) ? null : `${change.node} does not answer: promote it when it runs`;
+    if (!leader.isAlive(change.node, replica)) return `${change.node} does not answer: promote it when it runs`;
+    const chosen = term.progress.get(change.node)?.chosen ?? NO_SLOT;
+    const behind = learner.chosen - chosen;
+    // However short the log is, one who has nothing of it does not know whom to ask for the rest.
+    if (chosen > NO_SLOT && behind <= 10 * limits.pipelineSlotsMax) return null;
+    return `${change.node} is ${behind} slots behind: promote it when it has caught up`;
   }
 
   /** Those who stay have to be enough to go on. */
@@ -145,7 +147,7 @@ export class Reconfiguration extends Role {
   }
 
   /**
-   * A change is done, and who left may be switched off, when a quorum of those who stay knows of it: else the rest
+   * A change is done, and who left may be switched off, when a quorum of those who stay knows of it durably: else the rest
    * could still be counting on the votes of who left. Until then a leader that is no member any more leads on.
    */
   settle(replica: Replica): void {

@@ -351,6 +351,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.follow(nodeOf(from));
     if (this.election.leader === nodeOf(from) && !this.isLeader) this.election.awaitLeader(this);
     this.learnThrough(ballot, chosen, nodeOf(from));
+    this.learner.recordVoters(this);
     const isKept = isSameBallot(this.acceptor.kept, ballot);
     const { isShort, learner } = this;
     const ack: HeartbeatAck = {
@@ -359,7 +360,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
       beat,
       sentAtMs,
       leaseMs,
-      chosen: learner.chosen,
+      chosen: learner.durablyChosen,
       isShort,
       ...(this.rest?.agrees(heartbeat, this) && { rests: true }),
     };

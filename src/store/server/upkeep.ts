@@ -172,7 +172,7 @@ export class Upkeep {
     const { begun } = learner;
     const isFlushed = (): boolean => {
       if (learner.lowWater < begun) host.deliver(REPLICA, { type: 'settle' });
-      return learner.lowWater >= begun && catchUp.receiving === null && !(learner.adopting && learner.flushing);
+      return learner.lowWater >= begun && catchUp.receiving === null && !learner.adopting;
     };
     if (await this.#until(isFlushed, FLUSH_MS_MAX)) return;
     throw new UnavailableError('the member lags, has stopped, or its disk is full or slow: ask another');
