@@ -160,3 +160,13 @@ test('10,000 operations by 30 clients on 20 keys are checked, and one stale read
   assert.ok(result.linearizable === false);
   assert.equal(result.cannotPlace, stale[at]);
 });
+
+test('writes of unknown outcome that nobody saw are not tried in every combination', () => {
+  const key = 'k';
+  const history: Operation<KeyValueInput>[] = [
+    ...Array.from({ length: 30 }, (_, value) => op(`lost ${value}`, 0, null, { type: 'put', key, value } as const)),
+    op('a', 1, 2, { type: 'put', key, value: 'there' }),
+    op('a', 3, 4, { type: 'delete', key }, false),
+  ];
+  assert.equal(checkLinearizability(history, withoutHints(keyValue), { placements: 1_000 }).linearizable, false);
+});

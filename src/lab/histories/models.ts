@@ -17,8 +17,7 @@ export const casRegister: SequentialModel<Value, CasRegisterInput, Value> = dete
   init: () => null,
   changesNothing: isReadOrRefusal,
   effect: effectOf,
-  mightEnable: (input: CasRegisterInput, other: CasRegisterInput, seen: Value) =>
-    other.type !== 'read' || (input.type !== 'read' && equal(input.value, seen)),
+  mightEnable,
   run(state: Value, input: CasRegisterInput) {
     switch (input.type) {
       case 'read':
@@ -52,8 +51,7 @@ export const keyValue: SequentialModel<Value, KeyValueInput, Value> = determinis
   init: () => null,
   changesNothing: isReadOrRefusal,
   effect: effectOf,
-  mightEnable: (input: KeyValueInput, other: KeyValueInput, seen: Value) =>
-    other.type !== 'get' || mightLeave(input, seen),
+  mightEnable,
   partition: ({ key }: KeyValueInput) => key,
   run(state: Value, input: KeyValueInput) {
     switch (input.type) {
@@ -121,20 +119,15 @@ function isReadOrRefusal({ type }: { readonly type: string }, output: Value): bo
   return type === 'read' || type === 'get' || (output === false && (type === 'compareAndSet' || type === 'delete'));
 }
 
-function mightLeave(input: KeyValueInput, value: Value): boolean {
-  switch (input.type) {
-    case 'get':
-      return false;
-    case 'put':
-    case 'compareAndSet':
-      return equal(input.value, value);
-    case 'delete':
-      return value === null;
-    case 'increment':
-      return typeof value === 'number';
-    default:
-      return input satisfies never;
-  }
+/** An operation that saw a value needs one that writes it. */
+function mightEnable(input: CasRegisterInput | KeyValueInput, other: typeof input, output: Value): boolean {
+  const needed = effectOf(other, output);
+  if (!('sees' in needed)) return true;
+  const offered = effectOf(input, UNKNOWN);
+  return (
+    'writes' in offered &&
+    (offered.writes === ANY ? typeof needed.sees === 'number' : equal(offered.writes, needed.sees))
+  );
 }
 
 function effectOf(input: CasRegisterInput | KeyValueInput, output: Value): Effect {

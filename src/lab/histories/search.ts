@@ -42,6 +42,7 @@ const NONE = -1;
  *   when the history forces it, which is near where it took place (Lowe's just-in-time idea).
  * - Of operations that asked the same and were answered the same, only the one that returned first is tried: where another
  *   comes first in some order, the two can be swapped in it.
+ * - A write of unknown outcome is never overwritten unseen: the order with the fewest such writes does without it.
  * - If a read is stuck because a write came after the one that it saw, the search goes back to where that was decided, and
  *   tries that write before. Each such pair is learnt once; beyond that it goes back step by step, and misses nothing.
  */
@@ -182,7 +183,18 @@ export class Search<S, I, O> {
       if (this.#goBackFor(urgent)) return this.#findChoices();
       if (!candidates.some((operation) => operation !== urgent && this.#mightEnable(operation, urgent))) return [];
     }
-    return this.#inLearntOrder(urging, rest);
+    return this.#thatNeedTheLast(this.#inLearntOrder(urging, rest));
+  }
+
+  /** After an operation that need not have happened, leaves out the choices that come to the same without it. */
+  #thatNeedTheLast(choices: Choice<S>[]): Choice<S>[] {
+    const last = this.#order.at(-1);
+    if (last === undefined || this.#changesNothing[last.operation]) return choices;
+    if (this.#operations[last.operation]?.completeAt !== null) return choices;
+    return choices.filter(({ operation, state }) => {
+      const without = this.#apply(last.before, operation);
+      return without === ILLEGAL || !(this.#model.equal ?? equal)(without, state);
+    });
   }
 
   #candidates(): number[] {
