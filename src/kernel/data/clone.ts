@@ -1,4 +1,5 @@
-import { DEPTH_MAX, explain, type Instances, kindOf, NOT_PLAIN } from './plain.ts';
+import { pooled } from './encode.ts';
+import { DEPTH_MAX, explain, kindOf, NOT_PLAIN } from './plain.ts';
 
 /**
  * A deep copy of plain data that shares nothing with the original, with every object's prototype kept.
@@ -7,22 +8,23 @@ import { DEPTH_MAX, explain, type Instances, kindOf, NOT_PLAIN } from './plain.t
  * to where it does. Throws `PlainDataError`.
  */
 export function clone<T>(value: T): T {
-  return cloneFor('clone', value, 'instances allowed');
+  return copyAll(value, false);
 }
 
 /** Makes the copy that a peer would decode, in a third of the time, and refuses what `encode` refuses. */
 export function cloneAsSent<T>(value: T): T {
-  return cloneFor('encode', value, 'no instances');
+  return copyAll(value, true);
 }
 
-let instances: Instances = 'instances allowed';
+let isSent = false;
 
-function cloneFor<T>(verb: string, value: T, allowed: Instances): T {
-  instances = allowed;
+function copyAll<T>(value: T, asSent: boolean): T {
+  isSent = asSent;
   try {
     return copy(value, 0) as T;
   } catch (error) {
-    throw error === NOT_PLAIN ? explain(verb, value, allowed) : error;
+    if (error !== NOT_PLAIN) throw error;
+    throw asSent ? explain('encode', value, 'no instances') : explain('clone', value);
   }
 }
 
@@ -38,13 +40,14 @@ function copyObject(value: object, depth: number): object {
   if (depth >= DEPTH_MAX) throw NOT_PLAIN;
   switch (kindOf(value)) {
     case 'object':
+      if (isSent) return copyFields(value, { ...value }, depth + 1);
       return copyFields(
         value,
         Object.assign(Object.getPrototypeOf(value) === null ? Object.create(null) : {}, value),
         depth + 1,
       );
     case 'instance':
-      if (instances === 'no instances') throw NOT_PLAIN;
+      if (isSent) throw NOT_PLAIN;
       return copyFields(value, Object.assign(Object.create(Object.getPrototypeOf(value)), value), depth + 1);
     case 'array':
       return copyArray(value as unknown[], depth + 1);
@@ -53,7 +56,7 @@ function copyObject(value: object, depth: number): object {
     case 'set':
       return copySet(value as Set<unknown>, depth + 1);
     case 'bytes':
-      return new Uint8Array(value as Uint8Array);
+      return isSent ? pooled(value as Uint8Array) : new Uint8Array(value as Uint8Array);
     default:
       throw NOT_PLAIN;
   }

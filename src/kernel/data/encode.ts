@@ -31,6 +31,8 @@ const VARINT_BYTES_MAX = 8;
 /** Bytes from this length on are parts of their own in `encodeParts`. */
 const PART_BYTES_MIN = 4096;
 
+const NO_BYTES = new Uint8Array(0);
+
 let pool: Uint8Array = new Uint8Array(POOL_BYTES);
 /** To ask the pool for it, as `subarray` does, costs as much as to write a small message. */
 let memory = pool.buffer;
@@ -67,19 +69,28 @@ export function encodeParts(value: unknown, headBytes = 0): Uint8Array[] {
 
 /** Encodes a value in one piece, behind so many free bytes. */
 export function encodeBehind(headBytes: number, value: unknown): Uint8Array {
-  if (pool.length - start < POOL_LEFT_MIN) {
-    pool = new Uint8Array(POOL_BYTES);
-    memory = pool.buffer;
-    start = 0;
-  }
   at = start;
-  reserve(headBytes);
+  reserve(headBytes + POOL_LEFT_MIN);
   at += headBytes;
   try {
     write(value, 0);
   } catch (error) {
     throw error === NOT_PLAIN ? explain('encode', value, 'no instances') : error;
   }
+  return finish();
+}
+
+/** Copies bytes into the pool, which costs less than memory of their own. */
+export function pooled(bytes: Uint8Array): Uint8Array {
+  if (bytes.length === 0) return NO_BYTES;
+  at = start;
+  reserve(bytes.length);
+  pool.set(bytes, at);
+  at += bytes.length;
+  return finish();
+}
+
+function finish(): Uint8Array {
   const result = new Uint8Array(memory, start, at - start);
   start = at;
   return result;

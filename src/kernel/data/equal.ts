@@ -114,6 +114,10 @@ function matchAll(items: readonly unknown[], among: unknown[]): boolean {
 export function equalInOrder(a: unknown, b: unknown): boolean {
   if (a === b) return a !== 0 || Object.is(a, b);
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return Object.is(a, b);
+  return equalObjectsInOrder(a, b);
+}
+
+function equalObjectsInOrder(a: object, b: object): boolean {
   const kind = kindOf(a);
   if (kind !== kindOf(b)) return false;
   switch (kind) {

@@ -1,4 +1,5 @@
-import { clone, decode, encode, MemoryStorage } from '../../kernel/index.ts';
+import { cloneAsSent } from '../../kernel/data/clone.ts';
+import { clone, MemoryStorage } from '../../kernel/index.ts';
 import { drawUs } from './delay.ts';
 import type { Engine } from './engine.ts';
 import type { Delay } from './options.ts';
@@ -53,9 +54,7 @@ export class Disk {
 
   /** Returns the durable records of each process. */
   records(): ReadonlyMap<string, readonly unknown[]> {
-    return new Map(
-      [...this.#log.records].map(([process, stored]) => [process, stored.map((each) => this.#read(each))]),
-    );
+    return new Map([...this.#log.records].map(([process, stored]) => [process, stored.map((each) => clone(each))]));
   }
 
   storage(name: string): MemoryStorage {
@@ -202,13 +201,9 @@ export class Disk {
     return { survivors, torn: random.disk.chance(disk.tornWrites) };
   }
 
-  /** On its way to the disk a record becomes bytes; outside of paranoid runs that is only pretended. */
+  /** The disk keeps a record as it is now; outside of paranoid runs that is only pretended. */
   #write(record: unknown): unknown {
-    return this.#engine.paranoid ? encode(record) : record;
-  }
-
-  #read(stored: unknown): unknown {
-    return this.#engine.paranoid ? decode(stored as Uint8Array) : clone(stored);
+    return this.#engine.paranoid ? cloneAsSent(record) : record;
   }
 
   #record(type: 'beginFlush' | 'completeFlush', storage: string): void {

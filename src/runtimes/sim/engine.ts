@@ -48,7 +48,10 @@ export class Engine {
   readonly random: { readonly disk: Random; readonly timers: Random; readonly clocks: Random };
   readonly #options: SimulationOptions;
   readonly #world: SimulatedWorld;
+  /** Faults and workload are planned before the run, by the thousand: among them each message would have a long way to its place. */
+  readonly #planned = new EventQueue<Happening>();
   readonly #queue = new EventQueue<Happening>();
+  #hasBegun = false;
   readonly #endpoints = new Map<string, Endpoint>();
   readonly #choices: Random;
   readonly #checkEverySteps: number;
@@ -71,13 +74,15 @@ export class Engine {
 
   /** Tells when the next thing happens, in microseconds; infinity if nothing will. */
   get nextAt(): number {
-    return this.#queue.nextAt;
+    return Math.min(this.#planned.nextAt, this.#queue.nextAt);
   }
 
   /** Lets the next thing happen. */
   advance(): void {
-    const { nextAt } = this.#queue;
-    const happening = this.#queue.pop();
+    this.#hasBegun = true;
+    const queue = this.#planned.nextAt <= this.#queue.nextAt ? this.#planned : this.#queue;
+    const { nextAt } = queue;
+    const happening = queue.pop();
     if (happening === undefined) return;
     this.nowUs = nextAt;
     if (typeof happening === 'function') happening();
@@ -85,7 +90,7 @@ export class Engine {
   }
 
   at(us: number, happening: Happening): void {
-    this.#queue.push(us, happening);
+    (this.#hasBegun ? this.#queue : this.#planned).push(us, happening);
   }
 
   readonly choose = (count: number): number => {
