@@ -283,9 +283,13 @@ test('a page of the log that arrives twice asks for the next one once', () => {
   assert.equal(group.take(is('fetch')).length, 1);
 });
 
+function removal(node: string) {
+  return { type: 'changeMembership', client: address('outside'), id: 1, change: { type: 'remove', node } };
+}
+
 /** Asks the leader a to remove a member, and returns what tells whether it has said that this is done. */
 function removing(group: HandGroup, node: string, among: string): () => boolean {
-  group.give('a', { type: 'changeMembership', client: address('outside'), id: 1, change: { type: 'remove', node } });
+  group.give('a', removal(node));
   assert.notEqual(group.replica('a').reconfiguration.asked, null);
   group.settle(among);
   group.heartbeat('a', among);
@@ -322,4 +326,34 @@ test('a removal is not done while those who stay have their state in memory alon
   group.crash('c');
   group.boot('c');
   assert.deepEqual([group.journal('c'), group.replica('c').learner.membership.voters], [['x'], ['a', 'c']]);
+});
+
+test('an earlier write that ends late does not count for the record of a removal', () => {
+  const group = new HandGroup('abcd');
+  group.begin('a');
+  const notes = ['d', 'c'].map((node) => {
+    group.give('a', removal(node));
+    group.settle('abcd', is('promiseKept', 'b'));
+    return group.take(is('promiseKept', 'b'));
+  });
+  const roundsKept = notes.map((ofOne) => {
+    for (const note of ofOne) group.deliver(note);
+    return group.replica('b').acceptor.kept.round;
+  });
+  assert.deepEqual(roundsKept, [0, 1]);
+});
+
+test("a new leader says nothing of its predecessor's removal before a quorum has it", () => {
+  const group = new HandGroup('abc');
+  group.begin('a');
+  removing(group, 'c', 'abc');
+  group.give('a', { type: 'abdicate' });
+  group.settle('ab', is('heartbeatAck'));
+  const answer = (): string => {
+    group.give('b', removal('c'));
+    return JSON.stringify(group.take(is('membershipChanged')));
+  };
+  assert.match(answer(), /the leader is new.*ask again/);
+  group.settle('ab');
+  assert.match(answer(), /c is not a member/);
 });

@@ -37,7 +37,7 @@ export class Learner extends Role {
 
   /** The storage's content was chosen at this ballot or below: to know it is to promise this much. */
   chosenBallot: Ballot = NO_BALLOT;
-  /** The records of an earlier life say that all up to here is chosen. */
+  /** The records of an earlier life, or that of new voters, say that all up to here is chosen. */
   recordedChosen: Slot = NO_SLOT;
   /** Everything up to here is in the storage, durably: the low-water mark. */
   lowWater: Slot = NO_SLOT;
@@ -92,6 +92,7 @@ export class Learner extends Role {
     const vote = acceptor.log.get(this.chosen);
     if (vote === undefined) return; // it is flushed
     this.persist({ type: 'accepted', vote, chosen: this.chosen });
+    this.recordedChosen = this.chosen;
     acceptor.kept = NO_BALLOT;
   }
 

@@ -109,8 +109,8 @@ export type HeartbeatAck = {
   /** The follower expects no more heartbeats. */
   readonly rests?: boolean;
 };
-/** Sent to itself behind a promise, it comes when that is durable. */
-export type PromiseKept = { readonly type: 'promiseKept'; readonly ballot: Ballot };
+/** Sent to itself behind a promise and the record of `chosen`, it comes when these are durable. */
+export type PromiseKept = { readonly type: 'promiseKept'; readonly ballot: Ballot; readonly chosen: Slot };
 /** A leader that goes asks the most advanced voter to take over without waiting for the lease to run out. */
 export type TakeOver = { readonly type: 'takeOver'; readonly released: Ballot };
 

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../kernel/index.ts';
 import type { Ballot } from './ballot.ts';
+import type { Term } from './leader.ts';
 import { NO_SLOT, type Slot, slotAfter, type Vote } from './log.ts';
 import {
   aloneIn,
@@ -13,6 +14,8 @@ import {
 import type { ChangeMembership } from './messages.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
+
+const TOO_NEW = 'the leader is new, and has not heard from enough members: ask again';
 
 /** Changes who the members are: one change at a time, and nothing is proposed behind it until it is chosen. */
 export class Reconfiguration extends Role {
@@ -105,6 +108,7 @@ export class Reconfiguration extends Role {
     const { term } = leader;
     if (term === null || this.asked !== null || this.slot !== NO_SLOT || term.next <= term.foundThrough)
       return 'another change is under way: ask again when it is done';
+    if (change.type === 'remove' && !this.hasInherited(term, replica)) return TOO_NEW;
     const after = changed(learner.membership, change);
     if (typeof after === 'string') return after;
     if (change.type === 'remove' || change.type === 'demote') return this.objectionToLoss(change.node, after, replica);
@@ -117,6 +121,13 @@ export class Reconfiguration extends Role {
     return `${change.node} is ${behind} slots behind: promote it when it has caught up`;
   }
 
+  /** An earlier leader may have left its last change unsettled. */
+  private hasInherited({ foundThrough }: Term, { leader, learner }: Replica): boolean {
+    return (
+      foundThrough === NO_SLOT || leader.isAcknowledged(learner.membership, ({ chosen }) => chosen >= foundThrough)
+    );
+  }
+
   /** Those who stay have to be enough to go on. */
   protected objectionToLoss(node: NodeId, after: Membership, replica: Replica): string | null {
     const silent = after.voters.filter((voter) => !replica.leader.isAlive(voter, replica));
@@ -124,7 +135,7 @@ export class Reconfiguration extends Role {
     const needed = Math.max(prepare, accept);
     const answering = after.voters.length - silent.length;
     if (answering >= needed) return null;
-    if (replica.leader.isNew(replica)) return 'the leader is new, and has not heard from enough members: ask again';
+    if (replica.leader.isNew(replica)) return TOO_NEW;
     return (
       `without ${node}, ${answering} of ${after.voters.length} voters would answer, and ${needed} have to: ` +
       `start ${silent.join(' and ')}, or replace ${silent.length === 1 ? 'it' : 'them'} first`

@@ -142,7 +142,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
       case 'heartbeat':
         return this.onHeartbeat(from, message);
       case 'promiseKept':
-        this.acceptor.kept = message.ballot;
+        if (message.chosen === this.learner.recordedChosen) this.acceptor.kept = message.ballot;
         return;
       case 'heartbeatAck':
         this.leader.onHeartbeatAck(from, message);
@@ -365,7 +365,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
       ...(this.rest?.agrees(heartbeat, this) && { rests: true }),
     };
     this.send(from, ack, { early: isKept });
-    if (!isKept) this.send(this.self, { type: 'promiseKept', ballot });
+    if (!isKept) this.send(this.self, { type: 'promiseKept', ballot, chosen: learner.recordedChosen });
   }
 
   private onNews(from: Address, news: News): void {

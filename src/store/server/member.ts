@@ -390,9 +390,11 @@ class RunningMember implements Member {
     this.#nextChange += 1;
     const answered = once(this.#operator, String(id));
     this.#host.deliver(OPERATOR, { type: 'ask', id, change, timeoutMs });
-    const [{ refused, attempts }] = (await answered) as [Answer];
+    const [{ refused, attempts, isOverdue }] = (await answered) as [Answer];
     // The first of several copies may have been the one that changed it.
-    return attempts > 1 && isMade(change, this.#replica().learner.membership) ? null : refused;
+    if (attempts === 1 || !isMade(change, this.#replica().learner.membership)) return refused;
+    if (!isOverdue || change.type !== 'remove') return null;
+    return `${change.node} is no member any more, but too few of the others have confirmed it: keep its data, and see that they run`;
   }
 
   call<Request extends StoreRequest>(
@@ -554,8 +556,8 @@ class RemovedError extends Error {
 
   constructor(member: NodeId) {
     super(
-      `member "${member}" has stopped: it was removed from its cluster. Delete its data; to have this machine in the cluster ` +
-        "again, start it on another directory with 'npx coterie serve --join HOST:PORT'",
+      `member "${member}" has stopped: it was removed from its cluster. Delete its data once the others serve without it; ` +
+        "to have this machine in the cluster again, start it on another directory with 'npx coterie serve --join HOST:PORT'",
     );
   }
 }

@@ -25,6 +25,8 @@ export interface Answer {
   readonly refused: string | null;
   /** An earlier copy of the question may have been answered by the change itself. */
   readonly attempts: number;
+  /** The time was up before a leader had decided. */
+  readonly isOverdue: boolean;
 }
 
 interface Asked {
@@ -71,7 +73,7 @@ export class Operator extends Process<PaxosMessage | Ask | LeaderFound, 'retry',
 
   private answer(id: number, { refused, attempts }: Asked): void {
     this.asked.delete(id);
-    this.output({ id, refused, attempts });
+    this.output({ id, refused, attempts, isOverdue: true });
   }
 
   override onMessage(_from: Address, message: PaxosMessage | Ask | LeaderFound): void {
@@ -86,7 +88,7 @@ export class Operator extends Process<PaxosMessage | Ask | LeaderFound, 'retry',
     if (refused !== null) asked.refused = refused;
     if (refused === null || (id !== ANNOUNCEMENT && !refused.includes('ask again'))) {
       this.asked.delete(id);
-      this.output({ id, refused, attempts: asked.attempts });
+      this.output({ id, refused, attempts: asked.attempts, isOverdue: false });
     }
   }
 }
