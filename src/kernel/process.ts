@@ -89,7 +89,7 @@ const HELD: Departure = { early: false };
 
 interface Frame {
   readonly context: StepContext;
-  readonly effects: Effect[];
+  effects: Effect[];
 }
 
 // A step is synchronous, so at most one is under way per thread. Keeping its frame here, and not in the process,
@@ -99,6 +99,13 @@ let frame: Frame | null = null;
 function during(): Frame {
   if (frame === null) throw new Error('a process acts only while a runtime steps it: call this inside a handler');
   return frame;
+}
+
+function ask(effect: Effect): void {
+  const current = during();
+  // Most steps have one effect, and an empty array would take room for seventeen.
+  if (current.effects.length === 0) current.effects = [effect];
+  else current.effects.push(effect);
 }
 
 /** Returns the process whose handler runs; null between steps. */
@@ -166,7 +173,7 @@ export abstract class Part<M extends Message, T extends Timer = never, R = never
    * A message waits until all that this process persisted before is durable; one sent `{ early: true }` does not.
    */
   protected send(to: Address, message: M, { early }: Departure = HELD): void {
-    during().effects.push({ type: 'send', to, message, early });
+    ask({ type: 'send', to, message, early });
   }
 
   /** Fires `onTimer(timer)` once, at least `minMs` and at most `maxMs` from now by this node's clock. */
@@ -174,11 +181,11 @@ export abstract class Part<M extends Message, T extends Timer = never, R = never
     if (!(Number.isFinite(minMs) && minMs >= 0 && maxMs >= minMs)) {
       throw new Error(`a timer needs 0 <= minMs <= maxMs, and a finite minMs: got ${minMs}, ${maxMs}`);
     }
-    during().effects.push({ type: 'setTimer', timer, minMs, maxMs });
+    ask({ type: 'setTimer', timer, minMs, maxMs });
   }
 
   protected cancelTimer(timer: T): void {
-    during().effects.push({ type: 'cancelTimer', timer });
+    ask({ type: 'cancelTimer', timer });
   }
 
   /**
@@ -186,12 +193,12 @@ export abstract class Part<M extends Message, T extends Timer = never, R = never
    * on leaves the node only when the record is durable (the output rule), unless sent early.
    */
   protected persist(record: R): void {
-    during().effects.push({ type: 'persist', record });
+    ask({ type: 'persist', record });
   }
 
   /** Replaces all of this process's records, atomically: recovery begins with these, and the older ones may go. */
   protected checkpoint(records: readonly R[]): void {
-    during().effects.push({ type: 'checkpoint', records });
+    ask({ type: 'checkpoint', records });
   }
 
   /**
@@ -199,7 +206,7 @@ export abstract class Part<M extends Message, T extends Timer = never, R = never
    * it goes on working; then sends it `done`. A crash before that takes the storage back to the flush before.
    */
   protected flush(done: M): void {
-    during().effects.push({ type: 'flush', done });
+    ask({ type: 'flush', done });
   }
 
   /**
@@ -208,7 +215,7 @@ export abstract class Part<M extends Message, T extends Timer = never, R = never
    * crash. For the output rule this counts as a record of both processes.
    */
   protected spawn(name: string, argument: unknown): void {
-    during().effects.push({ type: 'spawn', name, argument });
+    ask({ type: 'spawn', name, argument });
   }
 
   /**
@@ -217,12 +224,12 @@ export abstract class Part<M extends Message, T extends Timer = never, R = never
    * messages that it holds for the disk are lost, and its later effects are not performed.
    */
   protected retire(name: string): void {
-    during().effects.push({ type: 'retire', name });
+    ask({ type: 'retire', name });
   }
 
   /** Tells the world outside the protocol something: a reply to a caller, a note to an observer. Held like `send`. */
   protected output(output: O, { early }: Departure = HELD): void {
-    during().effects.push({ type: 'output', output, early });
+    ask({ type: 'output', output, early });
   }
 }
 

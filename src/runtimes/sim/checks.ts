@@ -22,6 +22,10 @@ export class Checks {
     this.#goals = Object.entries(spec.goals ?? {});
   }
 
+  get looksAtWorld(): boolean {
+    return this.#invariants.length + this.#goals.length > 0;
+  }
+
   get hasSteps(): boolean {
     return this.#steps.length > 0;
   }

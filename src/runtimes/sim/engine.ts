@@ -30,7 +30,14 @@ import { noStatistics, type Statistics } from './statistics.ts';
 import { type Finding, InvariantViolation, ProcessFailure, type SimulatedWorld, WorldBefore } from './world.ts';
 
 /** The engine's queue holds what is to happen. */
-type Happening = (() => void) | PendingTimer;
+type Happening = (() => void) | PendingTimer | Arrival;
+
+interface Arrival {
+  readonly message: NetworkMessage;
+  readonly link: Link;
+  /** The link had broken so often when the message left. */
+  readonly breaks: number;
+}
 
 /** All machines share an engine: time and what it will bring, chance, the network, and the way into a step. */
 export class Engine {
@@ -69,24 +76,21 @@ export class Engine {
     this.recorder = options.record === true ? new Recorder(headerOf(options)) : null;
     this.random = { disk: random.fork('disk'), timers: random.fork('timers'), clocks: random.fork('clocks') };
     this.#choices = random.fork('choices');
-    this.#checkEverySteps = options.checkEverySteps ?? 1;
+    this.#checkEverySteps = this.checks.looksAtWorld ? (options.checkEverySteps ?? 1) : Number.POSITIVE_INFINITY;
   }
 
-  /** Tells when the next thing happens, in microseconds; infinity if nothing will. */
-  get nextAt(): number {
-    return Math.min(this.#planned.nextAt, this.#queue.nextAt);
-  }
-
-  /** Lets the next thing happen. */
-  advance(): void {
+  /** Lets the next thing happen; false if there is none up to this time. */
+  advance(untilUs: number): boolean {
     this.#hasBegun = true;
     const queue = this.#planned.nextAt <= this.#queue.nextAt ? this.#planned : this.#queue;
     const { nextAt } = queue;
-    const happening = queue.pop();
-    if (happening === undefined) return;
+    const happening = nextAt > untilUs || nextAt === Number.POSITIVE_INFINITY ? undefined : queue.pop();
+    if (happening === undefined) return false;
     this.nowUs = nextAt;
     if (typeof happening === 'function') happening();
+    else if ('link' in happening) this.#arrive(happening);
     else happening.happen(nextAt);
+    return true;
   }
 
   at(us: number, happening: Happening): void {
@@ -158,8 +162,7 @@ export class Engine {
 
   readonly #expect = (sent: NetworkMessage, link: Link, at: number, isCopy: boolean): void => {
     const message = isCopy ? { ...sent, copy: clone(sent.copy) } : sent;
-    const { breaks } = link;
-    this.at(at, () => this.#arrive(message, link, breaks));
+    this.at(at, { message, link, breaks: link.breaks });
     if (this.recorder !== null) this.#noteArrival(this.recorder, message, link, at, isCopy);
   };
 
@@ -230,7 +233,7 @@ export class Engine {
     this.lose(message, machine?.isUp ? `${message.to} was retired` : `${node} is down`);
   }
 
-  #arrive(message: NetworkMessage, link: Link, breaks: number): void {
+  #arrive({ message, link, breaks }: Arrival): void {
     if (link.cuts.size > 0) {
       this.statistics.cut += 1;
       this.lose(message, CUT);

@@ -315,12 +315,10 @@ export class Simulation extends World implements SimulatedWorld {
     for (;;) {
       if (until?.(this)) return 'condition';
       if (this.statistics.steps >= lastStep) return 'steps';
-      if (engine.nextAt > untilUs) {
-        engine.nowUs = Math.max(engine.nowUs, untilUs);
-        return 'time';
-      }
-      if (engine.nextAt === Number.POSITIVE_INFINITY) return 'idle';
-      engine.advance();
+      if (engine.advance(untilUs)) continue;
+      if (untilUs === Number.POSITIVE_INFINITY) return 'idle';
+      engine.nowUs = Math.max(engine.nowUs, untilUs);
+      return 'time';
     }
   }
 
