@@ -92,7 +92,7 @@ function measure(name: string, make: (index: number) => Process<Ball, string, nu
 const next = (index: number): Address => address(NODES[(index + 1) % NODES.length] ?? '');
 measure('ping, 5 nodes, 5 messages under way', (index) => new Player(next(index), 1) as never);
 measure('ping, 5 nodes, 500 messages under way', (index) => new Player(next(index), 100) as never);
-measure('ping, the same, through the codec (paranoid)', (index) => new Player(next(index), 100) as never, true);
+measure('ping, the same, copied and compared (paranoid)', (index) => new Player(next(index), 100) as never, true);
 measure('persist, then answer; 500 messages under way', (index) => new CarefulPlayer(next(index)) as never);
 measure('timers only', () => new Ticker() as never);
 
