@@ -40,7 +40,7 @@ function copyObject(value: object, depth: number): object {
   if (depth >= DEPTH_MAX) throw NOT_PLAIN;
   switch (kindOf(value)) {
     case 'object':
-      if (isSent) return copyFields(value, { ...value }, depth + 1);
+      if (isSent) return copySentFields(value, depth + 1);
       return copyFields(
         value,
         Object.assign(Object.getPrototypeOf(value) === null ? Object.create(null) : {}, value),
@@ -77,6 +77,16 @@ function copyFields(value: object, shallow: object, depth: number): object {
     }
   }
   return shallow;
+}
+
+/** Messages have so many shapes that the engine's own copy looks each field up anew, and is slower than this loop. */
+function copySentFields(value: object, depth: number): object {
+  const fields: Record<string, unknown> = {};
+  for (const name in value) {
+    if (name === '__proto__') throw NOT_PLAIN;
+    fields[name] = copy((value as Record<string, unknown>)[name], depth);
+  }
+  return fields;
 }
 
 function copyArray(value: unknown[], depth: number): unknown[] {

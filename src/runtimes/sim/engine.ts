@@ -30,13 +30,19 @@ import { noStatistics, type Statistics } from './statistics.ts';
 import { type Finding, InvariantViolation, ProcessFailure, type SimulatedWorld, WorldBefore } from './world.ts';
 
 /** The engine's queue holds what is to happen. */
-type Happening = (() => void) | PendingTimer | Arrival;
+type Happening = (() => void) | PendingTimer | Arrival | LocalArrival;
 
 interface Arrival {
   readonly message: NetworkMessage;
   readonly link: Link;
   /** The link had broken so often when the message left. */
   readonly breaks: number;
+}
+
+interface LocalArrival {
+  readonly message: NetworkMessage;
+  /** The message is for this life of its process; for any life if it is null. */
+  readonly receiver: Resident | null;
 }
 
 /** All machines share an engine: time and what it will bring, chance, the network, and the way into a step. */
@@ -53,6 +59,8 @@ export class Engine {
   readonly recorder: Recorder | null;
   /** Each has a stream of chance of its own, so that a change of one fault does not redraw all others. */
   readonly random: { readonly disk: Random; readonly timers: Random; readonly clocks: Random };
+  /** Invariants ask for these again and again; null when one has come or gone since. */
+  processes: readonly (readonly [Address, AnyProcess])[] | null = null;
   readonly #options: SimulationOptions;
   readonly #world: SimulatedWorld;
   /** Faults and workload are planned before the run, by the thousand: among them each message would have a long way to its place. */
@@ -89,6 +97,7 @@ export class Engine {
     this.nowUs = nextAt;
     if (typeof happening === 'function') happening();
     else if ('link' in happening) this.#arrive(happening);
+    else if ('receiver' in happening) this.#arriveLocally(happening);
     else happening.happen(nextAt);
     return true;
   }
@@ -129,11 +138,11 @@ export class Engine {
   }
 
   /** Makes a message ready to go, as it is now. */
-  message(from: Address, to: Address, message: Message): NetworkMessage {
+  message(sender: Machine | null, from: Address, to: Address, message: Message): NetworkMessage {
     const endpoint = this.endpoint(to);
-    if (!this.paranoid || endpoint.isClient) return { from, to, message, endpoint, copy: null };
     try {
-      return { from, to, message, endpoint, copy: cloneAsSent(message) };
+      const copy = this.paranoid && !endpoint.isClient ? cloneAsSent(message) : null;
+      return { from, to, message, endpoint, copy, sender, senderSteps: sender?.steps ?? 0 };
     } catch (error) {
       throw this.#failure(`a message of ${from} cannot cross the network`, error);
     }
@@ -146,10 +155,12 @@ export class Engine {
   deliverLocally(message: NetworkMessage): void {
     const { resident } = message.endpoint;
     if (resident === null) return this.#loseAtReceiver(message);
-    this.at(this.nowUs + 1, () => {
-      if (resident.isAlive) this.receive(message);
-      else this.lose(message, resident.birth === null ? 'its node crashed' : 'its process has ended');
-    });
+    this.at(this.nowUs + 1, { message, receiver: resident });
+  }
+
+  #arriveLocally({ message, receiver }: LocalArrival): void {
+    if (receiver === null || receiver.isAlive) this.receive(message);
+    else this.lose(message, receiver.birth === null ? 'its node crashed' : 'its process has ended');
   }
 
   deliverRemotely(from: NodeId, message: NetworkMessage): void {
@@ -179,8 +190,9 @@ export class Engine {
     const { resident, machine } = message.endpoint;
     if (resident === null || machine === null) return this.#loseAtReceiver(message);
     if (machine.isPaused) return this.#receiveLater(message, machine, resident);
-    const { from, message: sent, copy } = message;
-    if (copy !== null && !equalInOrder(sent, copy))
+    const { from, message: sent, copy, sender, senderSteps } = message;
+    // Only its sender holds the original, and changes nothing without a step.
+    if (copy !== null && sender?.steps !== senderSteps && !equalInOrder(sent, copy))
       throw this.#failure(`a message of ${from} was changed after it was sent`, print(sent));
     machine.step(resident, { type: 'message', from, message: copy ?? sent });
   }

@@ -55,6 +55,7 @@ export class Machine implements Runtime<PendingTimer> {
   readonly node: Node<PendingTimer>;
   /** Counts the starts. */
   life = 0;
+  steps = 0;
   isUp = false;
   readonly #engine: Engine;
   readonly #definition: NodeDefinition;
@@ -105,7 +106,7 @@ export class Machine implements Runtime<PendingTimer> {
     const storage = (name: string): HeldStorage => this.#storage(name, name);
     this.node.boot(this.#definition, { life: () => this.life, storage, records: this.disk.records() });
     const started = [...this.node.residents.values()];
-    for (const resident of started) this.#connect(resident);
+    for (const resident of started) this.#connect(resident.address, resident);
     for (const resident of started) if (resident.isAlive) this.step(resident, { type: 'start' });
     if (this.disk.isFull) this.#engine.onRoom?.(this.id, false);
   }
@@ -114,8 +115,10 @@ export class Machine implements Runtime<PendingTimer> {
     return new HeldStorage(address(this.id, process), this.disk.storage(storage));
   }
 
-  #connect(resident: Resident<PendingTimer>): void {
-    Object.assign(this.#engine.endpoint(resident.address), { resident, machine: this });
+  /** From now on the address leads to this process, or to none. */
+  #connect(at: Address, resident: Resident<PendingTimer> | null): void {
+    Object.assign(this.#engine.endpoint(at), { resident, machine: this });
+    this.#engine.processes = null;
   }
 
   #nursery(): Nursery<PendingTimer> {
@@ -126,11 +129,11 @@ export class Machine implements Runtime<PendingTimer> {
       storages: () => this.disk.storages.keys(),
       erase: (storage) => this.disk.storages.delete(storage),
       onSpawned: (resident, birth, isNew) => {
-        this.#connect(resident);
+        this.#connect(resident.address, resident);
         engine.recorder?.onNode({ at: engine.nowUs / 1000, node, type: 'spawn', birth, isNew });
       },
       onRetired: ({ address: at, name }) => {
-        engine.endpoint(at).resident = null;
+        this.#connect(at, null);
         engine.recorder?.onNode({ at: engine.nowUs / 1000, node, type: 'retire', name });
       },
     };
@@ -142,7 +145,7 @@ export class Machine implements Runtime<PendingTimer> {
     this.isUp = false;
     this.#record('crash');
     for (const resident of this.node.residents.values()) {
-      this.#engine.endpoint(resident.address).resident = null;
+      this.#connect(resident.address, null);
       if (this.#engine.recorder !== null) this.#noteHeld(resident);
     }
     this.node.crash();
@@ -245,6 +248,7 @@ export class Machine implements Runtime<PendingTimer> {
   }
 
   handle(resident: Resident<PendingTimer>, event: Event): readonly Effect[] {
+    this.steps += 1;
     this.#context.self = resident.address;
     this.#context.now = this.clock.read(this.#engine.nowUs) / 1000;
     return this.#engine.step(resident.process, event, this.#context);
@@ -277,7 +281,7 @@ export class Machine implements Runtime<PendingTimer> {
   }
 
   send(resident: Resident<PendingTimer>, to: Address, content: Message): void {
-    const message = this.#engine.message(resident.address, to, content);
+    const message = this.#engine.message(this, resident.address, to, content);
     if (this.#slownesses.size > 0) this.#bytesHandled += bytesOf(message);
     if (message.endpoint.node === this.id) this.#engine.deliverLocally(message);
     else this.#engine.deliverRemotely(this.id, message);

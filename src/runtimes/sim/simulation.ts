@@ -90,11 +90,10 @@ export class Simulation extends World implements SimulatedWorld {
   }
 
   processes(): Iterable<readonly [Address, AnyProcess]> {
-    const all: (readonly [Address, AnyProcess])[] = [];
-    for (const machine of this.#machines.values()) {
-      for (const resident of machine.node.residents.values()) all.push([resident.address, resident.process]);
-    }
-    return all;
+    this.#engine.processes ??= [...this.#machines.values()].flatMap(({ node }) =>
+      Array.from(node.residents.values(), ({ address: at, process }) => [at, process] as const),
+    );
+    return this.#engine.processes;
   }
 
   process(at: Address): AnyProcess | undefined {
@@ -152,8 +151,10 @@ export class Simulation extends World implements SimulatedWorld {
   /** Gives a process a message from outside the cluster, reliably; it is lost if the node is down by then. */
   deliver<M extends Message>(node: NodeId, process: string, message: M, from: Address = OUTSIDE): void {
     const engine = this.#engine;
-    const sent = engine.message(from, address(node, process), message);
-    engine.at(engine.nowUs + 1, () => engine.receive(sent));
+    engine.at(engine.nowUs + 1, {
+      message: engine.message(null, from, address(node, process), message),
+      receiver: null,
+    });
   }
 
   /** Takes a node down at once; what its disk keeps of unsynced records is drawn, unless it is told. */

@@ -156,10 +156,11 @@ function only<T>(names: readonly string[], all: Readonly<Record<string, T>>): Re
  * All whom the leader counts as voters have executed the same, and answered a write asked of them since all is well.
  */
 function answersWhenHealed(world: SimulatedWorld): boolean {
+  const { satisfied } = theClients(world);
+  if (satisfied.size === 0) return false;
   const [leader] = leaders(world).map((node) => replicaAt(world, node));
   if (leader === undefined) return false;
   const voters = leader.learner.membership.voters.filter((voter) => !world.isCorrupt(voter));
-  const { satisfied } = theClients(world);
   return voters.every(
     (voter) => satisfied.has(`probe of ${voter}`) && replicaAt(world, voter)?.learner.chosen === leader.learner.chosen,
   );
