@@ -12,7 +12,7 @@ type Operation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: Uint8Array };
 
-/** abstract-level gives these, encoded. */
+/** Holds the options of a range as abstract-level gives them, with encoded keys. */
 interface Bounds {
   readonly gt?: Uint8Array;
   readonly gte?: Uint8Array;
@@ -27,12 +27,12 @@ interface Span {
   readonly to: Uint8Array;
 }
 
-/** A list of operations has at most twice as many; half of them leave room for as many within each. */
+/** A transaction takes 128 operations, so a larger batch goes as nested transactions of so many writes each. */
 const NESTED_MAX = 64;
 
 /**
- * A database of the Level family whose entries are in a store, with encodings and sublevels. An iterator sees one state of
- * it. A batch is one transaction, of 4,096 writes at most.
+ * Is a database of the Level family whose entries are in a store, with encodings and sublevels. An iterator sees one
+ * state of it. A batch is one transaction, of 4,096 writes at most.
  *
  * @example
  * ```ts

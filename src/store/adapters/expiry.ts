@@ -1,9 +1,15 @@
 import { type Lease, RefusedError, type Store } from '../client/index.ts';
 
-/** Between one lease and the next lies so much of the keys' time, at most: fewer leases would each delete more keys at once. */
+/**
+ * The ends of two leases lie at most this share of the keys' time apart: fewer leases would each delete more keys at
+ * once.
+ */
 const STEP_SHARE = 1 / 64;
 const STEP_MS_MIN = 1_000;
-/** Clocks may differ by a hundredth, and who prolongs a key need not do so at each occasion. */
+/**
+ * A key gets this share of its time on top: clocks may differ by a hundredth, and a key need not be prolonged at each
+ * occasion.
+ */
 const SLACK_SHARE = 1 / 16;
 
 /**

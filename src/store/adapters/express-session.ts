@@ -9,7 +9,7 @@ export interface CoterieSessionsOptions {
   readonly ttlSeconds?: number;
 }
 
-/** This is stored of a session. */
+/** Holds a session as it is stored. */
 interface Row {
   readonly endMs: number;
   readonly session: SessionData;

@@ -12,7 +12,7 @@ export interface Nested<T> {
   read(this: void): T;
 }
 
-/** One type of message: how it is made, written and read. `npm run wire` makes one for each message in `proto/store`. */
+/** Makes, writes and reads one type of message. `npm run wire` makes one for each message in `proto/store`. */
 export interface Codec<T> extends Nested<T> {
   /** Makes a message with the given fields, and the wire's defaults for the others. */
   of(this: void, fields?: Partial<T>): T;
@@ -29,13 +29,13 @@ export interface Codec<T> extends Nested<T> {
 /** A tag and a length take no more. */
 export const WRAP_BYTES = 10;
 
-/** One of several messages, told apart by `type`. */
+/** Is the codec of a message that is one of several, told apart by `type`. */
 export interface UnionCodec<T extends { readonly type: string }> extends Codec<T> {
   /** Writes what stands before a member's bytes, which follow as pieces. */
   encodeHead(this: void, type: T['type'], length: number): Uint8Array;
   /**
-   * The union's bytes, when those of its member are at hand, with `WRAP_BYTES` of memory in front of them that nobody else
-   * uses: a copy of a large value would cost more than all else that a request's door does.
+   * Makes the union's bytes of those of its member, in place. These need `WRAP_BYTES` of memory in front of them that
+   * nobody else uses: a copy of a large value would cost more than all else that a request's door does.
    */
   wrap(this: void, type: T['type'], bytes: Uint8Array): Uint8Array;
 }

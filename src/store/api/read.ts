@@ -88,7 +88,7 @@ export function name<Name>(field: number, known: readonly Name[], of: string): N
   return tag === field * 8 ? take(readName(known, of)) : (known[0] as Name);
 }
 
-/** They may come in one piece, too, without a tag each. */
+/** Reads a repeated enum. Its values may also come packed, without a tag each. */
 export function names<Name>(field: number, known: readonly Name[], of: string): Name[] {
   const values: Name[] = [];
   while (tag === field * 8) values.push(take(readName(known, of)));

@@ -1,8 +1,8 @@
 import { BYTES_PER_UNIT_MAX, readText, writeText } from '../../kernel/data/text.ts';
 
 /**
- * The protobuf wire format, as one reader and one writer: every message is read or written in one go, so both keep
- * where they are in this module, and nothing is allocated beside the message.
+ * This module is one reader and one writer of the protobuf wire format: every message is read or written in one go, so
+ * both keep where they are in this module, and nothing is allocated beside the message.
  */
 
 /** The bytes are not the message they should be, or a value is one that a message cannot carry. */
@@ -31,7 +31,7 @@ let shared = new Uint8Array(POOL_BYTES);
 let used = POOL_BYTES;
 /** The message under way is written here: into the shared pool, or, if it is too large for it, into memory of its own. */
 let pool = shared;
-/** To ask an array for the pool's memory is a call into the engine, which costs as much as the rest. */
+/** The pool's memory is kept here, as to ask the array for it is a call into the engine, which is slow. */
 let memory = pool.buffer;
 /** The message under way ends here, and what is written of it begins at `first`. */
 let last = POOL_BYTES;
@@ -43,15 +43,16 @@ export function beginWriting(): void {
   first = used;
 }
 
-/** The bytes written since `beginWriting`: a view, whose content never changes again. */
+/** Returns the bytes written since `beginWriting`, as a view whose content never changes again. */
 export function written(): Uint8Array {
   if (pool === shared) used = first;
   return new Uint8Array(memory, first, last - first);
 }
 
 /**
- * The length of what is written. A message is written from the back, the last field first and a value before its tag: so when the
- * length in front of a nested message is due, the message is there, and no pass has to compute it before.
+ * Returns the length of what is written. A message is written from the back, the last field first and a value before
+ * its tag: so when the length in front of a nested message is due, the message is there, and no pass has to compute it
+ * before.
  */
 export function writtenBytes(): number {
   return last - first;
@@ -135,7 +136,7 @@ export function writeString(text: string): void {
 /** A plain loop copies fewer bytes than this faster than a call into the engine does. */
 const LOOP_COPY_MAX = 24;
 
-/** This usually has room before a large value: without it the value would be moved for a tag. */
+/** A new pool has so much room in front of a large value, or the value would be moved again for its tag. */
 const IN_FRONT_BYTES = 1024;
 
 /** Sees to it that so many more bytes fit in front, moving what is written of this message if need be. */
@@ -160,7 +161,10 @@ function takePool(next: typeof shared): void {
 
 // ---- reading ----
 
-/** It is deeper than the transactions that the store takes, of two messages a level; hostile bytes cannot exhaust the stack. */
+/**
+ * Messages nest no deeper, so hostile bytes cannot exhaust the stack. That is enough for all transactions that the
+ * store takes, which need two messages a level.
+ */
 export const NESTING_MAX = 300;
 
 let bytes: Uint8Array = NO_BYTES;
@@ -168,7 +172,7 @@ let buffer = bytes.buffer;
 let at = 0;
 let end = 0;
 let depth = 0;
-/** The two halves of the varint read last: 32 unsigned bits each. */
+/** These hold the two halves of the varint read last: 32 unsigned bits each. */
 let low = 0;
 let high = 0;
 

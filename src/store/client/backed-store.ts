@@ -41,7 +41,7 @@ import { type Transaction, transact } from './transact.ts';
 import { TxnBuilder } from './txn-builder.ts';
 import { type Change, changesOf, type WatchOptions } from './watch.ts';
 
-/** All stores are this one; backends differ in where requests go. */
+/** Implements `Store` over any backend; backends differ in where requests go. */
 export class BackedStore implements Store {
   readonly clock: Clock;
   readonly #backend: Backend;
@@ -296,7 +296,7 @@ function closedUnderway(read: boolean): ClosedError | UnknownOutcomeError {
   return new UnknownOutcomeError('the store was closed while this write was under way');
 }
 
-/** The same read, of what the member that answers has executed. */
+/** Returns the same read as a stale one, which sees what the member that answers has executed. */
 function staleRead<Request extends EtcdRequest>(request: Request): Request {
   if (request.type === 'range') return { ...request, stale: true };
   if (request.type !== 'txn') return request;

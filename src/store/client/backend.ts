@@ -3,7 +3,7 @@ import type { WatchCreate, WatchResponse } from '../api/watch_pb.ts';
 import type { MemberStatus, ResponseTo } from '../server/api.ts';
 import type { Clock } from './clock.ts';
 
-/** Requests that every cluster understands, be it ours or etcd's own. */
+/** Every cluster understands these requests, be it ours or etcd's own. */
 export type EtcdRequest = Exclude<StoreRequest, AuthRequest | IncrementRequest | SetAlarmRequest>;
 
 /** A store's requests go to a member in this process, or to the members of a cluster over the network. */

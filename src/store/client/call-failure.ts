@@ -52,7 +52,7 @@ const NOT_EXECUTED = [
   'Stream refused by server', // HTTP/2's REFUSED_STREAM, of a server that shuts down: nothing was processed (RFC 9113, 8.7)
 ];
 
-/** etcd refuses a token so that is older than the last change of any user. */
+/** etcd refuses with this text a token that is older than the last change of any user. */
 const OLD_TOKEN = /revision (of auth store|in header) is old$/;
 
 const ANSWER_GONE = /^coterie: executed at revision (\d+), but its answer is gone: (.*); do not repeat it/;

@@ -1,8 +1,8 @@
 import { setTimeout as timeout } from 'node:timers/promises';
 
 /**
- * The time, the timers and the chance of the place where a store's client runs: this machine, or a simulation. Code that
- * takes them from here and nowhere else does the same in both.
+ * Gives the time, the timers and the chance of the place where a store's client runs: this machine, or a simulation.
+ * Code that takes them from here and nowhere else does the same in both.
  */
 export interface Clock {
   /** Counts milliseconds since some moment in the past. They never go back. */
@@ -15,7 +15,7 @@ export interface Clock {
   wait(ms: number, signal?: AbortSignal): Promise<void>;
   /** Calls back once, if the process has not ended before, nor the function returned been called. */
   after(ms: number, call: () => void): () => void;
-  /** Lets the process not end until the function returned is called: a promise alone would. */
+  /** Keeps the process from ending until the function returned is called; a promise alone would not. */
   keepProcess(): () => void;
 }
 
@@ -23,7 +23,7 @@ export interface Clock {
 const attention = setInterval(() => {}, 2 ** 31 - 1).unref();
 let holders = 0;
 
-/** Node has a timer that is to wait for longer go off at once. */
+/** Node fires a timer at once if it is set for longer than this. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export const localClock: Clock = {

@@ -29,10 +29,10 @@ export interface ConnectOptions extends TlsOptions {
 const TIMEOUT_MS = 7_000;
 
 /**
- * A store that is a cluster, named by where its members serve clients: one is enough, as it tells of the others. With Coterie's
- * members it speaks the native protocol, in which a write outlives a failover and is executed once; with etcd's, gRPC.
- * Connects when first used, so a cluster that can't be reached shows at the first call, as `unavailable`.
- * It keeps the process going only while a call is under way.
+ * Returns a store that is a cluster, named by where its members serve clients: one is enough, as it tells of the
+ * others. With Coterie's members it speaks the native protocol, in which a write outlives a failover and is executed
+ * once; with etcd's, gRPC. Connects when first used, so a cluster that can't be reached shows at the first call, as
+ * `unavailable`. It keeps the process going only while a call is under way.
  *
  * @throws CertificateError if `ca`, `cert`, `key` or `crl` can't be used
  *

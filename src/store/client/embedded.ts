@@ -16,7 +16,7 @@ import {
   type MemberErrorCode,
 } from './errors.ts';
 
-/** Tells why the member has stopped by itself; null while it has not. */
+/** Holds the error for which the member has stopped by itself; null while it has not. */
 interface Failure {
   error: Error | null;
 }

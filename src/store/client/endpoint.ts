@@ -15,7 +15,7 @@ export interface Call<Reply> {
 
 export type CallOutcome<Reply> = { readonly type: 'reply'; readonly reply: Reply } | CallFailure;
 
-/** A member of a cluster serves clients here. */
+/** Reaches one member of a cluster, at the address where that serves clients. */
 export interface Endpoint {
   readonly address: string;
   /** Says what TLS had to do with the end of the last connection, if anything. */

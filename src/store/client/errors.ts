@@ -5,7 +5,7 @@ import type { SchemaIssue } from './recipes/standard-schema.ts';
 export { AnswerGoneError, UnavailableError, UnknownOutcomeError } from '../server/api.ts';
 
 /**
- * Every `code` that an error of this package carries:
+ * Lists every `code` that an error of this package carries:
  *
  * - a `StoreErrorCode` (`compacted`, `futureRevision`, …): the store refused the request; nothing was changed
  * - `unavailable`: not executed, nobody could take it in time; safe to try again

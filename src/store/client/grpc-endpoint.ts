@@ -18,7 +18,7 @@ let grpc: typeof import('@grpc/grpc-js');
 const ALERT_BYTES = 7;
 const MAY_WANT_TLS = 'it hung up at once: if it speaks TLS, give its authority as ca';
 
-/** One connection, made when it is first needed and again when lost. */
+/** Keeps one connection, which is made when it is first needed and again when it is lost. */
 export class GrpcEndpoint implements Endpoint {
   readonly address: string;
   tlsFailure: string | null = null;

@@ -1,6 +1,6 @@
 /**
- * Coterie's store for TypeScript: `open(path)` runs it inside this process, `connect(endpoints)` talks to a cluster;
- * both give a `Store`.
+ * This is Coterie's store for TypeScript: `open(path)` runs it inside this process, `connect(endpoints)` talks to a
+ * cluster; both give a `Store`.
  */
 import '../../../bin/check-node.cjs';
 

@@ -33,7 +33,7 @@ export interface Instance {
 type Place = Pick<MemberOptions, 'name' | 'cluster' | 'joins'>;
 
 const LOOK_MS = 50;
-/** Who is not there is known much sooner; who is, may be busy. */
+/** An instance that is not there shows much sooner than this; one that is there may be busy. */
 const ASK_MS_MAX = 5_000;
 const PATIENCE_MS = 3_000;
 
@@ -182,7 +182,7 @@ class Waiting {
 /** An instance gives the id of its cluster, 0 if it has no data, null if it does not answer, or can't tell yet. */
 type Found = readonly [name: string, cluster: bigint | null];
 
-/** The other instances, each asked by itself. */
+/** Asks the other instances, each by itself. */
 class Others implements AsyncDisposable {
   readonly #each: ReadonlyMap<string, Members>;
 

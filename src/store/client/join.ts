@@ -12,7 +12,7 @@ export interface JoinOptions {
   /** They are asked with these options. */
   readonly access: ConnectOptions;
   readonly directory: string;
-  /** Empty for one that the cluster gives. If it is, or was, another member's, a number is added. */
+  /** Is empty if the cluster is to give a name. If it is, or was, another member's, a number is added. */
   readonly name: string;
   /** This member is going to listen there for the others. */
   readonly peer: Endpoint;
@@ -60,7 +60,7 @@ async function listenersOf(members: Members, through: readonly string[]): Promis
   throw new RejectedError(`the member at ${through.join(', ')} does not listen for others: ${remedy}`);
 }
 
-/** Asks until the answer is enough: who has just started is about to know. Null if it is not after two seconds. */
+/** Asks until the list is enough, as a member that has just started soon knows more; null after two seconds. */
 async function listOf(
   members: Members,
   isEnough: (list: MemberListResponse) => boolean,

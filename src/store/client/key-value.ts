@@ -5,17 +5,17 @@ import { bytesToJson, toText } from './bytes.ts';
 export class KeyValue {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** The revision of the write that created the key. */
+  /** Is the revision of the write that created the key. */
   readonly createRevision: number;
-  /** The revision of the last write to the key. */
+  /** Is the revision of the last write to the key. */
   readonly modRevision: number;
-  /** Writes to the key since it was created; 1 after the first. */
+  /** Counts the writes to the key since it was created; 1 after the first. */
   readonly version: number;
   /** The key lives by this lease; 0n for none. */
   readonly lease: bigint;
 
   constructor(from: api.KeyValue) {
-    // Copies: what came may be a view of a whole page, or the store's own.
+    // The bytes are copied: what came may be a view of a whole page, or the store's own.
     this.key = new Uint8Array(from.key);
     this.value = new Uint8Array(from.value);
     this.createRevision = from.createRevision;
@@ -24,24 +24,24 @@ export class KeyValue {
     this.lease = from.lease;
   }
 
-  /** The key read as UTF-8. */
+  /** Returns the key, read as UTF-8. */
   get keyText(): string {
     return toText(this.key);
   }
 
-  /** The value read as UTF-8. */
+  /** Returns the value, read as UTF-8. */
   get valueText(): string {
     return toText(this.value);
   }
 
-  /** The value read as JSON; whoever asks for a type vouches for it. */
+  /** Returns the value, read as JSON; whoever asks for a type vouches for it. */
   json(): unknown {
     return JSON.parse(this.valueText);
   }
 
   /**
-   * The plain form that `JSON.stringify` takes: `key` and `value` as text where their bytes are UTF-8, and always as base64
-   * in `keyBase64` and `valueBase64`. The lease is a string, as its 64 bits do not fit into a number.
+   * Returns the plain form that `JSON.stringify` takes: `key` and `value` as text where their bytes are UTF-8, and
+   * always as base64 in `keyBase64` and `valueBase64`. The lease is a string, as its 64 bits do not fit into a number.
    */
   toJSON(): Record<string, string | number> {
     const { key, value, createRevision, modRevision, version, lease } = this;

@@ -28,12 +28,12 @@ export interface LeaseCalls {
   revoke(id: bigint): Promise<void>;
 }
 
-/** It is asked for so many times within its time, so that one answer may be lost. */
+/** A lease is renewed so many times within its time, so that one answer may be lost. */
 const CALLS_PER_TTL = 3;
-/** After a failure it is asked for again sooner. */
+/** After a failure the renewal is tried again sooner. */
 const RETRIES_PER_TTL = 20;
 
-/** The lease keeps itself alive, unless it is not to. */
+/** Keeps itself alive, unless its options say not to. */
 export class KeptLease implements Lease {
   readonly id: bigint;
   readonly ttlSeconds: number;

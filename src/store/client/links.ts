@@ -27,13 +27,13 @@ const DISCOVERED_MAX = 7;
 interface Link {
   readonly at: string;
   channel: Channel<ToMember> | null;
-  /** The member there is called so; null until it has said that, and while there is no connection. */
+  /** Names the member at this address; null until it has said its name, and while there is no connection. */
   member: Address | null;
   /** A member of this cluster was met there. */
   isProven: boolean;
   /** A link that is `refused` is dialled again when it is needed, and not all the time: each wrong password costs a hash. */
   state: 'dialled' | 'loggingIn' | 'admitted' | 'refused';
-  /** It has logged in by this one. */
+  /** The link has logged in with this token. */
   token: string;
   failures: number;
   tlsFailure: string | null;
@@ -50,7 +50,7 @@ export interface LinksOptions {
 
 export interface LinksListener {
   onMessage(from: Address, message: ToSession): void;
-  /** Other members are reachable than before, or it has turned out which protocol they speak. */
+  /** The set of reachable members has changed, or it has turned out which protocol they speak. */
   onChange(): void;
   /** The member at this address has stopped speaking, though its connection is open. */
   onSilent(at: string): void;

@@ -1,5 +1,5 @@
 /**
- * The thread in which a service's member lives, so that nothing that the service computes holds it up. Its owner
+ * A service's member lives in this thread, so that nothing that the service computes holds it up. Its owner
  * (`threaded.ts`) asks, and everything that is asked gets one answer.
  */
 import { parentPort, workerData } from 'node:worker_threads';
@@ -9,7 +9,7 @@ import { EmbeddedBackend } from './embedded.ts';
 import { type InstanceOptions, startInstance } from './instance.ts';
 import { type Answer, type Ask, toFailure } from './threaded.ts';
 
-/** A watch has these parts, and this ends it. */
+/** Holds the parts of a watch, and the means to end it. */
 interface Watching {
   readonly parts: AsyncIterator<WatchResponse>;
   readonly end: AbortController;

@@ -17,13 +17,13 @@ import { cannotConnect, noMember, type RemoteBackend } from './remote.ts';
 
 /** Requests of so many bytes are under way at once; more would only wait at the leader, and be sent again meanwhile. */
 const WINDOW_BYTES = 8 * 1024 * 1024;
-/** Each counts as so much more, which makes the window one of about 2,000 small ones. */
+/** Each request counts as so many bytes more, so the window holds about 2,000 small ones. */
 const CALL_BYTES = 4 * 1024;
 
 /**
- * The native client. Its session client numbers each write, and sends it until it is answered, so a failover costs time and
- * nothing else. Whatever streams goes over gRPC, which has flow control: watches and long answers. So does everything if the
- * other side is etcd.
+ * Speaks the native protocol. Its session client numbers each write, and sends it until it is answered, so a failover
+ * costs time and nothing else. Whatever streams goes over gRPC, which has flow control: watches and long answers. So
+ * does everything if the other side is etcd.
  */
 export class NativeBackend implements Backend {
   readonly clock: Clock;
@@ -116,7 +116,7 @@ export class NativeBackend implements Backend {
     return this.#grpc.status(signal);
   }
 
-  /** Says what TLS has to do with it that no member is reached, if anything. */
+  /** Says how TLS explains that no member is reached; null if it does not. */
   async findTlsFailure(signal: AbortSignal | undefined): Promise<string | null> {
     if (this.#links.protocol === 'unknown') await this.#findProtocol();
     if (this.#links.protocol !== 'grpc') return null;

@@ -14,7 +14,10 @@ export interface OpenOptions
   extends CallOptions,
     SecurityOptions,
     Omit<ConnectOptions, 'timeoutMs' | 'discover' | 'tls'> {
-  /** The name of the store's one member, fixed when the directory is made. Default `a`, as of `coterie serve`. With a cluster: which of its members this instance is. */
+  /**
+   * Names the store's one member, once and for all when the directory is made. Default `a`, as for `coterie serve`.
+   * With a cluster, it says which of the members this instance is.
+   */
   readonly name?: string | undefined;
   /**
    * Says where each member listens, for the others and for clients: `host:port` by name, the same for all instances of a service. An
@@ -31,7 +34,7 @@ export interface OpenOptions
 const MEMORY = ':memory:';
 
 /**
- * A store in this process, kept in a directory, which is made if it is not there. Durable: a write that was
+ * Opens a store in this process, kept in a directory, which is made if it is not there. It is durable: a write that was
  * acknowledged survives a crash of the process and of the machine. `coterie serve --data` can serve the same directory
  * later to others. `:memory:` stands for no directory: such a store is gone with its process, as unit tests like it.
  *

@@ -16,7 +16,7 @@ export interface ReadShape {
   readonly sortBy?: 'key' | 'version' | 'create' | 'mod' | 'value';
   /** Leaves the values out. */
   readonly keysOnly?: boolean;
-  /** Only keys last written at this revision or later. */
+  /** Selects only keys last written at this revision or later. */
   readonly minModRevision?: number;
   readonly maxModRevision?: number;
   readonly minCreateRevision?: number;
@@ -24,14 +24,14 @@ export interface ReadShape {
 }
 
 export interface PutShape {
-  /** Also return what the key held before. */
+  /** Also returns what the key held before. */
   readonly previous?: boolean;
   /** Ties the key to a lease, or to that of an id: the key is deleted when the lease ends. */
   readonly lease?: bigint | Pick<Lease, 'id'>;
 }
 
 export interface DeleteShape {
-  /** Also return what the deleted keys held. */
+  /** Also returns what the deleted keys held. */
   readonly previous?: boolean;
 }
 
@@ -111,7 +111,7 @@ export interface Comparison<V> {
 }
 
 /**
- * Conditions of a transaction. Over several keys, a condition holds if it holds of each; over none, it holds.
+ * Makes the conditions of a transaction. Over several keys, a condition holds if it holds of each; over none, it holds.
  * A missing key has version, create and mod revision 0, and equals no value.
  */
 export const compare: {

@@ -55,8 +55,8 @@ const RECONNECT_MS_MAX = 1_500;
 const WRITE_ATTEMPT_MS_MIN = 2_500;
 
 /**
- * The members of a cluster. Requests go to one member until it fails, then to the next. A request
- * that was surely not executed is offered to each member once; a read whatever became of it; a write never again.
+ * Reaches the members of a cluster. Requests go to one member until it fails, then to the next. A request that was
+ * surely not executed is offered to each member once; a read whatever became of it; a write never again.
  */
 export class RemoteBackend implements Backend {
   readonly clock: Clock;
@@ -65,7 +65,7 @@ export class RemoteBackend implements Backend {
   #endpoints: readonly Endpoint[];
   readonly #reach: (address: string) => Endpoint;
   readonly #timeoutMs: number;
-  /** Finds the address at which each watch is. */
+  /** Holds the address of the member that serves each watch. */
   readonly #watches = new Map<AbortController, string>();
   /** A member was asked then, and no call to it has ended since. */
   readonly #silentSinceMs = new Map<Endpoint, number>();
@@ -87,7 +87,7 @@ export class RemoteBackend implements Backend {
     this.clock = clock;
   }
 
-  /** Says what TLS has to do with it that a member was not reached, if anything. */
+  /** Says how TLS explains that a member was not reached; null if it does not. */
   get tlsFailure(): string | null {
     return this.#endpoints.find(({ tlsFailure }) => tlsFailure)?.tlsFailure ?? null;
   }

@@ -4,14 +4,14 @@ import { KeyValue } from './key-value.ts';
 /** Everywhere, `revision` is the store's when the request was executed. */
 export interface PutResult {
   readonly revision: number;
-  /** The key was so before, if that was asked for and it was there. */
+  /** Holds what the key held before, if that was asked for and it was there. */
   readonly previous: KeyValue | null;
 }
 
 export interface DeleteResult {
   readonly revision: number;
   readonly deleted: number;
-  /** The deleted keys as they were, if that was asked for. */
+  /** Holds the deleted keys as they were, if that was asked for. */
   readonly previous: readonly KeyValue[];
 }
 
@@ -19,7 +19,7 @@ export interface TxnResult {
   readonly revision: number;
   /** Is true if every compare held, and so `success` (the builder's `then`) was executed. */
   readonly succeeded: boolean;
-  /** One for each operation executed, in order. */
+  /** Holds one result for each operation executed, in order. */
   readonly results: readonly OperationResult[];
 }
 

@@ -4,7 +4,7 @@ import { type Bytes, describe, NO_BOUND, prefixEnd, toBytes, toKey } from './byt
 import { InvalidArgumentError } from './errors.ts';
 
 /**
- * Which keys: one; all that start with a prefix (the empty prefix: every key); all with `from <= key < to`, where a
+ * Selects one key; all that start with a prefix (the empty prefix: every key); all with `from <= key < to`, where a
  * missing `to` is no bound.
  */
 export type Selection =

@@ -37,8 +37,8 @@ export interface GetOptions extends ReadOptions {
 
 export interface RangeOptions extends ReadOptions, ReadShape {
   /**
-   * Keys fetched at a time, at most; default 512. Fewer are fetched first, and while values are large. More per page is
-   * fewer round trips and more memory.
+   * At most so many keys are fetched at a time; default 512. Fewer are fetched first, and while values are large. More
+   * per page is fewer round trips and more memory.
    */
   readonly pageSize?: number;
 }
@@ -48,11 +48,11 @@ export interface CountOptions extends ReadOptions {
 }
 
 /**
- * A strongly consistent key-value store: one embedded in this process (`open`) or a cluster (`connect`).
+ * A `Store` is a strongly consistent key-value store: one embedded in this process (`open`) or a cluster (`connect`).
  *
- * Keys and values are bytes; a string stands for its UTF-8 bytes. Every write gets one revision, counting up, and
- * reads may ask for any revision since the last compaction. Every method rejects with an error whose `code` is one of
- * `ErrorCode`; a write is never sent twice, so `unknownOutcome` means what it says.
+ * Keys and values are bytes; a string stands for its UTF-8 bytes. Every write gets one revision, counting up, and reads
+ * may ask for any revision since the last compaction. Every method rejects with an error whose `code` is one of
+ * `ErrorCode`; a write is never executed twice, so `unknownOutcome` means what it says.
  *
  * @example
  * ```ts
@@ -77,7 +77,7 @@ export interface Store extends AsyncDisposable {
   readonly clock: Clock;
 
   /**
-   * The key and what it holds, or null if it is not there.
+   * Resolves with the key and what it holds, or null if it is not there.
    * @throws RefusedError `compacted` or `futureRevision`, if the revision asked for can't be read
    *
    * @example
@@ -89,8 +89,8 @@ export interface Store extends AsyncDisposable {
   get(key: Bytes, options?: GetOptions): Promise<KeyValue | null>;
 
   /**
-   * The selected keys, by default in the order of their bytes, fetched page by page at one revision: an iteration of
-   * any length sees one state of the store. Ordered by anything but the key, they come as one page.
+   * Gives the selected keys, by default in the order of their bytes, fetched page by page at one revision: an iteration
+   * of any length sees one state of the store. Ordered by anything but the key, they come as one page.
    * @throws RefusedError `compacted`, while iterating, if that revision is compacted meanwhile
    *
    * @example
@@ -111,7 +111,7 @@ export interface Store extends AsyncDisposable {
   count(keys: Selection, options?: CountOptions): Promise<number>;
 
   /**
-   * Every change of the selected keys from the first `next` on, in the order of revisions, each once: through any
+   * Gives every change of the selected keys from the first `next` on, in the order of revisions, each once: through any
    * disconnect, which only delays it. It never ends by itself: leave the loop, or abort the signal.
    * @throws RefusedError `compacted`, if what it needs next was compacted: read what is there, and watch from there; with
    * `initial` it does so by itself
@@ -257,7 +257,8 @@ export interface Store extends AsyncDisposable {
   leaders(name: string, options?: CallOptions): AsyncIterable<KeyValue | null>;
 
   /**
-   * Jobs that are durable when they are added, and done at least once, by one worker at a time, on any machine.
+   * Returns a queue of jobs that are durable when they are added, and done at least once, by one worker at a time, on
+   * any machine.
    *
    * @example
    * ```ts
@@ -284,7 +285,7 @@ export interface Store extends AsyncDisposable {
   cron(name: string, pattern: string, work: (run: Run) => Promise<void>, options?: CronOptions): Promise<Worker>;
 
   /**
-   * Messages that every subscriber gets, from now on or from a place in the past.
+   * Returns a topic, whose messages every subscriber gets, from now on or from a place in the past.
    *
    * @example
    * ```ts
@@ -299,8 +300,8 @@ export interface Store extends AsyncDisposable {
   topic<T>(name: string, options?: TopicOptions): Topic<T>;
 
   /**
-   * Values under a prefix, as JSON, that a schema of Zod, Valibot, ArkType or any other Standard Schema checks on their way in
-   * and out.
+   * Returns a collection: values under a prefix, as JSON, that a schema of Zod, Valibot, ArkType or any other Standard
+   * Schema checks on their way in and out.
    *
    * @example
    * ```ts

@@ -15,7 +15,7 @@ type Question =
   | { readonly type: 'start' | 'status' | 'close' }
   | { readonly type: 'call'; readonly request: Uint8Array }
   | { readonly type: 'watch'; readonly watch: number; readonly request: Uint8Array }
-  /** The next part of a watch is asked for so: it reads no further until then. */
+  /** `next` asks for the next part of a watch, which reads no further until then. */
   | { readonly type: 'next' | 'unwatch'; readonly watch: number };
 
 export type Ask = Question & { readonly id: number };
@@ -62,7 +62,7 @@ interface Waiting {
   readonly isWrite: boolean;
 }
 
-/** The thread is given this alone: a member, and where it is. */
+/** Describes the member and where it is; the thread is given nothing else. */
 type Place = Omit<InstanceOptions, 'onWaiting' | 'onFailed'>;
 
 /** Runs a member of a cluster in this process, in a thread of its own. */

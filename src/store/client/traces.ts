@@ -1,9 +1,10 @@
 /**
- * Spans for a program that uses OpenTelemetry. All copies of its API, of any version 1, meet at one global. Looking there
- * needs no package, finds the program's own SDK whenever that starts, and costs other programs the read of a property.
+ * This module makes spans for a program that uses OpenTelemetry. All copies of its API, of any version 1, meet at one
+ * global. Looking there needs no package, finds the program's own SDK whenever that starts, and costs other programs
+ * the read of a property.
  */
 const API: unique symbol = Symbol.for('opentelemetry.js.api.1');
-/** These are its `SpanKind` and its `SpanStatusCode`. */
+/** These numbers are from OpenTelemetry's `SpanKind` and `SpanStatusCode`. */
 const KINDS = { internal: 0, client: 2 };
 const ERROR = 2;
 

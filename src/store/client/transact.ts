@@ -5,11 +5,11 @@ import { compare, op } from './operations.ts';
 import type { TxnResult } from './results.ts';
 import type { CallOptions, Store } from './store.ts';
 
-/** The reads and writes of `Store.transact`. */
+/** Takes the reads and writes of `Store.transact`. */
 export interface Transaction {
   /**
-   * The key and what it holds, or null if it is not there. The transaction sees its own writes; a key that it wrote has a
-   * `modRevision` of 0, as it has none yet.
+   * Resolves with the key and what it holds, or null if it is not there. The transaction sees its own writes; a key
+   * that it wrote has a `modRevision` of 0, as it has none yet.
    */
   get(key: Bytes): Promise<KeyValue | null>;
   put(key: Bytes, value: Bytes): void;
@@ -17,8 +17,9 @@ export interface Transaction {
 }
 
 /**
- * Optimistic concurrency control (Kung and Robinson, 1981): all reads see one revision, and the writes are executed only
- * if nothing that was read has changed since. Of transactions that conflict one has succeeded, so some always get on.
+ * Runs the body under optimistic concurrency control (Kung and Robinson, 1981): all reads see one revision, and the
+ * writes are executed only if nothing that was read has changed since. Of transactions that conflict one has succeeded,
+ * so some always get on.
  */
 export async function transact<R>(
   store: Pick<Store, 'commit'>,
@@ -51,7 +52,7 @@ interface Write {
 class Attempt implements Transaction {
   readonly #store: Pick<Store, 'commit'>;
   readonly #options: CallOptions;
-  /** The answer to the first read, whose revision all others are read at. */
+  /** Holds the answer to the first read, at whose revision all others read. */
   #first: Promise<TxnResult> | null = null;
   /** Both are found by `nameOf` the key. */
   readonly #reads = new Map<string, Read>();

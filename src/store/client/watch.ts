@@ -25,15 +25,18 @@ export interface WatchOptions extends CallOptions {
 /** A put says what the key holds since; a deletion, only that it is gone. */
 export type Change = {
   readonly key: Uint8Array;
-  /** The key read as UTF-8. */
+  /** Is the key, read as UTF-8. */
   readonly keyText: string;
   /** This revision made the change: several changes of one transaction have the same. */
   readonly revision: number;
-  /** The key was so before, if that was asked for and it was there. */
+  /** Holds what the key held before, if that was asked for and it was there. */
   readonly previous: KeyValue | null;
 } & ({ readonly type: 'put'; readonly kv: KeyValue } | { readonly type: 'delete'; readonly kv: null });
 
-/** The caller was given these changes last, of keys that are there: when all is read again, it needs the others only. */
+/**
+ * Holds the last change that the caller was given for each existing key. When all is read again, these are not
+ * repeated.
+ */
 type Known = Map<string, Change>;
 
 interface Watched extends WatchOptions {
@@ -47,8 +50,8 @@ const PAUSE_MS_MIN = 20;
 const PAUSE_MS_MAX = 1_000;
 
 /**
- * The changes as one stream over all the connections that it takes. The one thing to remember between them is the next
- * revision needed.
+ * Gives the changes as one stream over all the connections that it takes. The one thing to remember between them is the
+ * next revision needed.
  */
 export async function* changesOf(
   store: Store,
@@ -140,7 +143,7 @@ function toChange({ type, kv, previous }: Event): Change {
 type Happened = Pick<Change, 'revision' | 'previous'> &
   ({ readonly type: 'put'; readonly kv: KeyValue } | { readonly type: 'delete'; readonly kv: null });
 
-/** As JSON the key is in the form that it has in a key-value's. */
+/** Makes a change whose JSON has the key in the same form as that of a `KeyValue`. */
 function changeOf(key: Uint8Array, happened: Happened): Change {
   const toJSON = (): object => ({ ...bytesToJson('key', key), ...happened });
   return Object.defineProperty({ key, keyText: toText(key), ...happened }, 'toJSON', { value: toJSON });

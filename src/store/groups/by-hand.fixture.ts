@@ -40,7 +40,7 @@ class Hold {
   }
 }
 
-/** A store with the keys below `m` in group 2 and the others in group 3, whose messages a test holds back. */
+/** Simulates a store with the keys below `m` in group 2 and the others in group 3, whose messages a test holds back. */
 export class ByHand extends SimulatedCluster {
   readonly #holds: Hold[];
 

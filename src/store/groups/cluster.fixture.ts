@@ -17,7 +17,7 @@ import type { RunJob } from './watch/watches.ts';
 export const NODES: readonly NodeId[] = ['a', 'b', 'c'];
 const TIMEOUT_MS = 20_000;
 
-/** Three simulated nodes of a store that a test grows and splits by hand. */
+/** Simulates three nodes of a store that a test grows and splits by hand. */
 export class SimulatedCluster {
   readonly simulation: Simulation;
   readonly #outcomes = new Map<number, CallOutcome>();

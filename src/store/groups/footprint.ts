@@ -10,7 +10,7 @@ export interface Lock {
   readonly isExclusive: boolean;
 }
 
-/** A request may touch all this, in either branch and at any depth, whether the keys are there or not. */
+/** Lists all that a request may touch, in either branch and at any depth, whether the keys are there or not. */
 export interface Footprint {
   readonly keys: Lock[];
   /** It ties keys to these leases, or is about this one. */

@@ -11,7 +11,7 @@ export const CORE: GroupId = 0;
 /** The bounds of ranges travel in many messages, so they are short, however long keys are. */
 export const BOUND_BYTES_MAX = 1_024;
 
-/** A group holds these keys. */
+/** Says which keys a group holds. */
 export interface Shard {
   readonly group: GroupId;
   /** It goes up when the group gives keys away. Whoever asks names it, and is refused by a group that has another. */

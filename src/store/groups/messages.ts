@@ -36,7 +36,7 @@ export interface Intent {
   readonly body: Uint8Array;
 }
 
-/** One try to commit a request in several groups. */
+/** Describes one try to commit a request in several groups. */
 export interface Attempt {
   readonly id: string;
   /** The sequencer had reached this position before any group heard of the attempt. */
@@ -62,7 +62,7 @@ export interface Prepare extends Intent {
   readonly conditions: readonly LeaseCondition[];
 }
 
-/** A group has found this of a request, and its locks keep it true. */
+/** Says what a group has found out about a request; its locks keep that true. */
 export interface Vote {
   readonly number: number;
   readonly compacted: number;
@@ -84,7 +84,7 @@ export interface Reprieve {
   readonly forMs: number;
 }
 
-/** A group that opens goes on with this from the one whose keys it takes. */
+/** Holds what a new group inherits from the one whose keys it takes. */
 export interface Bequest {
   /** No row of the ceded keys is above it. What was prepared before the cession may have committed far above that. */
   readonly through: number;
@@ -180,7 +180,7 @@ interface SpanAtPoint extends Point {
 export interface ChangesQuestion {
   readonly type: 'changes';
   readonly epoch: number;
-  /** They are in order, and apart. */
+  /** The spans are in order, and do not overlap. */
   readonly spans: readonly Span[];
   readonly previous: boolean;
   readonly from: string;

@@ -39,7 +39,7 @@ export class Answer {
   private readonly read: Reader;
   private readonly outcome: Outcome;
   private readonly revision: number;
-  /** All the writes of the operation, and those that came before where the answer is. */
+  /** `writes` counts all writes of the operation, and `written` those that the answer has passed so far. */
   private readonly writes: number;
   private written = 0;
   private next = 2;

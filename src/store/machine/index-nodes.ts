@@ -3,7 +3,7 @@ import * as wire from '../api/wire.ts';
 import { toByteString } from './byte-string.ts';
 import { commonBytes, NodeKeys } from './node-keys.ts';
 
-/** Reads the latest state, and also sees what the transaction under way has written. */
+/** A reader at this revision sees the latest state, and also what the transaction under way has written. */
 export const LATEST: number = Number.POSITIVE_INFINITY;
 
 /** All versions are in order by key, then by revision. */
@@ -12,12 +12,12 @@ export interface Position {
   readonly modRevision: number;
 }
 
-/** One write to a key, without its value, which is in the storage's row at (modRevision, sub). */
+/** Describes one write to a key, without its value, which is in the storage's row at (modRevision, sub). */
 export interface Version extends Position {
-  /** The place of the write within its transaction. */
+  /** Is the place of the write within its transaction. */
   readonly sub: number;
   readonly createRevision: number;
-  /** Writes to the key since it was created; 0 is a deletion. */
+  /** Counts the writes to the key since it was created; 0 is a deletion. */
   readonly version: number;
   readonly lease: bigint;
   /** The key's next version has this revision; 0 while there is none. An infinite number would be an object of its own. */
@@ -37,7 +37,7 @@ interface Items<Item extends Position> {
   readonly items: Item[];
   /** Searches the items. */
   keys: NodeKeys;
-  /** The storage does not have it as it is. Nor has it the nodes above, then. */
+  /** The node differs from what the storage has, and then so do the nodes above it. */
   isChanged: boolean;
   /** It was used last in this period. */
   usedIn: number;
@@ -59,7 +59,7 @@ export function innerOf(items: Child[], keys: NodeKeys = new NodeKeys(items)): I
   return { type: 'inner', items, keys, isChanged: true, usedIn: 0 };
 }
 
-/** The storage says this beside the nodes. */
+/** Holds what the storage keeps of the index besides its nodes. */
 export interface SavedIndex {
   readonly root: number;
   readonly nextNode: number;
@@ -67,8 +67,8 @@ export interface SavedIndex {
 }
 
 /**
- * The nodes of the key index. Each is a row of the storage, under its number; in memory are those that were used of late,
- * and those that changed since they were written.
+ * Keeps the nodes of the key index. Each is a row of the storage, under its number; in memory are those that were used
+ * of late, and those that changed since they were written.
  */
 export class IndexNodes {
   readonly storage: Storage;
@@ -161,7 +161,7 @@ export class IndexNodes {
 /** Lies before all versions. */
 const BEGINNING: Position = { key: '', modRevision: -1 };
 
-/** Deletes some of them from a key on, the damaged ones too. Returns from where to go on; null when none is left. */
+/** Deletes some rows of the index from a key on, damaged ones too. Returns where to go on; null when none is left. */
 export function clearNodes(storage: Storage, from: string): string | null {
   const keys: string[] = [];
   try {
@@ -179,15 +179,18 @@ export function clearNodes(storage: Storage, from: string): string | null {
 }
 
 /**
- * The prefix of the index in the storage. It is no part of what is replicated: each replica saves its own when it flushes, and
- * makes it again from the rows where it has none.
+ * The index has this prefix in the storage. It is no part of what is replicated: each replica saves its own when it
+ * flushes, and makes it again from the rows where it has none.
  */
 export const INDEX = 'n';
 
 const CLEARED_AT_ONCE_MAX = 1_000;
 /** So many take about two milliseconds. */
 const SAVED_AT_ONCE_MAX = 256;
-/** Up to twice as many are held, of some forty versions each: about 100 MB when all are leaves. */
+/**
+ * A period ends after so many nodes were used. Up to twice as many are held, of some forty versions each: about 100 MB
+ * when all are leaves.
+ */
 const RECENT_MAX = 8_192;
 
 function nodeKey(id: number): string {
@@ -195,8 +198,9 @@ function nodeKey(id: number): string {
 }
 
 /**
- * A node as numbers of the wire's: whether it is a leaf, and then the fields of its items. Of a key there is how many bytes it
- * has in common with the one before, and the others. Items are written from the last to the first, as the wire's writer goes.
+ * Encodes a node as numbers of the wire format: whether it is a leaf, and then the fields of its items. A key is
+ * written as the count of bytes that it shares with the one before, and its other bytes. Items are written from the
+ * last to the first, as the wire's writer goes.
  */
 function encodeNode({ type, items }: Node): Uint8Array {
   wire.beginWriting();

@@ -16,16 +16,19 @@ import { NodeKeys } from './node-keys.ts';
 import { justAfter, type Span } from './span.ts';
 
 /**
- * The versions of all keys, by key and revision: a B+ tree whose inner nodes count the keys below them that are there now.
- * Nodes are rows of the storage: read when they are needed, and written by `save`. So a start reads one of them, and
- * what nobody asks for takes no memory.
+ * Holds the versions of all keys, by key and revision, in a B+ tree whose inner nodes count the keys below them that
+ * are there now. Nodes are rows of the storage: read when they are needed, and written by `save`. So a start reads one
+ * of them, and what nobody asks for takes no memory.
  *
  * Versions of a key are added behind its newest and removed from its oldest on. So whatever was split off on the right
  * of a key's version holds the next ones for as long as that version is there, and one way down finds the version that a reader sees.
  */
 export class KeyIndex {
   private readonly nodes: IndexNodes;
-  /** It leads down to the newest version of a key that was looked for last: its place in each node. So writes of one key take one way. */
+  /**
+   * Holds the place in each node on the way down to the newest version of the key that was looked for last. So writes
+   * of one key search only once.
+   */
   private way: number[] = [];
   private wayTo: string | null = null;
 
@@ -38,7 +41,7 @@ export class KeyIndex {
     return this.nodes.storage;
   }
 
-  /** Keys that are there now. */
+  /** Counts the keys that are there now. */
   get size(): number {
     return this.nodes.root.live;
   }
@@ -93,7 +96,7 @@ export class KeyIndex {
     }
   }
 
-  /** Finds the first of them, those of one leaf, and returns the span of the others, if there may be any. */
+  /** Finds the first keys of a span, those of one leaf, and returns the span of the others, if there may be any. */
   findSome(span: Span, revision: number, backward: boolean, found: Version[]): Span | null {
     if (!span.single) return backward ? this.findLast(span, revision, found) : this.findFirst(span, revision, found);
     const version = this.find(span.from, revision);

@@ -4,7 +4,7 @@ import type { StoreRefusal } from '../api/command_pb.ts';
 import { GrantedLease, type LeaseRevokeRequest } from '../api/lease_pb.ts';
 import { refuse } from './refusal.ts';
 
-/** A lease ends then by the clock of the replica that leads; null until that has looked at it. */
+/** A lease ends at `endsAtMs` by the leader's clock; that is null until the leader has looked at it. */
 interface Lease extends GrantedLease {
   endsAtMs: number | null;
   /** The leader looks at it then, or earlier than it ends: to renew a lease does not change that. */
@@ -12,12 +12,12 @@ interface Lease extends GrantedLease {
 }
 
 /**
- * The leases. That they were granted is replicated; how long each still goes on is known to the leader alone, in memory, so
- * that to keep one alive costs no write. A new leader does not know it, and gives each its full time again.
+ * Keeps the leases. That they were granted is replicated; how long each still goes on is known to the leader alone, in
+ * memory, so that to keep one alive costs no write. A new leader does not know it, and gives each its full time again.
  */
 export class Leases {
   private granted: Map<bigint, Lease> = new Map();
-  /** Leases by when the leader looks at them next. */
+  /** Orders the leases by when the leader looks at them next. */
   private looks: SortedMap<bigint> = new SortedMap();
 
   get size(): number {
@@ -132,7 +132,7 @@ function leaseKey(id: bigint): string {
   return LEASE_PREFIX + leaseDigits(id);
 }
 
-/** Returns always 16 digits. */
+/** Writes an id as 16 hexadecimal digits. */
 export function leaseDigits(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16).padStart(16, '0');
 }
@@ -150,9 +150,9 @@ function lookKey(ms: number): string {
   return String(Math.ceil(ms)).padStart(16, '0');
 }
 
-/** As they are no rows, all of them travel in one message to a member that lags: of some megabytes then. */
+/** Leases are no rows, so all of them travel in one message to a member that lags; so many take some megabytes. */
 export const LEASES_MAX = 100_000;
 
-/** etcd's least, as a leader is not elected faster. */
+/** This is etcd's minimum, as a leader is not elected faster. */
 export const TTL_SECONDS_MIN = 2;
 export const TTL_SECONDS_MAX = 9_000_000_000;

@@ -66,20 +66,22 @@ export interface StoreStats {
   readonly revision: number;
   /** Reads below it are refused; -1 before the first compaction. */
   readonly compactRevision: number;
-  /** Keys that are there now. */
+  /** Counts the keys that are there now. */
   readonly keys: number;
   /** Counts the versions of keys that are kept, deletions among them. */
   readonly rows: number;
-  /** The lengths of all rows' keys and values: what the data takes in the storage, apart from the engine's own use. */
+  /**
+   * Sums the lengths of all rows' keys and values: what the data takes in the storage, apart from the engine's own use.
+   */
   readonly bytes: number;
   /** Compacted history is still being removed. */
   readonly sweeping: boolean;
 }
 
 /**
- * The store as a deterministic state machine: a key-value store of many versions with etcd's semantics. Its state is
- * the rows in the storage, under its own prefixes; the rest is a function of them. Commands and queries were validated by
- * whoever let them in: `toCommand` and `validate`. A machine that is one group's among many gives `More` answers.
+ * Is the store as a deterministic state machine: a key-value store of many versions with etcd's semantics. Its state is
+ * the rows in the storage, under its own prefixes; the rest is a function of them. Commands and queries were validated
+ * by whoever let them in: `toCommand` and `validate`. A machine that is one group's among many gives `More` answers.
  */
 export class StoreMachine<More = StoreResponse> implements StateMachine {
   static readonly laterClasses: readonly object[] = [Transaction, LeasedKeys, NodeKeys];
@@ -101,10 +103,10 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
   /** This row of the index was found damaged, and nobody has been told. */
   private damaged: string | null = null;
 
-  /** Tells whether its member tells long answers, in slices; otherwise they are told at once. */
+  /** Is true if long answers are left to the member, which tells them in slices; otherwise they are told at once. */
   private readonly leavesLongAnswers: boolean;
 
-  /** Knows of what the storage holds after `reload`. */
+  /** The machine knows what the storage holds only after `reload`. */
   constructor(storage: Storage, { leavesLongAnswers = false }: StoreMachineOptions = {}) {
     this.versions = new Versions(storage);
     this.leavesLongAnswers = leavesLongAnswers;
@@ -347,8 +349,8 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
   }
 
   /**
-   * Some work has failed. If that is because the index is damaged, makes it again, and does the work again: what it had
-   * changed before, it has noted.
+   * Handles the error of some work. If the index is damaged, makes it again and repeats the work, which has noted what
+   * it had changed before.
    */
   private mend<T>(error: unknown, at: Pick<Moment, 'isAlone'>, again: () => T): T | StoreRefusal {
     if (!(error instanceof DamagedRowError)) throw error;
@@ -478,7 +480,7 @@ function unlessDamaged<X, Y>(work: () => X, otherwise: (error: DamagedRowError) 
   }
 }
 
-/** Returns all that is in the index can be derived from the rows again. */
+/** Tells whether a damaged row belongs to the index, all of which can be derived from the store's rows again. */
 export function isDerived({ row }: DamagedRowError): boolean {
   return row.startsWith(INDEX);
 }
@@ -489,7 +491,7 @@ function refusedAlone(error: DamagedRowError, { isAlone = false }: Pick<Moment, 
   throw error;
 }
 
-/** Another member than the one that was asked may have what is damaged here. */
+/** Leaves unfinished an answer that meets a damaged row: the member that was asked may have the row intact. */
 const UNTOLD = { done: false, value: 0 } as const;
 
 /**
@@ -535,6 +537,6 @@ const SWEEP_ROWS_PER_WRITE = 2;
 /** The same holds for bytes, each of which counts twice: when the sweep passes its row, and when it removes it. */
 const SWEEP_BYTES_PER_BYTE = 4;
 const SWEEP_BYTES_PER_ROW = 8 * 1024;
-/** It works for about one millisecond in ten, so that who writes meanwhile waits little. */
+/** The sweep works for about one millisecond in ten, so that writers wait little. */
 const SWEEP_ROWS_PER_WAKE = 250;
 const SWEEP_PAUSE_MS = 10;

@@ -7,8 +7,8 @@ import { includes, type Span } from './span.ts';
 import type { Versions } from './versions.ts';
 
 /**
- * Work that stops after every slice of about a millisecond, so that something else may run before it goes on. It yields
- * how many bytes the slice has read.
+ * Is work that stops after every slice of about a millisecond, so that something else may run before it goes on. It
+ * yields how many bytes the slice has read.
  */
 export type Slices<T> = Generator<number, T, void>;
 
@@ -33,7 +33,7 @@ export class CompactedError extends Error {
   readonly code = 'compacted';
 }
 
-/** The store's past, as it stays while the store goes on: read in slices, from a point that a reader stands at. */
+/** Reads the store's past in slices, from a point that a reader stands at. That past stays while the store goes on. */
 export class Past {
   private readonly versions: Versions;
   private readonly compaction: Compaction;
@@ -87,7 +87,7 @@ export class Past {
     return all.slice(0, keysMax);
   }
 
-  /** The writes of the next revision left this of their keys, as far as the reader sees them. */
+  /** Returns, by key, the versions that the next revision wrote, as far as the reader sees them. */
   private *readWritten(): Slices<ReadonlyMap<string, Version>> {
     const written = new Map<string, Version>();
     const end = rowKey(this.revision + 1, this.writes);

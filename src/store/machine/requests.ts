@@ -40,5 +40,5 @@ export function compact(revision: number): CompactRequest {
   return CompactRequest.of({ revision });
 }
 
-/** Every key there is. */
+/** Selects every key. */
 export const EVERYTHING: KeyRange = { key: new Uint8Array(1), end: new Uint8Array(1) };

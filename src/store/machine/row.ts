@@ -38,7 +38,7 @@ export function rowPosition(key: string): { readonly revision: number; readonly 
   return { revision, sub };
 }
 
-/** The key of the first row there could be after this one. */
+/** Returns the key of the first row there could be after this one. */
 export function rowAfter(key: string): string {
   const { revision, sub } = rowPosition(key);
   return rowKey(revision, sub + 1);

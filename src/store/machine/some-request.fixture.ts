@@ -34,7 +34,7 @@ export function someRequest(least = 0): fc.Arbitrary<StoreRequest> {
   return fc.oneof({ weight: 16, arbitrary: someEtcdRequest(least) }, { weight: 2, arbitrary: anIncrement });
 }
 
-/** Those that an etcd understands too. */
+/** Makes requests that etcd understands too. */
 export function someEtcdRequest(
   least = 0,
 ): fc.Arbitrary<Exclude<StoreRequest, { type: 'increment' | 'setAlarm' | 'auth' }>> {

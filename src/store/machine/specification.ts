@@ -68,7 +68,10 @@ export class StoreSpecification {
     return response;
   }
 
-  /** A complete compaction leaves these rows: all from it on, and the newest of each key's before, if it did not replace that. */
+  /**
+   * Counts the rows that a complete compaction leaves: all from its revision on, and each key's newest before that,
+   * unless that is a deletion or the revision replaced it.
+   */
   get rowsWhenSwept(): number {
     const newest = new Map<string, boolean>();
     let later = 0;

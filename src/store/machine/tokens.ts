@@ -7,11 +7,11 @@ const TIME_DIGITS = 16;
 const TOKENS_MAX = 20_000;
 
 /**
- * The tokens of those who have logged in. Only their digests are kept, so nobody gets in by what a log or a recording holds.
- * They end by the replicated clock, at all members in the same slot.
+ * Keeps the tokens of those who have logged in. Only their digests are kept, so nobody gets in by what a log or a
+ * recording holds. They end by the replicated clock, at all members in the same slot.
  */
 export class Tokens {
-  /** The next one ends then. */
+  /** The next token ends at this time. */
   endsAtMs: number = Number.POSITIVE_INFINITY;
   private principals: Map<string, string> = new Map();
   /** Holds the digests under their keys in the storage, which sort as their ends do. */

@@ -18,20 +18,26 @@ import { refuse } from './refusal.ts';
 import { spanOf } from './span.ts';
 import type { Versions } from './versions.ts';
 
-/** A write's effect on a key. A deleted one has only its key, and as `modRevision` the revision that deleted it. */
+/**
+ * Describes a write's effect on a key. A deleted one has only its key, and as `modRevision` the revision that deleted
+ * it.
+ */
 export interface Change {
   readonly type: EventType;
   readonly kv: KeyValue;
 }
 
-/** Says when a transaction has to be refused: reads below `compacted` are. */
+/**
+ * Holds what a transaction is checked against: the leases that are there, and the revision below which reads are
+ * refused.
+ */
 export interface Rules {
   readonly leases: Pick<Leases, 'has'>;
   readonly compacted: number;
 }
 
 /**
- * One operation, or a tree of them, executed as one. All that can be refused is refused before the first write, so that
+ * Executes one operation, or a tree of them, as one. All that can be refused is refused before the first write, so that
  * nothing is ever undone. What it reads is read later, by `Answer`.
  *
  * A long one is executed in parts. Until the last, the store's revision is that of before, and so is what is read at it.
@@ -51,8 +57,8 @@ export class Transaction {
   /** A deletion that was begun goes on with this key. */
   private from: string | null = null;
   /**
-   * The store's revision and the number of writes, as they are in the end; then which list each transaction took, and how many
-   * keys each deletion found.
+   * Holds the store's revision and the number of writes, as they are in the end; then which list each transaction took,
+   * and how many keys each deletion found.
    */
   private readonly outcome: number[] = [0, 0];
   private writes = 0;
@@ -160,7 +166,7 @@ export class LeasedKeys {
     this.lease = lease;
   }
 
-  /** Finds so many more; whether that was all. */
+  /** Finds at most so many more keys, and tells whether that was all. */
   find(versions: Pick<Versions, 'leasedKeys'>, keysMax: number): boolean {
     let left = keysMax;
     for (const [at, key] of versions.leasedKeys(this.lease, this.through)) {
@@ -182,7 +188,10 @@ export class LeasedKeys {
 
 type Deletion = DeleteRequest | LeasedKeys;
 
-/** One operation with all choices made; the choice that a transaction made; or the place of the next write, behind other groups'. */
+/**
+ * A step is one operation with all choices made; the choice that a transaction made; or the place of the next write,
+ * behind those of other groups.
+ */
 export type Step =
   | Exclude<Operation, TxnRequest>
   | Deletion
@@ -190,8 +199,8 @@ export type Step =
   | { readonly type: 'place'; readonly sub: number };
 
 /**
- * The lists that transactions take, nested ones too: all by the state before the first write, as etcd does. Compares that
- * look at many keys take several parts.
+ * Chooses the lists that transactions take, nested ones too: all by the state before the first write, as etcd does.
+ * Compares that look at many keys take several parts.
  */
 class Choices {
   /** They are in the order in which the transactions are met. */
@@ -200,7 +209,7 @@ class Choices {
   private compared = 0;
   private readonly look: Look = { from: null, keysLeft: 0 };
 
-  /** Adds the steps of an operation to those before it; whether all choices could be made. */
+  /** Adds the steps of an operation to those before it, and tells whether all choices could be made. */
   follow(operation: Operation, versions: Versions, keysMax: number, steps: Step[]): boolean {
     this.look.keysLeft = keysMax;
     return this.add(operation, versions, steps, this.made.values());

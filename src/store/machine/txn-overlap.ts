@@ -51,7 +51,7 @@ function addNested({ success, failure }: TxnRequest, puts: Set<string>, deletes:
   return true;
 }
 
-/** A set of keys made of spans, kept as disjoint ones in order. */
+/** Holds a set of keys as disjoint spans, in order. */
 class Cover {
   private readonly spans = new SortedMap<string>();
 

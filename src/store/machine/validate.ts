@@ -19,8 +19,8 @@ export const REQUEST_BYTES_MAX: number = 1.5 * 1024 * 1024;
 const TXN_OPERATIONS_MAX = 128;
 
 /**
- * The request as the log takes it, or why the store refuses it whatever it holds. The log is the members' own, so nobody
- * validates a command again.
+ * Returns the request as the log takes it, or why the store refuses it whatever it holds. The log is the members' own,
+ * so nobody validates a command again.
  *
  * @param encoded  the request's own bytes, if it came as such, behind `WRAP_BYTES` of free memory: they go into the log as they are
  */

@@ -12,15 +12,15 @@ import { ROW_KEY_BYTES, ROWS, rowKey, rowPosition } from './row.ts';
 import { includes, type Span } from './span.ts';
 
 /**
- * All versions of all keys: the rows, and the index of them. Index and sums are a function of the rows. They are saved
- * beside them, under a row that goes with the first change after: where it is missing, `reload` makes them again.
+ * Holds all versions of all keys: the rows, and the index of them. Index and sums are a function of the rows. They are
+ * saved beside them, under a row that goes with the first change after: where it is missing, `reload` makes them again.
  */
 export class Versions {
   index: KeyIndex;
   /** It is the store's: that of the last write, or of a compaction that took its row away. */
   revision: number = EMPTY;
   rows = 0;
-  /** The lengths of the rows' keys and values. */
+  /** Sums the lengths of the rows' keys and values. */
   bytes = 0;
   private isSaved = false;
   /** The last row has this revision: beyond the store's while a transaction is executed in part. */
@@ -65,7 +65,7 @@ export class Versions {
     for (const [place, key] of this.storage.entries(from, afterPrefix(prefix))) yield [place, toByteString(key)];
   }
 
-  /** Writes a part of what changed in the index into the storage; whether that was all. */
+  /** Writes a part of what changed in the index into the storage, and tells whether that was all. */
   save(): boolean {
     if (this.isSaved) return true;
     const index = this.index.save();
@@ -80,8 +80,8 @@ export class Versions {
   }
 
   /**
-   * Takes up what the storage holds, a part at a time; whether that was all. A snapshot may have brought rows behind
-   * those of the saved index, and taken some away: then all are indexed again.
+   * Takes up what the storage holds, a part at a time, and tells whether that was all. A snapshot may have brought rows
+   * behind those of the saved index, and taken some away: then all are indexed again.
    */
   reload(): boolean {
     const indexing = this.indexing ?? this.takeUp();
@@ -189,7 +189,7 @@ export class Versions {
     return count;
   }
 
-  /** Forgets the oldest version of a key that another group holds now, though it be the last. */
+  /** Forgets the oldest version of a key that another group holds now, even if it is the only one. */
   disown(key: string): void {
     const oldest = this.index.oldest(key);
     if (oldest === undefined) return;
@@ -227,7 +227,10 @@ export class Versions {
   }
 }
 
-/** So few rows cost little beside visiting every key, which is left if they do not suffice. */
+/**
+ * `countBack` reads at most so many rows for each key: that costs little beside visiting every key, which is done if
+ * they do not suffice.
+ */
 const ROWS_FOR_A_KEY = 1 / 32;
 
 /** First all that was derived before is removed, then each row behind a last one is indexed. */
@@ -262,7 +265,10 @@ function leasedKey(lease: bigint, version?: Pick<Version, 'modRevision' | 'sub'>
   return LEASED + leaseDigits(lease) + (version === undefined ? '' : rowKey(version.modRevision, version.sub));
 }
 
-/** Derived as the index is, and kept beside its nodes, whose names are digits. */
+/**
+ * The keys of leases are listed under this prefix. They are derived as the index is, and kept beside its nodes, whose
+ * names are digits.
+ */
 const LEASED = `${INDEX}l`;
 
 /** So many are indexed in about two milliseconds. */

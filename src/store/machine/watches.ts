@@ -16,23 +16,23 @@ export type WatchPart =
   /** Some of what it needs is gone; the oldest revision that can be watched is this one. */
   | { readonly type: 'compacted'; readonly compactRevision: number };
 
-/** Tells a client a part as etcd does. */
+/** Makes etcd's response of a part. */
 export function responseOf(part: WatchPart): WatchResponse {
   if (part.type === 'compacted') return WatchResponse.of({ canceled: true, compactRevision: part.compactRevision });
   return WatchResponse.of({ revision: part.through, events: part.events });
 }
 
-/** Reads for a watch, whose state is `next`: all else can be made again from it. */
+/** Holds the state of a watch, which is `next`: all else can be made again from it. */
 export class Watch {
   readonly span: Span;
   readonly request: WatchCreate;
-  /** Called when there is something to read. */
+  /** Is called when there is something to read. */
   readonly wake: () => void;
   /** This revision is the first that was not read yet. */
   next: number;
   /**
-   * The changes from `next` on, while the watch keeps up with the store; null while it reads rows instead: because it
-   * begins in the past, or was too slow.
+   * Holds the changes from `next` on, while the watch keeps up with the store; null while it reads rows instead:
+   * because it begins in the past, or was too slow.
    */
   arrived: Change[] | null = null;
   arrivedBytes = 0;
@@ -53,15 +53,15 @@ export class Watch {
 }
 
 /**
- * The watches on one member's store. Rows lie in the order of revisions, so a watch is a place among them. One that has
- * come to the end is handed each change; one that does not take them in time goes back to reading rows, and costs the
- * others nothing.
+ * Keeps the watches on one member's store. Rows lie in the order of revisions, so a watch is a place among them. One
+ * that has come to the end is handed each change; one that does not take them in time goes back to reading rows, and
+ * costs the others nothing.
  */
 export class Watches {
   /** Watches are their callers', and no part of a recording. */
   static readonly isUnsaved = true;
   private readonly all: Set<Watch> = new Set();
-  /** Those that keep up, by what they watch. */
+  /** Holds the watches that keep up, by what they watch. */
   private readonly bySpan: Intervals<Watch> = new Intervals();
   /** The revision under way has changed something for these. */
   private readonly touched: Set<Watch> = new Set();
@@ -113,7 +113,7 @@ export class Watches {
     this.touched.add(watch);
   }
 
-  /** The store became another's, as of a later time: each watch reads on from its place. */
+  /** The store's state was replaced by a later one: each watch reads on from its place. */
   onReload(): void {
     for (const watch of this.all) watch.arrived = null;
     this.wakeAll();
@@ -175,7 +175,7 @@ function handOver(watch: Watch): void {
     arrived.push(change);
     watch.arrivedBytes += change.kv.value.length;
   }
-  // The rows keep for it what is too much to be handed on, or for a slow reader.
+  // If there is too much to hand on, or the reader is slow, the watch reads the rows instead.
   if (coming === null || arrived.length > BUFFER_EVENTS || watch.arrivedBytes > BUFFER_BYTES) {
     watch.arrived = null;
     watch.arrivedBytes = 0;

@@ -1,7 +1,10 @@
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { isWildcard } from '../../runtimes/host/endpoint.ts';
 
-/** A machine of containers has an address for each; the operator of one says which is meant. */
+/**
+ * No more hosts are advertised. A machine with containers has an address for each, and its operator says which is
+ * meant.
+ */
 const HOSTS_MAX = 16;
 
 type Interfaces = Readonly<Record<string, readonly Pick<NetworkInterfaceInfo, 'address' | 'family' | 'internal'>[]>>;

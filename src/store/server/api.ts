@@ -115,7 +115,7 @@ export interface Member {
 /** The store's whole state at one moment, until it is disposed of. */
 export interface PinnedState extends Disposable {
   readonly revision: number;
-  /** The replicated clock was no further. */
+  /** The replicated clock had come no further than this. */
   readonly timeMs: number;
   readonly pages: AsyncIterable<Page>;
 }
@@ -152,16 +152,16 @@ export interface MemberStatus {
   readonly memberId: bigint;
   readonly name: string;
   readonly members: readonly MemberDescription[];
-  /** Names of former members, which nobody else gets. */
+  /** Lists the names of former members, which nobody else gets. */
   readonly removed?: readonly string[];
-  /** The leader this member follows (or is), by name; null while there is none. */
+  /** Names the leader that this member follows (or is); null while there is none. */
   readonly leader: string | null;
   readonly leaderId: bigint;
-  /** The ballot's round: etcd's raft term. */
+  /** Is the ballot's round: etcd's raft term. */
   readonly round: number;
-  /** The last slot known to be chosen: etcd's raft index. */
+  /** Is the last slot known to be chosen: etcd's raft index. */
   readonly chosenSlot: number;
-  /** The last slot executed: etcd's applied index. */
+  /** Is the last slot executed: etcd's applied index. */
   readonly appliedSlot: number;
   /** The store has this revision here. */
   readonly revision: number;
@@ -199,7 +199,7 @@ export class UnavailableError extends Error {
   readonly code = 'unavailable';
 }
 
-/** Not executed either, because too much is asked at once. */
+/** The request was not executed, because too much is asked at once. */
 export class OverloadedError extends UnavailableError {
   constructor(why: string) {
     super(`not executed: ${why}; ask for less at once, by a limit or in pages, or try again later`);

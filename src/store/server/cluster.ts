@@ -95,7 +95,7 @@ function placeOf(name: string): string {
   return name.replace(/\.\d+$/, '');
 }
 
-/** This name if nobody had it; or else `a.2` after `a`, and so on: so the place of a member can be told by its name. */
+/** Returns the name if nobody had it, or else `a.2` after `a`, and so on: so a member's name tells its place. */
 function freeName(name: string, used: ReadonlySet<string>): string {
   let free = name;
   for (let number = 2; used.has(free); number += 1) free = `${name}.${number}`;

@@ -104,7 +104,7 @@ type Asking = Pick<Caller, 'signal' | 'principal'>;
 
 interface Wanted {
   readonly name: Uint8Array;
-  /** Is 0 for one of its own. */
+  /** Is 0 if the caller brings no lease, and is to get one. */
   readonly lease: bigint;
   readonly value: Uint8Array;
 }

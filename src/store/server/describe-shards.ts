@@ -4,7 +4,7 @@ import type { NodeId } from '../../kernel/address.ts';
 import { CORE, inOrder, LEASES, type Move } from '../groups/map.ts';
 import type { GroupView, Overview } from '../groups/placement/messages.ts';
 
-/** A node is one of these to a group. */
+/** Gives the sign for each role that a node can have in a group. */
 export const SIGNS = { leads: '●', follows: '○', comes: '+', goes: '−', 'is silent': '✕' } as const;
 export const LEGEND: string = Object.entries(SIGNS)
   .map(([role, sign]) => `${sign} ${role}`)

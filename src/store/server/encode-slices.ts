@@ -16,7 +16,7 @@ const RESPONSES = 3;
 const SLICE_KEYS = 250;
 const SLICE_BYTES = 1024 * 1024;
 
-/** A message was encoded in pieces, which follow one another. */
+/** Holds a message that was encoded in pieces, which follow one another. */
 export class Pieces {
   readonly pieces: Uint8Array[];
 

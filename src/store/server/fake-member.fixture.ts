@@ -9,8 +9,8 @@ import type { CallOptions, Member, MemberStatus, ResponseTo } from './api.ts';
 import { Turns } from './turns.ts';
 
 /**
- * A member alone in memory, for tests of front doors: a real store, and no protocol. A test may say how it stands in
- * its cluster, and what it does in place of executing a request.
+ * Stands in for a member in tests of front doors: it has a real store in memory, and no protocol. A test may say how it
+ * stands in its cluster, and what it does in place of executing a request.
  */
 export class FakeMember implements Member {
   readonly name = 'fake';

@@ -59,8 +59,8 @@ export interface GrpcLimits {
 }
 
 /**
- * Serves gRPC. The library's own server takes three times as much of a member's one thread for a call as the store does; it
- * stays the client's.
+ * Serves gRPC. The library's own server takes three times as much of a member's one thread for a call as the store
+ * does; so only the client uses the library.
  */
 export class GrpcServer {
   /** Takes the requests that are no calls. */
@@ -112,11 +112,11 @@ export class GrpcServer {
   }
 }
 
-/** A server sees a call so: messages come and go, and a status stands at the end. */
+/** Is a call as the server sees it: messages come and go, and a status stands at the end. */
 export class Call implements Listener {
   readonly headers: Headers;
   readonly origin: Origin;
-  /** The guard has found that this one calls. */
+  /** Says who calls, as the guard has found. */
   principal: string = STRANGER;
   /** Is asked before each message that is sent, and may end the call in its place. */
   veto: (() => Failure | null) | null = null;
@@ -135,7 +135,7 @@ export class Call implements Listener {
   /** The account has so much for this call, and so much of it for a large message that is arriving. */
   #held = 0;
   #reserved = 0;
-  /** The last message is as long: the method may have kept it. */
+  /** Is the length of the last message, which the method may have kept. */
   #keptBytes = 0;
   #uncountedBytes = 0;
   #postponedBytes = 0;

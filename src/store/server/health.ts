@@ -24,7 +24,7 @@ const SERVICES: ReadonlySet<string> = new Set([
  */
 export class HealthService {
   readonly #member: Member;
-  /** Knows of each whether its service is known. */
+  /** Tells for each watcher whether its service is known. */
   readonly #watchers = new Map<Call, boolean>();
   #timer: NodeJS.Timeout | undefined;
   #told: ServingStatus = 'unknown';

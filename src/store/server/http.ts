@@ -1,4 +1,7 @@
-/** Plain HTTP beside gRPC, in either version: a proxy in front of a member may speak nothing but HTTP/2. */
+/**
+ * This module serves plain HTTP beside gRPC, in either version: a proxy in front of a member may speak nothing but
+ * HTTP/2.
+ */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';

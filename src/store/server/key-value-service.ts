@@ -27,7 +27,7 @@ const NO_SESSIONS =
   "the store executes calls exactly once by its native client: give RpcClient.open the interceptor exactlyOnce() from 'coterie/request-reply'";
 
 /**
- * The store of a member as a service.
+ * Offers the store of a member as a service.
  *
  * @param server  tells of the server that serves it; null while there is none
  */
@@ -127,7 +127,9 @@ function keysIn(responses: TxnResponse['responses']): number {
   return ranges.reduce((sum, { kvs }) => sum + kvs.length, 0);
 }
 
-/** Which of the two says so is for clients of etcd, who tell errors apart by their text. */
+/**
+ * Removes the prefix `etcdserver:` or `coterie:`, which is for etcd's clients, as they tell errors apart by their text.
+ */
 function withoutOrigin(message: string): string {
   return message.replace(/^(etcdserver|coterie): (mvcc: )?/, '');
 }

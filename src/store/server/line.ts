@@ -2,15 +2,16 @@ import { Compare, type KeyValue, PutRequest, RangeRequest, TxnRequest } from '..
 import type { KeyRange } from '../machine/span.ts';
 
 /**
- * A place in the line of those who want the same: a key `name/lease`, which goes with its lease. Those whose keys were created
- * first have their turn. etcd's clients keep their locks and elections like this, so theirs and ours exclude each other.
+ * A place in the line of those who want the same is a key `name/lease`, which goes with its lease. Those whose keys
+ * were created first have their turn. etcd's clients keep their locks and elections like this, so theirs and ours
+ * exclude each other.
  */
 export interface Place {
   readonly key: Uint8Array;
   readonly createRevision: number;
 }
 
-/** To wait in line asks this of a store. */
+/** Lists what a store has to do for those who wait in line. */
 export interface LineStore {
   /** Resolves with the keys that the one operation found, if it is a read. */
   commit(txn: TxnRequest): Promise<Looked>;

@@ -37,7 +37,7 @@ export function memberStatus(
     isFull: replica.isFull || machine.alarms.length > 0,
     alarms: machine.alarms,
     quotaBytes,
-    // Asked of the disk by those only who want to know: every failed call looks at the status, and health all the time.
+    // The disk is asked only when this is read: every failed call looks at the status, and health does all the time.
     get storageBytes() {
       return directory === null ? bytes : Math.max(bytesBelow(join(directory, 'storage')), machine.versions.bytes);
     },

@@ -112,7 +112,7 @@ export interface MemberOptions extends Security, Omit<UpkeepOptions, 'onLog'> {
   /** This member's inputs are recorded there, in no more than so many bytes, so that they can be repeated. */
   readonly recording?: { readonly directory: string; readonly bytesMax: number };
   /**
-   * False for a member that is there for this process only: it does not keep the process going. One that listens for
+   * Is false for a member that is there for this process only: it does not keep the process going. One that listens for
    * others does, as any server. Default true.
    */
   readonly keepProcess?: boolean;
@@ -248,7 +248,7 @@ class RunningMember implements Member {
   readonly #operator: EventEmitter;
   readonly #fail: (error: Error) => void;
   readonly #failure: { readonly error: Error | null };
-  /** The others are here, or were: who has left may still have to hear of it. */
+  /** Holds the addresses of the others, former members too: one that has left may still have to hear of it. */
   readonly #peers = new Map<NodeId, readonly Endpoint[]>();
   readonly #room: DiskRoom | null;
   readonly #upkeep: Upkeep;
@@ -362,7 +362,10 @@ class RunningMember implements Member {
     });
   }
 
-  /** The members are known, or others. Each is looked for where it says that it is, and where the operator says so. */
+  /**
+   * Takes note of the members, when they are first known or have changed. Each is looked for where it says that it is,
+   * and where the operator says so.
+   */
   meet(): void {
     const { membership } = this.#replica().learner;
     const { cluster, addresses, removed } = membership;
@@ -542,7 +545,7 @@ function isMade(change: MembershipChange, { voters, learners }: Membership): boo
 /** The others can't count on what this member promised, and take no more from it. */
 export class LostDataError extends Error {
   readonly code = 'lostData';
-  /** Finds where a member serves clients that can take in a new one; empty if none does. */
+  /** Says where a member that can take in a new one serves clients; empty if none does. */
   readonly door: string;
 
   constructor(member: NodeId, { by, door, reason }: Refusal) {

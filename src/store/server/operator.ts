@@ -3,7 +3,7 @@ import type { MembershipChange, PaxosMessage } from '../../protocols/index.ts';
 
 const RETRY_MS_MIN = 100;
 const RETRY_MS_MAX = 1_000;
-/** A member says by this change where it is. */
+/** This is the id of the change by which a member says where it is. */
 const ANNOUNCEMENT = 0;
 
 /** Somebody outside wants the members changed. */

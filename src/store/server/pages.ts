@@ -5,7 +5,7 @@ import { successor } from '../machine/span.ts';
 import { UnavailableError } from './api.ts';
 
 const KEYS_MAX = 512;
-/** They are so few that even the largest values of all are read well before a call gives up. */
+/** The first page has so few keys that even the largest values are read well before a call gives up. */
 const KEYS_FIRST = 16;
 const GROWTH_MAX = 8;
 const BYTES_AIM = 4 << 20;

@@ -7,7 +7,7 @@ import { FrameReader, frameOf } from '../../runtimes/host/frame.ts';
 import { RawCaller } from './http2/raw-caller.fixture.ts';
 import type { ToClient, ToMember } from './native/messages.ts';
 
-/** A client of the native protocol that sends what ours would not. */
+/** This client of the native protocol sends what ours would not. */
 export class RawClient extends RawCaller {
   constructor(take: (socket: Socket) => void) {
     super();

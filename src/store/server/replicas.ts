@@ -9,13 +9,13 @@ import { REPLICA } from '../machine/node.ts';
 
 /** The heir is elected in much less, if there is one; but a new leader first waits out a lease, of a second at most. */
 const HANDOVER_MS_MAX = 1_500;
-/** Less of the log is executed again sooner than a flush is done. */
+/** With less in the log than this, to execute it again is faster than a flush. */
 const SETTLED_BYTES_MIN = 256 * 1024;
 /** A disk that takes longer is waited for no more: the log has everything. */
 const SETTLE_MS_MAX = 3_000;
 const LOOK_MS = 10;
 
-/** A member's replicas, as seen from outside: the core's, and those of the groups that it holds now. */
+/** Shows a member's replicas from outside: the core's, and those of the groups that it holds now. */
 export class Replicas {
   readonly core: CoreReplica;
   readonly #host: Host;

@@ -11,7 +11,7 @@ export interface SecurityOptions extends TlsOptions {
   readonly insecure?: boolean | undefined;
 }
 
-/** A member guards its ports so. With neither, it keeps to loopback. */
+/** Says how a member guards its ports. With neither option, it keeps to loopback. */
 export interface Security {
   readonly tls?: ServerTls | undefined;
   readonly insecure?: boolean | undefined;

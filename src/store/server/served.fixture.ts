@@ -6,7 +6,7 @@ import type { Member } from './api.ts';
 import { serveEtcd } from './etcd.ts';
 import { type MemberOptions, startMember } from './member.ts';
 
-/** A real member in the test's process, in memory, with its doors on a port. */
+/** Is a real member in the test's process, in memory, with its doors on a port. */
 export interface Served extends AsyncDisposable {
   readonly member: Member;
   readonly address: string;

@@ -66,8 +66,8 @@ export function refusalFailure({ code, message }: StoreRefusal): Failure {
 }
 
 /**
- * The status for what was thrown on the way to a response. UNAVAILABLE stands for both "not executed" and "unknown":
- * etcd's clients repeat a read after it, and never a write; the text tells a person which of the two it is.
+ * Returns the status for what was thrown on the way to a response. UNAVAILABLE stands for both "not executed" and
+ * "unknown": etcd's clients repeat a read after it, and never a write; the text tells a person which of the two it is.
  */
 export function errorFailure(error: unknown, hasLeader: boolean): Failure {
   if (error instanceof OverloadedError) {

@@ -21,7 +21,7 @@ interface Place {
 /** Long answers under way take turns with each other and with everything else, and all of them have a bound. */
 export class Turns {
   readonly #options: TurnsOptions;
-  /** Begins with the oldest. */
+  /** The oldest place comes first. */
   readonly #places = new Set<Place>();
   readonly #room = new EventEmitter().setMaxListeners(0);
   #bytes = 0;

@@ -10,19 +10,19 @@ import { errorFailure, Failure } from './status.ts';
 export interface FrontDoor {
   readonly server: GrpcServer;
   readonly member: Member;
-  /** Calls not answered yet. */
+  /** Holds the calls that are not answered yet. */
   readonly open: Set<OpenCall>;
 }
 
-/** The call waits for its answer. */
+/** Is a call that waits for its answer. */
 export interface OpenCall {
   /** Ends the call, if it was not answered yet. */
   fail(failure: Failure): void;
 }
 
-/** A method sees its caller so. */
+/** Describes a caller as a method sees it. */
 export interface Caller extends Readonly<Pick<Call, 'principal' | 'origin'>> {
-  /** Aborted when the caller cancels, goes away, or its deadline passes. */
+  /** Aborts when the caller cancels, goes away, or its deadline passes. */
   readonly signal: AbortSignal;
   /** The caller's deadline was so far away when the call came; undefined if it set none. */
   readonly timeoutMs: number | undefined;

@@ -66,7 +66,7 @@ export function serveWatch({ server, member }: FrontDoor, watchesMax: number = W
   };
 }
 
-/** A connection may have so many more. */
+/** Counts how many more watches a connection may have. */
 interface Room {
   watches: number;
 }
@@ -81,7 +81,7 @@ class WatchStream {
   readonly #watches = new Map<number, Watch>();
   /** These have something to read. */
   readonly #ready = new Set<number>();
-  /** Those that asked for progress and have had nothing since the last time. */
+  /** These watches asked for progress, and have had nothing since the last time. */
   readonly #quiet = new Set<number>();
   /** In a grown store such a watch hears how far its next read comes, for which no group is woken. */
   readonly #owed = new Set<number>();

@@ -131,7 +131,7 @@ export class Door extends Process<DoorMessage, 'look', never, never> {
     this.send(client, { type: 'ended', id, outcome });
   }
 
-  /** The answers to questions about the cluster. */
+  /** Answers a question about the cluster. */
   private describe(path: string): Uint8Array {
     const { learner, election, acceptor } = this.options.replica;
     const { voters } = learner.membership;

@@ -1,6 +1,4 @@
-/**
- * A cluster in virtual time behind the same `Store`: for tests of services that use one.
- */
+/** This module puts a cluster in virtual time behind the same `Store`, for tests of services that use one. */
 import '../../../bin/check-node.cjs';
 
 export type { Fault } from '../../runtimes/sim/index.ts';

@@ -17,7 +17,7 @@ type Wanted =
   | { readonly type: 'wait'; readonly id: number; readonly ms: number }
   | { readonly type: 'stop'; readonly id: number };
 
-/** It is told what has happened. */
+/** Tells the program on a machine what has happened. */
 export type Happened =
   | { readonly type: 'elapsed'; readonly id: number }
   | { readonly type: 'broken'; readonly member: NodeId }
@@ -57,8 +57,8 @@ export const MACHINE: NodeDefinition = () => new Gate();
 const EPOCH_MS = Date.UTC(2026, 0, 1);
 
 /**
- * One life of a machine on which a program runs, as the program knows it. When it has crashed, nothing reaches that program
- * any more, and nothing comes of what it does.
+ * Is one life of a machine on which a program runs, as the program knows it. When it has crashed, nothing reaches that
+ * program any more, and nothing comes of what it does.
  */
 export class Machine {
   readonly name: NodeId;

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 
-/** Nobody waits by these for anything but the event loop's next round, or for what is printed. */
+/** These kinds of resource wait for nothing but the event loop's next round, or for what is printed. */
 const HARMLESS: ReadonlySet<string> = new Set([
   ...['Immediate', 'Microtask', 'PROMISE', 'TickObject'],
   ...['PIPEWRAP', 'SIGNALWRAP', 'TTYWRAP', 'WRITEWRAP'],

@@ -34,7 +34,7 @@ import { Outside } from './outside.ts';
 export interface SimulateOptions {
   /** The same seed, options and program give the same run. */
   readonly seed: number;
-  /** So many members has the cluster, called `a`, `b`, `c` and so on. Default 3. */
+  /** The cluster has so many members, called `a`, `b`, `c` and so on. Default 3. */
   readonly members?: number;
   /** These go wrong. By default the seed draws faults of every kind, for members and for the machines of clients. */
   readonly faults?: readonly Fault[];
@@ -46,7 +46,7 @@ export interface SimulateOptions {
 
 /** Time is virtual for the cluster and the machines around it. */
 export interface SimulatedCluster {
-  /** Nothing befalls who has the store from here. */
+  /** Gives the store as a machine has it that no fault strikes. */
   readonly store: Store;
   /** Gives the store as a program on the machine of that name has it: one that can be paused, cut off, and slow. */
   connect(machine: string): Store;
@@ -61,7 +61,7 @@ export interface SimulatedCluster {
   readonly simulation: Simulation;
 }
 
-/** A program failed in a simulation, or never ended: the cause, and how to see it again. */
+/** A program failed in a simulation, or never ended. The error has the cause, and says how to see it again. */
 export class SimulationError extends Error {
   override readonly name = 'SimulationError';
   readonly code = 'simulationFailed';

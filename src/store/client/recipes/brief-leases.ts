@@ -2,7 +2,10 @@ import type { Lease } from '../lease.ts';
 import type { Store } from '../store.ts';
 import { untilAnswered } from './until-answered.ts';
 
-/** Leases that nobody keeps alive: a key that is put with the current one goes after `seconds`, or up to half as long again. */
+/**
+ * Takes leases that nobody keeps alive: a key that is put with the current one goes after `seconds`, or up to half as
+ * long again.
+ */
 export class BriefLeases {
   readonly #store: Store;
   readonly #seconds: number;

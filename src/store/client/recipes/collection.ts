@@ -8,15 +8,15 @@ import type { CallOptions, GetOptions, RangeOptions, Store } from '../store.ts';
 import type { WatchOptions } from '../watch.ts';
 import type { StandardSchema } from './standard-schema.ts';
 
-/** The key of a value has no prefix here. */
+/** Holds a value and its key, without the collection's prefix. */
 export interface Entry<T> {
   readonly key: string;
   readonly value: T;
-  /** The revision of the last write. */
+  /** Is the revision of the last write. */
   readonly revision: number;
 }
 
-/** The key holds this since that revision; null if it was deleted. */
+/** Says what a key holds since a revision; the value is null if the key was deleted. */
 export type EntryChange<T> = Entry<T> | { readonly key: string; readonly value: null; readonly revision: number };
 
 export interface ConditionOptions extends CallOptions {
@@ -27,7 +27,7 @@ export interface ConditionOptions extends CallOptions {
 export interface EntryPutOptions extends ConditionOptions, Pick<PutShape, 'lease'> {}
 
 /**
- * Values under a prefix, written as JSON, each of which is valid: whatever goes in and comes out is checked.
+ * Keeps values under a prefix, written as JSON, each of which is valid: whatever goes in and comes out is checked.
  * @throws InvalidValueError it says which field of which key is wrong
  */
 export interface Collection<Input, Output = Input> {

@@ -21,9 +21,9 @@ export interface CronOptions {
   readonly ttlSeconds?: number;
 }
 
-/** The work of a cron is done once in a run. */
+/** Is one run of a cron, at one of the times that its pattern names. */
 export interface Run extends Pick<Job<never>, 'attempt' | 'signal' | 'holds' | 'token' | 'done'> {
-  /** The pattern says this time. */
+  /** The run was planned for this time. */
   readonly at: Date;
 }
 
@@ -31,8 +31,8 @@ const ATTEMPTS = 5;
 const BACKOFF_MS = 1_000;
 
 /**
- * A queue of one job, which comes back when it is done, or has failed for good, at the next time that the pattern says.
- * Its id is the pattern: with a new one another job begins, and the old is dropped when its time comes.
+ * Runs a queue of one job, which comes back when it is done, or has failed for good, at the next time that the pattern
+ * says. Its id is the pattern: with a new one another job begins, and the old is dropped when its time comes.
  */
 export async function cron(
   store: Store,
@@ -103,7 +103,7 @@ class ComingBack implements Ending {
   }
 }
 
-/** Tells the first time after another that a pattern names; null if there is none. */
+/** Returns a function that finds the pattern's first time after a given one; null if there is none. */
 function timesOf(pattern: string, timeZone: string): (afterMs: number) => Date | null {
   try {
     const times = new Cron(pattern, { timezone: timeZone });

@@ -11,7 +11,7 @@ export interface Progress {
   readonly attempts: number;
   /** The last error had this message. */
   readonly error?: string;
-  /** Who added it gave it its id, which is remembered for a while. */
+  /** The job got its id from whoever added it, and that id is remembered for a while. */
   readonly named?: true;
 }
 
@@ -28,7 +28,7 @@ export interface Marker {
 }
 
 /**
- * The keys of a queue, below its prefix:
+ * Makes the keys of a queue, below its prefix:
  *
  *     active/WORKER/ID     a marker for each job, in one of these four places
  *     delayed/MOMENT/ID

@@ -21,7 +21,7 @@ export interface Held extends AsyncDisposable {
   release(): Promise<void>;
 }
 
-/** One leads those who stand for the same office for this time. */
+/** Is a leader's time in an office that others stand for too. */
 export interface Term extends Held {
   /** Changes what `leaders` tells of this one. */
   proclaim(value: Bytes): Promise<void>;
@@ -55,7 +55,7 @@ interface Wanted extends ElectOptions {
 }
 
 const TTL_SECONDS = 10;
-/** A lock that an operator breaks is let go of so soon. */
+/** A holder notices within this time that an operator has broken its lock. */
 const CHECK_MS = 1_000;
 
 /** Waits in line with a lease of its own, and keeps it for as long as it holds what it waited for. */

@@ -1,7 +1,7 @@
 import { toKey } from '../bytes.ts';
 import type { Clock } from '../clock.ts';
 
-/** The keys that belong to something of a name, which may have slashes, begin with this. */
+/** Returns the prefix of the keys of a cron, a queue or a topic. The name may have slashes. */
 export function prefixOf(kind: 'cron' | 'queue' | 'topic', name: string): string {
   toKey(name, 'a name');
   return `${kind}/${encodeURIComponent(name)}/`;

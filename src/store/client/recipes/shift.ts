@@ -12,7 +12,7 @@ import { WaitingJobs } from './waiting-jobs.ts';
 
 /** A look shows so many jobs of each state: with more workers, most of them are others' to take. */
 const LOOKED_AT_MAX = 128;
-/** It forgets what it heard of more than so many, and looks again. */
+/** A worker that knows of more waiting jobs than this stops listening, and looks again. */
 const HEARD_MAX = 1_024;
 const TAKEN_AT_ONCE_MAX = 32;
 const PAUSE_MS = 100;
@@ -22,8 +22,8 @@ const FRESH_MS = 1_000;
 const SLEEP_MS_MAX = 3_600_000;
 
 /**
- * The time of a worker under one lease, in which it takes jobs. While it has room and nothing to take, it listens, and
- * knows of every job that comes. While it is busy it doesn't, and so costs the store nothing; it looks when it has room.
+ * Takes jobs for a worker during one lease. While it has room and nothing to take, it listens, and knows of every job
+ * that comes. While it is busy it doesn't, and so costs the store nothing; it looks when it has room.
  */
 export class Shift<T> {
   readonly #store: Store;
@@ -37,9 +37,9 @@ export class Shift<T> {
   readonly #waiting: WaitingJobs;
   /** Holds the ids of the jobs under way. */
   readonly #underway: Set<string> = new Set();
-  /** It said last at this revision that it is there: what it takes, it takes on the condition that this was the last. */
+  /** The worker last wrote its own key at this revision. It takes jobs only while that key is unchanged. */
   #registered = 0;
-  /** It may have taken jobs without knowing, as an answer was lost; or has not begun. */
+  /** The worker has not begun, or may have taken jobs without knowing, as an answer was lost. */
   #isUnsure = true;
   /** Keeps the revision of the last look, its time, and whether it showed all jobs. */
   #looked = { revision: 0, atMs: Number.NEGATIVE_INFINITY, all: false };
@@ -141,7 +141,7 @@ export class Shift<T> {
     return true;
   }
 
-  /** It knows of a job that is its own to take, and not from long ago. */
+  /** Tells whether the worker knows of a job that is its own to take, from news that is still fresh. */
   #hasOwn(): boolean {
     const nowMs = this.#store.clock.now();
     const isFresh = this.#listening !== null || nowMs - this.#looked.atMs < FRESH_MS;

@@ -11,7 +11,7 @@ export interface TopicOptions {
 }
 
 export interface SubscribeOptions extends CallOptions {
-  /** The message of this revision was seen: begins with the next, or the oldest that is kept. Default: from now on. */
+  /** Begins with the message after this revision, or with the oldest that is kept. Default: from now on. */
   readonly after?: number;
 }
 
@@ -21,7 +21,7 @@ export interface Message<T> {
   readonly revision: number;
 }
 
-/** Messages that every subscriber gets, in one order. */
+/** Gives every subscriber all messages, in one order. */
 export interface Topic<T> {
   /** Resolves with the message's revision. */
   publish(value: T, options?: CallOptions): Promise<number>;

@@ -8,13 +8,15 @@ interface Waiting {
   readonly fromMs: number;
 }
 
-/** So long a job is left to each worker, and then to twice as many more, whose turn is before one's own. */
+/**
+ * A job is left to the first worker for so long, then to the next one as well, then to two more, four more and so on.
+ */
 const TURN_MS = 50;
 
 /**
- * The jobs that a worker knows to wait. Workers would all run for each job that comes: so every job is one worker's to
- * take at once, and the others' only if it is still there a little later, as that one is busy, or gone. This saves
- * work and decides nothing: whose transaction moves the marker has the job.
+ * Holds the waiting jobs that a worker knows of. Workers would all run for each job that comes: so every job is one
+ * worker's to take at once, and the others' only if it is still there a little later, as that one is busy, or gone.
+ * This saves work and decides nothing: whose transaction moves the marker has the job.
  */
 export class WaitingJobs {
   readonly #me: string;
@@ -52,7 +54,7 @@ export class WaitingJobs {
     return this.#jobs.size;
   }
 
-  /** Some job is this worker's to take now, before all others. */
+  /** Tells whether some job is this worker's to take now, before all others. */
   hasOwn(nowMs: number): boolean {
     return this.#jobs.values().some(({ turn, fromMs }) => turn === 0 && fromMs <= nowMs);
   }

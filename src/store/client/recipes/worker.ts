@@ -67,7 +67,7 @@ export class QueueWorker<T> implements Worker {
     letProcessEnd();
   }
 
-  /** The last jobs may still bring the next. */
+  /** Waits until no job is under way. A job that ends may still start the next. */
   async #idle(): Promise<void> {
     while (this.#underway.size > 0) await Promise.all(this.#underway);
   }

@@ -31,7 +31,10 @@ interface CoreState {
   compacted: number;
 }
 
-/** The store of one group, which can grow: then it refuses keys and leases as `moved`, and keeps the map and the sequencer. */
+/**
+ * Is the store of one group, which can grow: then it refuses keys and leases as `moved`, and keeps the map and the
+ * sequencer.
+ */
 export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> {
   readonly state: CoreState = { map: NO_MAP, grownAt: 0, limit: 0, edition: 0, compacted: -1 };
   readonly holding: Holding = new Holding({ group: CORE, epoch: 0, from: '', to: MAX_KEY, partition: null }, 'settled');

@@ -8,7 +8,9 @@ import { CoreMembers } from './members.ts';
 /** From so many learners on, those of a store that has grown only listen. */
 const AUDIENCE_MIN = 8;
 
-/** The core's replica, which keeps its node's router and steward up to date from the moment that the store is asked to grow. */
+/**
+ * The core's replica keeps its node's router and steward up to date from the moment that the store is asked to grow.
+ */
 export class CoreReplica extends Replica {
   readonly neighbour: Neighbour = new Neighbour();
   override readonly reconfiguration: CoreMembers = new CoreMembers();

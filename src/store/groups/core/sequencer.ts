@@ -7,7 +7,10 @@ const BLOCK_MAX = 4_000_000;
  * next leader begins there.
  */
 export class Sequencer {
-  /** The last number given out; null until this leader is first asked, when it has executed all of its predecessors' limits. */
+  /**
+   * Is the last number given out; null until this leader is first asked, when it has executed all of its predecessors'
+   * limits.
+   */
   position: number | null = null;
   /** The busier a term has been, the more it reserves: what is left at its end is a gap in the revisions. */
   wanted = 0;

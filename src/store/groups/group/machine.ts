@@ -39,7 +39,9 @@ import { type Claim, holderOf, isOlder, PATIENCE_MS, Participant } from './parti
 import { Receipts } from './receipts.ts';
 import { Reprieves } from './reprieves.ts';
 
-/** A group's log holds orders so: each with the number that its leader fetched for it, and what held at that moment. */
+/**
+ * Is an order as a group's log holds it: with the number that its leader fetched for it, and what held at that moment.
+ */
 export type Stamped = readonly [
   number: number,
   ballot: Ballot,
@@ -58,7 +60,7 @@ interface GroupState {
   edition: number;
   compacted: number;
   isFull: boolean;
-  /** Nobody renews these leases any more, and a router is asked to revoke them; with when each was granted. */
+  /** Holds the leases that nobody renews any more, each with when it was granted. A router is asked to revoke them. */
   readonly expired: Map<bigint, number>;
   reviewAtMs: number;
   /** Counts the revisions whose first row was written here, so each counts in one group. */
@@ -79,7 +81,7 @@ type Work =
 const NOTHING: Executed = { outcome: [], messages: [] };
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** The state of one group among many: a store of a shard's keys, whose revisions are the sequencer's numbers. */
+/** Holds the state of one group among many: a store of a shard's keys, whose revisions are the sequencer's numbers. */
 export class GroupMachine extends StoreMachine<Verdict> {
   readonly state: GroupState = {
     number: 0,

@@ -7,7 +7,7 @@ export const PATIENCE_MS = 1_000;
 const PATIENCE_MS_PER_GROUP = 20;
 /** All that is prepared travels in one message to a replica that lags. */
 const PREPARED_BYTES_MAX = 8 * 1024 * 1024;
-/** No key is empty. */
+/** Stands in `taken` for a lock on any range. It clashes with no key, as no key is empty. */
 const ANY_RANGE = '';
 
 /** A request holds these locks, or waits for them. */
@@ -25,8 +25,9 @@ export interface Prepared extends Claim {
 }
 
 /**
- * A group's side of transactions over groups: who holds which locks, and what it has said of each attempt. It never says
- * both `prepared` and `refused` of one until all have finished, so an attempt that is prepared everywhere is committed.
+ * Keeps a group's side of transactions over groups: who holds which locks, and what it has said of each attempt. It
+ * never says both `prepared` and `refused` of one until all have finished, so an attempt that is prepared everywhere is
+ * committed.
  *
  * Conflicts go by wait-die (Rosenkrantz, Stearns, Lewis, 1978): the older waits, and the younger is refused.
  */

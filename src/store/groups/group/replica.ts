@@ -30,12 +30,12 @@ interface Asked {
   readonly client: Address;
   readonly id: number;
   readonly question: GroupQuestion;
-  /** It is the leader's count of questions. */
+  /** The leader's count of turns stood here when the question came. */
   readonly turn: number;
   readonly atMs: number;
 }
 
-/** A leader knows this for the length of its term. */
+/** Holds what a leader knows for the length of its term. */
 interface Office {
   readonly ballot: Ballot;
   /** These orders came after the last fetch of numbers had left, so its answer is not for them. */
@@ -50,8 +50,8 @@ interface Office {
 }
 
 /**
- * A replica of one group among many. Its leader gives each order a number before it proposes it, and answers a question about
- * a position when nothing more can happen at or below it.
+ * Is a replica of one group among many. Its leader gives each order a number before it proposes it, and answers a
+ * question about a position when nothing more can happen at or below it.
  *
  * Strict serializability rests on one fact: a number is fetched after its order has arrived. So an order that begins after
  * another has ended, in whichever group, has the higher one.

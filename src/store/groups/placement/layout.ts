@@ -2,7 +2,7 @@ import type { NodeId } from '../../../kernel/index.ts';
 import type { GroupView, NodeView, Overview } from './messages.ts';
 import type { Settings } from './settings.ts';
 
-/** Placement is a function of this. */
+/** Holds all that placement depends on. */
 export type Survey = Pick<Overview, 'settings' | 'nodes' | 'groups' | 'splits'>;
 
 /** When more nodes than this are silent, and more than this share, the network has probably failed and they have not. */

@@ -98,7 +98,7 @@ export type Poll = { readonly type: 'poll'; readonly settings: Settings };
 /** The map of this version has no place for the replica. */
 export type Dismiss = { readonly type: 'dismiss'; readonly version: number };
 
-/** A node keeps this of a replica that it has retired, for the next one of that group. */
+/** Holds what a node keeps of a replica that it has retired, for the next one of that group. */
 export interface Tombstone {
   readonly type: 'tombstone';
   readonly group: GroupId;

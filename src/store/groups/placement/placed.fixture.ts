@@ -30,7 +30,10 @@ class Inbox extends Process<PaxosMessage> {
   }
 }
 
-/** A store that places its groups by itself. A node's domain is the first letter of its name, and node `a` is asked. */
+/**
+ * Simulates a store that places its groups by itself. A node's domain is the first letter of its name, and node `a` is
+ * asked.
+ */
 export class PlacedCluster extends SimulatedCluster {
   readonly written: Map<string, string> = new Map();
 

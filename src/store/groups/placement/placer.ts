@@ -26,7 +26,7 @@ type Lead = NonNullable<Status['lead']> & { readonly node: NodeId | null };
  *     group                                     plan: add, promote, remove, flush ─┘
  */
 export class Placer {
-  /** The core's replica keeps these three up to date, and takes the fourth. */
+  /** The core's replica keeps the next three fields up to date, and takes `coreChange`. */
   node: NodeId = '';
   membership: Membership = membershipOf([]);
   isRemoving = false;

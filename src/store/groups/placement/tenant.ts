@@ -9,7 +9,7 @@ import type { Settings } from './settings.ts';
 export type StewardsWord = Plan | Poll | Dismiss;
 
 /**
- * A replica's dealings with its node's steward, none of which wakes a group that rests, except a move.
+ * Handles a replica's dealings with its node's steward, none of which wakes a group that rests, except a move.
  *
  * Others know a replica by its node, and a laggard may still count on one that was retired there. So its successor is the same
  * acceptor to them: it keeps the promise, and as the votes are gone, it answers no candidate until it has learned what was chosen
@@ -19,7 +19,7 @@ export class Tenant extends Part<Status | Tombstone, 'flush'> {
   gauge: Gauge = new Gauge();
   /** The steward waits for a status by these settings. */
   polled: Settings | null = null;
-  /** The last status was of this state. */
+  /** Holds the state that the last status reported. */
   told: { readonly isLeader: boolean; readonly isStored: boolean; readonly chosen: Slot } | null = null;
   membership: Membership | null = null;
   isDismissed = false;

@@ -6,7 +6,7 @@ import { goalOf, Layout, type Survey, without } from './layout.ts';
 import type { Wish } from './messages.ts';
 import { flawIn, type Settings } from './settings.ts';
 
-/** The core's leader answers a wish so. The asker has a change logged, and asks again. */
+/** Is the answer of the core's leader to a wish. If it is a change, the asker has that logged, and asks again. */
 export type Advice =
   | MapChange
   | { readonly type: 'granted' | 'later' }

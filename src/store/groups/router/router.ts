@@ -50,7 +50,7 @@ interface Frame {
   readonly queued: (readonly [number, Need<unknown>])[];
 }
 
-/** No other task waits for this one. */
+/** Is a task that no other task waits for. */
 interface Root {
   /** It is the id of a caller's job, or the name of a chore. */
   readonly name: number | string;

@@ -2,7 +2,7 @@ import type { Auth } from '../../machine/auth.ts';
 import type { GroupId, StoreMap } from '../map.ts';
 import type { Answers, CoreOrder, GroupOrder, Numbers, Question, Verdict } from '../messages.ts';
 
-/** A task sees this of its router. */
+/** Shows a task what it may see of its router. */
 export interface Outlook {
   readonly map: StoreMap;
   readonly auth: Auth;
@@ -21,7 +21,9 @@ export type Remote =
   /** The leader is asked, unless any replica will do. */
   | { readonly type: 'question'; readonly group: GroupId; readonly question: Question; readonly isStale: boolean };
 
-/** A task waits for this, and gets such a result. The router asks groups again and again, until they answer. */
+/**
+ * Says what a task waits for, and the type of the result. The router asks groups again and again, until they answer.
+ */
 export type Need<Result> = { readonly result?: Result } & (
   | Remote
   | { readonly type: 'position' }
@@ -43,8 +45,9 @@ export type Next<Result> =
 type Handling<Name extends string, Given, Result> = Record<Name, (outlook: Outlook, given: Given) => Next<Result>>;
 
 /**
- * Work of several rounds. It would be an async function, but a process holds plain data: so its variables are fields, and each
- * method ends by saying what it waits for, and which method goes on then. A task set `aside` runs with nobody waiting for it.
+ * Does work of several rounds. It would be an async function, but a process holds plain data: so its variables are
+ * fields, and each method ends by saying what it waits for, and which method goes on then. A task set `aside` runs with
+ * nobody waiting for it.
  */
 export abstract class Task<Result> {
   abstract begin(outlook: Outlook): Next<Result>;
@@ -97,5 +100,5 @@ export const POSITION: Need<Numbers> = { type: 'position' };
 /** It lasts a moment, or until the core has news. */
 export const PAUSE: Need<null> = { type: 'pause' };
 
-/** The job ends when its time is up. */
+/** This need is never met, so the job ends when its time is up. */
 export const NEVER: Need<never> = { type: 'never' };

@@ -15,7 +15,7 @@ import { BorrowerSearch, breachOf, type Lending } from './leases.ts';
 import { type Reply, Telling } from './read.ts';
 import { ask, done, NEVER, type Need, type Next, type Outlook, order, PAUSE, run, Task } from './task.ts';
 
-/** A group's verdict, or that of several together. */
+/** Holds a group's verdict, or that of several together. */
 type Heard = { readonly shard: Shard; readonly verdict: Verdict };
 
 /** Has a request executed once: in one round if one group holds all its keys, else in as many attempts as it takes. */
@@ -115,7 +115,9 @@ function turnAfter({ shard, verdict }: Heard): Need<unknown> {
     : PAUSE;
 }
 
-/** One attempt: all groups prepare at once, and when all have, the request is committed and its client may know. */
+/**
+ * Makes one attempt: all groups prepare at once, and when all have, the request is committed and its client may know.
+ */
 class Coordination extends Task<Heard> {
   readonly request: Divisible;
   readonly prepare: Omit<Prepare, 'body'>;

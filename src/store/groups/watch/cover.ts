@@ -2,7 +2,9 @@ import { afterPrefix } from '../../../kernel/index.ts';
 import type { Span } from '../../machine/span.ts';
 import { ascending, BOUND_BYTES_MAX } from '../map.ts';
 
-/** A few spans, in order and apart, which include all keys that a node watches in a shard. Each poll carries them. */
+/**
+ * Lists a few spans, in order and apart, which include all keys that a node watches in a shard. Each poll carries them.
+ */
 export type Cover = readonly Span[];
 
 const SPANS_MAX = 64;

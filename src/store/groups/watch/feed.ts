@@ -24,7 +24,7 @@ export class Feed {
   asked: { readonly question: ChangesQuestion; readonly cancel: () => void } | null = null;
   private cover: Cover = [];
   private previous = false;
-  /** So many have left since the cover was made. */
+  /** So many watchers have left since the cover was made. */
   private left = 0;
 
   constructor(shard: Shard, through: number) {

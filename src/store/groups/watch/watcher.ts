@@ -9,7 +9,7 @@ const BUFFER_EVENTS = 4_000;
 const BUFFER_BYTES = 4 * 1024 * 1024;
 
 /**
- * A watch's place among the feeds of its shards. Whatever keeps a feed from bringing it all only raises its base.
+ * Keeps a watch's place among the feeds of its shards. Whatever keeps a feed from bringing it all only raises its base.
  *
  *     next ── read from the groups ── base ── in the buffer ── complete ── in the buffer, but a feed may bring more ──
  */
@@ -61,7 +61,7 @@ export class Watcher {
     return true;
   }
 
-  /** It first passes what is known to be empty, which may be compacted by now. */
+  /** Raises the base. The watch first skips the revisions that are known to be empty, which may be compacted by now. */
   fallBehind(base: number): void {
     if (!this.isBehind) advance(this.watch, Math.min(this.complete, this.first - 1), []);
     this.base = Math.max(this.base, base);

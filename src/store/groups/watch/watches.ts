@@ -25,9 +25,9 @@ const NEVER = Number.POSITIVE_INFINITY;
 const READ_MS = 1_000;
 
 /**
- * The watches at one node of a grown store. The node has a *feed* of each shard in which somebody watches: a poll that a
- * replica answers when it has executed a write of those keys. An event is given out when all feeds of its watch have come to
- * its revision, and only for that is a leader asked, which can say so without a write.
+ * Keeps the watches at one node of a grown store. The node has a *feed* of each shard in which somebody watches: a poll
+ * that a replica answers when it has executed a write of those keys. An event is given out when all feeds of its watch
+ * have come to its revision, and only for that is a leader asked, which can say so without a write.
  *
  * Each is one of the core's watches too, which counts it, and wakes it when users change. It is up while nothing can be read.
  */
@@ -118,7 +118,10 @@ export class GrownWatches {
     });
   }
 
-  /** If it is not, it hurries the feeds that are in its way, and is looked at again when one of them answers. */
+  /**
+   * Tells whether a watcher can be read. If not, the feeds in its way are hurried, and it is looked at again when one
+   * of them answers.
+   */
   private isReadable(watcher: Watcher): boolean {
     const { watch, isBehind, awaited } = watcher;
     if (!isBehind && awaited === NEVER) return false;

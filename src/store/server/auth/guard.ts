@@ -23,7 +23,7 @@ const UNCONFIRMED = new Failure(
   'etcdserver: unhealthy cluster: no leader answered in time',
 );
 const NO_USERS_YET = errorFailure(new UnavailableError('this member is being sent its data, and who may ask'), true);
-/** By these `status` shows a member that does not know the users yet. */
+/** A member answers these methods even before it knows the users, so that `status` can show it. */
 const OF_STANDING = ['/etcdserverpb.Maintenance/Status', '/etcdserverpb.Cluster/MemberList'];
 
 /** A connection comes from this address, and is this principal's unless a token says otherwise. */

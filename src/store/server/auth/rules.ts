@@ -19,7 +19,7 @@ const BY_SERVICE: Readonly<Record<string, Partial<Record<Rule, string>>>> = {
   '/etcdserverpb.Maintenance/': { user: 'Status Alarm', root: 'Defragment Hash HashKV Snapshot MoveLeader Downgrade' },
   '/etcdserverpb.Auth/': {
     anybody: 'Authenticate AuthStatus',
-    user: 'UserGet RoleGet', // of their own
+    user: 'UserGet RoleGet', // a user may ask about itself and its own roles
     root: 'UserList RoleList',
     confirmedRoot:
       'AuthEnable AuthDisable UserAdd UserDelete UserChangePassword UserGrantRole UserRevokeRole ' +

@@ -82,7 +82,7 @@ interface HeadersUnderWay {
   bytes: number;
 }
 
-/** The server's end of an HTTP/2 connection (RFC 9113). Each stream is a request of the caller's. */
+/** Is the server's end of an HTTP/2 connection (RFC 9113). Each stream is a request of the caller's. */
 export class Connection implements Carrier {
   readonly #socket: Duplex;
   readonly #onStream: (stream: Stream, headers: Headers) => void;
@@ -472,7 +472,7 @@ export class Connection implements Carrier {
     this.#outBytes += bytes.length;
   }
 
-  /** One write for all that was answered since the last one. */
+  /** Makes one write of all that was answered since the last one. */
   #flush(): void {
     if (this.#out.length === 0) return;
     const [out, bytes] = [this.#out, this.#outBytes];

@@ -1,6 +1,6 @@
 import type { RefusalReason } from '../../../runtimes/host/refusals.ts';
 
-/** The frames of HTTP/2, their flags and settings, and the reasons for an end (RFC 9113, sections 4, 6 and 7). */
+/** This module has HTTP/2's frames, flags, settings and reasons for an end (RFC 9113, sections 4, 6 and 7). */
 export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 export const FRAME_HEAD_BYTES = 9;
 export const FRAME_BYTES_MAX = 16_384;

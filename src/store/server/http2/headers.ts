@@ -35,7 +35,7 @@ const FIELD_BYTES = 32; // besides name and value, as RFC 7541 counts
 const BLOCK_BYTES_MAX = 64 * 1024;
 
 export class Headers extends Map<string, string> {
-  /** Counts them as RFC 7541 does. */
+  /** Counts the size of the headers as RFC 7541 does. */
   bytes = 0;
 }
 

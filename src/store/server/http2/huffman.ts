@@ -4,8 +4,8 @@ const BITS_MAX = 30;
 const END = 256;
 
 /**
- * The length of each character's code, and that of the end of a text. The codes follow from the lengths: shorter ones come first,
- * and equally long ones in the order of their characters.
+ * Lists the length of each character's code, and that of the end of a text. The codes follow from the lengths: shorter
+ * ones come first, and equally long ones in the order of their characters.
  */
 const LENGTHS: readonly number[] = [
   ...[13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28],

@@ -12,7 +12,9 @@ export interface Frame {
   readonly content: Buffer;
 }
 
-/** A caller that sends what no library would. Its socket is in memory, so bytes arrive in just the pieces that it sends. */
+/**
+ * This caller sends what no library would. Its socket is in memory, so bytes arrive in just the pieces that it sends.
+ */
 export class RawCaller {
   /** While this is false, what the server writes stays in the socket. */
   isReading = true;

@@ -4,7 +4,7 @@ const HIGH_WATER_BYTES = 64 * 1024;
 /** A piece that waits takes so much memory besides its bytes. */
 const PIECE_BYTES = 128;
 
-/** Whoever serves a stream hears of it so. */
+/** Hears what happens on a stream, for whoever serves it. */
 export interface Listener {
   /** The bytes stay as they are, and with them a larger piece of memory. */
   onData(bytes: Buffer): void;
@@ -23,7 +23,7 @@ export interface Carrier {
   send(stream: Stream): void;
 }
 
-/** One request and its answer. */
+/** Carries one request and its answer. */
 export class Stream {
   readonly id: number;
   readonly #connection: Carrier;
@@ -60,7 +60,7 @@ export class Stream {
     return this.#queuedBytes + PIECE_BYTES * this.#queue.length;
   }
 
-  /** More waits than should: `onTaken` tells when it does no more. */
+  /** Tells whether too much waits to be sent; `onTaken` says when that is over. */
   get needsDrain(): boolean {
     return this.#queuedBytes > HIGH_WATER_BYTES;
   }

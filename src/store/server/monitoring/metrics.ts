@@ -13,7 +13,7 @@ import type { Monitor } from './monitor.ts';
 
 type Labels = Readonly<Record<string, string>>;
 type Series = readonly [labels: Labels, value: number | Histogram];
-/** Its name says its type, as Prometheus advises, unless it is given. */
+/** A family's type follows from its name, as Prometheus advises, unless it is given. */
 type Family = readonly [name: string, help: string, values: number | readonly Series[], type?: 'gauge'];
 
 const GRPC_TYPES = { none: 'unary', serverStream: 'server_stream', bidi: 'bidi_stream' } as const;

@@ -40,7 +40,10 @@ export function isMonitorMessage(message: Message): message is MonitorMessage {
 /** A member of the last release is `connected` and reports nothing. */
 export type Standing = (Report & { readonly roundTripMs: number }) | 'connected' | 'down';
 
-/** The cluster looked so from here. The members of a small one were asked at once, so their revisions can be compared. */
+/**
+ * Shows how the cluster looked from here. The members of a small one were asked at once, so their revisions can be
+ * compared.
+ */
 export interface Sample {
   readonly leader: NodeId | null;
   readonly members: ReadonlyMap<NodeId, Standing>;
@@ -52,7 +55,7 @@ export interface Election {
   readonly at: Date;
   readonly leader: NodeId;
   readonly round: number;
-  /** This member lost the leader before so; null if it heard of the new one first. */
+  /** Says how this member lost the leader before; null if it heard of the new one first. */
   readonly loss: Loss | null;
 }
 

@@ -1,4 +1,7 @@
-/** The page of the cluster now. A member has a lane, as in the studio: thick while it leads, crossed and dotted while it is down. */
+/**
+ * This page shows the cluster as it is now. A member has a lane, as in the studio: thick while it leads, crossed and
+ * dotted while it is down.
+ */
 import { hash } from 'node:crypto';
 import { escaped, writtenPage } from '../../../lab/html.ts';
 import type { MemberDescription, MemberStatus } from '../api.ts';

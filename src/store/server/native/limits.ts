@@ -58,7 +58,7 @@ interface Listener {
   readonly onClosed: () => void;
 }
 
-/** The member's end of a native connection. A client that asks too much is not read, so TCP makes it wait. */
+/** Is the member's end of a native connection. A client that asks too much is not read, so TCP makes it wait. */
 export class NativeConnection {
   readonly #isMemberBusy: () => boolean;
   readonly #channel: Channel<ToClient>;

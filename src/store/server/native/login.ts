@@ -22,7 +22,7 @@ export class NativeLogin {
   readonly #sinceMs = performance.now();
   #isAdmitted: boolean;
   #hasTried = false;
-  /** A user would have been shown this last. */
+  /** Holds the last view, which is shown once the client is known to be a user. */
   #view: ToClient = ['who'];
 
   constructor(guard: Guard, origin: Origin, connection: Connection) {

@@ -1,6 +1,7 @@
 /**
- * The native protocol: what a session client and a replica say to each other, without the client's address and name, which
- * the door knows better. Messages are lists, as the names of fields would take longer to write and read than all else.
+ * The native protocol carries what a session client and a replica say to each other, without the client's address and
+ * name, which the door knows better. Messages are lists, as the names of fields would take longer to write and read
+ * than all else.
  */
 
 import { isCount } from '../../../kernel/data/plain.ts';
