@@ -10,7 +10,7 @@ export const COMMON_FLAGS: Readonly<Record<string, Flag>> = {
   help: { help: 'print this' },
 };
 
-/** Says what to do instead of flags of earlier versions. */
+/** Says for each flag that an earlier version had what to do instead. */
 const GONE: ReadonlyMap<string, string> = new Map([
   ['transport', "calls go over UDP; for values that are too large for it, use 'coterie put' and 'coterie get'"],
   ['after-crash', 'after a crash a server takes only what is meant for its new life; leave the flag out'],
@@ -23,7 +23,7 @@ const UNITS = new Map([
   ['GiB', 2 ** 30],
 ]);
 
-/** These were typed after a command's name, and checked against what the command takes. */
+/** Holds what was typed after a command's name, checked against what the command takes. */
 export class Arguments {
   readonly #positionals: readonly string[];
   readonly #flags: ReadonlyMap<string, string>;
@@ -52,7 +52,7 @@ export class Arguments {
     return value;
   }
 
-  /** Those behind the ones that the command requires. */
+  /** Returns the arguments from an index on, such as those behind the required ones. */
   from(index: number): readonly string[] {
     return this.#positionals.slice(index);
   }

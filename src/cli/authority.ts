@@ -12,13 +12,13 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const DAY_MS = 86_400_000;
 const AUTHORITY_DAYS = 3_650;
 
-/** These are the paths of a certificate and its key. */
+/** Holds the paths of a certificate and its key. */
 export interface Pair {
   readonly cert: string;
   readonly key: string;
 }
 
-/** A certificate authority in a directory, beside all that it has issued. */
+/** Keeps a certificate authority in a directory, beside all that it has issued. */
 export class Authority {
   readonly ca: string;
   readonly crl: string;

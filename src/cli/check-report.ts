@@ -43,7 +43,7 @@ function describeOutcomes({ outcomes }: Result<unknown, unknown>): string {
   return lines.join('');
 }
 
-/** Puts the result as plain data, for `--json`. */
+/** Returns the result as plain data, for `--json`. */
 export function toReport<S, A>({ file, model, result, seconds }: Searched<S, A>): Record<string, unknown> {
   const { violations, goals, outcomes, ...counts } = result;
   return {

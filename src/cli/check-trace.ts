@@ -17,7 +17,7 @@ import { readBytes, saveText } from './files.ts';
 import { programName } from './program-name.ts';
 import type { Terminal } from './terminal.ts';
 
-/** The run that the search is to go on from; null for the start. */
+/** Returns the run that the search is to go on from; null if it begins at the start. */
 export async function startOf<H>(given: Arguments, model: ProcessModel<H>): Promise<Run<WorldState, Action> | null> {
   const file = given.text('from');
   const step = given.number('step', { min: 0, max: Number.MAX_SAFE_INTEGER });

@@ -19,7 +19,7 @@ export type Checkable = CheckableProcesses | CheckableModel;
 export interface CheckableProcesses {
   readonly type: 'processes';
   readonly options: ProcessModelOptions<unknown>;
-  /** Best first goes on where it is highest. */
+  /** A best-first search goes on from the state with the highest score. */
   readonly score: ((world: CheckedWorld<unknown>) => number) | null;
 }
 
@@ -96,7 +96,7 @@ export function refused<T>(use: () => T): T {
   }
 }
 
-/** A step is known to the copy of the kernel that took it, and to no other. */
+/** Adds advice for a module that imports another copy of coterie: only the kernel that takes a step knows of it. */
 function adviceOn(why: string): string {
   if (!why.includes('a process acts only while a runtime steps it')) return '';
   return ', or, if it is: the module imports another copy of coterie than this program is, so run the one that it imports';

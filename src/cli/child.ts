@@ -6,11 +6,14 @@ import { CommandFailure } from './command.ts';
 const END_MS_MAX = 5_000;
 
 interface ChildOptions {
-  /** It finds this in its environment, besides ours. */
+  /** The program finds these variables in its environment, besides ours. */
   readonly env: Readonly<Record<string, string>>;
-  /** It is ended when this aborts. */
+  /** The program is ended when this aborts. */
   readonly signal: AbortSignal;
-  /** It reads this stdin, if it is to end its work when Ctrl-C is typed here; without it, ours, and Ctrl-C ends both. */
+  /**
+   * The program reads this as its stdin, and a Ctrl-C typed here does not reach it. Without it, the program shares our
+   * stdin, and Ctrl-C ends both.
+   */
   readonly input?: string;
 }
 

@@ -1,7 +1,7 @@
 import type { Arguments } from './arguments.ts';
 import type { Terminal } from './terminal.ts';
 
-/** `coterie --help` documents the exit codes. The lab's commands say less: violated, and cut short. */
+/** `coterie --help` documents the exit codes. The lab's commands call 1 `violated`, and 3 `cutShort`. */
 export const EXIT = {
   ok: 0,
   failed: 1,
@@ -49,12 +49,12 @@ export function settings(flags: Readonly<Record<string, Flag>>): Readonly<Record
 }
 
 export interface Command {
-  /** These words are typed: `put`, `member list`. */
+  /** Is the name as it is typed: `put`, `member list`. */
   readonly name: string;
   readonly summary: string;
   /** Names the arguments, which are all required. */
   readonly arguments: readonly string[];
-  /** The name of further arguments, as many as are given. */
+  /** Names the further arguments, of which any number may be given. */
   readonly more?: string;
   /** Names a command line that is required behind `--`, and passed on as it is. */
   readonly rest?: string;
@@ -65,13 +65,13 @@ export interface Command {
   run(given: Arguments, terminal: Terminal): Promise<number>;
 }
 
-/** Wrong use of the command line: exit code 2. */
+/** The command line was used wrongly: the exit code is 2. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
   readonly code = 'wrongUse';
 }
 
-/** Its one-line message says everything: exit code 1. */
+/** A command failed, and the one-line message says everything: the exit code is 1. */
 export class CommandFailure extends Error {
   override readonly name = 'CommandFailure';
   readonly code = 'failed';

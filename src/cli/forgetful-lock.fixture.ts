@@ -53,7 +53,7 @@ export const spec: Spec = {
   },
 };
 
-/** This happens to it, in the words of a scenario file. */
+/** Says what happens to the service, in the form of a scenario file. */
 export const scenario: unknown = {
   network: { latency: { minMs: 1, meanMs: 1, maxMs: 1 } },
   faults: [

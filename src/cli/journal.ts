@@ -33,13 +33,13 @@ export function journalOf(member: string, form: 'text' | 'json', write: (line: s
 interface Kind {
   sinceMs: number;
   lines: number;
-  /** Left out since the last line that was written. */
+  /** Counts the lines that were left out since the last one that was written. */
   repeats: number;
 }
 
 /**
- * The log of something that runs for long: each line with its time, and never a flood. A line is of the same kind as
- * another if they differ in numbers only.
+ * Writes the log of something that runs for long: each line with its time, and never a flood. A line is of the same
+ * kind as another if they differ in numbers only.
  */
 export class Journal {
   readonly #write: (entry: Entry) => void;

@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { CommandFailure } from './command.ts';
 
-/** It is one member of a cluster on this machine. */
+/** Describes one member of a cluster on this machine. */
 export interface LocalNode {
   readonly name: string;
   readonly client: string;

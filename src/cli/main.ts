@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { enableCompileCache } from 'node:module';
 
-// A start from sources takes a third of the time when Node has seen them before. So only what is imported below counts.
+// The cache cuts a start from sources to a third of the time. It covers only later imports, so those come below.
 enableCompileCache();
 const { processTerminal } = await import('./terminal.ts');
 

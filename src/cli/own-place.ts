@@ -37,7 +37,7 @@ async function addressOfRoute({ host, port }: Endpoint): Promise<string> {
   return socket.address().address;
 }
 
-/** `up` counts in the same way: here the first member of a machine is, and here each further one. */
+/** The members of a machine serve clients on these ports, in this order, as those of `up` do. */
 const PORTS = [2379, 12_379, 22_379, 32_379, 42_379, 52_379, 62_379];
 
 /** Finds a port for clients that is free together with the one behind it, for the other members. */

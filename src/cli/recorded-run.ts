@@ -19,7 +19,7 @@ import { UsageError } from './command.ts';
 import { RECORDING } from './files.ts';
 import { tracedProtocol } from './trials.ts';
 
-/** Steps that a member recorded, and what the whole recording tells. */
+/** Holds steps that a member recorded, and what the whole recording tells. */
 export interface RecordedRun {
   /** Holds the steps that were asked for, and can be replayed alone. Its time begins with the recording. */
   readonly trace: Trace;
@@ -29,7 +29,7 @@ export interface RecordedRun {
   readonly count: number;
   /** The recording begins at this time of day. */
   readonly beganAtMs: number;
-  /** The member took part in this, in the order of time. */
+  /** Lists the events that the member took part in, in the order of time. */
   readonly events: readonly RecordedEvent[];
   /** Is null if every step was the same again. */
   readonly divergence: (Divergence & { readonly step: number }) | null;

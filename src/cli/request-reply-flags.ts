@@ -16,7 +16,7 @@ export const SERVE_FLAGS: Readonly<Record<string, Flag>> = {
   'request-reply-cache': { value: 'BYTES', help: 'the size of the reply cache, as in 256MiB (default 64MiB)' },
 };
 
-/** Goes with those, and is of use without request-reply too. */
+/** This flag goes with `SERVE_FLAGS`, and is of use without request-reply too. */
 export const ADVERTISE_FLAG: Readonly<Record<'advertise', Flag>> = {
   advertise: { value: 'HOST', help: 'where clients find it, if it listens at a host that is none to connect to' },
 };

@@ -4,7 +4,7 @@ import { UsageError } from './command.ts';
 import { programName } from './program-name.ts';
 
 const WALKS_DEFAULT = 10_000;
-/** Fits into the memory that Node allows itself; far more do, if their frontier is small. */
+/** So many states fit into the memory that Node allows itself; far more do, if their frontier is small. */
 export const STATES_DEFAULT = 5_000_000;
 const ANY = { min: 1, max: Number.MAX_SAFE_INTEGER };
 
@@ -74,7 +74,7 @@ export interface Searchable {
   readonly timers: number | null;
 }
 
-/** Commands that find more than a search that came to an end before all was searched; empty if it did not. */
+/** Suggests commands that search further than a search that was cut short; returns no text if it was complete. */
 export function describeFurtherSearches(
   given: Arguments,
   { cuts, violations, depth }: Result<unknown, unknown>,

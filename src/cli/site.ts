@@ -38,12 +38,12 @@ const ENTRIES: Readonly<Record<string, string>> = {
   'coterie/check': 'src/lab/check.js',
 };
 const SERVED = new RegExp(`^(?:examples|src/(?:${FOLDERS.join('|')}))/.*\\.(?:m?js|css)$`);
-/** Its files have their names as long as Node runs them, and others where a browser does. */
+/** Matches the `ts` at the end of a relative import, which becomes `js` for a browser. */
 const TYPED_IMPORT = /(?<=(['"])\.\.?\/[^'"\n]*\.m?)ts(?=\1)/g;
 const NAMED_IMPORT = /(?<=\b(?:from|import)\s*\(?\s*(['"]))[@\w][^'"\n]*(?=\1)/g;
 
 /**
- * The text of a file of the studio's site.
+ * Returns the text of a file of the studio's site.
  *
  * @param address  below the page's, as a browser asks for it: `index.html`, `src/…`, or `own/…`
  * @param own  the folder of the user's protocol

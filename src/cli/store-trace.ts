@@ -7,8 +7,8 @@ import { seal, unseal } from '../store/groups/messages.ts';
 import { ROWS } from '../store/machine/row.ts';
 
 /**
- * A trace of a store in which every value has as many dashes as it had bytes. It is still a run: what the store does depends on no
- * value, but for transactions that compare some, and increments.
+ * Returns the trace of a store in which every value has as many dashes as it had bytes. It is still a run: what the
+ * store does depends on no value, but for transactions that compare some, and increments.
  */
 export function withoutValues(trace: Trace): Trace {
   return { ...trace, steps: trace.steps.map((step) => blank(step) as Trace['steps'][number]) };
@@ -44,7 +44,7 @@ function dashes(value: Uint8Array): Uint8Array {
   return new Uint8Array(value.length).fill(0x2d);
 }
 
-/** Members send each other rows of the store so. */
+/** Tells whether a pair is a row of the store, in the form in which members send rows to each other. */
 function isRow(pair: readonly unknown[]): pair is readonly [string, Uint8Array] {
   const [key, value] = pair;
   return pair.length === 2 && typeof key === 'string' && key.startsWith(ROWS) && value instanceof Uint8Array;
@@ -65,7 +65,7 @@ function blankRequest(body: Uint8Array): unknown {
   return StoreRequest.encode(blank(StoreRequest.decode(body)) as StoreRequest);
 }
 
-/** A step to be read by people: commands are requests and not bytes, and fields that say nothing are left out. */
+/** Makes a step readable for people: commands become requests, and fields that say nothing are left out. */
 export function readableStep(step: TraceStep): TraceStep {
   if (!('process' in step)) return step;
   return {

@@ -7,7 +7,7 @@ import { subjectOf } from './catalogue.ts';
 import { programName } from './program-name.ts';
 import { shellWord } from './shell-word.ts';
 
-/** The line that shows in the studio what a search has found first; empty if there is no run to it. */
+/** Returns the command line that shows a search's first finding in the studio; empty if there is no run to it. */
 export function describeWayToStudio(
   given: Arguments,
   system: ProcessModelOptions<unknown>,

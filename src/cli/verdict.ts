@@ -42,7 +42,7 @@ export interface Verdict {
 export type Consistency = 'linearizable' | ConsistencyModel;
 export const CONSISTENCIES: readonly Consistency[] = ['linearizable', ...CONSISTENCY_MODELS];
 
-/** Asked now and then, with what is known of the progress; true ends a check. */
+/** Is asked now and then, with what is known of the progress; true ends a check. */
 export type ShouldStop = (progress?: SearchProgress) => boolean;
 
 export function judgeObject(history: ObjectHistory, consistency: Consistency, shouldStop: ShouldStop): Verdict {
@@ -194,7 +194,7 @@ function idsOf({ operations }: ObjectHistory): (operation: Operation) => string 
   return (operation) => `o${places.get(operation)}`;
 }
 
-/** Those of another part of the object than the one that is told about are marked as such. */
+/** Makes a bar for each operation. Those outside of the given partition are marked as `aside`. */
 function barsOf(
   { operations, model }: ObjectHistory,
   marks: ReadonlyMap<Operation, BarMark>,

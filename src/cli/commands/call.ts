@@ -41,7 +41,7 @@ Example, with a member that runs by '$0 serve --request-reply 4600':
   $0 call increment visits 1 --semantics exactly-once
 `;
 
-/** Puts what a call came to for people, for programs, for the shell. */
+/** Holds the result of a call as text for people, as JSON for programs, and as an exit code for the shell. */
 interface Answer {
   readonly text: string | Uint8Array;
   readonly json: Readonly<Record<string, unknown>>;

@@ -9,7 +9,7 @@ import { addressTowards } from '../own-place.ts';
 import { connectOptionsOf } from '../store-access.ts';
 import { TLS_FLAGS } from '../tls-flags.ts';
 
-/** Whoever is there says so much sooner. */
+/** A member that still runs answers much sooner than this. */
 const ASK_MS_MAX = 2_000;
 
 export const forceNewCluster: Command = {
@@ -54,7 +54,7 @@ It is refused while another of them answers, and for a store that has grown. Exa
   },
 };
 
-/** Who still runs may have what this member lacks, and would go on as the old cluster beside the new one. */
+/** A member that still runs may have what this one lacks, and would go on as the old cluster beside the new one. */
 async function assertOthersGone({ name, clusterId, members }: MemberStatus, options: ConnectOptions): Promise<void> {
   const others = members.filter((one) => one.name !== name);
   const answers = others.map(async ({ name: other, clientAddress, peerAddress }) => {

@@ -1,8 +1,8 @@
 import type { Command } from '../command.ts';
 
 /**
- * The commands by the first word of their names, in the order in which the help lists them. Each is loaded when it is
- * needed: `put` need not wait for the model checker.
+ * Lists the commands by the first word of their names, in the order in which the help lists them. Each is loaded when
+ * it is needed: `put` need not wait for the model checker.
  */
 const COMMANDS: ReadonlyMap<string, () => Promise<readonly Command[]>> = new Map([
   ['serve', async () => [(await import('./serve.ts')).serve]],

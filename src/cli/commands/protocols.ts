@@ -32,7 +32,7 @@ classic mistake, simulate it under the faults that it bears, run it on this mach
   },
 };
 
-/** Takes as few words as it can. */
+/** Names the faults, or those that are left out if they are fewer. */
 function describe(faults: readonly string[]): string {
   const others = FAULT_KINDS.filter((kind) => !faults.includes(kind));
   if (others.length === 0) return 'everything';
@@ -45,7 +45,7 @@ export interface Entry {
   readonly mistake: string | null;
   /** Lets somebody find out what comes of the mistake. */
   readonly lesson: Lesson | null;
-  /** It bears these kinds of fault. */
+  /** The protocol tolerates these kinds of fault. */
   readonly faults: readonly string[];
 }
 

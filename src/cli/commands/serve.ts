@@ -209,7 +209,7 @@ function reachableFrom({ host, port }: Endpoint, advertised: string | undefined)
   return { host: advertised ?? advertisedHosts(host)[0] ?? host, port };
 }
 
-/** Asks the cluster to take this machine in, which is all that it needs. */
+/** Asks the cluster to take this machine in, and returns the options with which to serve then. */
 async function joiningOptionsOf(
   given: Arguments,
   typedName: string,

@@ -155,7 +155,7 @@ class Report {
     return this.#given.retyped({ seed: String(seed), seeds: null, trace: null, json: null, ...changes });
   }
 
-  /** The run once more, recorded; says so if it fails no more, or in another way than the first time. */
+  /** Repeats the run and records it. Warns if it fails no more, or in another way than the first time. */
   #record(plan: Plan, failure: Failure | null = null): Trace {
     const { trace, failure: again } = this.#trial.run(plan, { record: true });
     if (again?.property !== failure?.property || again?.atMs !== failure?.atMs) {

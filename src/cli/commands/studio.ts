@@ -87,11 +87,11 @@ forgotten, and the page's address is the run. Examples:
   },
 };
 
-/** The page shows this, and gets these files besides its own. */
+/** Says what the page shows, and which files it gets besides its own. */
 interface Shown {
   readonly run: string | null;
   readonly seed?: number;
-  /** Has the user's protocol, and what it imports. */
+  /** Holds the user's protocol, and what that imports. */
   readonly folder: string | null;
   readonly trace: Trace | null;
 }
@@ -158,7 +158,7 @@ function isOwn(subject: string): boolean {
   return subject !== STORE && entryFile(subject) === null;
 }
 
-/** A module of the user's lies beside the page, with all that is beside or below it, or in the working directory. */
+/** Returns the address of a protocol in the site. A module of the user's is served below `own/`. */
 function addressOf(subject: string): string {
   const folder = folderOf(subject);
   if (folder === null) return subject;

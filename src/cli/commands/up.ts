@@ -130,7 +130,10 @@ class LocalCluster {
   readonly #reporting: Reporting;
   readonly #access: ConnectOptions;
   readonly #processes: LocalNodeProcess[] = [];
-  /** Members say that they do not reach each other yet; that waits here until there is a leader, and then it is null. */
+  /**
+   * Holds the members' complaints until there is a leader, and is null from then on: at first they do not reach each
+   * other.
+   */
   #early: string[] | null = [];
   /** These have said that they are members no more. */
   readonly #removed = new Set<string>();
@@ -189,7 +192,7 @@ class LocalCluster {
   async #onExit({ node, pid }: LocalNodeProcess, { code, signal }: Exit): Promise<void> {
     await setTimeout(COMPLAINT_DELAY_MS, undefined, { ref: false });
     if (this.#stopping) return;
-    // It does not only wait for the others, so what it said is news.
+    // This member has ended, so its early complaints were about more than waiting for the others.
     for (const line of this.#early ?? []) if (line.startsWith(`${node.name}: `)) this.#terminal.warn(line);
     const how = signal === null ? `with code ${code}` : `by ${signal}`;
     const again = `${programName()} serve ${node.serveFlags.map(shellWord).join(' ')}`;
@@ -213,7 +216,7 @@ class LocalCluster {
     throw new CommandFailure(`no leader was elected within ${READY_MS_MAX / 1000} s: see what the members say above`);
   }
 
-  /** Members learn of each other's end sooner than we of being interrupted; that others are gone is no news then. */
+  /** Passes a complaint on after a delay: at Ctrl-C, members notice each other's end before we notice the signal. */
   async #complain(line: string): Promise<void> {
     await setTimeout(COMPLAINT_DELAY_MS, undefined, { ref: false });
     if (this.#stopping || line.includes(WITHOUT_TLS)) return;

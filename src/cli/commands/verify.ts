@@ -136,7 +136,10 @@ async function readCalls(file: string, terminal: Terminal): Promise<Call[]> {
   return explained(file, () => readHistory(text));
 }
 
-/** Operations of unknown outcome can be in any order, or not have been at all: of those alone, anything holds. */
+/**
+ * Warns if no operation is known to have succeeded: those of unknown outcome may have happened in any order, or not at
+ * all, so they break no rule.
+ */
 function warnIfNothingIsKnown(file: string, calls: readonly Call[], terminal: Terminal): void {
   if (calls.some(({ outcome }) => outcome === 'ok')) return;
   const what = `no operation of ${file} is known to have happened, so there is nothing that could be wrong`;
