@@ -23,7 +23,7 @@ type Send = (to: string, message: Uint8Array) => void;
 export class AddressValidation {
   readonly #send: Send;
   readonly #secret = randomBytes(32);
-  /** Finds until when an address counts as proven. */
+  /** Holds for each address the time until which it counts as proven. */
   readonly #proven = new Map<string, number>();
   readonly #held = new Map<string, { readonly replies: Uint8Array[]; readonly timer: NodeJS.Timeout }>();
   #heldBytes = 0;

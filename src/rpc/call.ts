@@ -10,7 +10,7 @@ export interface CallOptions {
   readonly metadata?: protocol.Metadata;
 }
 
-/** An interceptor gets the call so on its way to the network. */
+/** Describes a call on its way to the network, as an interceptor gets it. */
 export interface OutgoingCall {
   /** Names the method as `package.Service/Method`. */
   readonly method: string;
@@ -18,13 +18,13 @@ export interface OutgoingCall {
   readonly options: CallOptions;
 }
 
-/** An interceptor gets the call so on its way to its service. */
+/** Describes a call on its way to its service, as an interceptor gets it. */
 export interface IncomingCall extends Pick<protocol.Execute, 'id' | 'method' | 'body' | 'metadata' | 'patienceMs'> {
   /** The service is to filter it in this session, if the caller asked for exactly once; null if not. */
   readonly session: { readonly session: number; readonly acknowledged: number } | null;
   /** Names where the first copy came from, as `udp:host:port`. */
   readonly from: string;
-  /** Aborted when nobody waits for the answer any more: a `DeadlineError` or a `CancelledError` says why. */
+  /** Aborts when nobody waits for the answer any more: a `DeadlineError` or a `CancelledError` says why. */
   readonly signal: AbortSignal;
 }
 
@@ -50,5 +50,5 @@ export interface MethodDefinition {
   readonly execute: (call: IncomingCall) => Promise<Uint8Array>;
 }
 
-/** Each is found by the method's full name: `package.Service/Method`. */
+/** Holds the methods of a service by their full names: `package.Service/Method`. */
 export type ServiceDefinition = Readonly<Record<string, MethodDefinition>>;

@@ -22,13 +22,13 @@ export interface RpcClientOptions {
   readonly key?: Uint8Array;
   readonly interceptors?: readonly ClientInterceptor[];
   /**
-   * A name for people to know it by, and where its lives are counted on disk: then a client that starts again there has
-   * its earlier executions ended. By default a client starts once.
+   * Gives the client a name for people to know it by, and a directory in which its lives are counted: then a client
+   * that starts again there has its earlier executions ended. By default a client starts once.
    */
   readonly identity?: { readonly name: string; readonly directory: string };
 }
 
-/** A stub needs this of a client. */
+/** Makes the calls of a stub. */
 export interface Caller {
   /** @throws CallError; RangeError  for semantics or a time that there is not */
   call(method: string, body: Uint8Array, options?: CallOptions): Promise<Uint8Array>;

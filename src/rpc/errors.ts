@@ -1,4 +1,4 @@
-/** These can become of a call instead of its answer. */
+/** Says why a call ended without its answer. */
 export type CallErrorCode =
   | 'deadline'
   | 'cancelled'

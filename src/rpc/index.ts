@@ -1,6 +1,6 @@
 /**
- * Request-reply on real sockets: the processes of `protocols/request-reply` over UDP, with integrity, fragments, typed
- * stubs from `.proto` files, interceptors and a naming service.
+ * Request-reply runs on real sockets here: the processes of `protocols/request-reply` speak over UDP, with integrity,
+ * fragments, typed stubs from `.proto` files, interceptors and a naming service.
  */
 
 export { requestReply as protocol } from '../protocols/index.ts';

@@ -37,7 +37,7 @@ export function serverDeadlines(): ServerInterceptor {
     storage.run({ ...context(), deadlineMs: performance.now() + call.patienceMs }, () => next(call));
 }
 
-/** One call, seen from one side. */
+/** Describes one call, seen from one side. */
 export interface Span {
   readonly side: 'client' | 'server';
   readonly method: string;

@@ -123,7 +123,7 @@ export function isWhole(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
-/** Takes milliseconds; infinite for who waits for ever. */
+/** Tells whether a value is a number of milliseconds. It is infinite for a caller who waits for ever. */
 function isTime(value: unknown): value is number {
   return typeof value === 'number' && value >= 0;
 }

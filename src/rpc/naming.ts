@@ -28,7 +28,7 @@ const LIFETIME_MS = 10_000;
 const RENEWALS = 3;
 const REGISTRANT_BYTES = 16;
 
-/** The table knows who has registered what. */
+/** Says which service is served where, and who has registered that. */
 export interface Registered {
   /** Names a service in full, as its `.proto` does. */
   readonly service: string;
@@ -39,8 +39,8 @@ export interface Registered {
 }
 
 /**
- * The table of a naming service: which service is where. A registration lasts as long as its server renews it: so the
- * table is kept nowhere, and one that was lost is full again after a renewal.
+ * Knows for a naming service which service is where. A registration lasts as long as its server renews it: so the table
+ * is kept nowhere, and one that was lost is full again after a renewal.
  */
 export class NameTable {
   /** They are in the order in which they were registered first. */
@@ -154,7 +154,7 @@ export function namingService(table: NameTable): ServiceDefinition {
   );
 }
 
-/** A service's address in the table of a naming service, renewed until it is closed. */
+/** Keeps a service's address in the table of a naming service, and renews it until it is closed. */
 export class Registration {
   readonly #withdraw: () => Promise<void>;
 

@@ -13,7 +13,7 @@ export interface NetworkCounters {
   readonly corrupted: number;
   /** These were intact, and no message. */
   readonly malformed: number;
-  /** Messages of which fragments were lost. */
+  /** Counts the messages of which fragments were lost. */
   readonly incomplete: number;
 }
 
@@ -21,7 +21,7 @@ export interface NetworkCounters {
 export interface RpcNode {
   readonly endpoint: Endpoint;
   readonly counters: NetworkCounters;
-  /** The process, to be read and not to be changed. */
+  /** Returns the process, which may be read but not changed. */
   inspect(): AnyProcess | undefined;
   deliver(message: Message): void;
   close(): Promise<void>;

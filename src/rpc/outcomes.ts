@@ -32,7 +32,7 @@ export function resultOf(error: unknown, signal: AbortSignal): NotDone {
   return { type: isOwnRejection ? 'rejected' : 'failed', message };
 }
 
-/** Tells how often a call was executed of which nobody knows. */
+/** Says for each semantics how often a call of unknown outcome may have been executed. */
 export const TIMES: { readonly [Semantics in protocol.Semantics]: string } = {
   maybe: 'not at all, once, or more often if the network doubled it',
   atLeastOnce: 'any number of times, or not at all',
@@ -40,11 +40,11 @@ export const TIMES: { readonly [Semantics in protocol.Semantics]: string } = {
   exactlyOnce: 'once or not at all',
 };
 
-/** The caller knows this of its call. */
+/** Holds what the caller knows of its call. */
 export interface SentCall {
   readonly method: string;
   readonly semantics: protocol.Semantics;
-  /** Formats where the server is, as people write it. */
+  /** Is the server's address, as people write it. */
   readonly server: string;
 }
 

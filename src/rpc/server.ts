@@ -20,7 +20,7 @@ export interface RpcServerOptions {
   /** The server shares this key with the clients, to authenticate datagrams. */
   readonly key?: Uint8Array;
   readonly interceptors?: readonly ServerInterceptor[];
-  /** The server's own state failed, and it has stopped. */
+  /** Is called when the server has stopped because its own state failed. */
   readonly onFailed?: (error: Error) => void;
 }
 

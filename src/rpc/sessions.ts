@@ -5,7 +5,10 @@ import { CancelledError, ReceivedRejection, RejectedError, SessionLostError, Unr
 /** A client opens a session by this method. */
 const OPEN_SESSION = 'openSession';
 
-/** A service needs this beside its methods to be called exactly once: sessions, in which its handlers filter calls. */
+/**
+ * Makes the method that opens sessions. A service needs it to be called exactly once: its handlers filter calls by
+ * their sessions.
+ */
 export function sessionService(open: () => Promise<number>): ServiceDefinition {
   // To open one twice does no harm: the one that nobody uses expires.
   const rules = { idempotent: true, replyBytesMax: 1_024 };
@@ -22,7 +25,7 @@ export const SESSION_IDLE_MS_MAX = 30_000;
 
 type Send = (call: OutgoingCall, session: number) => Promise<Uint8Array>;
 
-/** A service filters the exactly-once calls of one client in such a session. */
+/** Keeps a client's session, in which a service filters that client's exactly-once calls. */
 export class ClientSession {
   #session = 0;
   /** The latest call that was answered in the session left at this time. */

@@ -12,7 +12,7 @@ export interface PairOptions extends Partial<Omit<RpcServerOptions, 'interceptor
   readonly serverInterceptors?: RpcServerOptions['interceptors'];
 }
 
-/** A server on a free port of this machine and a client of it, both gone after the test. */
+/** Opens a server on a free port of this machine and a client of it; both are closed after the test. */
 export async function openPair(
   t: TestContext,
   options: PairOptions,

@@ -42,7 +42,7 @@ export function methodName(service: DescService, method: { readonly name: string
 }
 
 /**
- * A typed client of a service: of any that protobuf-es's generator made, none of whose methods streams.
+ * Makes a typed client of a service: of any that protobuf-es's generator made, none of whose methods streams.
  *
  * @example
  * ```ts
@@ -69,7 +69,7 @@ export function createClient<Service extends DescService>(service: Service, call
 }
 
 /**
- * A service by its handlers. A method that declares an idempotency level in its `.proto` skips the reply cache.
+ * Makes a service of its handlers. A method that declares an idempotency level in its `.proto` skips the reply cache.
  */
 export function createService<Service extends DescService>(
   service: Service,
