@@ -1,8 +1,8 @@
 /**
  * Keeps what will happen, in the order of virtual time; events of one instant keep the order in which they were put in.
  *
- * A binary heap over typed arrays, since the queue is touched twice per event: keys lie side by side, and an event's
- * object is never moved. Times are whole microseconds.
+ * It is a binary heap over typed arrays, since the queue is touched twice per event: keys lie side by side, and an
+ * event's object is never moved. Times are whole microseconds.
  */
 export class EventQueue<E> {
   #times = new Float64Array(INITIAL_CAPACITY);

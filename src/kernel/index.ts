@@ -1,9 +1,9 @@
 /**
- * The kernel: what a distributed protocol is written in, and nothing it runs on.
+ * The kernel holds what a distributed protocol is written in, and nothing that it runs on.
  *
- * `Process` is the waist of the hourglass. Around it: addresses, effects and events, the interface of a node's
- * storage, and what makes state plain data useful: clone, equality, difference, hash, print, one codec for all of it,
- * a seeded random generator, and traces. Imports nothing.
+ * `Process` is the waist of the hourglass. Around it are addresses, effects and events, the interface of a node's
+ * storage, and what makes state plain data useful: clone, equality, difference, hash, print, one codec for all of it, a
+ * seeded random generator, and traces. The kernel imports nothing.
  */
 export * from './address.ts';
 export { clone } from './data/clone.ts';

@@ -4,10 +4,10 @@ import type { View } from './storage.ts';
 type Entry = readonly [string, Uint8Array];
 type Write = readonly [string, Uint8Array | null];
 
-/** Writes that lie over some content; null stands for a deleted key. */
+/** A layer holds writes that lie over some content; null stands for a deleted key. */
 export type Layer = SortedMap<Uint8Array | null>;
 
-/** A key's value in some content under layers, the newest of which comes last. */
+/** Returns a key's value in some content under layers, the newest of which comes last. */
 export function getThrough(
   layers: readonly Layer[],
   below: Pick<View, 'get'> | null,
@@ -20,7 +20,7 @@ export function getThrough(
   return below?.get(key);
 }
 
-/** The entries of some content under layers, the newest of which comes last. */
+/** Goes through the entries of some content under layers, the newest of which comes last. */
 export function entriesThrough(
   layers: readonly Layer[],
   below: Pick<View, 'entries'> | null,

@@ -1,7 +1,8 @@
 /**
- * The natural logarithm and its inverse, from nothing but additions, multiplications and divisions, which IEEE 754
- * fixes to the last bit. `Math.log` and `Math.exp` are not fixed: Node 24 and Chromium 156 differ in the last bit of
- * some, and so in what a seed draws. Within a few units in the last place of the exact value.
+ * This and `exponential` compute the natural logarithm and its inverse from nothing but additions, multiplications and
+ * divisions, which IEEE 754 fixes to the last bit. `Math.log` and `Math.exp` are not fixed: Node 24 and Chromium 156
+ * differ in the last bit of some, and so in what a seed draws. The results are within a few units in the last place of
+ * the exact value.
  */
 export function logarithm(x: number): number {
   if (!(x > 0 && x < Number.POSITIVE_INFINITY)) throw new RangeError(`a logarithm needs a positive number: got ${x}`);
@@ -27,7 +28,7 @@ export function exponential(x: number): number {
   return sum * twoTo(exponent);
 }
 
-/** The quotient is exact. */
+/** Returns 2 to a whole power, exactly. */
 function twoTo(exponent: number): number {
   let power = 1;
   for (let count = Math.abs(exponent); count > 0; count -= 1) power *= 2;

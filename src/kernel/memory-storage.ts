@@ -3,7 +3,8 @@ import { entriesThrough, getThrough, type Layer } from './layers.ts';
 import type { Storage, View } from './storage.ts';
 
 /**
- * A storage in memory that loses in a crash exactly what a real one would: for the simulator, the checker and tests.
+ * Keeps a storage in memory, and loses in a crash exactly what a real one would. It is for the simulator, the checker
+ * and tests.
  *
  * Flushed rows lie at the bottom, under a layer of writes for each flush under way and one for the writes since. So
  * a crash only drops layers, whatever the size of the content. A pin keeps what flushes change after it. All of it is
@@ -15,7 +16,7 @@ export class MemoryStorage implements Storage {
   private flushed: SortedMap<Uint8Array> | null = null;
   /** The last one takes the writes, those before it are being flushed; null if nothing lies over the flushed content. */
   private layers: Layer[] | null = null;
-  /** The last flushed state of some moment: what has been flushed over since is put back by its layer. */
+  /** Each pin is the flushed state of some moment: its layer puts back what has been flushed over since. */
   private pins: Map<string, Layer> | null = null;
 
   get(key: string): Uint8Array | undefined {
@@ -69,7 +70,7 @@ export class MemoryStorage implements Storage {
     if (this.flushed.size === 0) this.flushed = null;
   }
 
-  /** This row was there all along, under all that has been written, and turns up only now. Pins do not show it. */
+  /** Adds a row that was there all along, under all that has been written. Pins do not show it. */
   recall(key: string, value: Uint8Array): void {
     if (this.get(key) !== undefined) return;
     this.keepForPins(key);

@@ -4,7 +4,7 @@ import { type Address, address } from './address.ts';
 import { type AnyProcess, type Boot, type NodeDefinition, Process, type Timer } from './process.ts';
 import { MAX_KEY, type Storage } from './storage.ts';
 
-/** Says what may be heard of a node. */
+/** Describes a node, and the outputs that it may give. */
 export interface Scenario {
   /** Defines the node, whose name is `n`. */
   readonly definition: NodeDefinition;

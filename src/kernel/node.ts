@@ -30,14 +30,13 @@ export type Writing = Extract<Effect, { type: 'persist' | 'checkpoint' }>;
 
 export type TimerSetting = Extract<Effect, { type: 'setTimer' }>;
 
-/** It is under way, or was. */
 export interface SentMessage {
   readonly from: Address;
   readonly to: Address;
   readonly message: Message;
 }
 
-/** Runtimes add when it is due. */
+/** A timer that is set has these fields on every runtime; each runtime adds when it is due. */
 export interface ArmedTimer {
   /** Equal timers have equal keys. */
   readonly key: string;
@@ -51,7 +50,7 @@ export class Resident<A extends ArmedTimer = ArmedTimer> {
   process: AnyProcess;
   /** Is null unless the process was spawned. */
   readonly birth: Birth | null;
-  /** So many came to the node before it. */
+  /** Counts the processes that came to the node before this one. */
   readonly rank: number;
   /** Each timer is found by its key; they are in the order in which they were set. */
   timers: Map<string, A> = new Map();
@@ -82,7 +81,7 @@ export interface Found {
   readonly life: () => number;
   /** Finds the storage of a process, as last flushed. */
   readonly storage: (process: string) => Storage;
-  /** The durable records by process, oldest first. */
+  /** Holds the durable records by process, oldest first. */
   readonly records: ReadonlyMap<string, Iterable<unknown>>;
 }
 

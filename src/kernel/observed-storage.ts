@@ -1,7 +1,7 @@
 import type { KeyOrder } from './data/sorted-map.ts';
 import type { Storage, View } from './storage.ts';
 
-/** This was read from a storage, and whoever repeats the run from where its recording begins would not have it. */
+/** This row was read from a storage, and whoever repeats the run from where its recording begins would not have it. */
 export interface FoundRow {
   /** Names the process whose storage it is. */
   readonly storage: string;
@@ -16,7 +16,7 @@ export interface PinnedState {
   readonly call: number;
 }
 
-/** A storage is so when a recording begins, apart from its rows. */
+/** Holds the state of a storage when a recording begins, apart from its rows. */
 export interface StorageState {
   readonly pinCalls: number;
   readonly pinned: readonly PinnedState[];
@@ -46,7 +46,7 @@ export class ObservedStorage implements Storage {
     for (const { name, call } of pinned) this.#pins.set(name, { call, known: new Set() });
   }
 
-  /** A recording begins, which knows of no row. */
+  /** Begins a recording, which knows of no row yet. */
   begin(): StorageState {
     this.end();
     this.#isRecorded = true;
@@ -61,7 +61,7 @@ export class ObservedStorage implements Storage {
     for (const { known } of this.#pins.values()) known.clear();
   }
 
-  /** A step is over. Returns the rows that were read for the first time since the one before. */
+  /** Ends a step, and returns the rows that were read for the first time since the step before. */
   take(): readonly FoundRow[] {
     this.#forgetWritten();
     const { found } = this;

@@ -1,7 +1,8 @@
 /**
- * Processes that come and go while their node runs. The log alone says which there are: the first record of each is its
- * birth, and to retire it is to replace its records by none. Its storage is named by a number that no other storage on the
- * disk has, so log and storage need not change together: a storage that no birth names is never read, and is erased.
+ * Spawned processes come and go while their node runs. The log alone says which there are: the first record of each is
+ * its birth, and to retire it is to replace its records by none. Its storage is named by a number that no other storage
+ * on the disk has, so log and storage need not change together: a storage that no birth names is never read, and is
+ * erased.
  */
 import { clone } from './data/clone.ts';
 import type { AnyProcess, Boot, NodeDefinition } from './process.ts';

@@ -4,8 +4,8 @@ import { acting } from './process.ts';
 import type { Storage, View } from './storage.ts';
 
 /**
- * A process's storage as the processes of its node hold it. All may read it, but only its owner writes to it: a flush
- * covers what the process that asks for it has written, all of it and nothing else.
+ * The processes of a node hold a process's storage through this. All may read it, but only its owner writes to it: a
+ * flush covers what the process that asks for it has written, all of it and nothing else.
  */
 export abstract class OwnStorage implements Storage {
   readonly owner: Address;
@@ -69,7 +69,7 @@ export class HeldStorage extends OwnStorage {
 /** Finds the storage that a handle stands for in the world that is being stepped or looked at. */
 export type FindStorage = (owner: Address, use: 'read' | 'write') => Storage;
 
-// One step or look at a time, as in `process.ts`. What lies here is no state: it is set before each use.
+// One step or look runs at a time, as in `process.ts`. This variable is no state: it is set before each use.
 let find: FindStorage | null = null;
 
 /** Has handles stand for the storages of one world while `use` runs. */

@@ -38,14 +38,14 @@ export interface StepContext {
   readonly choose: (count: number) => number;
 }
 
-/** Runtimes hold a process of any protocol so. */
+/** Stands for a process of any protocol, as runtimes hold it. */
 export type AnyProcess = Process<Message, Timer, unknown, unknown>;
 
 /** A booting node finds its name, how often it has started, and the storages that outlived its crash. */
 export interface Boot {
   readonly node: NodeId;
   /**
-   * Which life of the node this is: 1 at its first start, and a higher number at each later one. So what a process
+   * Says which life of the node this is: 1 at its first start, and a higher number at each later one. So what a process
    * numbers within a life is never taken for something of an earlier life.
    */
   readonly life: number;
@@ -75,7 +75,7 @@ export function processesOf(definition: NodeDefinition, boot: Boot): ReadonlyMap
   throw new Error(`the definition of node '${boot.node}' returns ${print(made)}: ${expected}`);
 }
 
-/** A process of another copy of the kernel is one, too. */
+/** Recognises a process, even one that another copy of the kernel has made. */
 function isProcess(made: unknown): made is AnyProcess {
   return typeof made === 'object' && made !== null && 'onMessage' in made;
 }
@@ -142,14 +142,12 @@ export function step(process: AnyProcess, event: Event, context: StepContext): E
 }
 
 /**
- * A part of a process: state and handlers of one role, in a field of the process that holds it. It acts as that
- * process.
+ * A part holds the state and handlers of one role, in a field of a process. It acts as that process.
  *
  * A clone copies what is referred to twice twice, so parts hold no references to one another: whoever calls a part
  * gives it the others that it needs.
  */
 export abstract class Part<M extends Message, T extends Timer = never, R = never, O = never> {
-  /** This process's own address. */
   protected get self(): Address {
     return during().context.self;
   }
@@ -159,7 +157,7 @@ export abstract class Part<M extends Message, T extends Timer = never, R = never
     return during().context.now;
   }
 
-  /** One of the options, drawn by the runtime: at random by host and simulator, every one in turn by the checker. */
+  /** Returns one of the options: host and simulator draw it at random, and the checker tries each in turn. */
   protected choose<X>(options: readonly X[]): X {
     if (options.length === 0) throw new Error('choose needs at least one option');
     const index = options.length === 1 ? 0 : during().context.choose(options.length);
@@ -234,8 +232,8 @@ export abstract class Part<M extends Message, T extends Timer = never, R = never
 }
 
 /**
- * A deterministic state machine, driven one event at a time: the waist of the hourglass. Protocols are written as
- * processes; the host, the simulator, the checker and the browser run them.
+ * A process is a deterministic state machine, driven one event at a time: the waist of the hourglass. Protocols are
+ * written as processes; the host, the simulator, the checker and the browser run them.
  *
  * - State is plain data in ordinary fields: numbers, strings, booleans, null, bigint, Uint8Array, arrays, Map, Set,
  *   plain objects, and classes of such. No `#private` members and no closures, so that a runtime can clone it.
@@ -243,7 +241,7 @@ export abstract class Part<M extends Message, T extends Timer = never, R = never
  *   it is told of a field that its order means nothing (`unordered`).
  * - Handlers are synchronous and touch nothing outside but through the methods of `Part`. Same events, same effects.
  *
- * Type parameters: the messages that the protocol exchanges, its timers, the records it persists, its outputs.
+ * The type parameters are the messages that the protocol exchanges, its timers, the records it persists, its outputs.
  */
 export abstract class Process<M extends Message, T extends Timer = never, R = never, O = never> extends Part<
   M,
@@ -251,7 +249,7 @@ export abstract class Process<M extends Message, T extends Timer = never, R = ne
   R,
   O
 > {
-  /** Called once per boot, after every durable record was given to `onRecord`. */
+  /** Is called once per boot, after every durable record was given to `onRecord`. */
   onStart(): void {}
 
   abstract onMessage(from: Address, message: M): void;

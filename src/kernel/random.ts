@@ -4,11 +4,11 @@ import { logarithm } from './logarithm.ts';
 const TWO_32 = 2 ** 32;
 
 /**
- * A seeded generator of pseudo-random numbers whose state is plain data: a process or a simulator that holds one can
- * be cloned, and then both draw the same.
+ * Draws pseudo-random numbers from a seed. Its state is plain data: a process or a simulator that holds one can be
+ * cloned, and then both draw the same.
  *
  * The algorithm is sfc32, Chris Doty-Humphrey's "small fast chaotic" generator from PractRand (2010), seeded as there:
- * 128 bits of state, 32 of them a counter, hence no cycle shorter than 2^32. Not for secrets.
+ * 128 bits of state, 32 of them a counter, hence no cycle shorter than 2^32. It is not for secrets.
  */
 export class Random {
   private a: number;
@@ -38,7 +38,7 @@ export class Random {
     return sum >>> 0;
   }
 
-  /** A whole number in [0, count), each equally likely; count is at most 2^32. */
+  /** Draws a whole number in [0, count), each equally likely; count is at most 2^32. */
   integer(count: number): number {
     if (!(Number.isInteger(count) && count >= 1 && count <= TWO_32)) {
       throw new RangeError(`a random integer needs a whole count from 1 to 2^32: got ${count}`);
@@ -90,8 +90,8 @@ export class Random {
   }
 
   /**
-   * A stream of its own, which depends on the seed and the label only: not on what was drawn here before. So a part of
-   * a simulation that draws more or less than it used to leaves the other parts' streams as they were.
+   * Makes a stream of its own, which depends on the seed and the label only: not on what was drawn here before. So a
+   * part of a simulation that draws more or less than it used to leaves the other parts' streams as they were.
    */
   fork(label: string): Random {
     return new Random(`${this.seedHigh}/${this.seedLow}/${label}`);

@@ -3,7 +3,7 @@ import { MemoryStorage } from './memory-storage.ts';
 import type { FoundRow, PinnedState, StorageState } from './observed-storage.ts';
 import type { View } from './storage.ts';
 
-/** The storage of a node whose recording begins in the middle of its life: rows turn up in it when the node read them. */
+/** Stands for the storage of a node whose recording begins in mid-life: a row turns up in it when the node read it. */
 export class RecalledStorage extends MemoryStorage {
   private readonly calls: Map<string, number>;
   private pinCalls: number;

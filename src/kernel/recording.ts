@@ -8,12 +8,12 @@ import { saveState } from './saved-state.ts';
 import type { Storage } from './storage.ts';
 import type { NodeStep, ProcessStep, TraceStep } from './trace.ts';
 
-/** A message that another process of the same node sent is known to whoever repeats that step. */
+/** Names a message by the step of the same node that sent it: whoever repeats that step has the message. */
 export interface SentInStep {
   readonly type: 'sent';
   /** Counts steps of processes: 1 is the one before. */
   readonly stepsAgo: number;
-  /** It is the effect at this index. */
+  /** Is the index of the message among the effects of that step. */
   readonly effect: number;
 }
 

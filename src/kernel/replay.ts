@@ -21,7 +21,7 @@ export type ReplayResult =
   | { readonly type: 'same'; readonly steps: number }
   | {
       readonly type: 'diverged';
-      /** Finds the step in `trace.steps`; its line in the file is two more. */
+      /** Is the index of the step in `trace.steps`; its line in the file is two more. */
       readonly step: number;
       readonly expected: string;
       readonly found: string;
@@ -84,9 +84,9 @@ export class Replay extends World {
   readonly #storages = new Map<Address, MemoryStorage>();
   readonly #births = new Map<Address, Birth>();
   readonly #lives = new Map<NodeId, number>();
-  /** Each clock was ahead of the run's time by so much when it was last read. */
+  /** Says how far each node's clock was ahead of the run's time when it was last read. */
   readonly #clocks = new Map<NodeId, number>();
-  /** Nobody else has these: they may be changed. */
+  /** No other replay shares these, so they may be changed. */
   #own = new WeakSet<object>();
 
   constructor(definitions: ReadonlyMap<NodeId, NodeDefinition>, storages: InitialStorages = new Map()) {

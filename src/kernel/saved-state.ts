@@ -3,10 +3,10 @@ import { OwnStorage } from './own-storage.ts';
 import type { AnyProcess } from './process.ts';
 
 /**
- * A process's state as data without classes, which any codec writes: an instance is `{$class, fields}`, and a storage is
- * named by who owns it, as its content outlives the process. A field that holds functions is not state, as those who look
- * at a process from outside may leave there: it is left out, as is one whose class has the static `isUnsaved`.
- * What is not copied never changes: bytes.
+ * Returns a process's state as data without classes, which any codec writes: an instance is `{$class, fields}`, and a
+ * storage is named by who owns it, as its content outlives the process. A field that holds functions is not state
+ * (those who look at a process from outside may leave one there): it is left out, as is one whose class has the static
+ * `isUnsaved`. Bytes are not copied, as they never change.
  */
 export function saveState(process: AnyProcess): unknown {
   return save(process, 0);

@@ -3,8 +3,8 @@ import { print } from './data/print.ts';
 import type { AnyProcess } from './process.ts';
 
 /**
- * All processes of a system at one instant, as an observer outside of it would see them: what a specification is
- * about. Simulator and checker both show their state so, hence one specification serves both.
+ * Shows all processes of a system at one instant, as an observer outside of it would see them. This is what a
+ * specification is about. Simulator and checker both show their state so, hence one specification serves both.
  */
 export abstract class World {
   /** Returns every process that is up, in a fixed order. The processes are to be read, never to be changed. */
@@ -13,7 +13,7 @@ export abstract class World {
   abstract process(at: Address): AnyProcess | undefined;
 
   /**
-   * Every process of a class that is up, with its address.
+   * Lists every process of a class that is up, with its address.
    *
    * @example
    * const leaders = world.all(Server).filter(([, server]) => server.leads);
@@ -27,7 +27,7 @@ export abstract class World {
   }
 }
 
-/** A class of processes, whatever it is constructed with. */
+/** Stands for a class of processes, whatever its constructor takes. */
 export type ProcessClass<P extends AnyProcess> = abstract new (...args: never[]) => P;
 
 /** Says what is wrong with a world, in words; null if nothing is. */
@@ -42,7 +42,7 @@ export function describeReason(reason: unknown): string {
   return `it returned ${print(reason)}, but has to return null if it holds, and else a string that says what is wrong`;
 }
 
-/** Tells whether a protocol exists to reach a world: this *sometimes* keeps an *always* from being vacuous. */
+/** Tells whether the protocol is meant to reach a world: this *sometimes* keeps an *always* from being vacuous. */
 export type Goal = (world: World) => boolean;
 
 /** These must hold of a protocol, each by its name, however it is checked. */
@@ -51,8 +51,8 @@ export interface Spec {
   readonly invariants?: Readonly<Record<string, Invariant>>;
   /** These hold of every step. */
   readonly steps?: Readonly<Record<string, StepInvariant>>;
-  /** Are reached by some run. */
+  /** Some run reaches each of these. */
   readonly goals?: Readonly<Record<string, Goal>>;
-  /** Are reached by every run, if whatever stays possible happens in the end. */
+  /** Every run reaches these, if whatever stays possible happens in the end. */
   readonly eventually?: Readonly<Record<string, Goal>>;
 }

@@ -9,7 +9,7 @@ export interface StorageUnderTest {
   readonly storage: Storage;
   /** Makes everything written so far durable. */
   flush(): Promise<void>;
-  /** Loses what is not durable, as a crash does; the storage that the next boot finds. */
+  /** Loses what is not durable, as a crash does, and returns the storage that the next boot finds. */
   crash(): Promise<Storage>;
   /** Frees what the test took. */
   close(): Promise<void>;
@@ -196,7 +196,7 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ type: fc.constant('crash') }) },
 );
 
-/** A storage is, in the simplest terms, whole copies of itself. */
+/** Models a storage in the simplest way, by whole copies of its content. */
 class Model {
   now = new Map<string, number>();
   durable = new Map<string, number>();

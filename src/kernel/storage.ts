@@ -1,12 +1,12 @@
 import type { KeyOrder } from './data/sorted-map.ts';
 
 /**
- * An ordered map that a node keeps on its disk. Keys are *byte strings*: strings whose characters are all below
+ * Reads an ordered map that a node keeps on its disk. Keys are *byte strings*: strings whose characters are all below
  * U+0100, one a byte, because engines compare strings faster than byte arrays and `<` on them is byte order.
  */
 export interface View {
   get(key: string): Uint8Array | undefined;
-  /** Pairs with `from <= key < to`, by default the lowest key first. Not to be written to while iterated. */
+  /** Goes through the pairs with `from <= key < to`, by default the lowest key first. Nobody may write meanwhile. */
   entries(from: string, to: string, order?: KeyOrder): Iterable<readonly [string, Uint8Array]>;
 }
 
@@ -21,7 +21,7 @@ export interface Storage extends View {
 
   /** Keeps the last flushed state readable under a name, whatever is flushed later. */
   pin(name: string): void;
-  /** A pinned state, or undefined if there is none of that name (it is lost in a crash). */
+  /** Returns a pinned state, or undefined if there is none of that name (it is lost in a crash). */
   pinned(name: string): View | undefined;
   unpin(name: string): void;
 }

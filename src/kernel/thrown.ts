@@ -8,9 +8,9 @@ export interface StackFrame {
 }
 
 /**
- * The way to an error through the code that a runtime called, innermost first: so the first frame is in the file of
- * whoever wrote the process, the invariant or the model. Frames of the kernel, the runtimes and what calls them are
- * left out, on both sides; none are left of an error that a runtime itself threw.
+ * Returns the way to an error through the code that a runtime called, innermost first: so the first frame is in the
+ * file of whoever wrote the process, the invariant or the model. Frames of the kernel, the runtimes and what calls them
+ * are left out, on both sides; none are left of an error that a runtime itself threw.
  */
 export function framesOf(error: unknown): readonly StackFrame[] {
   const frames = parseStack(error);
@@ -40,7 +40,7 @@ function isOwn({ file }: StackFrame): boolean {
   return OWN_FOLDERS.some((folder) => file.startsWith(folder)) && !/\.(?:test|fixture|suite)\.\w+$/.test(file);
 }
 
-/** The folders of the kernel, the runtimes and their callers, wherever this package is installed: this file is in one. */
+/** Lists the folders of the kernel, the runtimes and their callers, wherever this package is installed. */
 const OWN_FOLDERS: readonly string[] = ownFolders();
 
 function ownFolders(): string[] {

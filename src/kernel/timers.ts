@@ -9,7 +9,7 @@ export interface Time {
   draw(minMs: number, maxMs: number): number;
   /** Finds when the clock will show this, if nobody changes it. */
   whenShows(now: number): number;
-  /** Has the timer looked at, at that time. */
+  /** Calls the timer's `happen` at that time. */
   at(time: number, armed: PendingTimer): void;
 }
 
@@ -70,7 +70,7 @@ export class Timers {
     armed.looksAt = Number.POSITIVE_INFINITY;
   }
 
-  /** Looks at the timer when it is due, unless somebody looks before that and can wait on. */
+  /** Has the timer looked at when it is due, unless it is looked at before that anyway. */
   wait(armed: PendingTimer): void {
     const at = this.#time.whenShows(armed.dueAt);
     if (armed.looksAt <= at) return;

@@ -5,9 +5,10 @@ import type { Birth } from './offspring.ts';
 import type { Effect, Event, Message } from './process.ts';
 
 /**
- * A run's inputs and effects, in order: one format for the simulator's runs, the checker's counterexamples and what a
- * node in production recorded. Since processes are deterministic, the inputs alone repeat the run; the effects are
- * there so that `replayTrace` can tell whether it is still the same run, and a reader can follow it.
+ * A trace holds a run's inputs and effects, in order. It is the one format for the simulator's runs, the checker's
+ * counterexamples and what a node in production recorded. Since processes are deterministic, the inputs alone repeat
+ * the run; the effects are there so that `replayTrace` can tell whether it is still the same run, and a reader can
+ * follow it.
  *
  * A trace is text, JSON Lines: the header, then one line a step, values as `toJson` writes them. So it can be read,
  * searched, compared with diff, and cut off anywhere between lines: what is left is a trace too.
@@ -32,7 +33,7 @@ export interface TraceHeader {
 
 export type TraceStep = ProcessStep | NodeStep | MessageFate | TraceNote;
 
-/** One event given to one process, and all that it did. */
+/** Records one event that was given to one process, and all that the process did. */
 export interface ProcessStep {
   /** Counts milliseconds of the run's own time. */
   readonly at: number;
@@ -42,7 +43,7 @@ export interface ProcessStep {
   readonly event: Event;
   /** These rows turned up in the node's storages, of a node that was running when its trace began. */
   readonly found?: readonly FoundRow[];
-  /** Each call of `choose` drew one of these. */
+  /** Lists what the calls of `choose` drew, in order. */
   readonly choices: readonly number[];
   /** They are in order; there are none if the step ended in an error. */
   readonly effects: readonly Effect[];
@@ -75,9 +76,9 @@ export interface SpawnStep {
 
 /** A node was running when its trace began: this is what it had in memory. */
 export interface NodeState {
-  /** The states of its processes by name, as `saveState` writes them. */
+  /** Holds the states of its processes by name, as `saveState` writes them. */
   readonly processes: Readonly<Record<string, unknown>>;
-  /** They are found by the name of the process that has them. */
+  /** Holds the state of each storage, by the name of its process. */
   readonly storages: Readonly<Record<string, StorageState>>;
   readonly births?: readonly Birth[];
 }

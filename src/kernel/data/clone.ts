@@ -2,7 +2,7 @@ import { pooled } from './encode.ts';
 import { DEPTH_MAX, explain, kindOf, NOT_PLAIN } from './plain.ts';
 
 /**
- * A deep copy of plain data that shares nothing with the original, with every object's prototype kept.
+ * Makes a deep copy of plain data that shares nothing with the original, with every object's prototype kept.
  *
  * An object that is referred to twice within the value is copied twice. A value that contains itself is refused, with the path
  * to where it does. Throws `PlainDataError`.

@@ -1,5 +1,5 @@
 /**
- * The default codec: any plain data without class instances as self-describing bytes, for messages, records and
+ * The default codec writes any plain data without class instances as self-describing bytes, for messages, records and
  * commands that cross sockets and disks. The order of fields and of entries in maps and sets is kept.
  *
  * A value is a tag byte and what follows it; lengths and whole numbers are varints (seven bits a byte, lowest first).

@@ -2,12 +2,9 @@ import { equal } from './equal.ts';
 import { fieldStep, joinPath, kindOf } from './plain.ts';
 import { print } from './print.ts';
 
-/** A side is `undefined` where it lacks something; of a set's item the change is of its presence. */
+/** A side is `undefined` where it lacks something. For an item of a set, what changes is its presence. */
 export interface Change {
-  /**
-   * A program would reach it so: `votes.get("b").ballot.round`, `log[3]`, `seen.has(7)`. It is empty for the whole
-   * value.
-   */
+  /** Reads as a program would reach it: `votes.get("b").ballot.round`, `seen.has(7)`; empty for the whole value. */
   readonly path: string;
   readonly before: unknown;
   readonly after: unknown;

@@ -1,7 +1,7 @@
 /**
- * A hash of plain data in 32 bits that takes a fraction of the time of `hash`, to notice that something is not the same as before.
- * Order counts. A seed may
- * stand for what came before. Of long bytes it takes the length, the beginning and the end; names of fields and classes it leaves out.
+ * Hashes plain data to 32 bits in a fraction of the time of `hash`, to notice that something is not the same as before.
+ * Order counts. A seed may stand for what came before. It takes only the length, the beginning and the end of long
+ * bytes, and leaves out the names of fields and classes.
  */
 export function digest(value: unknown, seed: number = SEED): number {
   return add(seed, value) >>> 0;

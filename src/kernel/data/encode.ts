@@ -34,7 +34,7 @@ const PART_BYTES_MIN = 4096;
 const NO_BYTES = new Uint8Array(0);
 
 let pool: Uint8Array = new Uint8Array(POOL_BYTES);
-/** To ask the pool for it, as `subarray` does, costs as much as to write a small message. */
+/** Keeps the pool's buffer: to ask the pool for it, as `subarray` does, costs as much as to write a small message. */
 let memory = pool.buffer;
 let start = 0;
 let at = 0;
@@ -53,8 +53,9 @@ export function encode(value: unknown): Uint8Array {
 }
 
 /**
- * The same in parts, which follow one another. Large bytes within the value are parts as they are, and must not change before
- * the parts are used up. The first part begins with so many bytes of any content, which the caller fills at once.
+ * Encodes a value in parts, which follow one another. Large bytes within the value are parts as they are, and must not
+ * change before the parts are used up. The first part begins with so many bytes of any content, which the caller fills
+ * at once.
  */
 export function encodeParts(value: unknown, headBytes = 0): Uint8Array[] {
   const written: Uint8Array[] = [];

@@ -7,7 +7,7 @@ export interface Hash {
 }
 
 /**
- * A 64-bit hash of plain data. Equal values (as `equal` has it) have equal hashes, on every machine and in every run.
+ * Hashes plain data to 64 bits. Equal values (as `equal` has it) have equal hashes, on every machine and in every run.
  *
  * The state is two 32-bit lanes that every word passes through, crossed as in MurmurHash3's x86 128-bit variant
  * (Appleby, 2011; public domain), whose constants and finaliser these are. Entries of maps and sets and fields of
@@ -25,7 +25,7 @@ export function hashInto(value: unknown, target: Uint32Array, offset: number): v
   target[offset + 1] = h2;
 }
 
-/** Tells the order of insertion into maps, sets and objects too, and so agrees with `equalInOrder`. */
+/** Hashes the order of insertion into maps, sets and objects too, and so agrees with `equalInOrder`. */
 export function hashInOrder(value: unknown): Hash {
   inOrder = true;
   try {
@@ -299,7 +299,7 @@ interface Seed {
   readonly h2: number;
 }
 
-/** The hashes of field names seen before: programs have few, in every object they hash. */
+/** Keeps the hashes of field names seen before: programs have few, and use them in every object that they hash. */
 const names = new Map<string, Seed>();
 const NAMES_MAX = 4096;
 

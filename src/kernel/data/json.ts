@@ -3,8 +3,8 @@ import { DEPTH_MAX, explain, kindOf, NOT_PLAIN } from './plain.ts';
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 
 /**
- * Plain data as JSON, nothing lost and easy to read. What JSON has is itself; the rest is an object of one field whose
- * name begins with one `$`. A field of the data that begins with `$` gets another in front.
+ * Turns plain data into JSON that loses nothing and is easy to read. What JSON has is itself; the rest is an object of
+ * one field whose name begins with one `$`. A field of the data that begins with `$` gets another in front.
  *
  * | value                      | JSON                                              |
  * |----------------------------|---------------------------------------------------|

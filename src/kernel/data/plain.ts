@@ -1,5 +1,5 @@
 /**
- * Plain data: what the state of a process, a message and a record consist of. `undefined`, `null`, booleans, numbers,
+ * Plain data is what the state of a process, a message and a record consist of: `undefined`, `null`, booleans, numbers,
  * strings, bigints, `Uint8Array`, arrays, `Map`, `Set`, plain objects, and instances of classes whose state is their
  * own enumerable fields; no field is called `__proto__`. What each operation does with them is said in its own file,
  * what they share is here.
@@ -36,7 +36,7 @@ export function kindOf(value: object): ObjectKind {
   return rareKindOf(value, prototype as object);
 }
 
-/** Instances were found of these prototypes: telling one from a built-in object takes a while. */
+/** These prototypes are known to be those of classes: telling one from that of a built-in object takes a while. */
 const knownClasses = new WeakSet<object>();
 
 /**
@@ -50,7 +50,7 @@ function rareKindOf(value: object, prototype: object): ObjectKind {
   return 'instance';
 }
 
-/** Thrown inside an operation that met what it can't work on; its entry then asks `explain` for the reason. */
+/** Is thrown inside an operation that met what it can't work on; its entry then asks `explain` for the reason. */
 export class NotPlain extends Error {}
 
 /** All share this one: an operation that throws it is over, and `explain` makes the error that the caller sees. */
@@ -59,7 +59,7 @@ export const NOT_PLAIN: NotPlain = new NotPlain('not plain data');
 /** An operation takes class instances, unless its result has to be read back without knowing the classes. */
 export type Instances = 'instances allowed' | 'no instances';
 
-/** Says why the value is not plain data, and where. Slow: called only after an operation has failed. */
+/** Says why the value is not plain data, and where. It is slow, and is called only after an operation has failed. */
 export function explain(verb: string, value: unknown, instances: Instances = 'instances allowed'): PlainDataError {
   const trouble = find(value, '', [], instances);
   if (trouble !== null) return new PlainDataError(trouble.code, trouble.path, `cannot ${verb} ${trouble.text}`);

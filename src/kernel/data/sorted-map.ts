@@ -20,8 +20,8 @@ interface Inner<V> {
 type Node<V> = Leaf<V> | Inner<V>;
 
 /**
- * A map ordered by key, as `<` orders strings: a B+ tree (Bayer and McCreight, 1972; Comer, 1979) whose inner nodes
- * count the entries below them, so that ranks and ranges are counted in O(log n).
+ * Keeps entries ordered by key, as `<` orders strings, in a B+ tree (Bayer and McCreight, 1972; Comer, 1979) whose
+ * inner nodes count the entries below them, so that ranks and ranges are counted in O(log n).
  *
  * It is plain data, to be cloned, compared and hashed like any other, as long as its values are. Its equality is that
  * of the tree and not of the entries: two maps of more than 32 entries that came by them differently may differ.

@@ -1,7 +1,7 @@
 /**
- * UTF-8 by hand, as the kernel knows neither TextEncoder nor Buffer. A surrogate without its partner, which a
- * JavaScript string may hold and UTF-8 has no form for, takes the three bytes of its code unit (WTF-8, Simon Sapin),
- * so that every string comes back as it was.
+ * This file writes and reads UTF-8 by hand, as the kernel knows neither TextEncoder nor Buffer. A surrogate without its
+ * partner, which a JavaScript string may hold and UTF-8 has no form for, takes the three bytes of its code unit (WTF-8,
+ * Simon Sapin), so that every string comes back as it was.
  */
 
 /** A string takes at most this many bytes per code unit. */
