@@ -2,7 +2,7 @@ import { type Message, Process, type Spec, type Timer } from '../kernel/index.ts
 
 const WORK_MS = 10;
 
-/** Whoever needs to be alone at times, by whatever algorithm of mutual exclusion: it asks, works inside, and leaves. */
+/** A contender needs to be alone at times, by any algorithm of mutual exclusion: it asks, works inside, and leaves. */
 export abstract class Contender<M extends Message, T extends Timer = never> extends Process<M, T | 'work is done'> {
   isInside = false;
   turnsLeft: number;

@@ -1,4 +1,4 @@
-/** The catalogue in an order in which each protocol stands on what was there before. */
+/** Lists the catalogue in an order in which each protocol stands on what was there before. */
 export const COURSE: readonly { readonly theme: string; readonly protocols: readonly string[] }[] = [
   {
     theme: 'Messages are lost, late, and come twice',

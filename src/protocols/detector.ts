@@ -49,7 +49,7 @@ export abstract class Detector extends Process<Alive, 'beat' | Address, never, S
     this.opinions.set(from, 'trusted');
   }
 
-  /** This one is suspected after so long a silence. */
+  /** Returns after how long a silence a node is suspected. */
   protected abstract patienceMs(of: Address): number;
 }
 

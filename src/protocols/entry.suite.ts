@@ -21,7 +21,10 @@ const SEEDS = 10;
 /** Some seed among so many breaks a protocol that does not bear a fault. */
 const SEEDS_TO_BREAK = 100;
 
-/** Holds in every order of events at the small size, and under every fault that it bears at the larger; not without reason. */
+/**
+ * Tests that an entry holds in every order of events at the small size, and under every fault that it bears at the
+ * larger; and that its mistake, and a fault that it does not bear, break it.
+ */
 export function showsItself(name: string, { states, mistake, breaksUnder }: Shown): void {
   describe(name, () => {
     test(`holds in each of its ${states} states, and reaches its goals`, async () => {

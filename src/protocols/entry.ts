@@ -52,20 +52,20 @@ export function variantOf(module: Exports, subject: string): Exports {
   throw new Error(`write ${entry}/${file}/NAME, with one of ${[...variants.keys()].join(', ')}`);
 }
 
-/** A message from outside, given once. */
+/** An input is a message from outside, given once. */
 export interface Input {
   readonly to: Address;
   readonly message: Message & Readonly<Record<string, unknown>>;
   readonly atMs?: number;
 }
 
-/** A file of whoever runs an entry that takes files: it exports `fromFiles`, which makes messages of them. */
+/** An entry that takes files exports `fromFiles`, which makes messages of these. */
 export interface TextFile {
   readonly name: string;
   readonly text: string;
 }
 
-/** Tells the checker of the system, as `export const check` does: it looks itself at the names of its options. */
+/** Holds the options for the checker, as `export const check` gives them; the checker itself verifies their names. */
 export type Checked = Readonly<Record<string, unknown>>;
 
 /** These exports make the same protocol as large as the simulator and real machines bear it. */

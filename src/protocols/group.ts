@@ -1,6 +1,6 @@
 import { type Address, type Message, Process, type Timer, type World } from '../kernel/index.ts';
 
-/** A message to a group knows who wrote it, and the how many-th of his it is. */
+/** A post is a message to a group: it names its author, and its number among that author's posts. */
 export interface Post {
   readonly from: Address;
   readonly number: number;

@@ -1,9 +1,9 @@
 import type { Address, Message, View } from '../kernel/index.ts';
 
-/** An entry stands here in the replicated log, and this one asked for it. */
+/** Says where an entry stands in the replicated log, at what time, and who asked for it. */
 export interface Moment {
   readonly slot: number;
-  /** The replicated clock in milliseconds: the same for all replicas, never going back. It is no time of day. */
+  /** Is the replicated clock in milliseconds: the same for all replicas, never going back. It is no time of day. */
   readonly timeMs: number;
   /** It is empty for what nobody outside has asked for. */
   readonly principal: string;

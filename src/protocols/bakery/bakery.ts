@@ -7,7 +7,7 @@ type Message =
   | { readonly type: 'may I enter?'; readonly number: number }
   | { readonly type: 'enter' };
 
-/** It wants nothing, and has no number. */
+/** A customer that does not want to enter has this number. */
 const NONE = 0;
 
 /**

@@ -5,7 +5,7 @@ type Message =
   | { readonly type: 'time'; readonly ms: number }
   | { readonly type: 'adjust'; readonly byMs: number };
 
-/** It shows how fast or slow its machine's clock is, and by how much it was adjusted. */
+/** A clock knows how far ahead its machine's is, and by how much it was adjusted. */
 export class Clock extends Process<Message, 'poll' | 'enough'> {
   adjustedMs = 0;
   readonly aheadMs: number;

@@ -9,14 +9,14 @@ export const about: About = {
   cost: '3(n - 1) messages a round',
 };
 
-/** They are as far apart as the messages are fast: an answer may have taken all of its time on one way. */
+/** Clocks end up at most as far apart as a message takes: an answer may have spent all of its time on one way. */
 const TOGETHER_MS = 10;
 
 const clocks = (world: World): readonly Clock[] => world.all(Clock).map(([, clock]) => clock);
 
 export const spec: Spec = {
   invariants: {
-    /** No clock that works is moved further than the others are away. */
+    /** No clock that works is moved so far that it would count as broken. */
     aBrokenOneMovesNobody: (world) => {
       const working = world.all(Clock).filter(([, { aheadMs }]) => Math.abs(aheadMs) <= OUTLIER_MS);
       const moved = working.find(([, { errorMs }]) => Math.abs(errorMs) > OUTLIER_MS);

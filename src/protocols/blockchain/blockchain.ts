@@ -1,7 +1,7 @@
 import { type Address, hashHex, Process } from '../../kernel/index.ts';
 
 export interface Block {
-  /** Made of all that it says, so that nobody can change the past. */
+  /** The name is made of all that the block says, so that nobody can change the past. */
   readonly name: string;
   readonly parent: string;
   readonly height: number;
@@ -19,7 +19,7 @@ const TRY_EVERY_MS = 100;
  */
 export class Miner extends Process<Message, 'try'> {
   blocks: Map<string, Block> = new Map([[GENESIS.name, GENESIS]]);
-  /** Those whose parent is not known yet. */
+  /** The parents of these blocks are not known yet. */
   orphans: Block[] = [];
   head: Block = GENESIS;
   tries: number;
@@ -62,7 +62,7 @@ export class Miner extends Process<Message, 'try'> {
     return chain;
   }
 
-  /** Of chains of the same length all take the same, so that a fork at the very end is closed, too. */
+  /** All prefer the same of two chains of one length, so that a fork at the very end is closed, too. */
   protected isBetter({ height, name }: Block): boolean {
     return height > this.head.height || (height === this.head.height && name < this.head.name);
   }

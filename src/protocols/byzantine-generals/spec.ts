@@ -3,7 +3,7 @@ import { Commander, Lieutenant, type Order } from './byzantine-generals.ts';
 
 const TRAITORS_MAX = 1;
 
-/** The algorithm is for no more than one. */
+/** Tells whether there are more traitors than the one that the algorithm bears. */
 export function areTooMany(world: World): boolean {
   const generals = [...world.all(Commander), ...world.all(Lieutenant)];
   return generals.filter(([, { isTraitor }]) => isTraitor).length > TRAITORS_MAX;

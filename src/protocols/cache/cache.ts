@@ -29,7 +29,7 @@ export class Origin extends Process<Message, Address> {
   /** These have not said yet that they know of the change. */
   awaited: Set<Address> = new Set();
   readonly update: Update['type'];
-  /** Infinity for a promise without an end: one cache that is gone then holds up every write for ever. */
+  /** Is infinite for a promise without an end: one cache that is gone then holds up every write for ever. */
   readonly leaseMs: number;
 
   constructor(update: Update['type'], leaseMs: number) {

@@ -16,7 +16,7 @@ const AGAIN_MS = 100;
  */
 export class Copy extends Process<Message, 'again'> {
   value = 0;
-  /** A write that the other copy does not have yet, and who waits for it. */
+  /** Holds a write that the other copy does not have yet, and who waits for it. */
   writing: { readonly client: Address; readonly value: number } | null = null;
   readonly other: Address;
 

@@ -1,14 +1,14 @@
 import type { Spec, World } from '../../kernel/index.ts';
 import { Bank } from './chandy-lamport.ts';
 
-/** So much each bank has at first. */
+/** Each bank has this much at first. */
 export const BALANCE = 5;
 
 const isComplete = (world: World): boolean => world.all(Bank).every(([, bank]) => bank.isComplete);
 
 export const spec: Spec = {
   invariants: {
-    /** Money is neither made nor lost, so a state in which the sum is another one never was. */
+    /** Money is neither made nor lost, so a snapshot with another sum shows a state that never was. */
     nothingIsLost: (world) => {
       if (!isComplete(world)) return null;
       const banks = world.all(Bank);

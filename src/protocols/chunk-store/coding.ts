@@ -22,7 +22,7 @@ const whole = (chunk: string): Piece => {
 const textOf = (bytes: Uint8Array): string => String(decode(bytes));
 
 export const CODINGS: Readonly<Record<'copies' | 'parity', Coding>> = {
-  /** Three times the room, and the loss of any two is borne. */
+  /** Copies take three times the room, and bear the loss of any two. */
   copies: {
     split: (chunk) => [whole(chunk), whole(chunk), whole(chunk)],
     join: (pieces) => {
@@ -30,7 +30,7 @@ export const CODINGS: Readonly<Record<'copies' | 'parity', Coding>> = {
       return piece === undefined ? null : textOf(piece.bytes);
     },
   },
-  /** It keeps two halves and their parity: half as much again, and the loss of any one is borne. */
+  /** Two halves and their parity take half as much room again, and bear the loss of any one. */
   parity: {
     split: (chunk) => {
       const { length, bytes } = whole(chunk);

@@ -45,7 +45,7 @@ export function service(servers: readonly NodeId[], make: (servers: FileService[
   return { files: () => make(all), ...Object.fromEntries(servers.map((name) => [name, () => new ChunkServer()])) };
 }
 
-/** Stores files, and fetches them again: so `coterie run chunk-store FILE…` does. */
+/** Stores files, and fetches them again, for `coterie run chunk-store FILE…`. */
 export function fromFiles(files: readonly TextFile[]): readonly Input[] {
   return files.flatMap(({ name: file, text }) => [
     { to: address('files'), message: { type: 'store', file, text }, atMs: 0 },

@@ -56,5 +56,5 @@ export const larger: Larger = {
   inputs: [{ to: address('paris'), message: begin, atMs: 0 }],
 };
 
-/** The bound on the clocks' error is what it stands on. */
+/** The protocol relies on the bound on the clocks' error. */
 export const faults: readonly string[] = ['pauses', 'reordering', 'delays'];

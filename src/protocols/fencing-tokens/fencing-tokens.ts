@@ -64,7 +64,7 @@ export class Worker extends Process<Message> {
  * and what is written must not come from a holder before the last. So no clock has to be right, and nobody has to be awake.
  */
 export class Storage extends Process<Message, never, number> {
-  /** The tokens of the writes that it took. */
+  /** Lists the tokens of the writes that it took. */
   tokens: number[] = [];
 
   override onRecord(token: number): void {

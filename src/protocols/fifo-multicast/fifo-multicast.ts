@@ -7,7 +7,7 @@ interface Message extends Post {
 
 /** It holds back what comes too early, as in "Fault-Tolerant Broadcasts and Related Problems" (Hadzilacos and Toueg, 1993). */
 export class FifoMember extends Member<Message> {
-  /** So many of each author were shown. */
+  /** Counts the posts of each author that were shown. */
   counts: Map<Address, number> = new Map();
   early: Post[] = [];
 

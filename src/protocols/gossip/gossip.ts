@@ -1,6 +1,6 @@
 import { type Address, Process } from '../../kernel/index.ts';
 
-/** Each node has counted so much, as far as somebody has heard. */
+/** Says how much each node has counted, as far as one node has heard. */
 type Counts = ReadonlyMap<Address, number>;
 
 type Message =

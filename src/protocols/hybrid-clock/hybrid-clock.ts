@@ -1,6 +1,6 @@
 import { type Address, Process } from '../../kernel/index.ts';
 
-/** It holds the greatest physical time that it has heard of, and counts events at the same. */
+/** A hybrid time is the greatest physical time that was heard of, and a count of the events at that time. */
 export interface Hybrid {
   readonly ms: number;
   readonly count: number;

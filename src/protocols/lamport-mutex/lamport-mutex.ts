@@ -14,7 +14,7 @@ interface Message {
 export class Member extends Contender<Message> {
   clock = 0;
   line: Map<Address, number> = new Map();
-  /** Each of the others has told this time at the latest. */
+  /** Holds the latest time that each of the others has told. */
   heard: Map<Address, number>;
 
   constructor(turns: number, others: readonly Address[]) {

@@ -2,7 +2,7 @@ import { type Address, Process } from '../../kernel/index.ts';
 
 interface Message {
   readonly type: 'acquire' | 'granted';
-  /** The holder's clock showed this time. */
+  /** The holder's clock showed this time when it asked. */
   readonly askedMs: number;
 }
 

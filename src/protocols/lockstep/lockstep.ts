@@ -27,7 +27,7 @@ export class Machine extends Process<Message, Timer> {
   sum = 0;
   done = 0;
   leads: boolean;
-  /** An answer that the backup does not know about yet. */
+  /** Holds an answer that the backup does not know about yet. */
   held: { readonly client: Address; readonly entry: Entry } | null = null;
   readonly other: Address;
   isAlone = false;

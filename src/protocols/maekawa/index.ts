@@ -11,7 +11,7 @@ export const about: About = {
   cost: '3√n messages a turn, 5√n when many want to enter',
 };
 
-/** Who is so far behind a member in the list is in its quorum: then any two quorums share exactly one, as in the paper. */
+/** A member's quorum is those so many places after it in the list: any two share exactly one, as in the paper. */
 const QUORUMS: ReadonlyMap<number, readonly number[]> = new Map([
   [3, [0, 1]],
   [7, [0, 1, 3]],

@@ -26,8 +26,8 @@ export function isAmong(topic: string, topics: string): boolean {
 }
 
 /**
- * Queues that outlive their broker, after the "Advanced Message Queuing Protocol" (2006): a message goes into each queue that is
- * bound to its topic, and stays there until a consumer says that it is done with it.
+ * Keeps queues that outlive their broker, after the "Advanced Message Queuing Protocol" (2006): a message goes into
+ * each queue that is bound to its topic, and stays there until a consumer says that it is done with it.
  */
 export class Broker extends Process<Message, { readonly type: 'again'; readonly queue: string }, BrokerRecord> {
   queues: Map<string, readonly Published[]> = new Map();

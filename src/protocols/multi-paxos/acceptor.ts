@@ -13,7 +13,7 @@ export interface Grant {
 }
 
 /**
- * The acceptor of "Paxos Made Simple" (Lamport, 2001), section 2.2, over a log of slots (section 3).
+ * Is the acceptor of "Paxos Made Simple" (Lamport, 2001), section 2.2, over a log of slots (section 3).
  *
  * Safety rests on one fact: once a quorum has promised a ballot, nothing below it can be chosen any more, and the
  * promises together report whatever may have been.
@@ -23,7 +23,7 @@ export class Acceptor extends Role {
   promised: Ballot = NO_BALLOT;
   /** The promise of this ballot is durable, so heartbeats at it are acknowledged whatever the disk still writes. */
   kept: Ballot = NO_BALLOT;
-  /** The votes cast; none is at a ballot above `promised`. */
+  /** Holds the votes cast; none is at a ballot above `promised`. */
   log: Log = new Log();
   grant: Grant | null = null;
   /** Counts the bytes of votes written to the write-ahead log since it was last begun anew. */

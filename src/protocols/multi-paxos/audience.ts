@@ -6,12 +6,12 @@ import type { Timing } from './options.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 
-/** The leader sends news to so many listeners a millisecond at most, and to so many while nothing is new. */
+/** The leader sends news to at most so many listeners a millisecond; the second rate holds while nothing is new. */
 const LISTENERS_PER_MS = 4;
 const IDLE_LISTENERS_PER_MS = 0.5;
 /** While nothing is new, at least so many heartbeats pass between two news. */
 const IDLE_BEATS = 20;
-/** A listener forgets its leader when it has missed so many. */
+/** A listener forgets its leader when it has missed the news so many times. */
 const MISSED_MAX = 3;
 
 /**
@@ -30,7 +30,7 @@ export class Audience extends Role {
     this.learnersMin = learnersMin;
   }
 
-  /** Changes from how many learners on there is an audience. */
+  /** Sets the number of learners from which on there is an audience. */
   beginFrom(learnersMin: number, replica: Replica): void {
     if (learnersMin === this.learnersMin) return;
     this.learnersMin = learnersMin;

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../kernel/index.ts';
 
-/** It numbers a leadership: every message carries this generation clock. Ordered by round, then by node. */
+/** A ballot numbers a leadership: every message carries this generation clock. It is ordered by round, then node. */
 export interface Ballot {
   readonly round: number;
   readonly node: NodeId;

@@ -19,7 +19,7 @@ interface Position extends Omit<Snapshot, 'type'> {
 }
 
 const OFFER = 'snapshot';
-/** The end of a snapshot: behind its rows, and all that is no row. */
+/** Marks the end of a snapshot: it lies behind the rows, and stands for all that is no row. */
 const END = MAX_KEY;
 /** This row says that a snapshot is being received, and of which slot: the rest of the storage is the state of none. */
 const RECEIVING_ROW = 'r';
@@ -48,7 +48,7 @@ const TIMEOUTS_MAX = 5;
 export class CatchUp extends Role {
   /** This node was asked for what is missed here; null when nothing is. */
   source: NodeId | null = null;
-  /** So often an answer took too long: each time it is waited for twice as long, as the link may be slow. */
+  /** Counts the answers that took too long: each doubles the wait for the next, as the link may be slow. */
   timeouts = 0;
   /** A snapshot of this slot, or a later one, has to be received whole before this replica has a state; null if it has one. */
   receiving: Slot | null = null;

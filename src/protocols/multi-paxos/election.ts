@@ -27,7 +27,7 @@ export interface Candidate {
   readonly promises: Set<NodeId>;
   /** The next page of a voter's votes begins here. */
   readonly pages: Map<NodeId, Slot>;
-  /** The reported vote of the highest ballot, by slot. */
+  /** Holds the reported vote of the highest ballot, by slot. */
   readonly votes: Map<Slot, Vote>;
 }
 
@@ -40,7 +40,7 @@ export class Election extends Role {
   leader: NodeId | null = null;
   /** Is null while this replica does not stand. */
   candidacy: PreCandidate | Candidate | null = null;
-  /** The highest round seen in a rejection: the next candidacy goes above it. */
+  /** Is the highest round seen in a rejection: the next candidacy goes above it. */
   roundSeen = 0;
   /**
    * All leases that were reported here are over then. It outlasts a candidacy, since acceptors of earlier versions report
@@ -206,8 +206,8 @@ function keepHighest(votes: Map<Slot, Vote>, vote: Vote): void {
 }
 
 /**
- * The memberships that decide the slots ahead: the present one, and those that the votes found so far would bring.
- * A quorum in each is needed, as a value behind a change may have been chosen by the later members alone.
+ * Lists the memberships that decide the slots ahead: the present one, and those that the votes found so far would
+ * bring. A quorum in each is needed, as a value behind a change may have been chosen by the later members alone.
  */
 function memberships({ votes }: Candidate, present: Membership): Membership[] {
   const found = [...votes.values()].map(({ value }) => (value.type === 'membership' ? [value.membership] : []));

@@ -15,7 +15,7 @@ const DIGITS = [...'123456789abcdef'];
 const ID_DIGITS = 15;
 /** A proposal without an answer is sent again ever more rarely, as a link may just be slow. */
 const DOUBLINGS_MAX = 4;
-/** Long enough for whoever writes one after the other to propose again. */
+/** This is long enough for a client that writes one thing after the other to cause the next proposal. */
 const TELL_MS = 1;
 /** A member counts as silent after so many election timeouts. Followers replace a lost leader sooner by themselves. */
 const SILENT_TIMEOUTS = 4;
@@ -23,13 +23,13 @@ const SILENT_TIMEOUTS = 4;
 const LEASE_WIDENING = 1.25;
 const LEASE_NARROWING = 0.99;
 
-/** A value proposed and not yet chosen. */
+/** A proposal is a value that is proposed and not yet chosen. */
 export interface Proposal {
   readonly value: Value;
   readonly votes: Set<NodeId>;
   readonly bytes: number;
   sentAtMs: number;
-  /** It was sent so often. */
+  /** Counts how often it was sent. */
   copies: number;
 }
 
@@ -62,11 +62,11 @@ export interface Term {
   readonly proposals: Map<Slot, Proposal>;
   queue: Command[];
   queueBytes: number;
-  /** Commands of the state machine's own that wait. */
+  /** These commands of the state machine's own wait to be proposed. */
   due: readonly Uint8Array[];
-  /** Commands queued or proposed: a client that waits for long sends copies of them. */
+  /** These commands are queued or proposed: a client that waits for long sends copies of them. */
   readonly underWay: CommandSet;
-  /** Proposed and not yet chosen. */
+  /** Counts the bytes that are proposed and not yet chosen. */
   proposedBytes: number;
   beat: number;
   readonly progress: Map<NodeId, Progress>;

@@ -17,8 +17,8 @@ const TRIMMED_LOG_BYTES = 1024 * 1024;
 const REPEATED_PARTS = 8;
 
 /**
- * The learner of Multi-Paxos: executes chosen values in slot order, and moves what is executed from the log into the
- * storage (the low-water mark).
+ * The learner executes chosen values in slot order, and moves what is executed from the log into the storage (the
+ * low-water mark).
  */
 export class Learner extends Role {
   /** All slots up to this one are known to be chosen, and executed. */
@@ -29,7 +29,7 @@ export class Learner extends Role {
   waiting: { readonly through: Slot; readonly ballot: Ballot | null } | null = null;
   /** A change takes effect with the slot behind the one that holds it. */
   membership: Membership;
-  /** The replicated clock. */
+  /** Is the time of the replicated clock. */
   timeMs = 0;
   readonly storage: Storage;
   readonly machine: StateMachine;
@@ -43,11 +43,11 @@ export class Learner extends Role {
   lowWater: Slot = NO_SLOT;
   flushing = false;
   bytesSinceFlush = 0;
-  /** Flushed since the write-ahead log was last begun anew. */
+  /** Counts the bytes flushed since the write-ahead log was last begun anew. */
   bytesSinceBase = 0;
   /** After so many flushes the replica keeps little in memory; 0 if nobody has asked for it. */
   flushesToTrim = 0;
-  /** It is less than the limit where there is little room. */
+  /** A flush begins at this many bytes if that is below `limits.flushBytes`, as it is where room is short. */
   flushBytesMax: number = Number.POSITIVE_INFINITY;
   /** A snapshot was adopted and is not flushed yet: a crash would take back what is chosen here. */
   adopting = false;
@@ -67,7 +67,7 @@ export class Learner extends Role {
     this.sessions = new Sessions(storage, limits);
   }
 
-  /** Records and acknowledgements may say only this of `chosen`: a crash does not take its state away. */
+  /** Is `chosen` as far as a crash cannot take it back: records and acknowledgements may say no more. */
   get durablyChosen(): Slot {
     return this.adopting ? NO_SLOT : this.chosen;
   }

@@ -3,7 +3,7 @@ import type { Command, Value } from './messages.ts';
 
 declare const slotBrand: unique symbol;
 
-/** A position in the replicated log; the first is 1. */
+/** A slot is a position in the replicated log; the first is 1. */
 export type Slot = number & { readonly [slotBrand]: true };
 
 export const NO_SLOT: Slot = 0 as Slot;
@@ -20,14 +20,14 @@ export interface Vote {
 }
 
 /**
- * An acceptor's votes by slot, from `base` (exclusive) upward. What was chosen up to `base` is in a snapshot and no
- * longer here: for those slots the acceptor can answer neither a proposer nor a learner.
+ * Holds an acceptor's votes by slot, from `base` (exclusive) upward. What was chosen up to `base` is in a snapshot and
+ * no longer here: for those slots the acceptor can answer neither a proposer nor a learner.
  */
 export class Log {
   base: Slot = NO_SLOT;
   last: Slot = NO_SLOT;
   votes: Map<Slot, Vote> = new Map();
-  /** The votes take about so much. */
+  /** Estimates the bytes that the votes take. */
   bytes = 0;
 
   get(slot: Slot): Vote | undefined {
@@ -50,7 +50,7 @@ export class Log {
     if (this.last < base) this.last = base;
   }
 
-  /** The votes above a slot take about so much. */
+  /** Estimates the bytes that the votes above a slot take. */
   bytesAbove(slot: Slot): number {
     let bytes = 0;
     for (let above = slotAfter(slot); above <= this.last; above = slotAfter(above)) {
@@ -72,7 +72,7 @@ export class Log {
     this.votes.delete(slot);
   }
 
-  /** Votes for slots from `first` on, in slot order, up to a size; `complete` if none was left out. */
+  /** Returns the votes for slots from `first` on, in slot order, up to a size; `complete` if none was left out. */
   from(first: Slot, bytesMax: number): { votes: Vote[]; complete: boolean } {
     const votes: Vote[] = [];
     let bytes = 0;
@@ -91,7 +91,7 @@ export class Log {
 /** Beyond so many, learners are most of the size of a membership. */
 const FEW_LEARNERS = 8;
 
-/** A value takes about so many bytes on the wire. */
+/** Estimates the bytes that a value takes on the wire. */
 export function sizeOf(value: Value): number {
   let bytes = 64;
   if (value.type === 'packed') bytes += value.bytes.length;

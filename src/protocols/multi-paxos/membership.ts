@@ -5,19 +5,19 @@ import { equal, type NodeId } from '../../kernel/index.ts';
  * any sizes whose sum exceeds the number of voters ("Flexible Paxos", Howard, Malkhi, Spiegelman, 2016).
  */
 export interface Membership {
-  /** The cluster's id in hexadecimal digits, drawn by its first leader; empty until it is chosen. */
+  /** Is the cluster's id in hexadecimal digits, drawn by its first leader; empty until it is chosen. */
   readonly cluster: string;
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
   readonly quorums: QuorumSizes | null;
-  /** The nodes are here, as far as that was told. */
+  /** Holds the addresses of the nodes, as far as they were told. */
   readonly addresses: ReadonlyMap<NodeId, NodeAddresses>;
   /**
    * The leader promotes each of these when it has caught up, and then removes the member whose place it takes, if there
    * is one: the new one is in before the old one is out.
    */
   readonly joining: ReadonlyMap<NodeId, NodeId | null>;
-  /** They are told so when they come back. */
+  /** These were members, and are told that they were removed when they come back. */
   readonly removed: readonly NodeId[];
   /** Every member reads values of this format, by the count of whoever runs them. It only goes up. */
   readonly format?: number;
@@ -90,12 +90,12 @@ function votersIn(membership: Membership, heard: Heard): number {
   return count;
 }
 
-/** These are enough promises to lead: no value can have been chosen at a lower ballot that none of them reports. */
+/** Tells whether the promises suffice to lead: no value can have been chosen at a lower ballot that none reports. */
 export function isPrepareQuorum(membership: Membership, heard: Heard): boolean {
   return votersIn(membership, heard) >= quorumSizes(membership).prepare;
 }
 
-/** These are enough votes to choose a value. */
+/** Tells whether the votes suffice to choose a value. */
 export function isAcceptQuorum(membership: Membership, heard: Heard): boolean {
   return votersIn(membership, heard) >= quorumSizes(membership).accept;
 }

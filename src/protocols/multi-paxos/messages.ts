@@ -8,7 +8,7 @@ export type Value =
   | { readonly type: 'noop' }
   /** Moves the replicated clock when nobody writes, for work that the state machine has by itself. */
   | { readonly type: 'tick'; readonly timeMs: number }
-  /** Commands of the state machine's own: of no client, and of this slot only. */
+  /** These commands are the state machine's own: they are of no client, and for this slot only. */
   | { readonly type: 'due'; readonly timeMs: number; readonly commands: readonly Uint8Array[] }
   | { readonly type: 'commands'; readonly timeMs: number; readonly commands: readonly Command[] }
   /** These are many small commands, as `batch.ts` packs them. */
@@ -76,7 +76,7 @@ export type Accept = {
 };
 export type Accepted = { readonly type: 'accepted'; readonly ballot: Ballot; readonly slot: Slot }; //            2b
 
-/** The answer to a stale ballot. */
+/** Answers a message of a stale ballot. */
 export type Rejected = { readonly type: 'rejected'; readonly promised: Ballot };
 
 // A heartbeat renews the lease and carries the high-water mark.
@@ -109,7 +109,7 @@ export type HeartbeatAck = {
   /** The follower expects no more heartbeats. */
   readonly rests?: boolean;
 };
-/** Sent to itself behind a promise and the record of `chosen`, it comes when these are durable. */
+/** A replica sends itself this behind a promise and the record of `chosen`, so it comes when these are durable. */
 export type PromiseKept = { readonly type: 'promiseKept'; readonly ballot: Ballot; readonly chosen: Slot };
 /** A leader that goes asks the most advanced voter to take over without waiting for the lease to run out. */
 export type TakeOver = { readonly type: 'takeOver'; readonly released: Ballot };
@@ -186,7 +186,7 @@ export type Reply = {
 export type Opened = { readonly type: 'opened'; readonly nonce: string; readonly session: number };
 export type Refused = {
   readonly type: 'refused';
-  /** The command's sequence number, the nonce of an open, or the id of a read. */
+  /** Is the command's sequence number, the nonce of an open, or the id of a read. */
   readonly of: number | string;
   readonly session: number;
   readonly reason: RefusalReason;
@@ -227,7 +227,7 @@ export type ChangeMembership = {
 export type MembershipChanged = {
   readonly type: 'membershipChanged';
   readonly id: number;
-  /** The reason why the change was not made; null if it was. */
+  /** Says why the change was not made; null if it was. */
   readonly refused: string | null;
 };
 

@@ -8,7 +8,7 @@ export const PULSE = 'pulse';
 
 type PulseMessage = Alive | Vigil | Disconnected | Silent | Wake;
 
-/** The replicas that rest here, by what the peer is to them. */
+/** Groups the replicas that rest here by what a peer is to them. */
 interface Peer {
   readonly leads: Set<Address>;
   readonly follows: Set<Address>;

@@ -66,7 +66,7 @@ export class Reader extends Role {
     return type === 'consult' ? replica.leader.settleDue(replica) : replica.learner.chosen >= foundThrough;
   }
 
-  /** More is chosen, or a heartbeat acknowledged: answers what no longer has to wait. */
+  /** Answers the reads that no longer have to wait, when more is chosen or a heartbeat is acknowledged. */
   answerConfirmed(replica: Replica): void {
     const { term } = replica.leader;
     if (term === null || term.isWaiting || this.unconfirmed.length === 0) return;

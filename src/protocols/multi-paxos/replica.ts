@@ -60,9 +60,8 @@ export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
 }
 
 /**
- * Multi-Paxos: a replica that proposes, votes, learns and executes ("Paxos Made Simple", Lamport, 2001, section 3;
- * "Paxos Made Live", Chandra, Griesemer, Redstone, 2007; "Paxos Made Moderately Complex", van Renesse, Altinbuken,
- * 2015).
+ * A replica of Multi-Paxos proposes, votes, learns and executes ("Paxos Made Simple", Lamport, 2001, section 3; "Paxos
+ * Made Live", Chandra, Griesemer, Redstone, 2007; "Paxos Made Moderately Complex", van Renesse, Altinbuken, 2015).
  *
  * It plays each role of the protocol in a part of its own. A message goes to the role that it is for; where several
  * have to act, the handlers below say in which order.

@@ -4,8 +4,8 @@ import type { Command, PaxosMessage, RefusalReason, ReplicaOutput, ReplicaRecord
 export const EARLY = { early: true };
 
 /**
- * A role that a replica plays. Its methods are lent the replica for the length of a call, and name in their parameters
- * what they use of it: the other roles, the timing, the limits.
+ * A replica plays several roles. A role's methods are lent the replica for the length of a call, and name in their
+ * parameters what they use of it: the other roles, the timing, the limits.
  */
 export abstract class Role extends Part<PaxosMessage, ReplicaTimer, ReplicaRecord, ReplicaOutput> {
   /** Returns the address of the same process on another node of the group. */

@@ -4,7 +4,7 @@ import type { Vote } from './log.ts';
 import type { Membership, MembershipChange, NodeAddresses, QuorumSizes } from './membership.ts';
 import type { Command, PaxosMessage, Value } from './messages.ts';
 
-/** Only its own node gives a replica, or gets from it, one of these. */
+/** These messages pass only between a replica and its own node. */
 type InnerMessage = Extract<
   PaxosMessage,
   {

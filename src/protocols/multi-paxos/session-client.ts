@@ -7,7 +7,7 @@ import { DEFAULT_LIMITS } from './options.ts';
 export type Call = {
   readonly type: 'call';
   readonly id: number;
-  /** This one asks; nobody in particular by default. */
+  /** Names who asks; nobody in particular by default. */
   readonly principal?: string;
   readonly body: Uint8Array;
   readonly timeoutMs: number;

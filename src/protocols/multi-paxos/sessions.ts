@@ -22,12 +22,12 @@ interface Session {
 }
 
 /**
- * The idempotent receiver, part of the replicated state: whatever number of copies of a command the log holds, the
+ * Is the idempotent receiver, a part of the replicated state: whatever number of copies of a command the log holds, the
  * first is executed, and its outcome is kept for the others until the client acknowledges the answer. A session that is
  * silent for `sessionTtlMs` of replicated time goes, and so do those that were silent longest when there are too many
  * or they hold too much; a late command of theirs is refused, not executed.
  *
- * Lives in memory; `save` writes what changed into the storage, which the replica does before each flush.
+ * It lives in memory; `save` writes what changed into the storage, which the replica does before each flush.
  */
 export class Sessions {
   next = 1;

@@ -98,7 +98,7 @@ const sameRows: Invariant = (world) => {
   return null;
 };
 
-/** It has executed whole slots, and misses nothing of them. */
+/** Tells whether a replica has executed whole slots, and misses nothing of them. */
 function hasState({ catchUp, learner }: Replica): boolean {
   return catchUp.receiving === null && learner.executed === null;
 }
@@ -177,7 +177,7 @@ export class ChosenValues {
   }
 }
 
-/** So many nodes came, went, or got or lost their vote. A new plan brings all its learners at once. */
+/** Counts the nodes that came, went, or got or lost their vote. A new plan brings all its learners at once. */
 function nodesChanged(before: Membership, after: Membership): number {
   const isSamePlan = before.plan === after.plan;
   const part = (of: Membership, node: NodeId) => Number(isSamePlan && isMember(of, node)) + Number(isVoter(of, node));

@@ -13,8 +13,8 @@ import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits } from './options.ts';
 import { Reconfiguration } from './reconfiguration.ts';
 import type { Replica } from './replica.ts';
 
-// The two phases alone. Heartbeats, leases and retries only carry time, which the checker leaves out; the simulator
-// has them. Batches are proposed at once, so that no timer is needed.
+// These replicas run the two phases alone. Heartbeats, leases and retries only carry time, which the checker leaves
+// out; the simulator has them. Batches are proposed at once, so that no timer is needed.
 
 export class TimelessAcceptor extends Acceptor {
   /** The specification has to find what is wrong, not the replica itself. */

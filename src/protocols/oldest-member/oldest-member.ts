@@ -1,6 +1,6 @@
 import { type Address, Process } from '../../kernel/index.ts';
 
-/** Each member is there since this time: the smaller, the longer. */
+/** Says since when each member is there: the smaller the time, the older the member. */
 type Since = ReadonlyMap<Address, number>;
 
 type Message =
@@ -16,9 +16,9 @@ const LOOK_EVERY_MS = 100;
 const ANSWER_MS_MAX = 21;
 
 /**
- * Rank by age, as in "Exploiting Virtual Synchrony in Distributed Systems" (Birman and Joseph, 1987): whoever has been there for
- * the longest leads, and no message is needed to elect anybody. Each member watches the one before it; who comes back
- * stands at the end of the line.
+ * Members rank by age, as in "Exploiting Virtual Synchrony in Distributed Systems" (Birman and Joseph, 1987): whoever
+ * has been there for the longest leads, and no message is needed to elect anybody. Each member watches the one before
+ * it; who comes back stands at the end of the line.
  */
 export class Member extends Process<Message, Timer> {
   since: Map<Address, number>;

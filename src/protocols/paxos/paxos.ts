@@ -42,7 +42,7 @@ export class Acceptor extends Process<Message, never, AcceptorRecord> {
 
 const PATIENCE_MS = 100;
 
-/** Its ballots are its number, and from there on every so many as there are proposers: so no two have the same. */
+/** A proposer's ballots begin at its number and go up by the number of proposers: so no two have the same. */
 export class Proposer extends Process<Message, 'again', number> {
   ballot: number;
   promises: Map<Address, Vote | null> = new Map();

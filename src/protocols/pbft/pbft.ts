@@ -34,7 +34,7 @@ const textOf = ({ client, number, text }: Request): string => `${client} ${numbe
 const PATIENCE_MS = 500;
 const AGAIN_MS = 100;
 
-/** Takes a place that nobody can know anything about any more. */
+/** This request fills a place of which nobody can know anything any more. */
 const NOTHING: Request = { client: address('nobody'), number: 0, text: 'nothing' };
 
 /**
@@ -46,20 +46,20 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
   view = 0;
   /** Is true while it waits for the primary of a new view. */
   isChanging = false;
-  /** Orders of views that it has not entered yet. */
+  /** These orders are of views that it has not entered yet. */
   early: Order[] = [];
   /** Holds what the primary said, by place. */
   orders: Map<number, Order> = new Map();
   /** Remembers who says what: `prepare 0 1 ann 1 tea`. */
   said: Map<string, Set<Address>> = new Map();
-  /** Requests that it knows to be prepared, by place. */
+  /** Holds the requests that it knows to be prepared, by place. */
   prepared: Map<number, Order> = new Map();
   committed: Map<number, Request> = new Map();
   executed: string[] = [];
-  /** Requests that have no place yet, or are not executed. */
+  /** These requests have no place yet, or are not executed. */
   waiting: Map<string, Request> = new Map();
   changes: Map<Address, ViewChange> = new Map();
-  /** With these it began its view, as a primary. */
+  /** As a primary, it began its view with these. */
   proof: readonly ViewChange[] = [];
   readonly replicas: readonly Address[];
 

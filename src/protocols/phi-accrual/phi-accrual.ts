@@ -12,7 +12,7 @@ const PHI = 8;
 export class PhiAccrual extends Detector {
   heardMs: Map<Address, number> = new Map();
   intervals: Map<Address, readonly number[]> = new Map();
-  /** It goes by the last so many. */
+  /** It judges by this many of the latest intervals. */
   readonly kept: number;
 
   constructor(others: readonly Address[], kept: number) {

@@ -17,7 +17,7 @@ function isSame(a: Life | null, b: Life | null): boolean {
   return a?.at === b?.at && a?.life === b?.life;
 }
 
-/** It counts, and remembers the last operation of each client that it has counted. */
+/** The state is a count, and the last operation of each client that was counted. */
 interface State {
   readonly value: number;
   readonly last: ReadonlyMap<Address, number>;
@@ -88,7 +88,7 @@ const EMPTY: State = { value: 0, last: new Map() };
 /** Answers when its backup has the change, too: a backup of a later view takes none, and so an old primary answers nobody. */
 export class Server extends Process<Message, 'ping'> {
   view: View = { number: 0, primary: null, backup: null };
-  /** It had, and gave its backup, all the data for this view at the latest. */
+  /** Is the latest view for which it had all the data, and gave them to its backup. */
   ready = 0;
   state: State = EMPTY;
   next: { readonly state: State; readonly client: Address | null } | null = null;

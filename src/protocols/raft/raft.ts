@@ -1,6 +1,6 @@
 import { type Address, Process } from '../../kernel/index.ts';
 
-/** A leader took it in this term. Each leader takes one a term, so that this tells entries apart. */
+/** An entry is the term in which a leader took it. Each leader takes one a term, so this tells entries apart. */
 type Entry = number;
 
 export type Message =
@@ -11,7 +11,7 @@ export type Message =
 
 type Timer = 'election' | 'command';
 
-/** It sends logs whole, else as in "In Search of an Understandable Consensus Algorithm" (Ongaro and Ousterhout, 2014). */
+/** Follows "In Search of an Understandable Consensus Algorithm" (Ongaro and Ousterhout, 2014), but sends logs whole. */
 export class Server extends Process<Message, Timer> {
   term = 0;
   hasVoted = false;

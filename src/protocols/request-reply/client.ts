@@ -24,7 +24,7 @@ export type Call = {
   /** The service filters the call in this session; 0 if it does not. */
   readonly session: number;
   readonly metadata: Metadata;
-  /** Give up after this, whatever the semantics; null for no limit but theirs. */
+  /** The client gives up after this long, whatever the semantics; null for no limit but theirs. */
   readonly timeoutMs: number | null;
 };
 
@@ -40,7 +40,7 @@ export type Outcome =
       /** Every copy got this answer. Otherwise another copy may have been executed, or may still be. */
       readonly final: boolean;
     }
-  /** Not executed, and never will be: the server was never told to execute it. */
+  /** The call was not executed, and never will be: the server was never told to execute it. */
   | { readonly type: 'unreachable'; readonly call: number }
   /** It may have been executed, or may still be. `told` is what the service said last, if it said anything. */
   | {
@@ -60,7 +60,7 @@ export type ClientRecord = { readonly client: string };
 export interface ClientOptions {
   /** No client has had this name before. One that starts again with its records keeps the name of its first life. */
   readonly client: string;
-  /** Which life of its node this is: `Boot.life`. */
+  /** Says which life of its node this is: `Boot.life`. */
   readonly life: number;
   readonly server: Address;
   readonly agreement: Agreement;
@@ -70,7 +70,7 @@ export interface Pending {
   readonly call: Call;
   readonly firstSentMs: number;
   readonly deadlineMs: number;
-  /** Sent so far, and not more than there are tries. */
+  /** Counts the copies sent so far, up to the number of tries. */
   copies: number;
   /** The latest copy was for this life of the server. */
   life: number;
@@ -80,7 +80,7 @@ export interface Pending {
   told: string | null;
 }
 
-/** A client knows of its server the latest life that it told of, and what its clock showed then. */
+/** A client knows the latest life that its server told of, and what the server's clock showed then. */
 interface KnownServer {
   readonly life: number;
   readonly stampMs: number;
@@ -95,8 +95,9 @@ const STAMP_AGE_MS_MAX = 60_000;
 const SILENT_COPIES = 4;
 
 /**
- * The calling side of request-reply ("Implementing Remote Procedure Calls", Birrell and Nelson, 1984): gives every call
- * an id of its own, sends copies of it until one is answered or the semantics forbid another, and reports one outcome.
+ * Is the calling side of request-reply ("Implementing Remote Procedure Calls", Birrell and Nelson, 1984): it gives
+ * every call an id of its own, sends copies of it until one is answered or the semantics forbid another, and reports
+ * one outcome.
  *
  * At-most-once rests on one fact: every copy that may be executed carries one id and is for one life of the server, and
  * the last one leaves within the span of the retry policy.
@@ -188,7 +189,7 @@ export class RequestClient extends Process<ClientMessage, ClientTimer, ClientRec
     return executable === 0 || isSentUntilAnswered(call.semantics);
   }
 
-  /** The life to send a call for; 0 to ask for it, which executes nothing. */
+  /** Returns the life to send a call for; 0 to ask for it, which executes nothing. */
   private knownLife(): number {
     this.doubtAfter(STAMP_AGE_MS_MAX);
     return this.server.isSilent ? 0 : this.server.life;

@@ -1,6 +1,6 @@
 /**
- * Which call a message is about, in all the world and for all time: no two clients have one name, and a client that
- * starts again under its name does so in a later life.
+ * Says which call a message is about, in all the world and for all time: no two clients have one name, and a client
+ * that starts again under its name does so in a later life.
  */
 export interface CallId {
   readonly client: string;
@@ -11,13 +11,13 @@ export interface CallId {
 
 /** Says how often a call may be executed, as its caller asked for it. */
 export type Semantics =
-  /** Sent once: executed once or not at all, if the network does not duplicate. */
+  /** The call is sent once: it is executed once or not at all, if the network does not duplicate. */
   | 'maybe'
-  /** Sent until it is answered: executed once or many times. */
+  /** The call is sent until it is answered: it is executed once or many times. */
   | 'atLeastOnce'
-  /** Sent a number of times, and filtered by the server's reply cache: executed once or not at all. */
+  /** The call is sent a number of times, and the server's reply cache filters it: it is executed once or not at all. */
   | 'atMostOnce'
-  /** Sent until it is answered, and filtered by the service itself, in a session that outlives every crash of a server. */
+  /** The call is sent until it is answered, and the service filters it in a session that outlives server crashes. */
   | 'exactlyOnce';
 
 /** Tells whether the caller waits for an answer, however long that takes. */
@@ -45,7 +45,7 @@ export type Result =
   | { readonly type: 'overloaded'; readonly retryAfterMs: number }
   /** The execution was begun, and nobody knows how far it came. */
   | { readonly type: 'interrupted'; readonly message: string }
-  /** The session is gone that would tell whether the call was executed. */
+  /** The session that would tell whether the call was executed is gone. */
   | { readonly type: 'sessionExpired' };
 
 /** Holds what a server's clock showed when it told a client, and how long the client had known that: see `isTimely`. */
@@ -72,7 +72,7 @@ export type Request = {
   readonly patienceMs: number;
   /** The client may send the last copy of a filtered call this long after the first. */
   readonly spanMs: number;
-  /** The client has no later stamp of that life of the server; null for none. */
+  /** Is the latest stamp that the client has of that life of the server; null for none. */
   readonly stamp: Stamp | null;
 };
 

@@ -16,11 +16,11 @@ export interface Entry {
   orphanedAtMs: number;
   /** No copy can arrive after this. */
   readonly expiresAtMs: number;
-  /** Its own, its request's and those kept for its reply while it is executed; then its own and its result's. */
+  /** Counts the entry's bytes: with its request and room for its reply while it is executed, then with its result. */
   bytes: number;
 }
 
-/** A server knows of a client its latest life, and the calls of that. */
+/** A server knows a client's latest life, and the calls of that life. */
 interface KnownClient {
   readonly life: number;
   /** Every filtered call up to this is over, and no copy of one is executed. */

@@ -14,11 +14,11 @@ export interface MethodRules {
 }
 
 export interface ServerOptions {
-  /** Which life of its node this is: `Boot.life`. */
+  /** Says which life of its node this is: `Boot.life`. */
   readonly life: number;
   readonly agreement: Agreement;
   readonly methods: Readonly<Record<string, MethodRules>>;
-  /** For calls under way and for answers that are remembered; beyond it, new calls are refused. */
+  /** Calls under way and remembered answers may take this much; beyond it, new calls are refused. */
   readonly cacheBytesMax: number;
 }
 
@@ -35,21 +35,21 @@ export type Orphaned = {
   readonly why: 'abandoned' | 'expired' | 'exterminated';
 };
 
-/** The service sends this. */
+/** The service sends this when an execution has ended. */
 export type Executed = { readonly type: 'executed'; readonly id: CallId; readonly result: Result };
 
-/** Decides what a server does with copies of calls, and with executions. */
+/** A server tells its `count` of each of these happenings. */
 export type Counted = 'executed' | 'answeredAgain' | 'overloaded' | 'stale' | 'orphaned';
 
 export type ServerMessage = RequestReplyMessage | Executed;
 export type ServerOutput = Execute | Orphaned;
 
-/** So often in the life of a duplicate it is looked what has expired. */
+/** The server looks for what has expired this many times in the lifetime of a duplicate. */
 const SWEEPS = 8;
 
 /**
- * The serving side of request-reply: executes a filtered call at most once, and answers every copy of it with the first
- * answer.
+ * Is the serving side of request-reply: it executes a filtered call at most once, and answers every copy of it with the
+ * first answer.
  *
  * Safety rests on two facts. Whatever this life of the server has executed is known to the cache, or acknowledged,
  * until no copy of it can arrive. And a copy that an earlier life may have executed is for that life, not for this one.

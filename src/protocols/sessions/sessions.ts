@@ -1,6 +1,6 @@
 import { type Address, Process } from '../../kernel/index.ts';
 
-/** Somebody knows of so many writes that came in at each replica. */
+/** Counts, for each replica, the writes that came in there and that somebody knows of. */
 export type Vector = ReadonlyMap<Address, number>;
 
 export function covers(known: Vector, needed: Vector): boolean {
@@ -60,7 +60,7 @@ export interface Guarantees {
   readonly monotonicWrites: boolean;
 }
 
-/** A session has done this, and the replica knew that much then. */
+/** Records what a session did, and how much the replica knew then. */
 export interface Done {
   readonly type: 'read' | 'write';
   readonly known: Vector;

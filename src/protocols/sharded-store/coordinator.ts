@@ -16,7 +16,7 @@ export interface Round {
  */
 export class Coordinator extends Process<Message, 'again'> {
   rounds: Map<string, Round> = new Map();
-  /** One that does not stay is gone when it has sent its commits or drops, which keeps a search small. */
+  /** A coordinator that does not stay is gone when it has sent its commits or drops, which keeps a search small. */
   readonly stays: boolean;
 
   constructor(stays: boolean) {

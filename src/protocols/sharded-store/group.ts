@@ -31,8 +31,8 @@ export interface Reader {
 }
 
 /**
- * The leaders of a group: they number orders, put them into the log, and answer queries.
- * Safety rests on one fact: once a leader has called a position complete, no entry is executed at or below it.
+ * The leaders of a group number orders, put them into the log, and answer queries. Safety rests on one fact: once a
+ * leader has called a position complete, no entry is executed at or below it.
  */
 export class Group extends Replicated<Entry> {
   fetched = 0;

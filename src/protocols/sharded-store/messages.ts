@@ -28,7 +28,7 @@ export interface Share {
   readonly keys: readonly string[];
 }
 
-/** One try of a transaction. It names all participants, so that anybody can finish it. */
+/** An attempt is one try of a transaction. It names all participants, so that anybody can finish it. */
 export interface Attempt {
   readonly id: string;
   readonly transaction: Transaction;

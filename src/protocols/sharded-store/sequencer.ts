@@ -5,8 +5,8 @@ import { Replicated } from './replicated.ts';
 export const BLOCK = 100;
 
 /**
- * The timestamp oracle of Percolator (Peng and Dabek, 2010), with failover: rule 5.
- * Safety rests on one fact: a number is above every number that was handed out before it was asked for.
+ * Is the timestamp oracle of Percolator (Peng and Dabek, 2010), with failover: rule 5. Safety rests on one fact: a
+ * number is above every number that was handed out before it was asked for.
  */
 export class Sequencer extends Replicated<{ readonly limit: number }> {
   /** This is chosen in the log, and no number above it was handed out. */

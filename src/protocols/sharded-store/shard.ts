@@ -30,7 +30,7 @@ export interface Vote {
 }
 
 /**
- * The state machine of a group: it executes entries, and returns the answers. The rules are in docs/sharded-store.md.
+ * The state machine of a group executes entries, and returns the answers. The rules are in docs/sharded-store.md.
  * Safety rests on one fact: from its prepare to its commit nothing touches a transaction's keys, and its revision lies
  * between the numbers of these two entries.
  */
@@ -182,19 +182,19 @@ export class Shard {
     this.receipts.push(receipt);
   }
 
-  /** Split 1, in the new group, while the source serves. */
+  /** Takes step 1 of a split, in the new group, while the source serves. */
   private copy({ split, rows, through }: Of<'copy'>): Message {
     this.take(rows);
     return { type: 'cede', split, copied: through };
   }
 
-  /** Split 2, in the source: nothing begins on these keys any more, and what is prepared still finishes here. */
+  /** Takes step 2 of a split, in the source: nothing begins on these keys any more; what is prepared finishes here. */
   private cede({ split }: Of<'cede'>): void {
     this.epoch = Math.max(this.epoch, split.epoch);
     this.partitions = this.partitions.filter((partition) => partition !== split.partition);
   }
 
-  /** Split 3, in the new group. */
+  /** Takes step 3 of a split, in the new group. */
   protected open({ split, rows, receipts }: Of<'open'>): Message {
     if (this.epoch === 0) {
       this.take(rows);
@@ -240,12 +240,12 @@ export class Shard {
       .filter((held) => excludes(held, attempt) || excludes(attempt, held) || this.locksReceipt(held, attempt));
   }
 
-  /** Rule 6: all that is compared or read, */
+  /** Rule 6: a transaction takes a shared lock on all that it compares or reads. */
   protected shared(transaction: Transaction): readonly string[] {
     return readSet(transaction);
   }
 
-  /** and all that either branch writes. */
+  /** Rule 6: it takes an exclusive lock on all that either branch writes. */
   exclusive(transaction: Transaction): readonly string[] {
     return writeSet(transaction);
   }

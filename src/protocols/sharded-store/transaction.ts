@@ -10,7 +10,7 @@ export interface Transaction {
   readonly lease?: string;
 }
 
-/** A version of a key. Its revision tells it from the others, so it needs no value. */
+/** A row is a version of a key. Its revision tells it from the others, so it needs no value. */
 export interface Row {
   readonly key: string;
   readonly revision: number;

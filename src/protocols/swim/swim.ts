@@ -1,7 +1,7 @@
 import { type Address, Process } from '../../kernel/index.ts';
 import type { Suspicion } from '../detector.ts';
 
-/** The later life, or the later denial, counts; of equal ones the worse news. */
+/** News of a later incarnation counts; within one incarnation the worse news does. */
 export interface News {
   readonly state: 'alive' | 'suspect' | 'dead';
   readonly incarnation: number;
@@ -10,7 +10,7 @@ export interface News {
 type Message = { readonly news: ReadonlyMap<Address, News> } & (
   | { readonly type: 'ping' }
   | { readonly type: 'ack'; readonly of: Address }
-  /** Please ping this one for me. */
+  /** Asks the receiver to ping the target on the sender's behalf. */
   | { readonly type: 'ping for me'; readonly target: Address }
 );
 

@@ -16,7 +16,7 @@ const WORK_MS = 10;
 export class Machine extends Process<Message, 'finish'> {
   isActive = false;
   isBlack = false;
-  /** Messages of work sent, less those received. */
+  /** Counts the messages of work that it has sent, less those that it has received. */
   count = 0;
   token: Token | null = null;
   hasTerminated = false;

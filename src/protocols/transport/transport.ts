@@ -22,11 +22,12 @@ export function sumOf(text: string): number {
 }
 
 /**
- * One side of a conversation over a network that loses, repeats, reorders and garbles, as in "A Protocol for Packet Network
- * Intercommunication" (Cerf and Kahn, 1974). Data are numbered, summed, acknowledged, and sent again until they are.
+ * Is one side of a conversation over a network that loses, repeats, reorders and garbles, as in "A Protocol for Packet
+ * Network Intercommunication" (Cerf and Kahn, 1974). Data are numbered, summed, acknowledged, and sent again until they
+ * are.
  */
 export class Connection extends Part<Segment, Again> {
-  /** The other side's number, once it is known to be there: "Selecting Sequence Numbers" (Tomlinson, 1975). */
+  /** Is the other side's number, once that is known to be there: "Selecting Sequence Numbers" (Tomlinson, 1975). */
   peer: number | null = null;
   outgoing: string[] = [];
   acknowledged = 0;

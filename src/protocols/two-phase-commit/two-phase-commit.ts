@@ -7,7 +7,7 @@ type Message =
   | { readonly type: 'outcome?'; readonly number: number }
   | { readonly type: 'outcome'; readonly number: number; readonly outcome: Outcome };
 
-/** A log keeps the state of the transaction of that number so. */
+/** Records in a log the state of the transaction of that number. */
 interface Entry {
   readonly number: number;
   readonly state: 'begun' | 'prepared' | Outcome;

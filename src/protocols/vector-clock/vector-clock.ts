@@ -9,7 +9,7 @@ interface Stamped {
   readonly past: ReadonlySet<string>;
 }
 
-/** Something happened then, and this had led to it. */
+/** Records an event, its vector time, and the events that led to it. */
 export interface Happened {
   readonly name: string;
   readonly time: Vector;

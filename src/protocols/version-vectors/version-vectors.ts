@@ -1,9 +1,9 @@
 import { type Address, Process } from '../../kernel/index.ts';
 
-/** Somebody knows of so many writes of each replica. */
+/** Counts, for each replica, the writes that somebody knows of. */
 export type Vector = ReadonlyMap<Address, number>;
 
-/** A value knows which write of which replica it is. */
+/** A sibling is a value, with the replica that took its write and the number of the write there. */
 export interface Sibling {
   readonly value: string;
   readonly replica: Address;
