@@ -50,7 +50,7 @@ function adviceOn(reason: string): string {
   return " (a process's state is in ordinary fields: write `private x` instead of `#x`)";
 }
 
-/** A numbered list of steps, with what each did; step 0 is the start. */
+/** Formats a run as a numbered list of steps, with what each did; step 0 is the start. */
 export function describeRun<S, A>(model: Model<S, A>, { start, steps }: Run<S, A>): string {
   return [
     numbered({ what: 'the start', details: describedStart(model, start) }, 0),
@@ -58,7 +58,7 @@ export function describeRun<S, A>(model: Model<S, A>, { start, steps }: Run<S, A
   ].join('\n');
 }
 
-/** The start of a run in words: what had happened by then, or the state. */
+/** Describes the start of a run: what had happened by then, or the state. */
 export function describedStart<S, A>(model: Model<S, A>, start: S): readonly string[] {
   return model.describeStart?.(start) ?? [print(start)];
 }

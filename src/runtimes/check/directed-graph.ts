@@ -10,7 +10,7 @@ export interface DirectedGraph<E extends Arrow> {
 }
 
 /**
- * The strongly connected components of what can be reached from the roots: every cycle lies within one. (Tarjan,
+ * Finds the strongly connected components of what can be reached from the roots: every cycle lies within one. (Tarjan,
  * "Depth-first search and linear graph algorithms", 1972, without recursion.)
  */
 export function components<E extends Arrow>(graph: DirectedGraph<E>, roots: Iterable<number>): number[][] {

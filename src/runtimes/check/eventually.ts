@@ -1,14 +1,14 @@
 import { type Arrow, components, type DirectedGraph, pathTo } from './directed-graph.ts';
 import { type Graph, NOWHERE, UNFAIR } from './graph.ts';
 
-/** A run that never meets a property, by the numbers of its states: to a state, and from there round and round. */
+/** A lasso is a run that never meets a property, by the numbers of its states: to a state, then round and round. */
 export interface Lasso {
   readonly stem: readonly number[];
   /** Ends in the state in which the stem does. Empty: the run stays there, since nothing has to happen. */
   readonly cycle: readonly LassoStep[];
 }
 
-/** A step leads to this state, by an action that is fair in these ways. */
+/** A step leads to the state of this number, by an action of this kind of fairness. */
 export interface LassoStep {
   readonly number: number;
   readonly kind: number;

@@ -28,7 +28,7 @@ export function exploration<S, A>(model: Model<S, A>, options: Options<S, A> = {
   return new ExhaustiveSearch(model, options).run();
 }
 
-/** Generated states between two looks at the clock. */
+/** The search generates this many states between two looks at the clock. */
 const BETWEEN_LOOKS = 1 << 14;
 
 class ExhaustiveSearch<S, A> {

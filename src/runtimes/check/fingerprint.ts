@@ -1,15 +1,14 @@
 import { hashInOrder } from '../../kernel/index.ts';
 
-/** Two unsigned words, of 64 bits together, stand for a state. */
+/** A fingerprint stands for a state: it is two unsigned words, 64 bits together. */
 export interface Fingerprint {
   high: number;
   low: number;
 }
 
 /**
- * Hashes a sequence of words and strings to 64 bits. Two lanes that feed each other at every word, each mixed and
- * finished as MurmurHash3 does (public domain, Appleby 2011). One hasher is reused for all states: `reset`, feed,
- * `finish`.
+ * Hashes a sequence of words and strings to 64 bits. Two lanes feed each other at every word, each mixed and finished
+ * as MurmurHash3 does (public domain, Appleby 2011). One hasher is reused for all states: `reset`, feed, `finish`.
  */
 export class Hasher {
   private first = FIRST_SEED;
@@ -95,7 +94,7 @@ export function collisionProbability(states: number): number {
   return Math.min(1, (states / 2 ** 32) * (states / 2 ** 32) * 0.5);
 }
 
-/** The kernel's hash of plain data, the order of insertion into it included: for a model can tell that. */
+/** Takes the kernel's hash of plain data, with the order of insertion, since a model can tell that order. */
 export function fingerprintOfData(state: unknown, into: Fingerprint): void {
   const { high, low } = hashInOrder(state);
   into.high = high;

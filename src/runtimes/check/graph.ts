@@ -4,7 +4,7 @@ import { nameOf } from './shorten.ts';
 /** An action of this kind need never happen. */
 export const UNFAIR = -1;
 
-/** An action that is delayed leads there. */
+/** An action that is delayed has this target. */
 export const NOWHERE = -1;
 
 const NOT_SEARCHED = -1;
@@ -47,7 +47,7 @@ export class Graph<S, A> {
     this.#ends.set(number, NOT_SEARCHED);
   }
 
-  /** Returns the steps from a state follow. */
+  /** Begins the list of a state's steps: those that are added next are its own. */
   open(number: number): void {
     this.#begins.set(number, this.#targets.length);
   }
@@ -70,12 +70,12 @@ export class Graph<S, A> {
     return (this.#marks.get(number) & (1 << this.properties.indexOf(property))) !== 0;
   }
 
-  /** The steps from a state are numbered from here… */
+  /** Returns the number of a state's first step. */
   begin(number: number): number {
     return this.#begins.get(number);
   }
 
-  /** The steps of a state end before this. */
+  /** Returns the number after that of a state's last step. */
   end(number: number): number {
     return this.#ends.get(number);
   }
@@ -84,12 +84,12 @@ export class Graph<S, A> {
     return this.#targets.get(edge);
   }
 
-  /** Finds what a step is fair in, or `UNFAIR`. */
+  /** Returns a step's kind of fairness, or `UNFAIR`. */
   kind(edge: number): number {
     return this.#edgeKinds.get(edge);
   }
 
-  /** Finds what an action is fair in, or `UNFAIR`. */
+  /** Returns an action's kind of fairness, or `UNFAIR`. */
   kindOf(action: A): number {
     if (typeof action !== 'object' || action === null) return this.#findKind(action);
     const known = this.#kindsOfActions.get(action);
@@ -109,7 +109,7 @@ export class Graph<S, A> {
   }
 }
 
-/** A list of whole numbers grows here, four bytes each. */
+/** Holds a growing list of whole numbers, four bytes each. */
 class Words {
   #words = new Int32Array(1024);
   length = 0;

@@ -1,7 +1,8 @@
 /**
- * The checker: searches every state that a protocol can reach, and finds the shortest run to one that must not be.
+ * The checker searches every state that a protocol can reach, and finds the shortest run to one that must not be.
  *
- * `explore` works on any `Model`; `processModel` makes one of nodes that run processes. Imports only the kernel.
+ * `explore` works on any `Model`; `processModel` makes one of nodes that run processes. The checker imports only the
+ * kernel.
  */
 
 export type { SentMessage } from '../../kernel/index.ts';

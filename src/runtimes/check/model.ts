@@ -2,8 +2,8 @@ import { type Fingerprint, fingerprintOfData } from './fingerprint.ts';
 import type { Packing } from './packed-queue.ts';
 
 /**
- * A system as the checker sees it: where runs start, what can happen next, and what must hold. States are immutable
- * values: `next` makes a new one.
+ * A model is a system as the checker sees it: where runs start, what can happen next, and what must hold. States are
+ * immutable values: `next` makes a new one.
  */
 export interface Model<S, A> {
   readonly initial: () => Iterable<S>;
@@ -45,7 +45,7 @@ export interface Model<S, A> {
   readonly describeStep?: (before: S, action: A, after: S | null) => readonly string[];
 }
 
-/** Its states can be told apart. */
+/** This model has fingerprints, by which its states are told apart. */
 export interface PrintedModel<S, A> extends Model<S, A> {
   readonly fingerprint: (state: S, into: Fingerprint) => void;
 }
@@ -59,7 +59,7 @@ export function printed<S, A>(model: Model<S, A>): PrintedModel<S, A> {
 export interface Properties<S, A> {
   /** An invariant holds in every reachable state: it returns null, or what is wrong. */
   readonly invariants?: Readonly<Record<string, (state: S) => string | null>>;
-  /** The same holds of every step. */
+  /** A property of steps holds of every step: it returns null, or what is wrong. */
   readonly steps?: Readonly<Record<string, (before: S, action: A, after: S) => string | null>>;
   /** A goal holds in some reachable state. */
   readonly goals?: Readonly<Record<string, (state: S) => boolean>>;
@@ -69,7 +69,7 @@ export interface Properties<S, A> {
   readonly outcomes?: Readonly<Record<string, (state: S) => string>>;
 }
 
-/** A run: a state in which the model starts, and the steps from there. */
+/** A run is a state in which the model starts, and the steps from there. */
 export interface Run<S, A> {
   readonly start: S;
   readonly steps: readonly Step<S, A>[];
@@ -85,7 +85,7 @@ export function lastState<S, A>({ start, steps }: Run<S, A>): S {
   return steps.at(-1)?.state ?? start;
 }
 
-/** The first steps of a run, as a place from which to search on. */
+/** Returns the first steps of a run, as a place from which to search on. */
 export function prefix<S, A>(run: Run<S, A>, steps: number): Run<S, A> {
   return { start: run.start, steps: run.steps.slice(0, steps) };
 }

@@ -4,7 +4,7 @@ import type { Progress } from './result.ts';
 export interface Limits {
   /** The search ends after so many distinct states. */
   readonly states?: number;
-  /** Steps from the start. */
+  /** The search goes at most so many steps from the start. */
   readonly depth?: number;
   /** The search ends after so long, by the `clock` of the options. */
   readonly ms?: number;
@@ -31,9 +31,9 @@ export interface Options<S, A> {
   readonly limits?: Limits;
   /** Counts milliseconds; the limit of time needs it. The checker itself knows no clock. */
   readonly clock?: () => number;
-  /** Stop at the first violation, or go on and report every property that is violated. By default `first`. */
+  /** Says whether to stop at the first violation, or to report every property that is violated. By default `first`. */
   readonly violations?: 'first' | 'all';
-  /** Called now and then; the search stops if it returns false. */
+  /** Is called now and then; the search stops if it returns false. */
   readonly onProgress?: (progress: Progress) => boolean;
 }
 

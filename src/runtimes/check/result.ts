@@ -20,7 +20,7 @@ export type Violation<S, A> =
       readonly run: Run<S, A>;
       readonly attempted: A | null;
     }
-  /** No reachable state is one. */
+  /** No reachable state meets the goal. */
   | { readonly type: 'goal'; readonly property: string }
   /** After the run, the cycle can repeat for ever, fairly; if it is empty, the run can simply end there. */
   | {
@@ -37,31 +37,31 @@ export interface Cut {
 }
 
 export interface Counts {
-  /** Distinct states found, without pruned ones. */
+  /** Counts the distinct states found, without pruned ones. */
   readonly states: number;
-  /** Initial states and results of steps, equal ones counted each time. */
+  /** Counts initial states and results of steps, equal ones each time. */
   readonly generated: number;
-  /** Steps that would have changed nothing, and so were none. */
+  /** Counts the steps that would have changed nothing, and so were none. */
   readonly unchanged: number;
   readonly terminal: number;
-  /** Steps on the longest of the runs by which states were first reached: the diameter, if breadth first. */
+  /** Counts the steps of the longest run by which a state was first reached: the diameter, if breadth first. */
   readonly depth: number;
 }
 
 export interface Progress extends Counts {
-  /** States found and not yet searched on from. */
+  /** Counts the states found and not yet searched on from. */
   readonly waiting: number;
 }
 
 export interface Result<S, A> extends Counts {
   readonly verdict: Verdict;
   readonly violations: readonly Violation<S, A>[];
-  /** Each goal's first run to it; shortest if breadth first. Null: not reached. */
+  /** Holds the first run to each goal, a shortest one if breadth first; null if the goal was not reached. */
   readonly goals: Readonly<Record<string, Run<S, A> | null>>;
-  /** Each observation's values at the ends of runs, each with the first run to it. */
+  /** Holds each outcome's values at the ends of runs, each with the first run to it. */
   readonly outcomes: Readonly<Record<string, ReadonlyMap<string, Run<S, A>>>>;
   readonly cuts: readonly Cut[];
-  /** That two states shared a fingerprint and one was overlooked. */
+  /** Estimates the chance that two states shared a fingerprint, so that one was overlooked. */
   readonly collisionProbability: number;
   readonly bytes: number;
 }

@@ -2,7 +2,7 @@ import type { Fingerprint } from './fingerprint.ts';
 import type { PrintedModel, Run, Step } from './model.ts';
 import { NO_PARENT, type VisitedSet } from './visited.ts';
 
-/** The run by which a state was first reached: parents give the fingerprints on the way, executing again the rest. */
+/** Finds the run by which a state was first reached: parents give the fingerprints on the way, and steps are redone. */
 export function runTo<S, A>(
   model: PrintedModel<S, A>,
   starts: readonly S[],
@@ -15,7 +15,7 @@ export function runTo<S, A>(
   return runAlong(model, starts, visited, numbers);
 }
 
-/** The run through these states, by number. */
+/** Finds the run through the states of these numbers. */
 export function runAlong<S, A>(
   model: PrintedModel<S, A>,
   starts: readonly S[],

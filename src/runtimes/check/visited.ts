@@ -12,8 +12,8 @@ const FULLEST = 0.7;
 export const NO_PARENT = -1;
 
 /**
- * The states seen so far: fingerprints, numbered in the order in which they came, each with the state it was first
- * reached from, which is all that is needed to tell how.
+ * Holds the states seen so far as fingerprints, numbered in the order in which they came, each with the state it was
+ * first reached from, which is all that is needed to tell how.
  *
  * Fingerprints and parents lie in chunks that never move, 12 bytes a state. The table that finds them is open
  * addressing over pairs of words: half of the fingerprint, and the state's number plus one. It doubles at 70% load; the
@@ -52,7 +52,7 @@ export class VisitedSet {
     return number;
   }
 
-  /** The number of the state it was first reached from, or `NO_PARENT`. */
+  /** Returns the number of the state it was first reached from, or `NO_PARENT`. */
   parent(number: number): number {
     return this.#word(number, 2) - 1;
   }

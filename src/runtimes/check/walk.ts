@@ -8,7 +8,7 @@ import { NO_PARENT, VisitedSet } from './visited.ts';
 
 /** A run that goes on for longer, where no limit of depth is given, goes round in circles, or nowhere. */
 const STEPS_MAX = 1_000;
-/** Steps between two looks at the clock. */
+/** A walk takes this many steps between two looks at the clock. */
 const BETWEEN_LOOKS = 1 << 13;
 
 /** Samples runs. It never says that something holds: what it did not see it calls cut. */

@@ -4,8 +4,8 @@ import type { PendingTimer, Time } from '../../kernel/timers.ts';
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
 /**
- * This machine's time for a node's timers, in milliseconds. Node's own timers may fire up to a millisecond early, and know
- * no more than 24 days; a lease must rely on more.
+ * Keeps this machine's time for a node's timers, in milliseconds. Node's own timers may fire up to a millisecond early,
+ * and know no more than 24 days; a lease must rely on more.
  */
 export class Alarm implements Time {
   readonly #now: () => number;

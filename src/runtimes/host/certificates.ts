@@ -8,7 +8,7 @@ export interface TlsOptions {
   readonly ca?: string | Uint8Array | undefined;
   /** This side shows this certificate; those of intermediate authorities follow it. */
   readonly cert?: string | Uint8Array | undefined;
-  /** The certificate's private key, without a passphrase. */
+  /** Is the certificate's private key, without a passphrase. */
   readonly key?: string | Uint8Array | undefined;
   /** Certificates in these revocation lists are refused. Every authority needs a list then. */
   readonly crl?: string | Uint8Array | undefined;
@@ -32,7 +32,7 @@ export interface Trust {
   readonly crl: string[];
 }
 
-/** The extended key usages of RFC 5280, 4.2.1.12. */
+/** These are the extended key usages of RFC 5280, 4.2.1.12. */
 export const USAGE = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
 
 const LABELS = { ca: 'CERTIFICATE', cert: 'CERTIFICATE', key: 'PRIVATE KEY', crl: 'X509 CRL' } as const;

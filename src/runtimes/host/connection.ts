@@ -123,7 +123,7 @@ export class Connection {
     }
   }
 
-  /** Leaves what is queued some time to find company. */
+  /** Flushes after a short while, so that more frames can join those that are queued. */
   flushSoon(): void {
     this.#soon ??= setTimeout(() => {
       this.#soon = null;

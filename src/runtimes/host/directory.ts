@@ -30,7 +30,7 @@ export interface Identity {
 /** The id is known to a node that joins a cluster which is there already. */
 type Asked = Omit<Identity, 'clusterId'> & Partial<Identity>;
 
-/** The directory says this of itself. */
+/** A directory keeps this about itself. */
 interface Card extends Identity {
   readonly format: number;
   readonly lineage: Lineage;
@@ -41,7 +41,7 @@ const IDENTITY_FILE = 'identity.json';
 const RESERVE_FILE = 'reserve';
 const RESERVE_BYTES = 1024 * 1024;
 
-/** A node's data directory, held by this process until it is closed. */
+/** Holds a node's data directory for this process until it is closed. */
 export class DataDirectory {
   readonly path: string;
   readonly #lock: DirectoryLock;
@@ -91,7 +91,7 @@ export class DataDirectory {
     await this.#write({ ...this.#card, lineage: withAnotherLife(this.#card.lineage, logged) });
   }
 
-  /** The cluster has an id, by which it is known from now on, unless its node leaves it to begin another. */
+  /** Records the cluster's id. Another id is refused from then on, unless the node leaves to begin another cluster. */
   async identify(clusterId: string, { leaves }: { readonly leaves: boolean } = { leaves: false }): Promise<void> {
     const known = this.#card.clusterId;
     if (known === clusterId) return;
@@ -102,7 +102,7 @@ export class DataDirectory {
     await this.#write({ ...this.#card, clusterId });
   }
 
-  /** The data may hold what the last release can't read, so that it refuses them from now on. */
+  /** Marks the data as of this version's format, so that the last release refuses them from now on. */
   async upgrade(): Promise<void> {
     if (this.#card.format < FORMAT) await this.#write({ ...this.#card, format: FORMAT });
   }

@@ -5,7 +5,7 @@ export interface DurableStorage extends Storage {
   flush(): Promise<void>;
 }
 
-/** A node's named storages are here. */
+/** Holds a node's named storages. */
 export interface StorageEngine {
   /** Every call with one name gives the same object. */
   storage(name: string): DurableStorage;

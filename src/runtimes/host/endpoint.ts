@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import { isIP, isIPv4, isIPv6 } from 'node:net';
 
-/** Something listens here: at an IP address or a host's name, and a port. */
+/** An endpoint is an IP address or a host's name, and a port. */
 export interface Endpoint {
   readonly host: string;
   readonly port: number;
@@ -28,12 +28,12 @@ export async function resolveEndpoint({ host, port }: Endpoint): Promise<Endpoin
   return isIP(host) === 0 ? { host: (await lookup(host, { order: 'ipv4first' })).address, port } : { host, port };
 }
 
-/** Tells whether a server can listen there, and no client can find it: it stands for every address of a machine. */
+/** Tells whether a host stands for every address of a machine: a server can listen there, but no client can dial it. */
 export function isWildcard(host: string): boolean {
   return isIPv4(host) ? host === '0.0.0.0' : isIPv6(host) && /^[0:]+(:0\.0\.0\.0)?$|^::ffff:0\.0\.0\.0$/i.test(host);
 }
 
-/** Tells whether clients elsewhere can be told of it, which an address with a zone (fe80::1%eth0) means nothing to. */
+/** Tells whether a host is of use to clients elsewhere; a wildcard or an address with a zone (fe80::1%eth0) is not. */
 export function isForOthers(host: string): boolean {
   return isIP(host) === 0 ? isHostName(host) : !isWildcard(host) && !host.includes('%');
 }

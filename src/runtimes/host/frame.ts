@@ -1,6 +1,7 @@
 /**
- * Frames between peers: length, CRC-32, payload; all little-endian, 32 bits each. The checksum is zlib's, in native
- * code, as it runs over every byte sent; it is there to notice what TCP's own 16-bit sum lets through.
+ * A frame between peers is a length and a CRC-32, each 32 bits and little-endian, and then the payload. The checksum is
+ * zlib's, in native code, as it runs over every byte sent; it is there to notice what TCP's own 16-bit sum lets
+ * through.
  */
 import { crc32 } from 'node:zlib';
 
@@ -54,8 +55,8 @@ export class FrameReader {
   }
 
   /**
-   * The payloads that are complete with this chunk; each has memory of its own, so that what keeps a part of a message
-   * keeps no more.
+   * Yields the payloads that are complete with this chunk; each has memory of its own, so that what keeps a part of a
+   * message keeps no more.
    * @throws CorruptFrameError
    */
   *read(chunk: Buffer, payloadBytesMax: () => number): Generator<Buffer, void, undefined> {

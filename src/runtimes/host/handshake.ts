@@ -18,7 +18,7 @@ export function isOtherCluster(one: ClusterNames, other: ClusterNames): boolean 
   return one.clusterId !== other.clusterId;
 }
 
-/** It is the first frame in each direction. Its shape stays what it is, whatever becomes of the rest. */
+/** A greeting is the first frame in each direction. Its shape stays what it is, whatever becomes of the rest. */
 export type Greeting = ClusterNames &
   (
     | {
@@ -29,9 +29,9 @@ export type Greeting = ClusterNames &
         readonly from: NodeId;
         readonly to: NodeId;
         readonly lineage: Lineage;
-        /** The sender met whom it greets with these data last; null if it never did. */
+        /** Says what data the receiver had when the sender last met it; null if they never met. */
         readonly met: Sighting | null;
-        /** The sender calls back, as somebody has greeted it in the name of whom it greets, with this life. */
+        /** The sender calls back, because somebody has greeted it in the receiver's name, with this life. */
         readonly echo?: string;
       }
     | {
@@ -92,7 +92,7 @@ export interface Peers {
   readonly removed: ReadonlySet<NodeId>;
 }
 
-/** The node that is greeted is called so, and knows this. */
+/** Holds the name of the node that is greeted, and what it knows. */
 export interface Greeted {
   readonly node: NodeId;
   readonly peers: Peers;

@@ -85,7 +85,7 @@ interface Pending {
   readonly armed: PendingTimer | null;
 }
 
-/** A node that keeps something knows where it does, whom it met, and its log. */
+/** Holds what a node with a data directory has: the directory, the peers that it met, and its log. */
 interface Kept {
   readonly directory: DataDirectory;
   readonly knownPeers: KnownPeers;
@@ -97,9 +97,9 @@ const SLICE_MS_MAX = 5;
 const TIME_ORIGIN_MS = performance.timeOrigin;
 const LOOK_EVERY_MS = 10;
 const EVENTS_PER_CLOCK_READ = 32;
-/** It queues a microtask, without the async resource that `queueMicrotask` makes for each. */
+/** Its `then` queues a microtask, without the async resource that `queueMicrotask` makes for each. */
 const SETTLED = Promise.resolve();
-/** It sends what comes from outside the protocol. */
+/** Messages from outside the protocol come from this name. */
 const OUTSIDE = 'outside';
 
 /**
@@ -108,7 +108,7 @@ const OUTSIDE = 'outside';
  */
 export class Host {
   readonly node: NodeId;
-  /** The disk took so long for these. */
+  /** These count how long the disk took for writes to the log, and for flushes. */
   readonly logWrites: Histogram = Histogram.doubling(0.001, 14);
   readonly flushes: Histogram = Histogram.doubling(0.001, 14);
   readonly #options: HostOptions;
@@ -130,7 +130,7 @@ export class Host {
   #closed: Promise<void> | null = null;
   #identified: Promise<void> = Promise.resolve();
   #failure: Error | null = null;
-  /** Whoever opens it is told of failures by `open` until then. */
+  /** Until this is true, failures are reported by `open` itself. */
   #isOpen = false;
   #state: 'starting' | 'running' | 'closing' | 'failed' = 'starting';
 
@@ -276,7 +276,7 @@ export class Host {
     return this.#transport.trafficWith(node);
   }
 
-  /** So many events wait to be handled. */
+  /** Counts the events that wait to be handled. */
   get queuedEvents(): number {
     return this.#queue.length;
   }
@@ -291,7 +291,7 @@ export class Host {
     return this.#node.residents.has(process);
   }
 
-  /** A process's state, to be read and never to be changed. */
+  /** Returns a process's state, to be read and never to be changed. */
   inspect(process: string): AnyProcess {
     return this.#resident(process).process;
   }
@@ -525,7 +525,7 @@ export class Host {
     }
   }
 
-  /** One write a peer for all that is sent while the event loop goes through what has arrived: worth 10 times the speed. */
+  /** Gathers all that is sent in one turn of the event loop into one write a peer, which is 10 times as fast. */
   #scheduleTransmission(): void {
     if (this.#isTransmitting || this.#transport.isFlushed) return;
     this.#isTransmitting = true;
@@ -577,7 +577,7 @@ export class Host {
   }
 }
 
-/** Never going back, and the same for all processes of this machine's runs: close to the time of day. */
+/** Returns a time that never goes back, and is close to the time of day. */
 function now(): number {
   return TIME_ORIGIN_MS + performance.now();
 }

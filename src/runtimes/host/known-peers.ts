@@ -15,8 +15,9 @@ interface Known extends Sighting {
 const SAVE_MS = 1_000;
 
 /**
- * The peers that this node has met, and the data that they had. A peer that comes back without the data it had may have forgotten what it
- * promised and acknowledged, so nothing is taken from it: a quorum with it might contradict an earlier one.
+ * Remembers the peers that this node has met, and the data that they had. A peer that comes back without the data it
+ * had may have forgotten what it promised and acknowledged, so nothing is taken from it: a quorum with it might
+ * contradict an earlier one.
  */
 export class KnownPeers {
   readonly #file: string;

@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { isCount } from '../../kernel/data/plain.ts';
 
 /**
- * The lives of a node's data, newest last: each start adds one, drawn at random. Data that was wiped, or put back from
- * a copy, does not have the lives that came after, or the later part of the life in which it was copied; so those who met
- * the node can tell.
+ * Lists the lives of a node's data, newest last: each start adds one, drawn at random. Data that was wiped, or put back
+ * from a copy, does not have the lives that came after, or the later part of the life in which it was copied; so those
+ * who met the node can tell.
  */
 export interface Lineage {
   /** Counts all lives. */

@@ -1,7 +1,8 @@
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync } from 'node:fs';
 import { isMissing } from './disk.ts';
 
-// Places in LMDB's two meta pages (mdb.c: MDB_meta, in the version that lmdb-js brings, whose page header takes 24 bytes).
+// These are places in LMDB's two meta pages (mdb.c: MDB_meta, in the version that lmdb-js brings, whose page header
+// takes 24 bytes).
 const META_MAGIC = 0xbeefc0de;
 const MAGIC_AT = 24;
 const PAGE_BYTES_AT = 48;

@@ -33,9 +33,9 @@ export class StorageOpenError extends Error {
 const LOOK_MS = 5;
 
 /**
- * All storages of a node, in one LMDB environment: read here, written by a thread. LMDB's file never shrinks, so when most of
- * it is free what is left is copied to a new environment, which takes the old one's place. Flushes wait meanwhile, and
- * nothing else does.
+ * Keeps all storages of a node in one LMDB environment, which is read here and written by a thread. LMDB's file never
+ * shrinks, so when most of it is free what is left is copied to a new environment, which takes the old one's place.
+ * Flushes wait meanwhile, and nothing else does.
  */
 export class LmdbEngine implements StorageEngine {
   readonly #directory: string;

@@ -21,7 +21,7 @@ interface Pin {
 }
 
 /**
- * A storage in LMDB. Writes go to a layer in memory, which `flush` sets aside and has written as one transaction
+ * Keeps a storage in LMDB. Writes go to a layer in memory, which `flush` sets aside and has written as one transaction
  * by another thread, while new writes go to a new layer; reads look through the layers down to LMDB.
  */
 export class LmdbStorage implements DurableStorage {

@@ -1,5 +1,5 @@
 /**
- * Writes on their way to the thread that gives them to LMDB: packed into slices, which change hands without a copy.
+ * Writes go to the thread that gives them to LMDB packed into slices, which change hands without a copy.
  *
  *     slice = (length of key: 2 bytes, length of value: 4 bytes, or all ones for a deletion, key, value)*
  *
@@ -14,7 +14,7 @@ export type WriterInput =
   | { readonly type: 'commit'; readonly storage: string }
   | { readonly type: 'close' };
 
-/** The answer to a commit; commits are answered in order. */
+/** Answers a commit; commits are answered in order. */
 export type WriterOutput = { readonly type: 'committed' } | { readonly type: 'failed'; readonly reason: string };
 
 const SLICE_BYTES = 256 * 1024; // about a millisecond's work

@@ -75,7 +75,7 @@ interface Rival {
   readonly name: string;
 }
 
-/** A living process's claim or, rather, lock. Removes what dead ones left. */
+/** Finds a living process's lock, or else a claim. Removes what dead ones left. */
 async function findRival(directory: string, ownId: string): Promise<Rival | null> {
   let rival: Rival | null = null;
   for (const name of await readdir(directory)) {

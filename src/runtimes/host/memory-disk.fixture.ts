@@ -4,7 +4,7 @@ import type { Disk, DurableFile } from './disk.ts';
 /** Keeps files in memory for tests: it can be slow, fail, and be looked at byte by byte. */
 export class MemoryDisk implements Disk {
   readonly files: Map<string, Buffer>;
-  /** Awaited before every write; a rejection fails the write. */
+  /** Is awaited before every write; a rejection fails the write. */
   beforeWrite: (path: string, bytes: Uint8Array) => Promise<void> = async () => undefined;
   room: number = Number.POSITIVE_INFINITY;
   writes = 0;

@@ -3,7 +3,7 @@ import { encodeParts } from '../../kernel/data/encode.ts';
 import type { Message } from '../../kernel/process.ts';
 import { FRAME_HEAD_BYTES, type Frame, sealFrame } from './frame.ts';
 
-/** A message between two nodes says what its processes are called within them. */
+/** A message between two nodes names its receiver and its sender as they are called within their nodes. */
 export interface AddressedMessage {
   readonly to: string;
   readonly from: string;

@@ -22,10 +22,10 @@ export interface RecordingHead {
   readonly boot: NodeStep;
 }
 
-/** A recorded step in few bytes. A message is there itself, or the step and the effect by which this node sent it. */
+/** Holds a recorded step in few bytes. A message is there itself, or as the step and the effect that sent it here. */
 export type PackedStep = readonly [
   at: number,
-  /** An index into the processes of `boot.state`, and behind them those that were spawned since. */
+  /** Is an index into the processes of `boot.state`, and behind them those that were spawned since. */
   process: number,
   event:
     | Exclude<Event, { type: 'message' }>
@@ -48,8 +48,8 @@ const BUFFER_BYTES = 65_536;
 const LENGTH_BYTES = 4;
 
 /**
- * The files of a recording, of which the oldest goes when together they would take more than they may. What is written is with
- * the operating system at once, and so outlives the process however that ends.
+ * Keeps the files of a recording, of which the oldest goes when together they would take more than they may. What is
+ * written is with the operating system at once, and so outlives the process however that ends.
  */
 export class RecordingRing {
   readonly #directory: string;
@@ -58,7 +58,7 @@ export class RecordingRing {
   readonly #files: RingFile[];
   #next: number;
   #descriptor: number | null = null;
-  /** It is filled up to here with a frame: room for its head, and values, each behind its length. */
+  /** The buffer is filled up to here with a frame: room for its head, and values, each behind its length. */
   #used = FRAME_HEAD_BYTES;
   readonly #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
 

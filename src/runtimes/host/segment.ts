@@ -18,7 +18,7 @@ export function segmentName(number: number): string {
   return `${String(number).padStart(10, '0')}${SUFFIX}`;
 }
 
-/** Numbers of the segments in a directory, ascending. Files that a crash left outside of the log are removed. */
+/** Returns the numbers of a directory's segments, ascending, and removes files that a crash left outside of the log. */
 export async function findSegments(disk: Disk, directory: string): Promise<number[]> {
   const names = await disk.list(directory);
   for (const name of names) if (name.endsWith(UNFINISHED)) await disk.remove(join(directory, name));
@@ -26,7 +26,7 @@ export async function findSegments(disk: Disk, directory: string): Promise<numbe
   return numbers.sort((a, b) => a - b);
 }
 
-/** A segment begins as zeros, so that writes to it change no metadata; as a hole, which costs nothing; or as a file. */
+/** A segment begins as zeros, so that writes change no metadata; as a hole, which is free; or as a retired file. */
 export type SegmentFilling = 'zeros' | 'hole' | RetiredPath;
 /** `retireSegment` gives this path to a file of the same length. */
 export type RetiredPath = `${string}${typeof UNFINISHED}`;

@@ -43,7 +43,7 @@ export interface PeerOptions {
 export interface TransportOptions extends PeerOptions {
   readonly node: NodeId;
   readonly cluster: string;
-  /** Is empty until the cluster has one. */
+  /** Is empty until the cluster has an id. */
   readonly clusterId?: string;
   /** Knows the lineage of this node's data; a node that keeps nothing has none. */
   readonly lineage?: Lineage;
@@ -65,7 +65,7 @@ const NONE = {
   droppedUnconnected: 0,
   droppedQueueFull: 0,
   corruptFrames: 0,
-  /** They were no messages that a peer sends. */
+  /** Counts what arrived and was no message that a peer sends. */
   malformedMessages: 0,
   connections: 0,
   refusals: 0,
@@ -97,7 +97,7 @@ const CHECK_MS = 1_000;
 /** Whoever should dial, and has not for so long, may not know this node any more: it is asked. */
 const ASK_AFTER_MS = 3_000;
 
-/** A peer is here; or it is at one of these, which are tried in turn. */
+/** A peer is at one endpoint, or at one of several, which are tried in turn. */
 export type Place = Endpoint | readonly Endpoint[];
 
 /** Counts what went to one peer and came from it, and the messages that could not be sent. */
@@ -119,10 +119,10 @@ interface Peer {
 }
 
 /**
- * Messages between nodes over TCP. Of two nodes the one whose name sorts first dials, the other listens, so that
- * there is one connection a pair. What can't be sent now is lost, as on any network: protocols retry, and stale
- * messages would only stand in the way of fresh ones. Small messages overtake large ones. Without TLS the listener belongs on a
- * network of the operator's own.
+ * Carries messages between nodes over TCP. Of two nodes the one whose name sorts first dials, the other listens, so
+ * that there is one connection a pair. What can't be sent now is lost, as on any network: protocols retry, and stale
+ * messages would only stand in the way of fresh ones. Small messages overtake large ones. Without TLS the listener
+ * belongs on a network of the operator's own.
  */
 export class Transport {
   readonly metrics: TransportMetrics = { ...NONE };
@@ -386,7 +386,7 @@ export class Transport {
       const received = decodeMessageFrame(payload);
       if (this.#options.accepts?.(received.message, received.to) ?? true) return received;
     } catch {
-      // bytes that hold nothing
+      // The bytes hold no message.
     }
     this.metrics.malformedMessages += 1;
     countRefusal('members', 'malformed');

@@ -3,9 +3,9 @@ import { isIP, isIPv6 } from 'node:net';
 import { type Endpoint, formatEndpoint, parseEndpoint, resolveEndpoint } from './endpoint.ts';
 import { ListenError } from './listen-error.ts';
 
-/** Asked for; the operating system may give less. */
+/** The socket asks for buffers of this size; the operating system may give less. */
 const BUFFER_BYTES = 4 * 1024 * 1024;
-/** The text of so many endpoints is kept read; beyond that all are read again. */
+/** So many endpoints are kept parsed; beyond that all are parsed again. */
 const ENDPOINTS_MAX = 10_000;
 
 /**

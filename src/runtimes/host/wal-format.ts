@@ -1,5 +1,5 @@
 /**
- * The bytes of the write-ahead log.
+ * This file defines the bytes of the write-ahead log.
  *
  *     segment  = header, zeros up to 4,096, batch*, zeros or anything
  *     batch    = head (kind, sequence, length, number of records, checksum), record*      one write to the disk
@@ -40,7 +40,7 @@ const BATCH_KINDS: readonly BatchKind[] = ['records', 'mark', 'seal'];
 
 export interface SegmentHeader {
   readonly number: number;
-  /** The preallocated length of the file. */
+  /** Is the preallocated length of the file. */
   readonly bytes: number;
   readonly salt: number;
   /** Is a checksum of cluster and node. */
@@ -50,7 +50,7 @@ export interface SegmentHeader {
 export interface BatchHead {
   readonly kind: BatchKind;
   readonly sequence: number;
-  /** The length of all records together. */
+  /** Is the length of all records together. */
   readonly bytes: number;
   readonly records: number;
 }

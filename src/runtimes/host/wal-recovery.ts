@@ -29,12 +29,12 @@ export interface Tail {
   readonly at: number;
 }
 
-/** The log had this content, and writing goes on at this place. */
+/** Holds what the log contained, and where writing goes on. */
 export interface Recovered {
   readonly live: Map<string, LiveRecords>;
   /** Is null if there is no log yet. */
   readonly tail: Tail | null;
-  /** An empty segment prepared behind it. */
+  /** Is an empty segment that was prepared behind the tail, if there is one. */
   readonly spare: SegmentHeader | null;
   readonly nextSequence: number;
   readonly segments: readonly number[];

@@ -44,11 +44,11 @@ const FIRST_SEGMENT_BYTES = 4 * 1024 * 1024;
 /** A new segment takes no more than this share of the room on the disk, as others need some. */
 const ROOM_SHARE_MAX = 1 / 4;
 const SEGMENT_BYTES_MIN = 1024 * 1024;
-/** A flush of the storage lets so many go at once. */
+/** So many files of old segments are kept for reuse: a flush of the storage lets about as many go at once. */
 const RECYCLABLE_MAX = 4;
 /** Writing zeros ahead makes small writes twice as fast, and large ones cost as much again. */
 const LARGE_BATCH_BYTES = 64 * 1024;
-/** With less, a segment takes all of its room at the start, so that a full disk still has some for deletions. */
+/** With less room, a segment takes all of its own at the start, so that a full disk still has some for deletions. */
 const PLENTY_BYTES = 1024 ** 3;
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
 const SLOW_MS = 500;
@@ -70,8 +70,9 @@ interface Live {
 }
 
 /**
- * The write-ahead log of a node, shared by its processes. One write is under way at a time; all that is appended
- * meanwhile goes with the next (group commit). See wal-format.ts for the bytes and how damage is told from a crash.
+ * Keeps the write-ahead log of a node, which its processes share. One write is under way at a time; all that is
+ * appended meanwhile goes with the next (group commit). See wal-format.ts for the bytes and how damage is told from a
+ * crash.
  */
 export class Wal {
   readonly #options: WalOptions;

@@ -1,6 +1,6 @@
 /**
- * A node's own clock: a piecewise linear function of true time, with an offset and a rate that faults may change.
- * Its reading never goes back within a life: a clock set back stands still until it has caught up with itself.
+ * A node's own clock is a piecewise linear function of true time, with an offset and a rate that faults may change. Its
+ * reading never goes back within a life: a clock set back stands still until it has caught up with itself.
  *
  * All times are microseconds.
  */

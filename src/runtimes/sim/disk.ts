@@ -7,19 +7,19 @@ import { type Wreckage, WriteAheadLog } from './write-ahead-log.ts';
 
 const FLUSH_NOTE_US_MAX = 5_000;
 
-/** The disk has yet to finish it. */
+/** The disk has yet to finish this flush of a storage. */
 interface Flush {
   readonly process: string;
   readonly done: () => void;
 }
 
-/** A sync of the write-ahead log that the disk has yet to finish. */
+/** The disk has yet to finish this sync of the write-ahead log. */
 interface Sync {
   readonly upTo: number;
   readonly done: (upTo: number) => void;
 }
 
-/** A node's write-ahead log and storages outlive its crashes. */
+/** Holds a node's write-ahead log and storages, which outlive its crashes. */
 export class Disk {
   readonly #node: string;
   readonly #engine: Engine;
@@ -66,7 +66,7 @@ export class Disk {
     return storage;
   }
 
-  /** Makes all entries of now durable in a while, unless the node crashes before. The last sync has to be over. */
+  /** Makes the entries so far durable in a while, unless the node crashes first. The last sync has to be over. */
   sync(done: (upTo: number) => void): void {
     this.#sync = { upTo: this.#log.last, done };
     this.#engine.statistics.syncs += 1;
@@ -201,7 +201,7 @@ export class Disk {
     return { survivors, torn: random.disk.chance(disk.tornWrites) };
   }
 
-  /** The disk keeps a record as it is now; outside of paranoid runs that is only pretended. */
+  /** Copies a record, so that the disk keeps it as it is now; only paranoid runs pay for the copy. */
   #write(record: unknown): unknown {
     return this.#engine.paranoid ? cloneAsSent(record) : record;
   }

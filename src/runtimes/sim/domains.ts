@@ -2,12 +2,12 @@ import type { NodeId } from '../../kernel/index.ts';
 import type { SimulatedWorld } from './world.ts';
 
 /**
- * Groups of nodes that fail together, by name: racks, power units, data centres. A domain may hold other domains.
- * Wherever a fault or a link names a node, it may name a domain, and means each of its nodes.
+ * Domains are groups of nodes that fail together, by name: racks, power units, data centres. A domain may hold other
+ * domains. Wherever a fault or a link names a node, it may name a domain, and means each of its nodes.
  */
 export type Domains = Readonly<Record<string, readonly string[]>>;
 
-/** The nodes of each domain, of those given; domains of none of them left out. */
+/** Returns the given nodes of each domain; a domain that has none of them is left out. */
 export function nodesOfDomains(domains: Domains, nodes: readonly NodeId[]): NodeId[][] {
   const within = (name: string, path: readonly string[]): NodeId[] => {
     if (nodes.includes(name)) return [name];

@@ -12,9 +12,9 @@ type Links = { readonly links: readonly DirectedLink[] };
 type ForATime = { readonly forMs: number };
 
 /**
- * Something that goes wrong at a time and, `forMs` later, is over. Plain data: a run's faults can be printed, saved,
- * and left out one by one while the run still fails. What it happens to is named by node, domain or role, or as `*`:
- * every node.
+ * A fault begins at a time and, `forMs` later, is over. It is plain data: a run's faults can be printed, saved, and
+ * left out one by one while the run still fails. What it happens to is named by node, domain or role, or as `*`: every
+ * node.
  */
 export type Fault =
   | Of<'crash', Nodes & ForATime>
@@ -68,7 +68,7 @@ export function scheduleFault(world: Simulation, fault: Fault): void {
   world.at(fault.atMs, () => begin(world, named(world, fault)));
 }
 
-/** The fault with all names resolved to nodes: roles change hands, so this is done when it begins. */
+/** Resolves all names in a fault to nodes: roles change hands, so this is done when it begins. */
 function named<F extends Fault>({ names }: Simulation, fault: F): F {
   return 'links' in fault
     ? { ...fault, links: names.links(fault.links) }

@@ -1,7 +1,7 @@
 import type { Fault } from './faults.ts';
 
 /**
- * A search for something smaller that still fails: yields what to try, is told whether that fails, and returns the
+ * Searches for something smaller that still fails: it yields what to try, is told whether that fails, and returns the
  * smallest that it found. Whoever drives it decides how to try, and when to stop.
  */
 export type Minimisation<T> = Generator<T, T, boolean>;
@@ -24,8 +24,8 @@ export function* fewerFaults(faults: readonly Fault[]): Minimisation<readonly Fa
 }
 
 /**
- * The shortest list that it finds which still fails, by leaving out ever smaller parts (the `ddmin` of Zeller and
- * Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002, without its first half). Good for the
+ * Finds as short a list as it can that still fails, by leaving out ever smaller parts (the `ddmin` of Zeller and
+ * Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002, without its first half). It is good for the
  * operations of a workload, too.
  */
 export function* fewer<T>(items: readonly T[]): Minimisation<readonly T[]> {

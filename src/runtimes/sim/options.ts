@@ -13,7 +13,7 @@ export interface Delay {
 
 /** Says how one direction of a link behaves. */
 export interface LinkOptions {
-  /** Drawn for each message, so messages overtake each other where it varies. Default 0.2 to 10 ms, 1 on average. */
+  /** Is drawn for each message, so messages overtake each other where it varies. Default 0.2 to 10 ms, 1 on average. */
   readonly latency: Delay;
   /** A message is lost with this chance. Default 0. */
   readonly loss: number;
@@ -27,7 +27,7 @@ export interface LinkOptions {
   readonly queueBytesMax: number;
 }
 
-/** Overrides for the links it matches; an end that is not named matches every node. Later ones win. */
+/** Overrides the options of the links that it matches; an end that is not named matches every node. Later ones win. */
 export interface LinkOverride extends Partial<LinkOptions> {
   /** Names a node, or a domain. */
   readonly from?: string;
@@ -37,13 +37,13 @@ export interface LinkOverride extends Partial<LinkOptions> {
 export interface NetworkOptions extends Partial<LinkOptions> {
   readonly links?: readonly LinkOverride[];
   /**
-   * The messages that are lost or duplicated, and no others. By default chance decides, and `Simulation.mishaps` tells
+   * These messages are lost or duplicated, and no others. By default chance decides, and `Simulation.mishaps` tells
    * what it did, so that a run can be repeated with fewer of them.
    */
   readonly mishaps?: readonly Mishap[];
 }
 
-/** It happens to one message, by its number: they are numbered from 1 as they are sent between nodes. */
+/** A mishap happens to one message; messages are numbered from 1 as they are sent between nodes. */
 export interface Mishap {
   readonly message: number;
   readonly type: 'lost' | 'duplicated';
@@ -80,11 +80,11 @@ export interface SimulationOptions {
   readonly seed: number;
   readonly nodes: ReadonlyMap<NodeId, NodeDefinition>;
   /**
-   * Nodes outside of the system, which use it: nothing happens to them nor to messages from them and to them, their
-   * clocks show true time, and `*` does not name them.
+   * These nodes are outside of the system, and use it: nothing happens to them nor to messages from them and to them,
+   * their clocks show true time, and `*` does not name them.
    */
   readonly clients?: ReadonlyMap<NodeId, NodeDefinition>;
-  /** Those of the nodes that never start. */
+  /** These nodes never start. */
   readonly absent?: readonly NodeId[];
   readonly network?: NetworkOptions;
   readonly disk?: Partial<DiskOptions>;
@@ -93,16 +93,16 @@ export interface SimulationOptions {
   readonly machine?: typeof Machine;
   /** Names what shares a rack, a power unit or a data centre, and so fails together. */
   readonly domains?: Domains;
-  /** Names for who plays a part at the time when a fault begins: `leader`, for one. */
+  /** Faults may use these names for whoever plays a part when the fault begins: `leader`, for one. */
   readonly roles?: Roles;
   /** These go wrong, each at its time. */
   readonly faults?: readonly Fault[];
   /** These must hold after every step. */
   readonly invariants?: Readonly<Record<string, (world: SimulatedWorld) => string | null>>;
   /**
-   * The protocol's own specification: its invariants are checked like `invariants`, its goals noted when reached, its
-   * step invariants checked at every step (which costs a copy of the process at each). `eventually` is not looked at:
-   * whether a run gets somewhere in the end is for its caller to ask.
+   * Is the protocol's own specification: its invariants are checked like `invariants`, its goals noted when reached,
+   * its step invariants checked at every step (which costs a copy of the process at each). `eventually` is not looked
+   * at: whether a run gets somewhere in the end is for its caller to ask.
    */
   readonly spec?: SimulatedSpec;
   /** Checks invariants and goals after every this many steps, and at the end of a run. Default 1. */

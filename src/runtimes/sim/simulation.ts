@@ -28,9 +28,9 @@ export const OUTSIDE: Address = address('outside');
 export interface RunLimits {
   /** Counts true time since the start of the simulation. */
   readonly untilMs?: number;
-  /** Asked after every event. */
+  /** Is asked after every event. */
   readonly until?: (world: SimulatedWorld) => boolean;
-  /** Process steps in this run. */
+  /** The run ends after so many steps of processes. */
   readonly steps?: number;
 }
 
@@ -38,9 +38,9 @@ export interface RunLimits {
 export type RunEnd = 'condition' | 'time' | 'steps' | 'idle';
 
 /**
- * A set of nodes in virtual time, on one thread, from one seed: the same seed and the same calls give the same run.
- * Every fault of nodes, networks, disks and clocks can be brought about by the methods here, or by a
- * schedule of faults.
+ * Runs a set of nodes in virtual time, on one thread, from one seed: the same seed and the same calls give the same
+ * run. Every fault of nodes, networks, disks and clocks can be brought about by the methods here, or by a schedule of
+ * faults.
  */
 export class Simulation extends World implements SimulatedWorld {
   readonly seed: number;
@@ -100,7 +100,7 @@ export class Simulation extends World implements SimulatedWorld {
     return this.#engine.endpoint(at).resident?.process;
   }
 
-  /** Those of the system; its clients are none of them. */
+  /** Lists the nodes of the system, without its clients. */
   get nodes(): NodeId[] {
     const { clients } = this.#options;
     return [...this.#machines.keys()].filter((node) => clients?.has(node) !== true);

@@ -5,16 +5,16 @@ const NONE = {
   delivered: 0,
   lost: 0,
   duplicated: 0,
-  /** Messages that were to arrive before one that was sent earlier over the same link. */
+  /** Counts messages that were to arrive before one that was sent earlier over the same link. */
   reordered: 0,
-  /** Messages that a partition stopped. */
+  /** Counts messages that a partition stopped. */
   cut: 0,
-  /** Messages that were under way when their connection broke. */
+  /** Counts messages that were under way when their connection broke. */
   broken: 0,
-  /** Messages that waited because a link was busy with those before them, and those for which too many waited. */
+  /** Counts messages that waited because their link was busy, and those for which too many waited. */
   queued: 0,
   overflowed: 0,
-  /** Messages for a process that was not there. */
+  /** Counts messages for a process that was not there. */
   undeliverable: 0,
   timersFired: 0,
   outputs: 0,
@@ -23,19 +23,19 @@ const NONE = {
   crashes: 0,
   restarts: 0,
   pauses: 0,
-  /** These events waited because their node was slow over the one before. */
+  /** Counts events that waited because their node was slow over the one before. */
   delayedSteps: 0,
-  /** These disks had no room for a time. */
+  /** Counts the times that a disk had no room. */
   fullDisks: 0,
-  /** These nodes were killed because too much waited in their memory. */
+  /** Counts the times that a node was killed because too much waited in its memory. */
   memoryKills: 0,
   /** Counts disks whose content rotted, and starts that a node refused because of that. */
   rottenDisks: 0,
   refusedStarts: 0,
-  /** Records that a crash destroyed, and among those the ones that left a torn piece behind. */
+  /** Counts records that a crash destroyed, and among those the ones that left a torn piece behind. */
   lostRecords: 0,
   tornRecords: 0,
-  /** Records that survived a crash although they were not yet durable. */
+  /** Counts records that survived a crash although they were not yet durable. */
   survivingRecords: 0,
   /** Counts flushes that a crash undid. */
   lostFlushes: 0,

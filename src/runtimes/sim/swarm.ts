@@ -23,7 +23,7 @@ export interface SwarmBounds {
   readonly fifo?: boolean;
 }
 
-/** A seed decides this about what goes wrong: plain data, to be printed, saved and cut down. */
+/** Holds what a seed decides about what goes wrong: plain data, to be printed, saved and cut down. */
 export interface Swarm {
   readonly network: NetworkOptions;
   readonly disk: DiskOptions;

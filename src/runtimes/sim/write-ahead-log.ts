@@ -12,7 +12,7 @@ type Entry =
   | { readonly type: 'torn' };
 
 /**
- * A node's write-ahead log: one sequence of entries of all its processes. Entries are numbered from 1; those up to
+ * A node's write-ahead log is one sequence of entries of all its processes. Entries are numbered from 1; those up to
  * `durable` outlive a crash for certain, of the others a crash keeps some prefix.
  */
 export class WriteAheadLog {

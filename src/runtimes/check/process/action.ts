@@ -1,7 +1,7 @@
 import { type NodeId, print, type SentMessage, type Timer } from '../../../kernel/index.ts';
 import type { Doings, NodeEvent } from './node-stepper.ts';
 
-/** A node's event goes this way, which leads to what has these ids. */
+/** Is one way in which an event can go at a node; states and messages are given by their ids. */
 export interface Transition {
   readonly doings: Doings;
   /** The node's state has these ids before the step and after it. */
@@ -10,7 +10,7 @@ export interface Transition {
   readonly sent: readonly number[];
 }
 
-/** An action happens at a node, which has this place among all of them. */
+/** Names the node at which an action happens, and its index among all nodes. */
 interface AtNode {
   readonly node: NodeId;
   readonly index: number;

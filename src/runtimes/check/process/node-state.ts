@@ -10,14 +10,14 @@ import type {
   Writing,
 } from '../../../kernel/index.ts';
 
-/** All there is to one node between two events. Plain data, never changed once made: steps make a new one. */
+/** Holds all of a node between two events. It is plain data that never changes: a step makes a new one. */
 export interface NodeState {
   /** Its clock shows this. */
   readonly now: number;
   readonly up: boolean;
-  /** It has started so often; null if its definition does not ask, so that states do not differ by it. */
+  /** Counts its starts; null if its definition does not ask, so that states do not differ by it. */
   readonly lives: number | null;
-  /** Each process has a name; there are none while the node is down. */
+  /** Holds the processes by name; there are none while the node is down. */
   readonly processes: ReadonlyMap<string, AnyProcess>;
   /** They are in the order in which they were set, as far as that can matter. */
   readonly timers: readonly SetTimer[];
@@ -28,9 +28,9 @@ export interface NodeState {
   readonly unsynced: readonly Unsynced[];
   /** These have to wait until so many of those are durable; they are in order for each process. */
   readonly held: readonly Held[];
-  /** Flushes that the disk has not completed, in order. */
+  /** The disk has not completed these flushes; they are in order. */
   readonly flushes: readonly Flush[];
-  /** Each belongs to a process, by whose name it is found. */
+  /** Holds each storage by the name of its process. */
   readonly storages: ReadonlyMap<string, MemoryStorage>;
   /** Is there while a node is up whose definition spawns. */
   readonly offspring?: Offspring;
@@ -87,8 +87,8 @@ export const NEVER_BOOTED: NodeState = {
 };
 
 /**
- * Timers in an order that depends only on what can still matter: those that may fire in either order come sorted by
- * name. (The lexicographic normal form of a partially commutative word.)
+ * Puts timers in an order that depends only on what can still matter: those that may fire in either order come sorted
+ * by name. (It is the lexicographic normal form of a partially commutative word.)
  */
 export function inNormalOrder(timers: readonly SetTimer[], nameOf: (timer: SetTimer) => string): readonly SetTimer[] {
   if (timers.length < 2) return timers;

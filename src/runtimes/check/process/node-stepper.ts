@@ -51,7 +51,7 @@ export type NodeEvent =
   | { readonly type: 'synced' }
   | { readonly type: 'flushed'; readonly flush: Flush };
 
-/** One way an event can go, by what `choose` drew. */
+/** A branch is one way an event can go, by what `choose` drew. */
 export interface Branch extends Doings {
   readonly state: NodeState;
 }
@@ -76,7 +76,7 @@ export interface Surroundings {
   readonly clocks: Clocks;
 }
 
-/** Every way an event can go for a node in a state. Throws what a process throws. */
+/** Lists every way an event can go for a node in a state. Throws what a process throws. */
 export function branches(state: NodeState, event: NodeEvent, around: Surroundings): Branch[] {
   const found: Branch[] = [];
   let plan: number[] | null = [];
@@ -131,7 +131,7 @@ class Draw {
   }
 }
 
-/** Keeps a timer as the kernel does, with what there is of it in the node's state: no key, which nodes' names are part of. */
+/** Links the kernel's timer to its entry in the node's state, which has no key, as a key may hold names of nodes. */
 interface Armed extends ArmedTimer {
   readonly set: SetTimer;
 }

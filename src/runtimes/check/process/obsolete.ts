@@ -28,7 +28,7 @@ export class ObsoleteMessages {
   readonly #isObsolete: NonNullable<SystemOptions['obsolete']>;
   readonly #steps: Steps;
   readonly #random = new Random('obsolete');
-  /** Each message has an answer for each state of its receiver. */
+  /** Remembers for each message, and each state of its receiver, whether the message is obsolete. */
   readonly #known: boolean[][] = [];
   #found = 0;
   #follows = false;

@@ -31,7 +31,7 @@ export interface Input {
  */
 export type Network = 'multiset' | 'fifo' | 'set';
 
-/** Folds what an observer sees of a run into a plain value that properties can ask about. Part of the state. */
+/** Folds what an observer sees of a run into a plain value that properties can ask about. It is part of the state. */
 export interface HistoryFold<H> {
   readonly start: H;
   readonly next: (history: H, seen: Seen) => H;
@@ -67,12 +67,12 @@ export interface SystemOptions {
   readonly crashing?: readonly NodeId[];
   /** Each is one side of a partition; the other nodes are the other. By default each node on its own. */
   readonly cuts?: readonly (readonly NodeId[])[];
-  /** Groups of nodes of which it does not matter which is which. Does not go with `eventually`. */
+  /** The nodes of each group are interchangeable. This does not go with `eventually`. */
   readonly symmetric?: readonly (readonly NodeId[])[];
   /**
-   * Fields of processes, messages and the history that hold arrays, maps, sets or plain objects whose order means
-   * nothing, neither to a process nor to a property: states that differ only in it are one, but for `eventually`. Any
-   * other order tells states apart.
+   * Names the fields of processes, messages and the history that hold arrays, maps, sets or plain objects whose order
+   * means nothing, neither to a process nor to a property: states that differ only in it are one, but for `eventually`.
+   * Any other order tells states apart.
    */
   readonly unordered?: readonly string[];
   /**
@@ -81,14 +81,14 @@ export interface SystemOptions {
    */
   obsolete?(message: Message, receiver: AnyProcess): boolean;
   /**
-   * Tell that two nodes' states are equal, which a search needs: else it would find no end. Who only goes from one state to
-   * another need not look at all of a large one. By default true.
+   * Recognises equal states of a node, which a search needs: else it would find no end. A caller that only goes from
+   * one state to another need not look at all of a large one. By default true.
    */
   readonly merge?: boolean;
   /**
-   * Leave out what no property could tell: losses and deliveries that change nothing, if messages may come late anyway;
-   * and any order but one of a disk's work with the rest, where no crash can come between. Every verdict stays the
-   * same; counts get smaller. By default true.
+   * Leaves out what no property could tell: losses and deliveries that change nothing, if messages may come late
+   * anyway; and any order but one of a disk's work with the rest, where no crash can come between. Every verdict stays
+   * the same; counts get smaller. By default true.
    */
   readonly reduce?: boolean;
 }

@@ -17,7 +17,7 @@ import { TransitionCache } from './transition-cache.ts';
 import { type CheckedWorld, StateView } from './world.ts';
 
 /*
- * A model of a system: nodes that run processes, and a network between them.
+ * This file models a system: nodes that run processes, and a network between them.
  *
  *      server                 ann                    bob                    the network
  *    ┌────────────────────┐ ┌────────────────────┐ ┌────────────────────┐ ┌─────────────────────────┐
@@ -337,7 +337,7 @@ class ModelOfProcesses<H> {
     state[this.#nodes + counter] = (state[this.#nodes + counter] as number) + amount;
   }
 
-  /** A copy of the state with one node's state replaced, a message taken out, and those that were sent put in. */
+  /** Copies the state with one node's state replaced, a message taken out, and those that were sent put in. */
   #after(
     state: WorldState,
     index: number,

@@ -3,8 +3,8 @@ import { hashHex } from '../../../kernel/index.ts';
 export type Renaming = ReadonlyMap<string, string>;
 
 /**
- * A copy of plain data with nodes renamed: every string that is a node's name, or an address on it, wherever it stands,
- * as a key too. What is in fields of the names given comes sorted, for its order is to mean nothing.
+ * Copies plain data with nodes renamed: every string that is a node's name, or an address on it, wherever it stands, as
+ * a key too. What is in fields of the names given comes sorted, for its order is to mean nothing.
  */
 export function renamed<T>(value: T, renaming: Renaming, unordered: ReadonlySet<string>): T {
   return rename(value, renaming, unordered) as T;
@@ -28,7 +28,7 @@ function rename(value: unknown, renaming: Renaming, unordered: ReadonlySet<strin
   return result;
 }
 
-/** The one form of an array, map, set or plain object whose order means nothing. */
+/** Returns the one form of an array, map, set or plain object whose order means nothing. */
 function inAnyOrder(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return sorted(value);

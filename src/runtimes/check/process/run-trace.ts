@@ -16,8 +16,8 @@ export interface TraceLabels {
 }
 
 /**
- * A run of a process model as a trace that `replayTrace` repeats, a viewer opens and a file holds. `attempted`: a last
- * action, in which a process throws. The time of a step is its number, as the search knows no other.
+ * Turns a run of a process model into a trace that `replayTrace` repeats, a viewer opens and a file holds. `attempted`
+ * is a last action, in which a process throws. The time of a step is its number, as the search knows no other.
  */
 export function traceOfRun<H>(
   model: ProcessModel<H>,
@@ -36,7 +36,7 @@ export function traceOfRun<H>(
   return { header: { format: 'coterie-trace', version: 1, origin: 'check', ...labels }, steps };
 }
 
-/** One step of a run, as a trace tells it: an action is several, if a node starts with it. */
+/** Returns one step of a run as a trace tells it: an action becomes several steps if a node starts with it. */
 export function stepsOf(cache: TransitionCache, before: WorldState, action: Action, at: number): TraceStep[] {
   if (action.type === 'drop') {
     const { contents, fault } = action;
@@ -64,7 +64,7 @@ function around(cache: TransitionCache, index: number): Surroundings {
   return cache.around[index] as Surroundings;
 }
 
-/** The first step of a run that goes another way when it is taken again: some process is not deterministic. Null: none. */
+/** Finds the first step that goes another way when taken again, as a process is not deterministic; null if none. */
 export function unrepeatableStep<H>({ cache }: ProcessModel<H>, run: Run<WorldState, Action>): string | null {
   let before = run.start;
   for (const { action, state } of run.steps) {
@@ -79,8 +79,8 @@ export function unrepeatableStep<H>({ cache }: ProcessModel<H>, run: Run<WorldSt
 }
 
 /**
- * The run that a trace tells of, in this model: to search on from any of its states, or to tell it again. Throws if the
- * model has no such run, because it, or the processes, are not what they were.
+ * Finds the run that a trace tells of, in this model: to search on from any of its states, or to tell it again. Throws
+ * if the model has no such run, because it, or the processes, are not what they were.
  */
 export function runOfTrace<H>(model: ProcessModel<H>, trace: Trace): Run<WorldState, Action> {
   const [boots = [], ...rest] = groupsOf(trace.steps);

@@ -6,7 +6,7 @@ import { NEVER_BOOTED, type NodeState } from './node-state.ts';
 import { type NodeEvent, type Surroundings, traceOf } from './node-stepper.ts';
 import type { TransitionCache } from './transition-cache.ts';
 
-/** An action's event happens at a node, with these choices in it. */
+/** Names the node at which an action happens, the event, and what was chosen in it. */
 export interface NodeHappening {
   readonly index: number;
   readonly event: NodeEvent;

@@ -8,10 +8,10 @@ import type { TransitionCache } from './transition-cache.ts';
 
 const PERMUTATIONS_MAX = 5_040;
 
-/** One way to exchange nodes, with what each id becomes under it, found as needed. */
+/** Holds one way to exchange nodes, with what each id becomes under it, found as needed. */
 interface Exchange {
   readonly renaming: Renaming;
-  /** The state of this node comes to the place of each. */
+  /** Says for each place which node's state comes to it. */
   readonly sources: readonly number[];
   readonly states: number[];
   readonly messages: number[];
@@ -25,8 +25,8 @@ interface Exchange {
  * are represented by the least of them; the same goes for the order of what is declared to have none. ("Symmetry and
  * model checking": Emerson and Sistla; Ip and Dill, 1993.)
  *
- * Right only if processes treat other nodes alike, except by what messages they got from them: no order among names, no
- * arithmetic on them; and if the properties do too.
+ * This is right only if processes treat other nodes alike, except by what messages they got from them: no order among
+ * names, no arithmetic on them; and if the properties do too.
  */
 export class Symmetry<H> {
   readonly #cache: TransitionCache;
@@ -74,7 +74,7 @@ export class Symmetry<H> {
     return best;
   }
 
-  /** The same states with two nodes exchanged, for any two that are interchangeable: those exchanges make up all others. */
+  /** Returns the states with two interchangeable nodes exchanged, for each such pair: these make up all exchanges. */
   exchanged(states: readonly WorldState[]): readonly (readonly WorldState[])[] {
     return this.#ofTwo.map((exchange) => states.map((state) => this.#under(exchange, state)));
   }
@@ -205,7 +205,7 @@ function isLess(one: readonly number[], other: readonly number[]): boolean {
   return false;
 }
 
-/** All ways to exchange the nodes of each group, the one that leaves all in place first. */
+/** Lists all ways to exchange the nodes of each group, the one that leaves all in place first. */
 function renamingsOf(groups: readonly (readonly NodeId[])[]): Renaming[] {
   let renamings: [NodeId, NodeId][][] = [[]];
   for (const group of groups) {

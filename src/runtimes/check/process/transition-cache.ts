@@ -19,8 +19,8 @@ export interface NodeMoves {
   readonly timers: readonly Action[];
   readonly crashes: readonly Action[];
   /**
-   * The disk's next work, if only a crash could tell when it is done: it changes no process, and what it releases goes
-   * to other nodes, which may get it as late as they like. So it may as well be done at once.
+   * Is the disk's next work, if only a crash could tell when it is done: it changes no process, and what it releases
+   * goes to other nodes, which may get it as late as they like. So it may as well be done at once.
    */
   readonly sync: Action | null;
   /** Each message has its deliveries here, by its id. */
@@ -33,7 +33,7 @@ type Processes = readonly (readonly [Address, AnyProcess])[];
 const INPUTS_MAX = 30;
 
 /**
- * Every state of a node that came up, every message, and every step between them, each found once and kept. The states
+ * Keeps every state of a node that came up, every message, and every step between them; each is found once. The states
  * of the whole are combinations of these, a thousand times as many: so processes are seldom run, and a state of the
  * whole is a few small numbers.
  */
@@ -132,7 +132,7 @@ export class TransitionCache {
     return actions;
   }
 
-  /** Every way an event can go. Throws what a process throws. */
+  /** Lists every way an event can go. Throws what a process throws. */
   transitions(index: number, id: number, event: NodeEvent): readonly Transition[] {
     const around = this.around[index] as Surroundings;
     // The branch's own copy of the state is let go: an equal one is in the cache, perhaps since long.

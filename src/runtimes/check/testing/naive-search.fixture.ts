@@ -27,8 +27,8 @@ interface NaiveWorld {
 
 /**
  * Counts the states of nodes of one process each, the plainest way there is: every step clones the whole world, and a
- * world is told apart by its sorted text. To hold the real search against; knows a multiset of messages, timers
- * that fire in any order, and crashes.
+ * world is told apart by its sorted text. Tests hold the real search against it. It knows a multiset of messages,
+ * timers that fire in any order, and crashes.
  */
 export function countNaively(nodes: ReadonlyMap<NodeId, NodeDefinition>, crashes: number): number {
   const start: NaiveWorld = { nodes: new Map(), network: [], crashes: 0 };
