@@ -18,11 +18,11 @@ summary { cursor: pointer; }
 a { color: var(--blue); }
 `;
 
-/** A page that needs nothing but itself, in the colours of the studio. */
+/** Describes a page that needs nothing but itself, in the colours of the studio. */
 export interface WrittenPage {
   readonly title: string;
   readonly style: string;
-  /** These are HTML. */
+  /** Is HTML. */
   readonly body: string;
 }
 

@@ -3,8 +3,9 @@ import type { Operation } from './history.ts';
 import { ILLEGAL, type SequentialModel, UNKNOWN } from './sequential-model.ts';
 
 /**
- * The definition, word by word: is there a subset of the operations of unknown outcome, and an order of it and all the
- * others, that respects time and that the object could have executed? An oracle for tests, of a few operations only.
+ * Follows the definition word by word: is there a subset of the operations of unknown outcome, and an order of it and
+ * all the others, that respects time and that the object could have executed? It is an oracle for tests, of a few
+ * operations only.
  */
 export function isLinearizableByDefinition<S, I, O>(
   operations: readonly Operation<I, O>[],
@@ -38,8 +39,8 @@ function isExecutable<S, I, O>(order: readonly Operation<I, O>[], model: Sequent
 }
 
 /**
- * The same question for up to a few dozen operations, by a plain walk over all pairs of placed operations and state:
- * no choice is preferred, none is left out.
+ * Answers the same question for up to a few dozen operations, by a plain walk over all pairs of placed operations and
+ * state: no choice is preferred, none is left out.
  */
 export function isLinearizableBySubsets<S, I, O>(
   operations: readonly Operation<I, O>[],
@@ -69,7 +70,7 @@ export function subsetsOf<T>(items: readonly T[]): T[][] {
   return items.reduce<T[][]>((subsets, item) => subsets.flatMap((subset) => [subset, [...subset, item]]), [[]]);
 }
 
-/** Makes a model tell no more than it must, as one does that nobody tuned. */
+/** Strips a model of its hints, so that it is like one that nobody has tuned. */
 export function withoutHints<S, I, O>({ name, init, apply }: SequentialModel<S, I, O>): SequentialModel<S, I, O> {
   return { name, init, apply };
 }

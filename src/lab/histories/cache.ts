@@ -10,12 +10,12 @@ interface Configuration<S> {
 }
 
 /**
- * The configurations from which the search found no way on: which operations were linearized, and the state they led
- * to. Whatever order leads there, what follows is the same, so each is searched once (Lowe's improvement on Wing and
- * Gong). And one in which *more* operations of unknown outcome are linearized, all else being equal, is no better:
- * nothing that can follow there could not follow here, as those need not have happened at all.
+ * Remembers the configurations from which the search found no way on: which operations were linearized, and the state
+ * they led to. Whatever order leads there, what follows is the same, so each is searched once (Lowe's improvement on
+ * Wing and Gong). And one in which *more* operations of unknown outcome are linearized, all else being equal, is no
+ * better: nothing that can follow there could not follow here, as those need not have happened at all.
  *
- * Kept exactly, not as fingerprints, since a collision would reject a history that is fine. As the linearized
+ * They are kept exactly, not as fingerprints, since a collision would reject a history that is fine. As the linearized
  * operations are nearly all at the front, only the words from the first gap on are kept.
  */
 export class Cache<S> {
@@ -74,7 +74,7 @@ export class Cache<S> {
     else bucket.push(configuration);
   }
 
-  /** The words from the first gap to the last linearized operation. */
+  /** Returns the words from the first gap to the last linearized operation. */
   #significant(): { readonly from: number; readonly ended: Uint32Array } {
     const words = this.#ended;
     let from = 0;

@@ -65,7 +65,7 @@ export type HistoryErrorCode =
   | 'unsupported'
   /** Operations of one client overlap, so that they have no order. */
   | 'overlapping'
-  /** Two writes that nobody could tell apart. */
+  /** Two writes cannot be told apart. */
   | 'ambiguous';
 
 export class HistoryError extends Error {

@@ -6,7 +6,7 @@ import { findContradiction } from './zones.ts';
 export interface SearchLimits {
   /** The operations of each part may be linearized this often, to the next thousand. Default 1,000,000. */
   readonly placements?: number;
-  /** Asked every thousand placements, and told how far the check is; true stops it. */
+  /** Is asked every thousand placements, and told how far the check is; true stops it. */
   readonly shouldStop?: (progress: SearchProgress) => boolean;
 }
 
@@ -124,7 +124,7 @@ class Part<S, I, O> {
   }
 }
 
-/** Orders what began before the first operation that contradicts what was before. */
+/** Orders the operations that began before the first one that contradicts the history so far. */
 function upTo<S, I, O>(
   contradiction: number,
   operations: readonly Operation<I, O>[],

@@ -32,7 +32,7 @@ export const casRegister: SequentialModel<Value, CasRegisterInput, Value> = dete
   },
 });
 
-/** Nobody sets it on condition. */
+/** Holds one value that is only read and written. */
 export const register: SequentialModel<Value, RegisterInput, Value> = { ...casRegister, name: 'register' };
 
 export type KeyValueInput =
@@ -43,8 +43,8 @@ export type KeyValueInput =
   | { readonly type: 'increment'; readonly key: string; readonly by: number };
 
 /**
- * A map from keys to values; a key that is absent reads as null. `delete` answers whether the key was there,
- * `increment` the new number, of which an absent key is 0. Keys are independent, so each is a state of its own.
+ * Models a map from keys to values; a key that is absent reads as null. `delete` answers whether the key was there,
+ * `increment` the new number, where an absent key counts as 0. Keys are independent, so each is a state of its own.
  */
 export const keyValue: SequentialModel<Value, KeyValueInput, Value> = deterministic({
   name: 'key-value map',
@@ -101,7 +101,7 @@ export const queue: SequentialModel<readonly Value[], QueueInput, Value> = deter
 
 export type LockInput = { readonly type: 'acquire' | 'release'; readonly owner: string };
 
-/** Held by one owner at a time; both operations answer whether they had their effect. */
+/** Is held by one owner at a time; both operations answer whether they had their effect. */
 export const lock: SequentialModel<string | null, LockInput, boolean> = {
   name: 'lock',
   init: () => null,

@@ -3,9 +3,9 @@ import type { Operation } from './history.ts';
 const NONE = -1;
 
 /**
- * The operations that have no place in the order yet: those in the order in which they began, and, of those that
- * ended, the order in which they did. Two doubly linked lists in typed arrays, from which an operation is lifted when
- * it is placed and put back when the search takes that back, in reverse order (Lowe's linked list of events).
+ * Holds the operations that have no place in the order yet: all in the order in which they began, and those that ended
+ * also in the order of their ends. These are two doubly linked lists in typed arrays, from which an operation is lifted
+ * when it is placed and put back when the search takes that back, in reverse order (Lowe's linked list of events).
  */
 export class Pending {
   readonly #nextCall: Int32Array;

@@ -45,7 +45,7 @@ export function randomMapHistory(
   );
 }
 
-/** The same of a queue, each value being put in once. */
+/** Does the same for a queue, each value being put in once. */
 export function randomQueueHistory(options: RandomHistoryOptions): Operation<QueueInput, Value>[] {
   const queue: Value[] = [];
   return observe<QueueInput, Value>(

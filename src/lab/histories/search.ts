@@ -54,7 +54,7 @@ export class Search<S, I, O> {
   /** These operations are linearized so far, each with the state before it. */
   readonly #order: { readonly operation: number; readonly before: S }[] = [];
   #state: S;
-  /** The choices taken: at which length of the order, and what else could have been taken. */
+  /** Lists the choices taken: at which length of the order, and what else could have been taken. */
   readonly #forks: { readonly depth: number; readonly others: Choice<S>[] }[] = [];
   /** These may come next and were not tried yet; null before the search begins. */
   #choices: Choice<S>[] | null = null;
@@ -204,7 +204,7 @@ export class Search<S, I, O> {
     return candidates;
   }
 
-  /** Those of each kind that returned first, in the order in which they were called. */
+  /** Returns the operation of each kind that returned first, in the order in which they were called. */
   #firstOfEachKind(candidates: readonly number[]): number[] {
     if (candidates.length < 2) return [...candidates];
     const first = this.#first;

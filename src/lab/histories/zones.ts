@@ -4,9 +4,9 @@ import { ANY, type SequentialModel, UNKNOWN } from './sequential-model.ts';
 
 /** These operations prove that one value was there: one wrote it, and the others saw it. */
 interface Cluster {
-  /** The first end among them: the value was there by then. */
+  /** Is the first end among them: the value was there by then. */
   endedAt: number;
-  /** The last of them to begin did so then: the value was still, or only then, there. */
+  /** Is the last beginning among them: the value was still, or only then, there. */
   begunAt: number;
   last: number;
 }
@@ -151,7 +151,7 @@ function longestOfEachPrefix(stretches: readonly Cluster[]): Longest[] {
   return result;
 }
 
-/** Counts the stretches, in order of their `endedAt`, that have that before a time. */
+/** Counts the stretches whose `endedAt` is before a time; they are sorted by it. */
 function countBefore(stretches: readonly Cluster[], time: number): number {
   let low = 0;
   let high = stretches.length;

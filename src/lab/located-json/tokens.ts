@@ -11,11 +11,11 @@ export type Refuse = (at: number, what: string, path?: string) => never;
 /** No file that a person writes is as deep, and the parser's recursion bears far more. */
 const DEPTH_MAX = 20;
 
-/** Comments; strings, as in section 7 of RFC 8259; what begins one of both and has no end; marks; words. */
+/** Matches comments; strings, as in section 7 of RFC 8259; either of these without its end; marks; and words. */
 const TOKEN =
   /\/\/[^\n\r]*|\/\*.*?\*\/|"(?:[ !#-[\]-\u{10ffff}]|\\(?:["\\/bfnrt]|u[\da-fA-F]{4}))*"|\/\*|[/"{}[\]:,]|[^ \t\n\r/"{}[\]:,]+/gsu;
 
-/** The tokens of a text, an empty one at its end. Refuses what the parser lets pass or would fall over. */
+/** Returns the tokens of a text, and an empty one at its end. Refuses what the parser lets pass or would fall over. */
 export function tokensOf(text: string, refuse: Refuse): Token[] {
   const tokens: Token[] = [];
   let open = '';

@@ -11,7 +11,7 @@ import {
 import type { Protocol } from './protocol.ts';
 import type { RepeatedFault, Setting } from './setting.ts';
 
-/** The world of one run: what a scenario says of it and, where it leaves that to the seed, what the seed draws. */
+/** Holds the world of one run: what a scenario says of it, and what the seed draws where it says nothing. */
 export interface DrawnWorld {
   readonly network: NetworkOptions;
   readonly disk: Partial<DiskOptions>;

@@ -17,7 +17,7 @@ export interface Part {
 /** Reads a part, or throws a `ScenarioError`. */
 export interface Read<T> {
   (part: Part): T;
-  /** It has this value if it is not written. Without this, it has to be. */
+  /** A part that is not written has this value. Without this field, it has to be written. */
   readonly absent?: { readonly value: T };
 }
 
@@ -32,7 +32,7 @@ type Unsure<S extends Shape> = {
     undefined
   >;
 };
-/** Has these fields; those that may be missing are left out of it then. */
+/** Is the object that a shape describes; fields that may be missing are optional. */
 export type ObjectOf<S extends Shape> = Sure<S> & Unsure<S>;
 
 export type FieldsOf<T> = { readonly [Name in keyof T]-?: Read<T[Name]> };

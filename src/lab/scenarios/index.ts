@@ -1,5 +1,5 @@
 /**
- * Scenarios: files that say what system runs, in what world, under which faults, for how long, and what must hold. A
+ * Scenarios are files that say what system runs, in what world, under which faults, for how long, and what must hold. A
  * seed makes a plan of a scenario, a plan makes a run; a run that fails is cut down, described, and saved as a trace.
  */
 export { checkExports } from './exports.ts';

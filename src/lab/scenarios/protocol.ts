@@ -48,15 +48,15 @@ export interface Settled {
   readonly isAnswered: boolean;
 }
 
-/** A protocol to be simulated. The checker reads the same `nodes`, `spec` and `inputs`. */
+/** Describes a protocol to be simulated. The checker reads the same `nodes`, `spec` and `inputs`. */
 export interface Protocol<S extends SimulatedSpec = SimulatedSpec> {
   /** Names it in messages, and leads back to it: it is the path of its file. */
   readonly name: string;
   readonly nodes: ReadonlyMap<NodeId, NodeDefinition>;
   /**
-   * A node outside of the system whose process uses it: nothing happens to it, and what the others put out is told to
-   * it. It puts out what became of each thing that it asked, which is judged. Null if whoever uses the system is one of
-   * its nodes, or nobody.
+   * This node is outside of the system, and its process uses it: nothing happens to it, and what the others put out is
+   * told to it. It puts out what became of each thing that it asked, which is judged. Is null if whoever uses the
+   * system is one of its nodes, or nobody.
    */
   readonly clients: NodeDefinition | null;
   /** These must hold in every world and of every step, or are what some run, or every run, comes to. */
@@ -64,11 +64,11 @@ export interface Protocol<S extends SimulatedSpec = SimulatedSpec> {
   /** Each is given once. */
   readonly inputs: readonly Input[];
   readonly workload: Workload | null;
-  /** Messages for when all faults are over, to see whether the system answers again. */
+  /** These are given when all faults are over, to see whether the system answers again. */
   readonly whenHealed: readonly Input[];
-  /** Finds a judge by the name of what it finds violated. */
+  /** Holds each judge under the name of the property that it checks. */
   readonly judges: Readonly<Record<string, Judge>>;
-  /** Names for who plays a part, to be used in faults. */
+  /** Faults may use these names for whoever plays a part. */
   readonly roles: Roles;
   /** Tells a node that its disk is full, or has room again: then it keeps some for what frees room. Null if it takes no heed. */
   readonly room: ((node: NodeId, hasRoom: boolean) => readonly Input[]) | null;

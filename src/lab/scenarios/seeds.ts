@@ -50,7 +50,7 @@ function add(tally: Tally, plan: Plan, { operations, answered, simulatedMs, stat
   for (const [what, count] of Object.entries(statistics)) tally.counts.set(what, (tally.counts.get(what) ?? 0) + count);
 }
 
-/** No seed led to these, although the scenario is for them: about them, nothing is shown. */
+/** Lists what the scenario is meant to reach and no seed has reached: the runs show nothing about these. */
 export function neverReached({ reaches }: Trial, { reached }: Tally): string[] {
   return reaches.filter((what) => !reached.has(what));
 }

@@ -49,7 +49,7 @@ export interface Setting {
   readonly healsWithinMs: number;
 }
 
-/** It happens again every so often until the faults end. */
+/** A fault happens again every `everyMs` until the faults end; only once if that is null. */
 export interface RepeatedFault {
   readonly fault: Fault;
   readonly everyMs: number | null;

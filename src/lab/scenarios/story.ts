@@ -94,7 +94,7 @@ export function describeStep(step: TraceStep, number: number, changes: readonly 
   return { ...common, what: describeEvent(step), details: [...details, ...changes] };
 }
 
-/** It is printed as the step in a line, and what it led to in lines below; `fileName` shortens the name of a file. */
+/** Formats a step on one line, and what it led to on lines below; `fileName` shortens the name of a file. */
 export function formatStep(
   { number, atMs, what, details, frames = [] }: DescribedStep,
   fileName?: (file: string) => string,

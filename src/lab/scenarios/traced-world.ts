@@ -7,7 +7,7 @@ export class UntoldError extends Error {
   override readonly name = 'UntoldError';
 }
 
-/** Is seen of a system at a moment: a replay is such. */
+/** Shows a system at one moment, as a replay does. */
 export interface Seen {
   readonly nowMs: number;
   processes(): Iterable<readonly [Address, AnyProcess]>;
@@ -19,7 +19,7 @@ export interface Seen {
 /** Shows the world as it is at a step of a trace, to a specification of either the checker or the simulator. */
 export class TracedWorld extends World implements SimulatedWorld, CheckedWorld<unknown> {
   readonly seed = 0;
-  /** Processes that are left out, as if their nodes were down. */
+  /** These processes are left out, as if their nodes were down. */
   readonly hidden: Set<Address> = new Set();
   readonly history: unknown;
   readonly #seen: Seen;

@@ -16,14 +16,14 @@ export interface Access {
   readonly value: unknown;
 }
 
-/** Reads and writes of clients, in which each read tells which write it saw. */
+/** Holds the reads and writes of clients, where each read tells which write it saw. */
 export interface Accesses extends Facts {
   /** Each event has this access; `INITIALLY` has none. */
   readonly events: readonly (Access | undefined)[];
   readonly keys: readonly string[];
   /** Lists the events of each client, in the order in which it issued them. */
   readonly sessions: readonly (readonly number[])[];
-  /** Writes of unknown outcome that were seen, and what their client had done right before, if anything. */
+  /** Lists the writes of unknown outcome that were seen, each with what its client did right before, if anything. */
   readonly late: readonly { readonly write: number; readonly after: number | null }[];
   readonly unwritten: readonly Access[];
 }

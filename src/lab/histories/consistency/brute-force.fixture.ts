@@ -12,12 +12,12 @@ interface Event {
   readonly client: string;
 }
 
-/** Which of two events comes first, by their numbers. */
+/** Tells whether one event comes before another, by their numbers. */
 type Order = (earlier: number, later: number) => boolean;
 
 interface Small {
   readonly events: readonly Event[];
-  /** Lists what each client did one after the other. */
+  /** Orders the events of each client as it issued them. */
   readonly program: Order;
 }
 
@@ -129,7 +129,7 @@ function guaranteeHolds(small: Small, guarantee: SessionGuarantee): boolean {
 
 type Knowledge = ReadonlyMap<number, ReadonlySet<number>>;
 
-/** All ways to say which writes each read knew of such that it saw the last of its key. */
+/** Lists all ways to say which writes each read knew of such that it saw the last of its key. */
 function knowledges(small: Small, reads: readonly number[], order: readonly number[]): Knowledge[] {
   const [read, ...rest] = reads;
   if (read === undefined) return [new Map()];

@@ -7,12 +7,12 @@ import { type Accesses, accessesOf } from './accesses.ts';
 import { addLate, addReadsFrom, type ConsistencyResult, contradiction, thinAir } from './result.ts';
 
 export interface ConsistencyLimits {
-  /** Asked now and then; true stops the check. */
+  /** Is asked now and then; true stops the check. */
   readonly shouldStop?: () => boolean;
 }
 
 /**
- * Causal consistency, decided by the bad patterns of Bouajjani, Enea, Guerraoui and Hamza, "On verifying causal
+ * Decides causal consistency by the bad patterns of Bouajjani, Enea, Guerraoui and Hamza, "On verifying causal
  * consistency" (POPL 2017), of which a history of distinct values has one if and only if it violates the model. The
  * causal order is what clients did one after the other, and what they saw of each other.
  *
@@ -94,7 +94,7 @@ function weak(accesses: Accesses, known: Precedence): ConsistencyResult {
   return { model, verdict: 'holds' };
 }
 
-/** The happened-before relation of each client: what follows for the order of writes from what it read itself. */
+/** Checks each client's happened-before relation: what follows for the order of writes from what it read itself. */
 function memory(accesses: Accesses, known: Precedence, { shouldStop }: ConsistencyLimits): ConsistencyResult {
   const model = 'causal';
   const base = known.round;

@@ -13,8 +13,8 @@ export const SESSION_GUARANTEES = [
 export type SessionGuarantee = (typeof SESSION_GUARANTEES)[number];
 
 /**
- * The session guarantees of Terry, Demers, Petersen, Spreitzer, Theimer and Welch, "Session guarantees for weakly
- * consistent replicated data" (1994), by what can be seen from outside: whether there are
+ * Checks one of the session guarantees of Terry, Demers, Petersen, Spreitzer, Theimer and Welch, "Session guarantees
+ * for weakly consistent replicated data" (1994), by what can be seen from outside: whether there are
  *
  * - one order of all writes, in which the writes of a session to one key are in the order of the session, and
  * - for each read a set of writes, those it knew of, of whose writes to its key it saw the last in that order,

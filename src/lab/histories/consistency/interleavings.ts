@@ -7,7 +7,7 @@ import type { ConsistencyResult } from './result.ts';
 
 const PLACEMENTS_MAX = 2_000_000;
 
-/** Keeps operations in their order; one of unknown outcome is a line of its own, that may begin late or never. */
+/** Holds operations that keep their order; one of unknown outcome has its own line, which may begin late or never. */
 interface Line<I, O> {
   readonly operations: readonly Operation<I, O>[];
   /** Counts the operations of another line that come before. */

@@ -30,7 +30,7 @@ export type ConsistencyResult = { readonly model: ConsistencyModel } & (
       readonly pattern: string;
       readonly operations: readonly Operation<unknown, unknown>[];
       readonly story: readonly string[];
-      /** Those about the beginning, before all operations, are left out. */
+      /** Steps that are about the beginning, before all operations, are left out. */
       readonly steps?: readonly Step<Operation<unknown, unknown>>[];
     }
   | { readonly verdict: 'unknown'; readonly reason: string }

@@ -8,7 +8,7 @@ import { searchInterleavings } from './interleavings.ts';
 import { type ConsistencyResult, contradiction, thinAir } from './result.ts';
 
 /**
- * Sequential consistency (Lamport, "How to make a multiprocessor computer that correctly executes multiprocess
+ * Checks sequential consistency (Lamport, "How to make a multiprocessor computer that correctly executes multiprocess
  * programs", 1979): is there one order of all operations, which keeps those of each client in theirs, that the object
  * could have executed? Unlike linearizability it does not respect time between clients, and keys are not independent.
  *

@@ -49,7 +49,7 @@ type Before = (a: Transaction, b: Transaction) => boolean;
 const isRealTime: Before = (a, b) => a.completeAt !== null && a.completeAt < b.invokeAt;
 const isSession: Before = (a, b) => a.client === b.client && a.outcome === 'committed' && a.invokeAt < b.invokeAt;
 
-/** Executed one after the other, each reads what it did read. */
+/** Tells whether each transaction reads what it did read, if they are executed one after the other. */
 function isSerial(order: readonly Transaction[]): boolean {
   let contents: Contents = new Map();
   for (const transaction of order) {

@@ -21,8 +21,8 @@ const FRUITLESS_MAX = 1000;
 const ORDERS: readonly (readonly DependencyType[])[] = [[], ['process'], ['realTime']];
 
 /**
- * A short cycle of each kind in each component that has one. Those that need the order of processes, or of time, are
- * looked for only where a kind does not occur without: it says less.
+ * Finds a short cycle of each kind in each component that has one. Those that need the order of processes, or of time,
+ * are looked for only where a kind does not occur without: it says less.
  */
 export function findCycles(size: number, dependencies: readonly Dependency[]): NamedCycle[] {
   const found: NamedCycle[] = [];
@@ -157,10 +157,10 @@ export interface Step extends Arrow {
 }
 
 /**
- * The same, such that a walk never takes two `rw` in a row: each transaction is there twice, reached by an `rw` or by
- * something else. A walk from one back to the same is a cycle that snapshot isolation does not allow (Fekete et al.,
- * "Making snapshot isolation serializable", 2005; Cerone and Gotsman, "Analysing snapshot isolation", 2016); the
- * shortest of them visits no transaction twice, since of two cycles that it falls into, one would be shorter.
+ * Links transactions such that a walk never takes two `rw` in a row: each transaction is there twice, reached by an
+ * `rw` or by something else. A walk from one back to the same is a cycle that snapshot isolation does not allow (Fekete
+ * et al., "Making snapshot isolation serializable", 2005; Cerone and Gotsman, "Analysing snapshot isolation", 2016);
+ * the shortest of them visits no transaction twice, since of two cycles that it falls into, one would be shorter.
  */
 export class NonadjacentGraph implements DirectedGraph<Step> {
   readonly size: number;

@@ -7,7 +7,7 @@ export type Discipline =
   | 'serial'
   /** Reads are of the beginning; writes take effect at the end, unless another wrote one of the keys meanwhile. */
   | 'snapshot'
-  /** The same, and writes take effect all the same. */
+  /** Is like `snapshot`, but writes take effect even if another wrote one of the keys meanwhile. */
   | 'lossy'
   /** Reads are of what is committed at the time. */
   | 'committed'

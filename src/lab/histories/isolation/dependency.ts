@@ -26,7 +26,7 @@ export type Dependency = Arrow &
 
 export type DependencyType = Dependency['type'];
 
-/** Reads tell dependencies between transactions, and anomalies that are wrong whatever their order. */
+/** Holds what the reads show: dependencies between transactions, and anomalies that are wrong in any order. */
 export interface Observed {
   readonly dependencies: readonly Dependency[];
   readonly anomalies: readonly Anomaly[];
@@ -85,8 +85,8 @@ export function processOrder(transactions: readonly Transaction[]): Dependency[]
 }
 
 /**
- * Which transaction had ended when another began: only those pairs from which all others follow, so that there are
- * about as many for each transaction as run at once.
+ * Finds which transaction had ended when another began. It lists only those pairs from which all others follow, so that
+ * there are about as many for each transaction as run at once.
  */
 export function realTimeOrder(transactions: readonly Transaction[]): Dependency[] {
   const dependencies: Dependency[] = [];

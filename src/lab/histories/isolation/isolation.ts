@@ -31,7 +31,7 @@ export interface IsolationResult {
 }
 
 export interface IsolationLimits {
-  /** Asked now and then; true stops the check. */
+  /** Is asked now and then; true stops the check. */
   readonly shouldStop?: () => boolean;
 }
 
@@ -39,9 +39,9 @@ export interface IsolationLimits {
  * Checks transactions that append to lists and read them, or that write and read registers, from what they read alone
  * (Kingsbury and Alvaro, "Elle", 2020). Each value must be written to a key once; else throws `HistoryError`.
  *
- * Of lists the verdict is exact. Of registers the order of versions is not known, so beyond cycles of what is, an order
- * of all transactions, or of their snapshots and commits, is looked for. That decides every model but
- * `consistent-view`.
+ * For lists the verdict is exact. For registers the order of versions is not known: so, besides cycles of known
+ * dependencies, an order of all transactions, or of their snapshots and commits, is looked for. That decides every
+ * model but `consistent-view`.
  */
 export function checkIsolation(
   transactions: readonly Transaction[],
@@ -102,7 +102,7 @@ function findAnomalies(
   return [...observed.anomalies, ...cycles.map((cycle) => describeDependencies(cycle, transactions))];
 }
 
-/** The verdict on the anomalies found; those that the model does not allow come first. */
+/** Gives the verdict on the anomalies found; those that the model does not allow come first. */
 function conclude(
   transactions: readonly Transaction[],
   model: IsolationModel,

@@ -9,7 +9,7 @@ import { readsOfReplaced, type Write, Writes } from './writes.ts';
 interface Read {
   readonly transaction: number;
   readonly key: string;
-  /** The list was so before the transaction appended to it itself. */
+  /** Is the list as it was before the transaction itself appended to it. */
   readonly version: readonly unknown[];
 }
 
@@ -19,8 +19,8 @@ export interface ObservedLists extends Observed {
 }
 
 /**
- * Histories of transactions that append to lists and read them. A list shows all of its versions at once, so what is
- * read tells the whole order of what was appended, and every dependency follows (Kingsbury and Alvaro, 2020).
+ * Reads histories of transactions that append to lists and read them. A list shows all of its versions at once, so what
+ * is read tells the whole order of what was appended, and every dependency follows (Kingsbury and Alvaro, 2020).
  */
 export function observeListAppend(transactions: readonly Transaction[]): ObservedLists {
   return new ListAppend(transactions).observe();
@@ -138,7 +138,7 @@ class ListAppend {
     }
   }
 
-  /** The first append of each transaction that certainly took effect, but is in no list that was read. */
+  /** Finds the first append of each transaction that certainly took effect, but is in no list that was read. */
   #unseen(key: string): Write[] {
     const seen = new Set((this.#longest.get(key)?.list ?? []).map(identify));
     const first = new Map<number, Write>();
@@ -215,7 +215,7 @@ class ListAppend {
   }
 }
 
-/** Takes from a list what a transaction appended to its end. */
+/** Returns a list without what a transaction appended to its end. */
 function withoutTail(list: readonly unknown[], appended: readonly unknown[]): readonly unknown[] {
   const own = new Set(appended.map(identify));
   let end = list.length;

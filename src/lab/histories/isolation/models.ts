@@ -34,17 +34,17 @@ export type AnomalyName =
 
 export interface Anomaly {
   readonly name: AnomalyName;
-  /** The places of those involved in the history. */
+  /** Lists the transactions that are involved, by their places in the history. */
   readonly transactions: readonly number[];
-  /** Each step of it is a line. */
+  /** Has a line for each step. */
   readonly story: readonly string[];
-  /** Steps from one transaction to another, where an order that closes a circle is what is wrong. */
+  /** These lead from one transaction to another, if what is wrong is an order that closes a circle. */
   readonly steps?: readonly Step<number>[];
 }
 
 /**
- * Isolation levels, each with what it does not allow. `rank` orders the anomalies; `order` says whether a cycle also
- * counts that needs the order of each client's transactions, or that of time.
+ * Lists the isolation levels, each with what it does not allow. `rank` orders the anomalies; `order` says whether a
+ * cycle also counts that needs the order of each client's transactions, or that of time.
  *
  * As histories have no predicates, `repeatable-read` (Adya's PL-2.99) is `serializable` here.
  */
@@ -63,7 +63,7 @@ const MODELS = {
 export type IsolationModel = keyof typeof MODELS;
 export const ISOLATION_MODELS: readonly IsolationModel[] = Object.keys(MODELS) as IsolationModel[];
 
-/** No model of this rank or above allows it. */
+/** Gives each anomaly a rank: no model of that rank or above allows it. */
 const RANKS = {
   G0: 0,
   'garbage-read': 0,

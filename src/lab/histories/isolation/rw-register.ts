@@ -19,8 +19,9 @@ export interface ObservedRegisters extends Observed {
 }
 
 /**
- * Histories of transactions that read and write registers. A read tells who wrote what it saw, but little of the order
- * of versions: that the first replaced nothing, and that a transaction that read a version and then wrote replaced it.
+ * Reads histories of transactions that read and write registers. A read tells who wrote what it saw, but little of the
+ * order of versions: that the first replaced nothing, and that a transaction that read a version and then wrote
+ * replaced it.
  */
 export function observeRegisters(transactions: readonly Transaction[]): ObservedRegisters {
   return new Registers(transactions).observe();
@@ -100,7 +101,7 @@ class Registers {
     this.#anomalies.push({ name: 'G1b', transactions, story: [`${wrote}, and then wrote ${key} again`, read] });
   }
 
-  /** The final write of a transaction to a key that it had read; null if it did not write to it. */
+  /** Returns the final write of a transaction to a key that it had read; null if it did not write to it. */
   #replacement({ transaction, key }: RegisterRead): unknown {
     const { operations } = this.#transactions[transaction] as Transaction;
     return operations.findLast((operation) => operation.type === 'write' && operation.key === key)?.value ?? null;

@@ -70,7 +70,7 @@ export function contradictOrder(
   }
 }
 
-/** The events of transactions, one or two of each, numbered from 1: 0 is the beginning. */
+/** Numbers the events of transactions, one or two of each, from 1: 0 is the beginning. */
 class Events {
   readonly #transactions: readonly Transaction[];
   readonly #each: 1 | 2;

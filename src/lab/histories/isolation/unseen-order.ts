@@ -16,7 +16,8 @@ const ALL_TYPES: ReadonlySet<DependencyType> = new Set(['ww', 'wr', 'rw', 'proce
  * cycles, one that it does not allow may be in every such order though it is in none of what was seen. Tries orders
  * until one is found in which it isn't: each forbidden cycle says that one of the guesses in it was wrong.
  *
- * Only what is on a cycle already matters: the rest can be put in an order that no cycle crosses. Null if there is one.
+ * Only what is on a cycle already matters: the rest can be put in an order that no cycle crosses. Returns null if there
+ * is such an order.
  */
 export function contradictUnseenOrder(
   transactions: readonly Transaction[],

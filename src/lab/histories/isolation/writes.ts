@@ -57,7 +57,7 @@ export class Writes {
   }
 }
 
-/** Given who read which version of a key that they then replaced: one version can be replaced only once. */
+/** Finds lost updates among the reads of versions that their readers then replaced: each can be replaced only once. */
 export function readsOfReplaced(
   reads: readonly { readonly transaction: number; readonly key: string; readonly version: unknown }[],
 ): Anomaly[] {

@@ -1,8 +1,8 @@
 import type { Facts, Observation, Precedence } from './precedence.ts';
 
 /**
- * Concludes from what a reader saw: a write of the same key that comes before the reader was replaced by what it
- * saw. Adds only the latest such writes, as the rest follows from these. The number of edges added.
+ * Concludes from what a reader saw: a write of the same key that comes before the reader was replaced by what it saw.
+ * Adds only the latest such writes, as the rest follows from these. Returns the number of edges added.
  */
 export function concludeOverwritten(
   known: Precedence,

@@ -1,6 +1,6 @@
 import { type Arrow, components, type DirectedGraph, pathTo } from '../../../runtimes/check/directed-graph.ts';
 
-/** The strongly connected components that hold a cycle: of more than one node, or of one with an arrow to itself. */
+/** Finds the strongly connected components that hold a cycle: of several nodes, or of one with an arrow to itself. */
 export function cyclicComponents<E extends Arrow>(graph: DirectedGraph<E>): number[][] {
   const nodes = Array.from({ length: graph.size }, (_, node) => node);
   return components(graph, nodes).filter(

@@ -51,7 +51,7 @@ export class Precedence implements DirectedGraph<Edge> {
   #leaving: Edge[][];
   #entering: Edge[][];
   readonly #past: BitMatrix;
-  /** Respects all edges, as of the last `close`. */
+  /** This order respects all edges, as of the last `close`. */
   order: number[] = [];
   readonly rank: Int32Array;
   round = 0;

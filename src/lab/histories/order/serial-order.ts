@@ -24,7 +24,7 @@ export function findSerialOrder<T>(
   }: {
     /** Gives each event a number: if two may come next, the one with the lower number is tried first. */
     readonly preference: readonly number[];
-    /** Called with a contradiction while everything that led to it is still known. */
+    /** Is called with a contradiction while everything that led to it is still known. */
     readonly describe: (cycle: readonly Edge[]) => T;
     readonly shouldStop?: (() => boolean) | undefined;
   },

@@ -14,7 +14,7 @@ export interface Step<Event> {
   readonly from: Event;
   readonly to: Event;
   readonly why: string;
-  /** The steps that close the circle do; the others are what these are concluded from. */
+  /** Is true for the steps that close the circle; the others are what these are concluded from. */
   readonly isOnCircle: boolean;
 }
 

@@ -76,7 +76,7 @@ export interface Tick {
 }
 
 /**
- * Tells where times are drawn, in pixels. In proportion, but for long stretches in which nothing begins or ends, which
+ * Tells where times are drawn, in pixels: in proportion, but for long stretches in which nothing begins or ends, which
  * are drawn shorter; so that operations can be read, however many there are and however long the pauses between them.
  */
 export class TimeAxis {
@@ -123,9 +123,9 @@ const ROOMY = { rowPx: 46, barAt: 17 };
 const TIGHT = { rowPx: 22, barAt: 10 };
 
 export interface Drawn {
-  /** Labels stand below their bars; else in them, as far as they fit. */
+  /** Says whether labels stand below their bars; else they stand in them, as far as they fit. */
   readonly isRoomy: boolean;
-  /** Draws over the bars, in SVG: rows are so high, and their bars are so far from their top. */
+  /** Draws over the bars, in SVG, given the height of a row and how far its bars are from its top. */
   over(rowPx: number, barAt: number): string;
 }
 

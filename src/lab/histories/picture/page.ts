@@ -9,7 +9,7 @@ export type { Proof } from './proof.ts';
 export interface Page {
   readonly title: string;
   readonly verdict: 'holds' | 'violated' | 'unknown';
-  /** The verdict, told: lines of plain text, of which the first says it. */
+  /** Tells the verdict in lines of plain text; the first line states it. */
   readonly text: string;
   readonly bars: readonly Bar[];
   readonly proof?: Proof;
@@ -51,7 +51,7 @@ function picture(bars: readonly Bar[], proof: Proof): string {
   return drawBars(lanes, axis, { isRoomy: true, over: (rowPx, barAt) => drawProof(proof, lanes, rowPx, barAt) });
 }
 
-/** The whole history, which is wider than any screen, with a strip above it that leads to every place. */
+/** Draws the whole history, which is wider than any screen, with a strip above it that leads to every place. */
 function overview(bars: readonly Bar[], proof: Proof): string {
   const axis = new TimeAxis(bars);
   const lanes = lanesOf(bars, axis);

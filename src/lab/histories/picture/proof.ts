@@ -4,7 +4,7 @@ import { type Lane, type PlacedBar, px } from './lanes.ts';
 /** Says why a verdict is as it is. Bars are named by their ids. */
 export interface Proof {
   readonly conclusion: string;
-  /** The object could have executed the bars in this order; there is one for each of its parts. */
+  /** The object could have executed the bars in these orders, one for each of its parts. */
   readonly orders: readonly (readonly string[])[];
   /** This one has to come next, and cannot. */
   readonly stuck: string | null;
@@ -27,7 +27,7 @@ const ARROWS_MAX = 8;
 
 const CIRCLE_MAX = 20;
 
-/** The steps that are drawn as arrows, each with the number that it has in the list. */
+/** Returns the steps that are drawn as arrows, each with the number that it has in the list. */
 export function stepsDrawn({ steps }: Proof): readonly Step<string>[] {
   return steps.length <= ARROWS_MAX ? steps : steps.filter(({ isOnCircle }) => isOnCircle).slice(0, CIRCLE_MAX);
 }
@@ -94,7 +94,7 @@ function drawStep({ why, isOnCircle }: Step<string>, from: Spot, to: Spot, numbe
   const kind = isOnCircle ? 'circle' : 'step';
   const [start, end] = endsOf(from, to);
   const isLevel = from.y === to.y;
-  // A step there and one back bend apart.
+  // An arrow and the one that leads back bend away from each other.
   const bend = isLevel ? { x: 0, y: from.left < to.left ? -16 : -50 } : { x: from.y < to.y ? -26 : 26, y: 0 };
   const middle = { x: (start.x + end.x) / 2 + bend.x, y: (start.y + end.y) / 2 + bend.y };
   const badgeAt = { x: (start.x + end.x) / 4 + middle.x / 2, y: (start.y + end.y) / 4 + middle.y / 2 };

@@ -41,7 +41,7 @@ class QueueOrder {
     const pending = this.#pending;
     for (;;) {
       while (this.#takeOut()) {
-        // Everything that can be taken out is.
+        // This takes out everything that can be taken out.
       }
       if (pending.completed === 0) return { type: 'found', order: this.#order, state: this.#state };
       const { urgent } = pending;

@@ -62,8 +62,9 @@ export function queueFacts(operations: readonly Operation<QueueInput, Value>[]):
 }
 
 /**
- * Finds what nobody is known to have taken, though something put in after it was, was taken by one of unknown outcome
- * that began before: of those the earliest, for what is needed first. Beginnings are in order.
+ * Guesses when a value was taken that nobody is known to have taken, though one put in after it was: a dequeue of
+ * unknown outcome took it, the earliest of them the value that has to be out first. `unknown` holds their beginnings,
+ * in order.
  */
 function guessTakers(items: readonly Item[], unknown: readonly number[]): void {
   const taken = items.filter(({ dequeue }) => dequeue !== undefined).sort((a, b) => b.enqueueBegin - a.enqueueBegin);

@@ -11,7 +11,7 @@ export interface Call {
   /** Is null if the outcome is unknown. */
   readonly completeAt: number | null;
   readonly outcome: 'ok' | 'failed' | 'unknown';
-  /** The history calls it so: `read`, `cas`, `txn`. */
+  /** Names the function as the history does: `read`, `cas`, `txn`. */
   readonly f: string;
   /** It is about this object, if there are several; null if there is one, or it is told otherwise. */
   readonly key: unknown;

@@ -12,7 +12,7 @@ export function readEdn(text: string): Form[] {
   return new EdnReader(text).readAll();
 }
 
-/** Space and comments, or a token: something to be ignored, a bracket, a string, a character, or an atom. */
+/** Matches space and comments, or a token: something to be ignored, a bracket, a string, a character, or an atom. */
 const TOKEN = /[\s,]+|;[^\n]*|(#_|#?\{|[[\]()}]|"(?:[^"\\]+|\\.)*"|\\.[^\s,()[\]{}";]*|[^\s,()[\]{}";]+)/sy;
 const CLOSERS: Readonly<Record<string, string>> = { '[': ']', '(': ')', '{': '}', '#{': '}' };
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', b: '\b', f: '\f' };
@@ -118,7 +118,7 @@ function atomOf(token: string): unknown {
   const whole = /^([+-]?\d+)N?$/.exec(token)?.[1];
   if (whole !== undefined) return Number.isSafeInteger(Number(whole)) ? Number(whole) : BigInt(whole);
   const number = /^[+-]?\d/.test(token) ? Number(token.replace(/M$/, '')) : Number.NaN;
-  // A ratio is what it is called, as a symbol and a keyword are.
+  // A ratio stays text, as a symbol and a keyword do.
   return Number.isNaN(number) ? token : number;
 }
 

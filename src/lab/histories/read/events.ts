@@ -32,9 +32,9 @@ interface Event {
 }
 
 /**
- * A history as Jepsen writes it: an event when an operation begins (`invoke`), and one when it ends (`ok`; `fail` if it
- * certainly did not happen; `info` if nobody knows). What begins and never ends is unknown too. What a
- * process that invokes nothing tells with `info`, as a nemesis does, is left out.
+ * Reads a history as Jepsen writes it: an event when an operation begins (`invoke`), and one when it ends (`ok`; `fail`
+ * if it certainly did not happen; `info` if nobody knows). What begins and never ends is unknown too. What a process
+ * that invokes nothing tells with `info`, as a nemesis does, is left out.
  *
  * Times are those of the file; if not all events have one, the order of the events.
  */

@@ -1,7 +1,7 @@
 import { print } from '../../../kernel/index.ts';
 import { HistoryError } from '../history.ts';
 
-/** Says at which line a thing in a file begins. */
+/** Holds a value from a file, and the line on which it begins. */
 export interface Form {
   readonly line: number;
   readonly value: unknown;
@@ -49,12 +49,12 @@ export function nameOf(value: unknown): string {
   return typeof value === 'string' ? value : print(value);
 }
 
-/** Keys too, but by the same text only if they are the same: 1 is called `1`, and the text 1 is `"1"`. */
+/** Names a key by a text that no other key has: 1 is called `1`, and the text 1 is `"1"`. */
 export function keyNameOf(key: unknown): string {
   return typeof key === 'string' && !READS_AS_ANOTHER.test(key) ? key : print(key);
 }
 
-/** Numbers, constants, quoted text and collections print so. */
+/** Matches text that looks like a printed number, constant, quoted text or collection. */
 const READS_AS_ANOTHER = /^-?\d[\d.]*(e[+-]?\d+)?n?$|^(-?Infinity|NaN|null|true|false|undefined)$|^(Set |Map )?[["{]/;
 
 /** Turns a keyword of EDN into a name. */

@@ -14,8 +14,8 @@ export interface ObjectHistory {
 }
 
 /**
- * Puts what was called as operations of a model. What failed had no effect, and is left out. Several registers are a
- * key-value map; several queues, locks or counters are checked one by one.
+ * Turns calls into operations of a model. What failed had no effect, and is left out. Several registers are a key-value
+ * map; several queues, locks or counters are checked one by one.
  */
 export function objectHistory(calls: readonly Call[], name: ObjectModel): ObjectHistory {
   const succeeded = calls.filter(({ outcome }) => outcome !== 'failed');
@@ -31,7 +31,7 @@ export function objectHistory(calls: readonly Call[], name: ObjectModel): Object
   return { model: modelOf(name, isKeyed), operations };
 }
 
-/** Puts what was called for a model of the user's: as the history tells it, or else `{ type, key?, value? }`. */
+/** Turns calls into operations of a user's model: as the history tells them, or else as `{ type, key?, value? }`. */
 export function plainOperations(calls: readonly Call[]): Operation[] {
   return calls
     .filter(({ outcome }) => outcome !== 'failed')
@@ -166,7 +166,7 @@ function field({ input }: Call, name: Field): unknown {
   return hasFields<Field>(input) ? input[name] : undefined;
 }
 
-/** Jepsen's independent keys: each value is `[key value]`, even of what has none, as a read that begins. */
+/** Recognises Jepsen's independent keys: each value is `[key value]`, even that of a read that only begins. */
 function isOfKeys(calls: readonly Call[]): boolean {
   if (calls.some(({ key }) => key !== null)) return true;
   const isPair = (value: unknown): boolean => Array.isArray(value) && value.length === 2;

@@ -58,7 +58,7 @@ function parse(source: string, line: number): unknown {
 }
 
 /**
- * The same for values that differ only in the order of the keys of a map or of the elements of a set, which means
+ * Gives one form to values that differ only in the order of the keys of a map or of the elements of a set, which means
  * nothing in EDN, nor in JSON, nor does the sign of a zero: versions are told apart by their text, which has an order.
  */
 export function inOneOrder(value: unknown): unknown {

@@ -6,10 +6,7 @@ import { keyNameOf, malformed, withoutColon } from './form.ts';
 export const TRANSACTION_MODELS = ['list-append', 'rw-register'] as const;
 export type TransactionModel = (typeof TRANSACTION_MODELS)[number];
 
-/**
- * Puts what was called as transactions: each value is a list of `[append key value]`, `[w key value]` and `[r key
- * seen]`.
- */
+/** Turns calls into transactions: each value is a list of `[append key value]`, `[w key value]` and `[r key seen]`. */
 export function transactionHistory(calls: readonly Call[], model: TransactionModel): Transaction[] {
   return calls.map((call) => {
     const { client, invokeAt, completeAt, outcome } = call;

@@ -6,7 +6,7 @@ import { keyOf, put, range, textOf } from './requests.ts';
 
 const STARTING_BALANCE = 100;
 
-/** Each account holds this, and since that revision, as one read showed it. */
+/** Holds each account's balance, and the revision since which it has it, as one read showed them. */
 export type Balances = ReadonlyMap<number, { readonly balance: number; readonly revision: number }>;
 
 export const ALL_ACCOUNTS: StoreRequest = range('account', 'accounu');

@@ -45,7 +45,7 @@ export interface Attempt extends Settled {
   /** It may have been executed, or may still be. */
   readonly isUnknown: boolean;
   readonly output: unknown;
-  /** The store gave it when it answered; 0 if it did not. */
+  /** Is the revision of the store's answer; 0 if there was none. */
   readonly revision: number;
 }
 
@@ -93,12 +93,12 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, 
   pending: Map<number, Pending> = new Map();
   /** Counts how often nobody could tell whether something was executed. */
   unknown = 0;
-  /** The insistence of these clients was satisfied. */
+  /** These clients insisted, and were answered. */
   satisfied: Set<string> = new Set();
   /** Each key is last known to hold this. */
   lastWritten: Map<string, string> = new Map();
   revision = 0;
-  /** The first wrong answer of each kind. */
+  /** Keeps the first wrong answer of each kind. */
   wrong: Map<'linearizable' | 'balances' | 'revisions', string> = new Map();
   nextId = 1;
 

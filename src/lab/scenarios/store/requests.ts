@@ -6,7 +6,7 @@ import type { KeyValueInput } from '../../histories/index.ts';
 
 const PADDING = '_';
 
-/** The store's requests in the words of its history's model, values made as long as asked. Keys and values are ASCII. */
+/** Turns an input of the history's model into a request, with a value as long as asked. Keys and values are ASCII. */
 export function requestOf(input: KeyValueInput, valueBytes: number): StoreRequest {
   const key = fromByteString(input.key);
   const long = (value: unknown): string => String(value).padEnd(valueBytes, PADDING);
@@ -27,7 +27,7 @@ export function requestOf(input: KeyValueInput, valueBytes: number): StoreReques
   }
 }
 
-/** Puts the store's answer as the model would. A value that is not as long as it was written stays as it is. */
+/** Turns the store's answer into the model's. A value that is not as long as it was written stays as it is. */
 export function outputOf(response: StoreResponse, valueBytes: number): unknown {
   switch (response.type) {
     case 'range': {

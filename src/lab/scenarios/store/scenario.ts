@@ -87,7 +87,7 @@ export interface WorkloadField {
   readonly mix: Readonly<Record<Action, number>>;
 }
 
-/** Changes of the membership: drawn by the seed, about one in so long, in so many of the runs. */
+/** The seed draws changes of the membership: about one in `meanGapMs`, in a share `chance` of the runs. */
 export interface MembershipField {
   readonly spares: readonly NodeId[];
   readonly chance: number;
@@ -121,7 +121,7 @@ export interface StoreScenario extends Setting {
 const NODE_NAMES = 'abcdefghijklmnopqrstuvwxyz';
 const NODE_COUNTS = choices({ min: 1, max: NODE_NAMES.length - 1, whole: true });
 
-/** A number of nodes, several numbers to draw from, or names. */
+/** Reads a number of nodes, several numbers to draw from, or names. */
 const NODES: Read<NodeId[][]> = (part) => {
   const isOfNames = isTexts(part.value) && part.value.length > 0;
   return isOfNames ? [texts(part)] : NODE_COUNTS(part).map((count) => [...NODE_NAMES.slice(0, count)]);

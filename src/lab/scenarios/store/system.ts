@@ -34,7 +34,7 @@ export type StoreNodeFactory = (options: StoreNodeOptions) => NodeDefinition;
 /** Names the store in a trace. */
 export const STORE = 'store';
 
-/** A store to be simulated: plain data, so that a trace of it can be run again. */
+/** Describes a store to be simulated, in plain data, so that a trace of it can be run again. */
 export interface StoreGroup {
   /** Nodes vote from the beginning; spares are there to join. */
   readonly nodes: readonly NodeId[];

@@ -5,7 +5,7 @@ import { CLIENTS, type Input } from '../protocol.ts';
 import type { Ask, Asked } from './clients.ts';
 import { ACTIONS, type Action, type MembershipField, type WorkloadField } from './scenario.ts';
 
-/** Draws what each client asks of the store; every written value is another. */
+/** Draws what each client asks of the store; no value is written twice. */
 export function drawAsks(
   { clients, keys, accounts, thinkMs, mix }: WorkloadField,
   nodes: readonly NodeId[],
@@ -42,7 +42,7 @@ export function drawJoins(
     );
 }
 
-/** Changes that mostly make no sense; those that do happen in the middle of everything else. */
+/** Draws changes that mostly make no sense; those that do happen in the middle of everything else. */
 export function drawChanges(
   { spares, meanGapMs }: MembershipField,
   nodes: readonly NodeId[],

@@ -10,7 +10,7 @@ import type { Failure } from '../trial.ts';
 import type { Cluster } from './cluster.ts';
 import type { ClientField } from './scenario.ts';
 
-/** It puts keys that nothing else does, so the store in the end shows what became of it. */
+/** A write puts keys that no other does, so the store shows in the end what became of it. */
 interface Write {
   readonly keys: readonly string[];
   readonly value: string;
@@ -18,7 +18,7 @@ interface Write {
   revision: number | null;
 }
 
-/** The group's range begins with this key. */
+/** Returns the key with which a group's range begins. */
 export function prefixOf(group: GroupId): string {
   return `${String(group).padStart(4, '0')}/`;
 }

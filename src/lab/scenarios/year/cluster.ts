@@ -31,11 +31,11 @@ export interface Machine {
   readonly incidents: Set<Incident>;
 }
 
-/** The machines of one store. The only help that it gets is to be told when a node has lost its disk and a new one is there. */
+/** Runs the machines of one store, whose only help is to be told when a node has lost its disk and has a new one. */
 export class Cluster {
   readonly simulation: Simulation;
   readonly machines: readonly Machine[];
-  /** These are the latest that a leader of the core was seen to have. */
+  /** The map and the membership are the latest that a leader of the core was seen to have. */
   map: StoreMap = NO_MAP;
   membership: Membership;
   readonly counts = { elections: 0, moves: 0, joins: 0 };

@@ -4,13 +4,13 @@ import type { FailureField, FailureKind, YearScenario } from './scenario.ts';
 /** Machines stand in racks, and racks hang on power units, each in turn; all are numbered from 0. */
 type Cluster = Pick<YearScenario, 'machines' | 'racks' | 'powerUnits'>;
 
-/** A stretch of the year, its end left out. */
+/** Is a stretch of the year, without its end. */
 export interface Interval {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** Happens to machines or racks in the year. */
+/** An incident happens to machines or racks for a part of the year. */
 export type Incident = Interval & { readonly kind: FailureKind } & (
     | { readonly type: 'down'; readonly machines: readonly number[] }
     | { readonly type: 'cut'; readonly racks: ReadonlySet<number> }

@@ -9,7 +9,7 @@ import type { Year } from './year.ts';
 
 const TICKS_MAX = 12;
 
-/** Lengths of time that the upper picture names, from its floor. */
+/** The upper picture names these lengths of time, from its floor up. */
 const LENGTHS = [
   [1000, '1 s'],
   [10_000, '10 s'],
@@ -49,7 +49,7 @@ ${lengthOf(scenario.clients.slowMs)}. What cost most comes first. Seed ${seed}.<
   return writtenPage({ title: scenario.about, style: STYLE, body });
 }
 
-/** A dot for each outage: when it began, and how long it took. */
+/** Draws a dot for each outage: when it began, and how long it took. */
 function outages({ endMs }: Year, { groups, longest }: YearSummary): string {
   const longestMs = longest === null ? 0 : longest.toMs - longest.fromMs;
   const above = LENGTHS.findIndex(([ms]) => ms >= longestMs);
@@ -67,7 +67,7 @@ function outages({ endMs }: Year, { groups, longest }: YearSummary): string {
 ${axis(endMs)}</div>`;
 }
 
-/** A stroke for each time that something of a kind failed. */
+/** Draws a stroke for each time that something of a kind failed. */
 function lane({ endMs, incidents }: Year, { kind, outages: count, downMs }: KindSummary): string {
   const own = incidents.filter((incident) => incident.kind === kind);
   const d = own.map(({ fromMs, toMs }) => {

@@ -21,7 +21,7 @@ const PATIENCE_MS = 120_000;
 /** A transaction takes about so long. Those that begin within this time before a failure meet it in each of their phases. */
 const TRANSACTION_MS = 10;
 
-/** One store on all machines of a cluster, through all that fails in a year. The time in which it is calm is left out. */
+/** Runs one store on all machines of a cluster through all that fails in a year, and leaves out the calm times. */
 export class Year {
   readonly scenario: YearScenario;
   readonly seed: number;
@@ -29,7 +29,7 @@ export class Year {
   readonly incidents: readonly Incident[];
   readonly cluster: Cluster;
   readonly clients: Clients;
-  /** These hold keys. */
+  /** These groups hold keys. */
   readonly groups: readonly GroupId[];
   readonly outages: Outage[] = [];
   /** The year has come so far. */
@@ -120,7 +120,7 @@ export class Year {
     }
   }
 
-  /** All groups need the core. */
+  /** Finds the groups that are hit; what hits the core hits all, as all need it. */
   #groupsHitBy(edges: readonly Edge[]): Map<GroupId, Edge> {
     const hit = new Map(edges.flatMap((edge) => this.cluster.groupsHitBy(edge.incident).map((group) => [group, edge])));
     return new Map(

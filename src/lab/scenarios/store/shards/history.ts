@@ -92,7 +92,7 @@ export class History {
     return [floor, ...this.#written.keys().filter((at) => floor < at && at <= ceiling), ceiling];
   }
 
-  /** Some client had been told of this revision when the request began. */
+  /** Returns the highest revision that a client had been told when the request began. */
   #floorOf(exchange: Exchange): number {
     let floor = 1;
     for (const other of mayBeStale(exchange) ? [] : this.#exchanges)

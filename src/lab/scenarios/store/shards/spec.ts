@@ -1,4 +1,4 @@
-/** What must hold of the groups of a store together, and what is worth reaching. */
+/** This file says what must hold of the groups of a store together, and what is worth reaching. */
 import { address, equal, type NodeId, print } from '../../../../kernel/index.ts';
 import { everyone } from '../../../../protocols/index.ts';
 import type { SimulatedWorld } from '../../../../runtimes/sim/index.ts';
@@ -36,7 +36,7 @@ function mapIn(world: SimulatedWorld): StoreMap {
   return coreLeader(world)?.machine.state.map ?? NO_MAP;
 }
 
-/** Never would the leaders of two groups answer for one key. */
+/** The leaders of two groups never answer for one key. */
 export function oneOwner(world: SimulatedWorld): string | null {
   const serving = world.all(GroupReplica).filter(([, replica]) => {
     const { learner, leader, node } = replica;
