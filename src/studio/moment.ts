@@ -43,9 +43,7 @@ export function nodeMoment(node: NodeId, before: Scene, now: Scene): NodeMoment 
       const isChanged = earlier !== undefined && earlier !== state && diff(earlier, state).length > 0;
       return { name: processOf(at), state, before: isChanged ? earlier : null };
     }),
-    timers: [...now.timers]
-      .filter(([at]) => nodeOf(at) === node)
-      .flatMap(([, running]) => running.map(({ timer }) => (typeof timer === 'string' ? timer : print(timer)))),
+    timers: now.timersAt(node).map(({ timer }) => (typeof timer === 'string' ? timer : print(timer))),
   };
 }
 

@@ -1,29 +1,31 @@
 import {
   type Address,
+  type AnyProcess,
+  type ArmedTimer,
   address,
   type Effect,
-  equal,
+  keyOf,
   type Message,
+  Node,
   type NodeDefinition,
   type NodeId,
   nodeOf,
   type ProcessStep,
+  processOf,
   Replay,
+  type Resident,
+  type Runtime,
   type SentMessage,
-  type Timer,
+  type TimerSetting,
   type TraceStep,
+  type Writing,
 } from '../kernel/index.ts';
+import type { SetTimer } from '../runtimes/check/process/node-state.ts';
 
 /** So many steps lie between two copies that are kept, and are taken again for a look in between. */
 const APART = 1_000;
 
-export interface RunningTimer {
-  readonly timer: Timer;
-  readonly minMs: number;
-  readonly maxMs: number;
-  /** It was set at this time of its node's clock. */
-  readonly setMs: number;
-}
+type RunningTimer = ArmedTimer & SetTimer;
 
 /** Lists what a process has written, the last first: so a longer list shares all of the shorter one. */
 export interface Written {
@@ -31,133 +33,138 @@ export interface Written {
   readonly before: Written | null;
 }
 
-/** The system after some steps of a trace: its processes by a replay, and what their nodes keep for them. */
-export class Scene {
+/**
+ * Shows the system after some steps of a trace. A replay has its processes, and the kernel's nodes perform their recorded
+ * effects. A trace does not say how far a disk was, so every write is durable at once.
+ */
+export class Scene implements Runtime<RunningTimer> {
   readonly replay: Replay;
-  /** The lists are never changed, only replaced. */
-  readonly timers: Map<Address, readonly RunningTimer[]>;
-  /** These are under way within a node. */
+  /** These are under way within a node. The lists are never changed, only replaced. */
   readonly local: Map<NodeId, readonly SentMessage[]>;
   readonly written: Map<Address, Written | null>;
   /** Each process waits to be told these, when its disk holds what it has flushed. */
   readonly flushes: Map<Address, readonly Message[]>;
+  readonly #nodes = new Map<NodeId, Node<RunningTimer>>();
+  /** The step that is being taken has these effects. */
+  #effects: readonly Effect[] = [];
 
-  constructor(
-    replay: Replay,
-    { timers, local, written, flushes }: Pick<Scene, 'timers' | 'local' | 'written' | 'flushes'>,
-  ) {
+  constructor(replay: Replay, original?: Scene) {
     this.replay = replay;
-    this.flushes = new Map(flushes);
-    this.timers = new Map(timers);
-    this.local = new Map(local);
-    this.written = new Map(written);
+    this.flushes = new Map(original?.flushes);
+    this.local = new Map(original?.local);
+    this.written = new Map(original?.written);
   }
 
   copy(): Scene {
-    return new Scene(this.replay.copy(), this);
+    const copy = new Scene(this.replay.copy(), this);
+    for (const { id, residents } of this.#nodes.values()) {
+      const node = copy.#node(id);
+      for (const { name, process, timers } of residents.values()) node.settle(name, process).timers = new Map(timers);
+    }
+    return copy;
+  }
+
+  /** Lists the timers that run at a node; those of one process are in the order in which they were set. */
+  timersAt(node: NodeId): RunningTimer[] {
+    return [...this.#node(node).residents.values()].flatMap(({ timers }) => [...timers.values()]);
   }
 
   take(step: TraceStep): void {
     if ('node' in step && step.type === 'boot') {
-      for (const { name } of this.replay.births(step.node)) this.#forget(address(step.node, name));
+      for (const { name } of this.replay.births(step.node)) this.#forget(step.node, name);
     }
-    this.replay.take(step);
-    if ('process' in step) this.#heed(step);
+    const process = this.replay.take(step)?.process;
+    if ('process' in step && process !== undefined) this.#give(step, process);
     else if ('node' in step && step.type === 'crash') this.#crash(step.node);
     else if ('node' in step && step.type === 'completeFlush') this.#completeFlush(step.node, step.storage);
-    else if ('node' in step && step.type === 'retire') this.#forget(address(step.node, step.name));
+    else if ('node' in step && step.type === 'retire') this.#forget(step.node, step.name);
   }
 
-  #heed({ process, event, effects }: ProcessStep): void {
-    const node = nodeOf(process);
-    if (event.type === 'message' && nodeOf(event.from) === node) {
-      const local = this.local.get(node) ?? [];
-      const at = local.findIndex(({ from, to }) => from === event.from && to === process);
-      if (at !== -1) this.local.set(node, local.toSpliced(at, 1));
+  #give({ process: at, event, effects }: ProcessStep, process: AnyProcess): void {
+    const node = this.#node(nodeOf(at));
+    const resident = node.residents.get(processOf(at)) ?? node.settle(processOf(at), process);
+    if (event.type === 'message' && nodeOf(event.from) === node.id) {
+      const local = this.local.get(node.id) ?? [];
+      const index = local.findIndex(({ from, to }) => from === event.from && to === at);
+      if (index !== -1) this.local.set(node.id, local.toSpliced(index, 1));
       // A process that stores nothing is told at once.
-      else if (event.from === process) this.flushes.set(process, (this.flushes.get(process) ?? []).slice(1));
+      else if (event.from === at) this.flushes.set(at, (this.flushes.get(at) ?? []).slice(1));
     }
     // A spawned process has the records that it is given: a crash may have undone its retirement.
-    if (event.type === 'recover' && this.replay.births(node).some(({ name }) => address(node, name) === process)) {
-      this.#perform(process, { type: 'persist', record: event.record }, []);
+    if (event.type === 'recover' && this.replay.births(node.id).some(({ name }) => name === resident.name)) {
+      this.write(resident, { type: 'persist', record: event.record });
     }
-    if (event.type === 'timer') this.#stop(process, event.timer);
-    for (const effect of effects) this.#perform(process, effect, effects);
+    if (event.type === 'timer') resident.timers.delete(keyOf(event.timer));
+    this.#effects = effects;
+    node.give(resident, event);
   }
 
-  #perform(process: Address, effect: Effect, all: readonly Effect[]): void {
-    switch (effect.type) {
-      case 'send':
-        if (nodeOf(effect.to) === nodeOf(process) && this.#isThere(effect, all))
-          this.#send(process, effect.to, effect.message);
-        return;
-      case 'setTimer': {
-        this.#stop(process, effect.timer);
-        const { timer, minMs, maxMs } = effect;
-        const set = { timer, minMs, maxMs, setMs: this.replay.clockMs(nodeOf(process)) };
-        this.timers.set(process, [...(this.timers.get(process) ?? []), set]);
-        return;
+  /** Spawns and retirements are later steps of the trace: here they only decide which messages are under way. */
+  handle(resident: Resident<RunningTimer>): readonly Effect[] {
+    const node = nodeOf(resident.address);
+    const isThere = new Map<Address, boolean>();
+    let kept: Effect[] = [];
+    for (const effect of this.#effects) {
+      if (effect.type === 'spawn') isThere.set(address(node, effect.name), true);
+      else if (effect.type === 'retire') {
+        const gone = address(node, effect.name);
+        isThere.set(gone, false);
+        kept = kept.filter((each) => each.type !== 'send' || each.to !== gone);
+        this.local.set(node, this.local.get(node)?.filter(({ to }) => to !== gone) ?? []);
       }
-      case 'cancelTimer':
-        this.#stop(process, effect.timer);
-        return;
-      case 'persist':
-        this.written.set(process, { record: effect.record, before: this.written.get(process) ?? null });
-        return;
-      case 'checkpoint':
-        this.written.set(
-          process,
-          effect.records.reduce<Written | null>((before, record) => ({ record, before }), null),
-        );
-        return;
-      case 'flush':
-        this.flushes.set(process, [...(this.flushes.get(process) ?? []), effect.done]);
-        return;
-      case 'retire': {
-        const node = nodeOf(process);
-        this.local.set(node, this.local.get(node)?.filter(({ to }) => to !== address(node, effect.name)) ?? []);
-        return;
-      }
-      case 'output':
-      case 'spawn':
-        return;
-      default:
-        effect satisfies never;
+      // On a real machine, some of a node's addresses are those of the program around it.
+      else if (effect.type !== 'send' || (isThere.get(effect.to) ?? this.replay.process(effect.to))) kept.push(effect);
     }
+    return kept;
   }
 
-  /** On a real machine, some of a node's addresses are those of the program around it. */
-  #isThere(send: Extract<Effect, { type: 'send' }>, effects: readonly Effect[]): boolean {
-    const { to } = send;
-    const before = effects.slice(0, effects.indexOf(send));
-    const change = before.findLast((effect) => 'name' in effect && address(nodeOf(to), effect.name) === to);
-    return change === undefined ? this.replay.process(to) !== undefined : change.type === 'spawn';
+  write({ address: at }: Resident<RunningTimer>, entry: Writing): number {
+    const records = entry.type === 'persist' ? [entry.record] : entry.records;
+    const last = entry.type === 'persist' ? (this.written.get(at) ?? null) : null;
+    this.written.set(
+      at,
+      records.reduce<Written | null>((before, record) => ({ record, before }), last),
+    );
+    return 0;
   }
 
-  #forget(process: Address): void {
-    for (const kept of [this.timers, this.flushes, this.written]) kept.delete(process);
+  flush({ address: at }: Resident<RunningTimer>, done: Message): void {
+    this.flushes.set(at, [...(this.flushes.get(at) ?? []), done]);
   }
 
-  #send(from: Address, to: Address, message: Message): void {
+  arm({ name, address: at }: Resident<RunningTimer>, key: string, { timer, minMs, maxMs }: TimerSetting): RunningTimer {
+    return { key, timer, process: name, minMs, maxMs, dueMs: this.replay.clockMs(nodeOf(at)) + minMs };
+  }
+
+  disarm(): void {}
+
+  send({ address: from }: Pick<Resident, 'address'>, to: Address, message: Message): void {
     const node = nodeOf(to);
-    this.local.set(node, [...(this.local.get(node) ?? []), { from, to, message }]);
+    if (node === nodeOf(from)) this.local.set(node, [...(this.local.get(node) ?? []), { from, to, message }]);
+  }
+
+  output(): void {}
+
+  #node(id: NodeId): Node<RunningTimer> {
+    const node = this.#nodes.get(id) ?? new Node(id, this);
+    this.#nodes.set(id, node);
+    return node;
+  }
+
+  #forget(node: NodeId, name: string): void {
+    this.#node(node).residents.delete(name);
+    for (const kept of [this.flushes, this.written]) kept.delete(address(node, name));
   }
 
   #completeFlush(node: NodeId, storage: string): void {
     const process = address(node, this.replay.births(node).find((birth) => birth.storage === storage)?.name ?? storage);
     const [done, ...later] = this.flushes.get(process) ?? [];
     this.flushes.set(process, later);
-    if (done !== undefined) this.#send(process, process, done);
-  }
-
-  #stop(process: Address, timer: Timer): void {
-    const timers = this.timers.get(process) ?? [];
-    const at = timers.findIndex((each) => each.timer === timer || equal(each.timer, timer));
-    if (at !== -1) this.timers.set(process, timers.toSpliced(at, 1));
+    if (done !== undefined) this.send({ address: process }, process, done);
   }
 
   #crash(node: NodeId): void {
-    for (const at of this.timers.keys()) if (nodeOf(at) === node) this.timers.delete(at);
+    this.#node(node).crash();
     for (const at of this.flushes.keys()) if (nodeOf(at) === node) this.flushes.delete(at);
     this.local.delete(node);
   }
@@ -168,14 +175,7 @@ export class Player {
   readonly #copies: Scene[];
 
   constructor(definitions: ReadonlyMap<NodeId, NodeDefinition>) {
-    this.#copies = [
-      new Scene(new Replay(definitions), {
-        timers: new Map(),
-        local: new Map(),
-        written: new Map(),
-        flushes: new Map(),
-      }),
-    ];
+    this.#copies = [new Scene(new Replay(definitions))];
   }
 
   /** Returns the system after the first `at` steps, in a copy that is the caller's. */

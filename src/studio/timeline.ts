@@ -2,13 +2,13 @@ import {
   type Address,
   type Effect,
   equal,
+  keyOf,
   type Message,
   type MessageFate,
   type NodeId,
   nodeOf,
   type ProcessStep,
   type SentMessage,
-  type Timer,
   type Trace,
   type TraceStep,
 } from '../kernel/index.ts';
@@ -121,7 +121,8 @@ class Reader {
   readonly #types = new Map<string, number>([['', 0]]);
   /** Finds by receiver and sender what is under way, in the order in which it was sent. */
   readonly #underWay = new Map<Address, Map<Address, Sent[]>>();
-  readonly #timers = new Map<Address, { readonly timer: Timer; readonly step: number }[]>();
+  /** Finds by process and by a timer's key the step that set it last. */
+  readonly #timers = new Map<Address, Map<string, number>>();
   /** Finds by process what it has put out, in case somebody is told it. */
   readonly #outputs = new Map<
     Address,
@@ -162,7 +163,7 @@ class Reader {
         for (let at = 0; at < step.effects.length; at += 1) {
           const effect = step.effects[at] as Effect;
           if (effect.type === 'send') this.#send(step.process, effect.to, effect.message, index, at);
-          else if (effect.type === 'setTimer') this.#set(step.process, effect.timer, index);
+          else if (effect.type === 'setTimer') this.#timersOf(step.process).set(keyOf(effect.timer), index);
           else if (effect.type === 'output') this.#putOut(step.process, effect.output, index, at);
         }
       } else if ('node' in step) {
@@ -227,11 +228,8 @@ class Reader {
     switch (event.type) {
       case 'message':
         return this.#arrive(event.from, process, event.message, index);
-      case 'timer': {
-        const timers = this.#timers.get(process) ?? [];
-        const at = timers.findIndex(({ timer }) => isSame(timer, event.timer));
-        return at === -1 ? -1 : (timers.splice(at, 1)[0]?.step ?? -1);
-      }
+      case 'timer':
+        return this.#timersOf(process).get(keyOf(event.timer)) ?? -1;
       case 'start':
       case 'recover':
         return this.#boots.get(nodeOf(process)) ?? -1;
@@ -240,15 +238,10 @@ class Reader {
     }
   }
 
-  #set(process: Address, timer: Timer, step: number): void {
-    const timers = this.#timers.get(process);
-    if (timers === undefined) {
-      this.#timers.set(process, [{ timer, step }]);
-      return;
-    }
-    const before = timers.findIndex((each) => isSame(each.timer, timer));
-    if (before !== -1) timers.splice(before, 1);
-    timers.push({ timer, step });
+  #timersOf(process: Address): Map<string, number> {
+    const timers = this.#timers.get(process) ?? new Map<string, number>();
+    this.#timers.set(process, timers);
+    return timers;
   }
 
   #crash(node: NodeId): void {
@@ -382,8 +375,4 @@ function firstLike(queue: readonly Sent[], message: Message): number {
     first = at;
   }
   return first;
-}
-
-function isSame(one: Timer, other: Timer): boolean {
-  return one === other || (typeof one === 'object' && equal(one, other));
 }

@@ -67,7 +67,8 @@ function atTime({ cache }: StudioModel, state: WorldState, action: Action, nowMs
   }
 }
 
-function nodeAt(node: NodeId, { replay, timers, local, written, flushes }: Scene): NodeState {
+function nodeAt(node: NodeId, scene: Scene): NodeState {
+  const { replay, local, written, flushes } = scene;
   const own = <T>(all: Iterable<readonly [Address, T]>): (readonly [string, T])[] =>
     [...all].filter(([at]) => nodeOf(at) === node).map(([at, value]) => [processOf(at), value]);
   const processes = new Map<string, AnyProcess>(own(replay.processes()));
@@ -76,9 +77,7 @@ function nodeAt(node: NodeId, { replay, timers, local, written, flushes }: Scene
     up: processes.size > 0,
     lives: replay.life(node),
     processes,
-    timers: own(timers).flatMap(([process, running]) =>
-      running.map(({ setMs, ...timer }) => ({ process, ...timer, dueMs: setMs + timer.minMs })),
-    ),
+    timers: scene.timersAt(node).map(({ key: _, ...timer }) => timer),
     local: local.get(node) ?? [],
     records: new Map(own(written).map(([process, last]) => [process, recordsOf(last)])),
     unsynced: [],
