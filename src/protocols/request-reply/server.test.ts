@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { METHODS, SERVER } from '../../../test/request-reply/system.ts';
-import { address, type Event, Random, step } from '../../kernel/index.ts';
+import { type ArmedTimer, address, type Event, Node, Random, type Resident, step } from '../../kernel/index.ts';
 import { DEFAULT_AGREEMENT, duplicateLifetimeMs, retrySpanMs } from './agreement.ts';
 import type { CallId, Reply, Request, RequestReplyMessage, Result } from './messages.ts';
 import { CLIENT_BYTES, ENTRY_BYTES, keyOf } from './reply-cache.ts';
@@ -11,25 +11,33 @@ const CLIENT = address('c');
 const DONE: Result = { type: 'done', body: new Uint8Array(0) };
 const LIFETIME_MS = duplicateLifetimeMs(DEFAULT_AGREEMENT);
 
-/** A server, driven by hand; what it was asked to execute, and what it sent. */
+type DueTimer = ArmedTimer & { readonly dueMs: number };
+
+/** Drives a server by hand, and notes what it asks to have executed and what it sends. */
 class Driven {
   readonly server: RequestServer;
   nowMs = 0;
-  wakeMs = Number.POSITIVE_INFINITY;
   readonly outputs: ServerOutput[] = [];
   readonly sent: RequestReplyMessage[] = [];
+  readonly #resident: Resident<DueTimer>;
+  readonly #node = new Node<DueTimer>(SERVER, {
+    handle: ({ process }, event) => step(process, event, { self: SERVER, now: this.nowMs, choose: () => 0 }),
+    write: () => assert.fail('the server has no disk'),
+    flush: () => assert.fail('the server has no disk'),
+    arm: (_, key, { timer, minMs }) => ({ key, timer, dueMs: this.nowMs + minMs }),
+    disarm: () => {},
+    send: (_, _to, message) => this.sent.push(message as RequestReplyMessage),
+    output: (_, output) => this.outputs.push(output as ServerOutput),
+  });
 
   constructor(cacheBytesMax = 10_000) {
     this.server = new RequestServer({ life: 1, agreement: DEFAULT_AGREEMENT, methods: METHODS, cacheBytesMax });
+    this.#resident = this.#node.settle('', this.server);
     this.step({ type: 'start' });
   }
 
   step(event: Event): void {
-    for (const effect of step(this.server, event, { self: SERVER, now: this.nowMs, choose: () => 0 })) {
-      if (effect.type === 'setTimer') this.wakeMs = this.nowMs + effect.minMs;
-      if (effect.type === 'output') this.outputs.push(effect.output as ServerOutput);
-      if (effect.type === 'send') this.sent.push(effect.message as RequestReplyMessage);
-    }
+    this.#node.give(this.#resident, event);
   }
 
   receive(message: ServerMessage): void {
@@ -60,11 +68,10 @@ class Driven {
 
   pass(ms: number): void {
     const untilMs = this.nowMs + ms;
-    while (this.wakeMs <= untilMs) {
-      this.nowMs = this.wakeMs;
-      this.wakeMs = Number.POSITIVE_INFINITY;
-      const timer = 'sweep';
-      this.step({ type: 'timer', timer });
+    const next = () => this.#resident.timers.values().find(({ dueMs }) => dueMs <= untilMs);
+    for (let due = next(); due !== undefined && this.#node.take(this.#resident, due); due = next()) {
+      this.nowMs = due.dueMs;
+      this.step({ type: 'timer', timer: due.timer });
     }
     this.nowMs = untilMs;
   }
