@@ -110,7 +110,6 @@ export class Client extends Process<Message, 'no answer' | 'deadline', never, st
 
 /** A crash leaves this. */
 interface Kept {
-  readonly life: number;
   readonly values: ReadonlyMap<string, string>;
   readonly answers: readonly (Answer | null)[];
   readonly executions: readonly number[];
@@ -124,7 +123,7 @@ interface Answer {
 
 /** Executes as many copies of a call as the semantics allow, and answers later ones as the last of these. */
 export class Server extends Process<Message, never, Kept, string> {
-  life = 0;
+  readonly life: number;
   values: Map<string, string>;
   /** Finds an answer by the number of its call. */
   answers: (Answer | null)[];
@@ -134,9 +133,10 @@ export class Server extends Process<Message, never, Kept, string> {
   over = 0;
   readonly question: CallsQuestion;
 
-  constructor(question: CallsQuestion) {
+  constructor(question: CallsQuestion, life: number) {
     super();
     this.question = question;
+    this.life = life;
     this.values = new Map(question.initially);
     this.answers = [null, ...question.program.map(() => null)];
     this.executions = this.answers.map(() => 0);
@@ -147,7 +147,6 @@ export class Server extends Process<Message, never, Kept, string> {
   }
 
   override onStart(): void {
-    this.life += 1;
     this.keep();
   }
 
@@ -189,7 +188,7 @@ export class Server extends Process<Message, never, Kept, string> {
     if (crashes === 0) return; // nobody could tell
     const values = store === 'disk' ? this.values : new Map();
     const answers = cache === 'disk' ? this.answers : this.answers.map(() => null);
-    this.checkpoint([{ life: this.life, values, answers, executions: this.executions }]);
+    this.checkpoint([{ values, answers, executions: this.executions }]);
   }
 }
 

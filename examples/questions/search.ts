@@ -69,7 +69,7 @@ function modelOf(question: CallsQuestion): ProcessModel<null> {
   const model = processModel({
     nodes: new Map<NodeId, NodeDefinition>([
       [CLIENT, () => new Client(question)],
-      [SERVER, () => new Server(question)],
+      [SERVER, ({ life }) => new Server(question, life)],
     ]),
     network: isFifo ? 'fifo' : network.duplicates ? 'set' : 'multiset',
     budgets: {
