@@ -27,8 +27,8 @@ function measure(name: string, check: (seed: number) => unknown): void {
     verdicts.set(verdict, (verdicts.get(verdict) ?? 0) + 1);
     return performance.now() - began;
   }).sort((a, b) => a - b);
-  const told = [...verdicts].map(([verdict, count]) => `${verdict} ${count}×`).join(', ');
-  console.log(`${name.padEnd(66)} median ${times[2]?.toFixed(0)} ms, worst ${times[4]?.toFixed(0)} ms   ${told}`);
+  const described = [...verdicts].map(([verdict, count]) => `${verdict} ${count}×`).join(', ');
+  console.log(`${name.padEnd(66)} median ${times[2]?.toFixed(0)} ms, worst ${times[4]?.toFixed(0)} ms   ${described}`);
 }
 
 for (const [clients, loss] of [

@@ -78,10 +78,10 @@ async function measure(cluster: Cluster): Promise<void> {
       puts += 1;
     }
     await ended;
-    const [told] = await result;
+    const [described] = await result;
     const others = `${puts} other puts, ${failed} failed, slowest ${slowestMs.toFixed(0)} ms`;
     console.log(
-      `${cluster.name.padEnd(8)} ${reading}: ${told}; ${others}; ${cluster.memoryPeakMegabytes()} MB at most in a member`,
+      `${cluster.name.padEnd(8)} ${reading}: ${described}; ${others}; ${cluster.memoryPeakMegabytes()} MB at most in a member`,
     );
   };
   await slowest(`a range over ${flags.megabytes} MB`, ['--transactions', '0']);

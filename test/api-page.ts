@@ -69,11 +69,11 @@ function explained({ text, comment }: Part): string {
 /** Writes a comment as a page says it. */
 function prose(comment: string): string {
   const [said = '', ...tags] = comment.split(/^@/m);
-  const told = tags.map((tag) => {
+  const described = tags.map((tag) => {
     const [, kind, rest = ''] = /^(\w+)\s+(.*)$/s.exec(tag) ?? [];
     return kind === 'throws' ? `*Rejects:* ${rest.trim()}\n` : kind === 'example' ? `${rest.trim()}\n` : '';
   });
-  return [said.trim() === '' ? '' : `${said.trim()}\n`, ...told].filter((each) => each !== '').join('\n');
+  return [said.trim() === '' ? '' : `${said.trim()}\n`, ...described].filter((each) => each !== '').join('\n');
 }
 
 /** Returns the declarations at one depth, each with the comment before it. */

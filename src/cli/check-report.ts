@@ -37,8 +37,8 @@ function describeChance(probability: number): string {
 
 function describeOutcomes({ outcomes }: Result<unknown, unknown>): string {
   const lines = Object.entries(outcomes).map(([name, values]) => {
-    const told = [...values].map(([value, { steps }]) => `\n  ${value} (first after ${steps.length} steps)`);
-    return `\n\nat the end of all runs, '${name}' is${told.length === 0 ? ' never seen' : `:${told.join('')}`}`;
+    const each = [...values].map(([value, { steps }]) => `\n  ${value} (first after ${steps.length} steps)`);
+    return `\n\nat the end of all runs, '${name}' is${each.length === 0 ? ' never seen' : `:${each.join('')}`}`;
   });
   return lines.join('');
 }
@@ -61,19 +61,19 @@ export function toReport<S, A>({ file, model, result, seconds }: Searched<S, A>)
 function violationToJson<S, A>(model: Model<S, A>, violation: Violation<S, A>): Record<string, unknown> {
   if (violation.type === 'goal') return violation;
   const { run, ...found } = violation;
-  const told = { start: describedStart(model, run.start), steps: describedSteps(model, run.start, run.steps) };
+  const described = { start: describedStart(model, run.start), steps: describedSteps(model, run.start, run.steps) };
   switch (found.type) {
     case 'eventually':
-      return { ...found, ...told, cycle: describedSteps(model, lastState(run), found.cycle) };
+      return { ...found, ...described, cycle: describedSteps(model, lastState(run), found.cycle) };
     case 'error': {
       const { type, reason, attempted } = found;
       const frames = found.frames.map((frame) => ({ ...frame, file: fromHere(frame.file) }));
       const last = attempted === null ? [] : [describedStep(model, lastState(run), attempted, null)];
-      return { type, reason, frames, ...told, steps: [...told.steps, ...last] };
+      return { type, reason, frames, ...described, steps: [...described.steps, ...last] };
     }
     case 'invariant':
     case 'step':
-      return { ...found, ...told };
+      return { ...found, ...described };
     default:
       return found satisfies never;
   }

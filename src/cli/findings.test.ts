@@ -13,7 +13,7 @@ import { runRecorded } from './recorded-terminal.fixture.ts';
 
 type State = (Partial<StoreStatus> & Partial<Pick<MemberReport, 'lag' | 'learner'>>) | null;
 
-function told(...states: State[]): string {
+function described(...states: State[]): string {
   const members = states.map((state, at): MemberReport => {
     const name = 'abcde'.charAt(at);
     const status = state && { ...new FakeMember().status(), name, ...state };
@@ -30,17 +30,17 @@ function told(...states: State[]): string {
 }
 
 test('status says what is wrong, with whom, and what to do', () => {
-  assert.equal(told({}, { lag: 5 }, {}), '');
-  assert.match(told(null, {}, {}), /from a; one more failure stops.*--join b:2379 --replace a/s);
-  assert.match(told({}, {}, {}, {}, null), /from e; 1 more may fail/);
+  assert.equal(described({}, { lag: 5 }, {}), '');
+  assert.match(described(null, {}, {}), /from a; one more failure stops.*--join b:2379 --replace a/s);
+  assert.match(described({}, {}, {}, {}, null), /from e; 1 more may fail/);
   assert.match(
-    told({ leader: null }, null, null, { learner: true }),
+    described({ leader: null }, null, null, { learner: true }),
     /from b, c: without a majority.*force-new-cluster --help\n$/s,
   );
-  assert.match(told({}, {}, { leader: null, lag: 500 }), /no leader is known to c.*c by 500 revisions/s);
-  assert.match(told({ isFull: true, revision: 9 }), /writes are refused.*compact 9/s);
-  assert.match(told({ storageBytesInUse: 90, quotaBytes: 100 }), /^note: 90% of the quota/);
-  assert.match(told({ storageBytes: 1e9 }, {}), /^note: the files of a .*note: 2 voters/s);
+  assert.match(described({}, {}, { leader: null, lag: 500 }), /no leader is known to c.*c by 500 revisions/s);
+  assert.match(described({ isFull: true, revision: 9 }), /writes are refused.*compact 9/s);
+  assert.match(described({ storageBytesInUse: 90, quotaBytes: 100 }), /^note: 90% of the quota/);
+  assert.match(described({ storageBytes: 1e9 }, {}), /^note: the files of a .*note: 2 voters/s);
 });
 
 test('status notices endpoints of two clusters, though their members have one name', async () => {

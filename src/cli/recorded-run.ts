@@ -120,7 +120,7 @@ class MemberStory {
   readonly #events: RecordedEvent[] = [];
   readonly #replay: RecordingReplay;
   readonly #replica: Address;
-  #told: Progress = { slot: 0, revision: 0 };
+  #described: Progress = { slot: 0, revision: 0 };
   #now: Progress = { slot: 0, revision: 0 };
 
   constructor(replay: RecordingReplay, node: NodeId) {
@@ -129,38 +129,37 @@ class MemberStory {
   }
 
   note(number: number, step: TraceStep): void {
-    if ('node' in step && step.type === 'crash')
-      this.#tell(number, step.at, 'was stopped or killed, and started again');
+    if ('node' in step && step.type === 'crash') this.#add(number, step.at, 'was stopped or killed, and started again');
     if ('process' in step && step.process === this.#replica) {
       for (const effect of step.effects) {
         const output = effect.type === 'output' ? (effect.output as ReplicaOutput) : null;
         if (output !== null && output.type !== 'trimmed')
-          this.#tell(number, step.at, describeEvent(output, DEFAULT_TIMING));
+          this.#add(number, step.at, describeEvent(output, DEFAULT_TIMING));
       }
     }
     this.#now = this.#progress() ?? this.#now;
     if (!('node' in step) || step.type !== 'boot') return;
-    this.#told = this.#now;
+    this.#described = this.#now;
     const replica = this.#replay.process(this.#replica);
     const leader = replica instanceof Replica ? replica.election.leader : null;
     const led = leader === null ? 'no leader is known' : leader === step.node ? 'it leads' : `"${leader}" leads`;
-    this.#tell(number, step.at, `is running, with all slots up to ${this.#now.slot} executed: ${led}`);
+    this.#add(number, step.at, `is running, with all slots up to ${this.#now.slot} executed: ${led}`);
   }
 
   /** @param number  counts all steps */
   end(number: number, atMs: number): readonly RecordedEvent[] {
-    this.#printProgress(number, atMs);
+    this.#addProgress(number, atMs);
     return this.#events;
   }
 
-  #tell(step: number, atMs: number, what: string): void {
-    this.#printProgress(step - 1, atMs);
+  #add(step: number, atMs: number, what: string): void {
+    this.#addProgress(step - 1, atMs);
     this.#events.push({ step, atMs, what });
   }
 
-  #printProgress(step: number, atMs: number): void {
-    const [{ slot: from, revision: before }, { slot, revision }] = [this.#told, this.#now];
-    this.#told = this.#now;
+  #addProgress(step: number, atMs: number): void {
+    const [{ slot: from, revision: before }, { slot, revision }] = [this.#described, this.#now];
+    this.#described = this.#now;
     if (slot <= from) return;
     const writes = revision === before ? 'none of them a write' : `which made revisions ${before + 1} to ${revision}`;
     this.#events.push({ step, atMs, what: `executed slots ${from + 1} to ${slot}, ${writes}` });

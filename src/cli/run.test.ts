@@ -190,20 +190,20 @@ describe('the command line', () => {
   });
 
   it('tells errors to programs as JSON', async () => {
-    const told = async (typed: readonly string[]): Promise<unknown> => {
+    const jsonOf = async (typed: readonly string[]): Promise<unknown> => {
       const { code, stdout, stderr } = await coterie([...typed, '--json']);
       assert.equal(stdout, '');
       return { exit: code, ...JSON.parse(stderr) };
     };
-    assert.deepEqual(await told(['get', 'a', '--rev', '99']), {
+    assert.deepEqual(await jsonOf(['get', 'a', '--rev', '99']), {
       exit: 1,
       code: 'futureRevision',
       message: "etcdserver: mvcc: required revision is a future revision: 'coterie status' tells the current one",
     });
     const wrong = { exit: 2, code: 'wrongUse', message: 'put takes KEY and VALUE: VALUE is missing' };
-    assert.deepEqual(await told(['put', 'a']), wrong);
+    assert.deepEqual(await jsonOf(['put', 'a']), wrong);
     const incomplete = "call needs a command: see 'coterie call --help'";
-    assert.deepEqual(await told(['call']), { exit: 2, code: 'wrongUse', message: incomplete });
+    assert.deepEqual(await jsonOf(['call']), { exit: 2, code: 'wrongUse', message: incomplete });
   });
 
   it('says how to start a store when there is none', async () => {
@@ -284,15 +284,15 @@ describe('the commands', () => {
 
   it('tell how many keys there are, and at which revision, whatever the limit', async () => {
     for (const key of ['a', 'b', 'c']) await printed(['put', key, '']);
-    const told = async (...flags: string[]): Promise<unknown> => {
+    const jsonOf = async (...flags: string[]): Promise<unknown> => {
       const { kvs, ...rest } = JSON.parse(await printed(['get', '', '--prefix', '--json', ...flags]));
       return { ...rest, keys: kvs.map(({ key }: { readonly key: string }) => key) };
     };
-    assert.deepEqual(await told('--limit', '2'), { revision: 4, count: 3, more: true, keys: ['a', 'b'] });
-    assert.deepEqual(await told('--limit', '3'), { revision: 4, count: 3, more: false, keys: ['a', 'b', 'c'] });
-    assert.deepEqual(await told('--rev', '2'), { revision: 4, count: 1, more: false, keys: ['a'] });
+    assert.deepEqual(await jsonOf('--limit', '2'), { revision: 4, count: 3, more: true, keys: ['a', 'b'] });
+    assert.deepEqual(await jsonOf('--limit', '3'), { revision: 4, count: 3, more: false, keys: ['a', 'b', 'c'] });
+    assert.deepEqual(await jsonOf('--rev', '2'), { revision: 4, count: 1, more: false, keys: ['a'] });
     const stale = { revision: 4, count: 3, more: false, keys: ['a', 'b', 'c'] };
-    assert.deepEqual(await told('--consistency', 'stale'), stale);
+    assert.deepEqual(await jsonOf('--consistency', 'stale'), stale);
   });
 
   it('execute a transaction from stdin', async () => {

@@ -64,14 +64,14 @@ export class Shards {
    * @param progressOf  says how far it is; null when it is done
    */
   async follow(progressOf: (overview: Overview) => string | null): Promise<Overview> {
-    const told = new Set<string>();
+    const warned = new Set<string>();
     for (; ; await setTimeout(LOOK_MS)) {
       const overview = await this.#showPatiently();
       const progress = progressOf(overview);
       this.#terminal.progress(progress);
       if (progress === null) return overview;
-      for (const obstacle of overview.obstacles.filter((one) => !told.has(one))) {
-        told.add(obstacle);
+      for (const obstacle of overview.obstacles.filter((one) => !warned.has(one))) {
+        warned.add(obstacle);
         this.#terminal.progress(null);
         this.#terminal.warn(`meanwhile: ${obstacle}`);
       }

@@ -75,7 +75,7 @@ test('a replay to a step before the first is wrong use, and so is searching on f
 
 test('a run that fails by chance, or for want of a message, is told as such', async () => {
   const kernel = new URL('../kernel/index.ts', import.meta.url);
-  const told = async (body: string, network: string): Promise<{ stdout: string; stderr: string }> => {
+  const printed = async (body: string, network: string): Promise<{ stdout: string; stderr: string }> => {
     const file = join(directory, `told-${body.length}.js`);
     const head = `import { Process } from '${kernel}'; let runs = 0;`;
     const a = `class A extends Process { n = 0; onMessage() { this.n += 1; } onStart() { ${body} } }`;
@@ -84,9 +84,9 @@ test('a run that fails by chance, or for want of a message, is told as such', as
     await writeFile(file, [head, a, nodes, spec, `export const scenario = { network: ${network} };`].join('\n'));
     return runRecorded(['sim', file, '--seed', '1']);
   };
-  const chance = await told('runs += 1; if (runs === 1) this.n = 2;', '{}');
+  const chance = await printed('runs += 1; if (runs === 1) this.n = 2;', '{}');
   assert.match(chance.stderr, /the run goes another way when repeated/);
-  const doubled = await told("if (this.self === 'b') this.send('a', { type: 'x' });", '{ duplication: 1 }');
+  const doubled = await printed("if (this.self === 'b') this.send('a', { type: 'x' });", '{ duplication: 1 }');
   assert.match(
     doubled.stdout,
     /with this fault:\n {2}at .* ms: \{type: "x"\} from b to a is duplicated: the network delivers it twice\n/,

@@ -82,9 +82,9 @@ function readable(data: unknown): unknown {
   if (data instanceof Map) return new Map(Array.from(data, ([key, item]) => [key, readable(item)]));
   if (Array.isArray(data)) return data.map(readable);
   if (isPacked(data)) return readable({ type: 'commands', timeMs: data.timeMs, commands: commandsOf(data) });
-  const told = Object.entries(data).filter(([, part]) => !SAYS_NOTHING.has(part) && !isEmptyBytes(part));
+  const shown = Object.entries(data).filter(([, part]) => !SAYS_NOTHING.has(part) && !isEmptyBytes(part));
   return Object.fromEntries(
-    told.map(([name, part]) => [
+    shown.map(([name, part]) => [
       name,
       readable(name === 'body' && part instanceof Uint8Array ? (contentOf(part) ?? StoreRequest.decode(part)) : part),
     ]),

@@ -14,7 +14,7 @@ import {
 } from '../lab/scenarios/index.ts';
 import { asksSomething } from '../runtimes/check/index.ts';
 import type { FaultKind } from '../runtimes/sim/index.ts';
-import { tracedProtocol as ofTrace } from '../studio/library.ts';
+import { tracedProtocol as ofTrace } from '../studio/loader.ts';
 import { UsageError } from './command.ts';
 import { readBytes } from './files.ts';
 import { importModule, locate } from './import-module.ts';

@@ -61,8 +61,8 @@ export async function openNode(options: NodeOptions): Promise<RpcNode> {
   function send(to: Address, message: protocol.RequestReplyMessage): void {
     const bytes = encodeMessage(message);
     if (bytes.length > MESSAGE_BYTES_MAX && message.type === 'reply') {
-      const told = `the reply has ${bytes.length} bytes, and at most ${MESSAGE_BYTES_MAX} are sent: ask for less`;
-      return send(to, { ...message, result: { type: 'failed', message: told } });
+      const why = `the reply has ${bytes.length} bytes, and at most ${MESSAGE_BYTES_MAX} are sent: ask for less`;
+      return send(to, { ...message, result: { type: 'failed', message: why } });
     }
     const at = nodeOf(to).slice('udp:'.length);
     if (message.type === 'reply') validation.reply(at, bytes);

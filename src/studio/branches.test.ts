@@ -81,8 +81,8 @@ test('a moment of a simulated run goes on by hand, in its own time, and nothing 
   const { timeline } = run;
   run.goTo(25);
   const choice = run.choices().find(({ type }) => type === 'lose');
-  assert.ok(choice !== undefined && choice.flight !== null);
-  assert.ok((timeline.flights.sentIn[choice.flight] ?? 0) < 25);
+  assert.ok(choice !== undefined && choice.message !== null);
+  assert.ok((timeline.messages.sentIn[choice.message] ?? 0) < 25);
   run.take(choice);
   run.runOn(100);
   const { steps } = run.branch.trace;
@@ -97,8 +97,8 @@ test('what the trace tells next is no new branch', () => {
     run.goTo(at);
     const next = run.branch.trace.steps[at];
     if (next === undefined || !('process' in next) || next.event.type !== 'message') continue;
-    const flight = run.timeline.flights.endedIn.indexOf(at);
-    const choice = run.choices().find((each) => each.flight === flight && each.type === 'deliver');
+    const message = run.timeline.messages.endedIn.indexOf(at);
+    const choice = run.choices().find((each) => each.message === message && each.type === 'deliver');
     if (choice === undefined) continue; // an equal message is under way, too
     run.take(choice);
     assert.deepEqual([run.branches.length, run.at], [1, at + 1]);

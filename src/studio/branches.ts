@@ -4,8 +4,8 @@ import type { Action, WorldState } from '../runtimes/check/index.ts';
 import { GrowingBranch, type Seen } from './branch.ts';
 import { Chance } from './chance.ts';
 import { type Change, changesOf } from './changes.ts';
-import { choiceOf, flightsUnderWay, sendingsAt } from './events.ts';
-import { nodeMoment, propertiesAt, titleOf, toldStep } from './moment.ts';
+import { choiceOf, messagesUnderWay, sendingsAt } from './events.ts';
+import { describeMoment, nodeMoment, propertiesAt, titleOf } from './moment.ts';
 import { Player, type Scene } from './player.ts';
 import type { Branch, Choice, Moment, PropertyMoment, Run, Violation } from './run.ts';
 import type { StudioModel, System } from './system.ts';
@@ -75,7 +75,7 @@ export class Branches implements Run {
     if (step !== undefined) now.take(step);
     const nodes = this.timeline.nodes.filter((node) => this.system.nodes.has(node));
     return {
-      ...toldStep(step, at, before, now),
+      ...describeMoment(step, at, before, now),
       nodes: nodes.map((node) => nodeMoment(node, before, now)),
       properties: this.#properties(before, now, this.branch.seenAt(at)?.state ?? null),
     };
@@ -183,8 +183,8 @@ export class Branches implements Run {
     let end = at;
     while (isAwakening(steps[end])) end += 1;
     const { timeline, trace } = branch;
-    const inFlight = flightsUnderWay(timeline, end)
-      .map((flight) => messageOf(trace, timeline, flight))
+    const inFlight = messagesUnderWay(timeline, end)
+      .map((message) => messageOf(trace, timeline, message))
       .filter((message) => message !== null);
     return { at: end, state: stateAt(this.system.model, branch.sceneAt(end), inFlight) };
   }

@@ -1,14 +1,14 @@
 import { address, equal, type NodeId, nodeOf, print, type SentMessage, type Trace } from '../kernel/index.ts';
 import type { Action } from '../runtimes/check/index.ts';
 import type { Choice } from './run.ts';
-import { FlightEnd, messageOf, type Timeline } from './timeline.ts';
+import { MessageEnd, messageOf, type Timeline } from './timeline.ts';
 
 /** Finds a message among all that were sent by a moment of a run. */
 export interface Sendings {
   /** Returns its row in the timeline: the first that is under way or, if none is, the last that was; null if it never was sent. */
-  readonly flightOf: (message: SentMessage) => number | null;
+  readonly rowOf: (message: SentMessage) => number | null;
   /** Names the message of a row by who sent it, and as which one of his: `a.17`. */
-  readonly nameOf: (flight: number) => string;
+  readonly nameOf: (row: number) => string;
 }
 
 /** Tells of an action what a viewer needs to know. `text` says what would happen. */
@@ -19,11 +19,11 @@ export function choiceOf(action: Action, text: string, sendings: Sendings): Choi
   return { name: name + options, text, ...choice };
 }
 
-function described(action: Action, { flightOf, nameOf }: Sendings): Omit<Choice, 'text'> {
+function described(action: Action, { rowOf, nameOf }: Sendings): Omit<Choice, 'text'> {
   const ofMessage = (type: 'deliver' | 'lose' | 'twice', message: SentMessage): Omit<Choice, 'text'> => {
-    const flight = flightOf(message);
-    const name = `${type}:${flight === null ? `${message.from}>${message.to}` : nameOf(flight)}`;
-    return { name, type, node: nodeOf(message.to), flight };
+    const row = rowOf(message);
+    const name = `${type}:${row === null ? `${message.from}>${message.to}` : nameOf(row)}`;
+    return { name, type, node: nodeOf(message.to), message: row };
   };
   switch (action.type) {
     case 'deliver':
@@ -31,14 +31,14 @@ function described(action: Action, { flightOf, nameOf }: Sendings): Omit<Choice,
     case 'drop':
       return ofMessage('lose', action.contents);
     case 'input':
-      return { name: `input:${action.input + 1}`, type: 'input', node: action.node, flight: null };
+      return { name: `input:${action.input + 1}`, type: 'input', node: action.node, message: null };
     case 'cut':
-      if (action.cut === 0) return { name: 'heal', type: 'heal', node: null, flight: null };
-      return { name: `cut:${action.side.join('+')}`, type: 'cut', node: null, flight: null };
+      if (action.cut === 0) return { name: 'heal', type: 'heal', node: null, message: null };
+      return { name: `cut:${action.side.join('+')}`, type: 'cut', node: null, message: null };
     case 'node':
     case 'failure':
       if (action.event.type === 'deliver') return ofMessage('deliver', action.event.message);
-      return { ...atNode(action.node, action.event), node: action.node, flight: null };
+      return { ...atNode(action.node, action.event), node: action.node, message: null };
     default:
       return action satisfies never;
   }
@@ -70,40 +70,40 @@ function atNode(node: NodeId, event: NodeEvent): Pick<Choice, 'name' | 'type'> {
 
 /** Reads the messages that were sent by the first `at` steps. */
 export function sendingsAt(trace: Trace, timeline: Timeline, at: number): Sendings {
-  const { flights, nodes } = timeline;
-  const underWay = flightsUnderWay(timeline, at);
+  const { messages, nodes } = timeline;
+  const underWay = messagesUnderWay(timeline, at);
   return {
-    flightOf: (message) => {
-      const isIt = (flight: number): boolean => equal(messageOf(trace, timeline, flight), message);
+    rowOf: (message) => {
+      const isIt = (row: number): boolean => equal(messageOf(trace, timeline, row), message);
       const found = underWay.find(isIt);
       if (found !== undefined) return found;
-      for (let flight = flights.count - 1; flight >= 0; flight -= 1) {
-        if ((flights.sentIn[flight] ?? at) < at && isIt(flight)) return flight;
+      for (let row = messages.count - 1; row >= 0; row -= 1) {
+        if ((messages.sentIn[row] ?? at) < at && isIt(row)) return row;
       }
       return null;
     },
-    nameOf: (flight) => {
+    nameOf: (row) => {
       let number = 0;
-      for (let each = 0; each <= flight; each += 1) {
-        if (flights.from[each] === flights.from[flight] && flights.isCopy[each] === 0) number += 1;
+      for (let each = 0; each <= row; each += 1) {
+        if (messages.from[each] === messages.from[row] && messages.isCopy[each] === 0) number += 1;
       }
-      return `${nodes[flights.from[flight] ?? -1]}.${number}`;
+      return `${nodes[messages.from[row] ?? -1]}.${number}`;
     },
   };
 }
 
 /** Lists the rows of what is under way after the first `at` steps. */
-export function flightsUnderWay(timeline: Timeline, at: number): readonly number[] {
+export function messagesUnderWay(timeline: Timeline, at: number): readonly number[] {
   const found: number[] = [];
-  for (let flight = 0; flight < timeline.flights.count; flight += 1) {
-    if (isUnderWay(timeline, flight, at)) found.push(flight);
+  for (let row = 0; row < timeline.messages.count; row += 1) {
+    if (isUnderWay(timeline, row, at)) found.push(row);
   }
   return found;
 }
 
-function isUnderWay({ flights }: Timeline, flight: number, at: number): boolean {
-  if ((flights.sentIn[flight] ?? at) >= at) return false;
-  return flights.end[flight] === FlightEnd.underWay || (flights.endedIn[flight] ?? 0) >= at;
+function isUnderWay({ messages }: Timeline, row: number, at: number): boolean {
+  if ((messages.sentIn[row] ?? at) >= at) return false;
+  return messages.end[row] === MessageEnd.underWay || (messages.endedIn[row] ?? 0) >= at;
 }
 
 function inName(value: unknown): string {

@@ -7,14 +7,14 @@ import type { NodeMoment, ProcessMoment, PropertyMoment } from './run.ts';
 import type { StudioSpec } from './system.ts';
 
 /** Changes that a step's sentence tells; its details tell all. */
-const TOLD = 2;
+const CHANGES_MAX = 2;
 
 export function titleOf(step: TraceStep | undefined, at: number): string {
   return step === undefined ? 'the start' : describeStep(step, at).what;
 }
 
 /** Tells a step in a sentence, and in detail. */
-export function toldStep(
+export function describeMoment(
   step: TraceStep | undefined,
   at: number,
   before: Scene,
@@ -24,13 +24,13 @@ export function toldStep(
   if (step === undefined || !('process' in step)) return { sentence: title, details: [] };
   const earlier = before.replay.process(step.process);
   const changes = diff(earlier, now.replay.process(step.process)).map(describeChange);
-  const told = changes.slice(0, TOLD).join(', ');
+  const first = changes.slice(0, CHANGES_MAX).join(', ');
   const { details } = describeStep(
     step,
     at,
     changes.map((change) => `${step.process}: ${change}`),
   );
-  return { sentence: told === '' ? title : `${title}; ${told}`, details };
+  return { sentence: first === '' ? title : `${title}; ${first}`, details };
 }
 
 export function nodeMoment(node: NodeId, before: Scene, now: Scene): NodeMoment {

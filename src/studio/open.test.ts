@@ -3,28 +3,28 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { formatTrace, type Trace } from '../kernel/index.ts';
 import { finish } from '../lab/scenarios/trial.ts';
-import { type Library, trialOf } from './library.ts';
 import { jumpIn, oddsUpTo } from './likely.ts';
+import { type Loader, trialOf } from './loader.ts';
 import { openLink } from './open.ts';
 import { formatLink, linkTo, NO_LINK, parseLink } from './run-link.ts';
 import { searchOn } from './search.ts';
 import { tracedSeed } from './simulate.ts';
 import { StepKind } from './timeline.ts';
 
-const LIBRARY: Library = {
+const LOADER: Loader = {
   module: (name) => import(`../protocols/${name.includes('/') ? name : `${name}/index`}.ts`),
   text: (name) => readFile(new URL(`../../scenarios/${name}`, import.meta.url), 'utf8'),
 };
 
 async function simulate(name: string, seed: number): Promise<Trace> {
-  return finish(tracedSeed(await trialOf(name, LIBRARY), seed));
+  return finish(tracedSeed(await trialOf(name, LOADER), seed));
 }
 
 const FOUND =
   '#run=transport/mistake&at=11&edits=4:twice:client.1,deliver:bank.1,twice:client.3,deliver:client.1,deliver:client.3';
 
 test('what a search finds is a run whose link leads to the same moment', async () => {
-  const run = await openLink({ ...NO_LINK, run: 'transport/mistake' }, LIBRARY, simulate);
+  const run = await openLink({ ...NO_LINK, run: 'transport/mistake' }, LOADER, simulate);
   const start = run.at;
   const search = searchOn(run);
   let next = search.next();
@@ -34,26 +34,26 @@ test('what a search finds is a run whose link leads to the same moment', async (
   for (const name of next.value.choices) run.take({ name });
   assert.equal(run.branch.violations[0]?.at, run.at);
   assert.equal(await linkTo(run, { ...NO_LINK, run: 'transport/mistake' }), FOUND);
-  const again = await openLink(await parseLink(FOUND), LIBRARY, simulate);
+  const again = await openLink(await parseLink(FOUND), LOADER, simulate);
   assert.deepEqual([again.branch.trace, again.at], [run.branch.trace, run.at]);
 });
 
 test('a trace travels in a link, with what is selected', async () => {
-  const run = await openLink(await parseLink(FOUND), LIBRARY, simulate);
+  const run = await openLink(await parseLink(FOUND), LOADER, simulate);
   const link = { ...NO_LINK, trace: formatTrace(run.branch.trace), at: 7, node: 'bank', only: 'a & b, "c"' };
   const read = await parseLink(await formatLink(link));
   assert.deepEqual(read, link);
-  const again = await openLink(read, LIBRARY, simulate);
+  const again = await openLink(read, LOADER, simulate);
   assert.deepEqual([again.branch.trace.steps, again.at], [run.branch.trace.steps, 7]);
 });
 
 test('a link to what cannot happen any more says which choice that is', async () => {
   const link = await parseLink('#run=transport/mistake&edits=4:deliver:client.7');
-  await assert.rejects(openLink(link, LIBRARY, simulate), /this cannot happen here: deliver:client\.7/);
+  await assert.rejects(openLink(link, LOADER, simulate), /this cannot happen here: deliver:client\.7/);
 });
 
 test('chance tells which step made it likely that something breaks', async () => {
-  const run = await openLink(await parseLink(FOUND), LIBRARY, simulate);
+  const run = await openLink(await parseLink(FOUND), LOADER, simulate);
   const end = run.at;
   const odds = new Map([...oddsUpTo(run, end)].map((each) => [each.at, each]));
   const [first, last] = [odds.get(0), odds.get(end)];
@@ -63,14 +63,14 @@ test('chance tells which step made it likely that something breaks', async () =>
 });
 
 test('a seed that fails opens where it breaks something', async () => {
-  const run = await openLink(await parseLink('#run=ricart-agrawala/mistake&seed=1'), LIBRARY, simulate);
+  const run = await openLink(await parseLink('#run=ricart-agrawala/mistake&seed=1'), LOADER, simulate);
   const [violation] = run.branch.violations;
   assert.deepEqual([violation?.at, violation?.property], [run.at, 'alone']);
   assert.equal(run.moment().properties.find(({ name }) => name === 'alone')?.holds, false);
 });
 
 test('a seed that holds opens at the last step of a node, not among the faults that go on after it', async () => {
-  const run = await openLink(await parseLink('#run=ricart-agrawala&seed=1'), LIBRARY, simulate);
+  const run = await openLink(await parseLink('#run=ricart-agrawala&seed=1'), LOADER, simulate);
   const { kind } = run.timeline;
   assert.notEqual(kind[run.at - 1], StepKind.note);
   assert.equal(kind[run.at], StepKind.note);

@@ -3,7 +3,7 @@ import { type ProcessModel, runOfTrace, traceOfRun, type WorldState } from '../r
 import { stepsOf } from '../runtimes/check/process/run-trace.ts';
 import type { Seen } from './branch.ts';
 import { Branches } from './branches.ts';
-import { checkedModule, type Library, tracedProtocol } from './library.ts';
+import { checkedModule, type Loader, tracedProtocol } from './loader.ts';
 import type { Run } from './run.ts';
 import type { LinkedEdit, RunLink } from './run-link.ts';
 import { checkedSystem, type ProtocolModule, type StudioModel, type System, simulatedSystem } from './system.ts';
@@ -11,7 +11,7 @@ import { checkedSystem, type ProtocolModule, type StudioModel, type System, simu
 /** Opens the moment that a link leads to. `simulate` runs a seed, which can take long. */
 export async function openLink(
   { run: name, seed, edits, at, trace }: RunLink,
-  library: Library,
+  loader: Loader,
   simulate: (name: string, seed: number) => Promise<Trace>,
 ): Promise<Branches> {
   const run = await opened();
@@ -20,21 +20,21 @@ export async function openLink(
   return run;
 
   async function opened(): Promise<Branches> {
-    if (trace !== null) return openTrace(parseTrace(trace), library);
+    if (trace !== null) return openTrace(parseTrace(trace), loader);
     if (name === null) throw new Error('the link names no run');
-    if (name.endsWith('.trace')) return openTrace(parseTrace(await library.text(name)), library);
-    if (seed !== null) return openTrace(await simulate(name, seed), library);
+    if (name.endsWith('.trace')) return openTrace(parseTrace(await loader.text(name)), loader);
+    if (seed !== null) return openTrace(await simulate(name, seed), loader);
     const [first] = edits;
     const start = first?.name.startsWith(START) === true ? Number(first.name.slice(START.length)) : 1;
-    return startRun(name, await checkedModule(name, library), start);
+    return startRun(name, await checkedModule(name, loader), start);
   }
 }
 
 /** Opens any trace: what it is of is found by its subject. */
-export async function openTrace(trace: Trace, library: Library): Promise<Branches> {
+export async function openTrace(trace: Trace, loader: Loader): Promise<Branches> {
   const { origin, subject } = trace.header;
-  if (origin === 'check') return openFound(trace, await checkedModule(subject, library));
-  return openRecorded(trace, simulatedSystem(await tracedProtocol(trace.header, library)));
+  if (origin === 'check') return openFound(trace, await checkedModule(subject, loader));
+  return openRecorded(trace, simulatedSystem(await tracedProtocol(trace.header, loader)));
 }
 
 /** Chooses again what a link tells. Throws at what is not possible there any more. */

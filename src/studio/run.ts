@@ -98,8 +98,8 @@ export interface Choice {
   readonly text: string;
   readonly type: 'deliver' | 'lose' | 'twice' | 'timer' | 'disk' | 'input' | 'crash' | 'restart' | 'cut' | 'heal';
   readonly node: NodeId | null;
-  /** Is about this message under way, a row of `timeline.flights`. */
-  readonly flight: number | null;
+  /** Is about this message under way, a row of `timeline.messages`. */
+  readonly message: number | null;
 }
 
 /** These may go wrong at any time, also when nothing else can happen any more. */

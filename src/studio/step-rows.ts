@@ -16,9 +16,9 @@ const STARTS: readonly StepKind[] = [StepKind.boot, StepKind.start, StepKind.rec
 
 /** @param unfolded  the rows that begin with these steps are told step by step */
 export function foldedRows({ timeline }: Pick<Run, 'timeline'>, unfolded: ReadonlySet<number>): readonly StepRow[] {
-  const { count, kind, lane, flights } = timeline;
+  const { count, kind, lane, messages } = timeline;
   const isLocal = kind.map((each) => Number(each !== StepKind.message && each < StepKind.crash));
-  for (const step of flights.sentIn) if (step >= 0) isLocal[step] = 0;
+  for (const step of messages.sentIn) if (step >= 0) isLocal[step] = 0;
   const rows: StepRow[] = [];
   let started = 0;
   while (started < count && STARTS.includes(kind[started] as StepKind)) started += 1;

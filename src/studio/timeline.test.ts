@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address, equal, Process, type Trace, type TraceStep } from '../kernel/index.ts';
 import { Simulation } from '../runtimes/sim/index.ts';
-import { FlightEnd, StepKind, timelineOf } from './timeline.ts';
+import { MessageEnd, StepKind, timelineOf } from './timeline.ts';
 
 type Ball = { readonly type: 'ping' | 'pong'; readonly round: number };
 
@@ -59,15 +59,15 @@ test('each message leads back to the step that sent it, and each timer to the on
 
 test('a message has a row for each time that it is under way, and every end that the trace tells', () => {
   const { steps } = played();
-  const { flights, kind, nodes } = timelineOf({ header: HEADER, steps });
+  const { messages, kind, nodes } = timelineOf({ header: HEADER, steps });
   const count = (is: (step: TraceStep) => boolean): number => steps.filter(is).length;
-  const ends = (end: FlightEnd): number => flights.end.filter((each) => each === end).length;
-  assert.equal(ends(FlightEnd.arrived), kind.filter((each) => each === StepKind.message).length);
+  const ends = (end: MessageEnd): number => messages.end.filter((each) => each === end).length;
+  assert.equal(ends(MessageEnd.arrived), kind.filter((each) => each === StepKind.message).length);
   assert.equal(
-    ends(FlightEnd.lost),
+    ends(MessageEnd.lost),
     count((step) => 'reason' in step && step.type === 'lost'),
   );
-  const copies = flights.isCopy.filter((each) => each === 1).length;
+  const copies = messages.isCopy.filter((each) => each === 1).length;
   assert.ok(copies > 0);
   assert.equal(
     copies,
@@ -86,8 +86,8 @@ test('a cut lasts from the step that tells of it to the one that tells of its en
 test('a recorded member has lanes for those from whom it heard, though nobody knows when they sent it', () => {
   const message = { type: 'hello' };
   const step = { at: 3, process: address('a'), event: { type: 'message', from: address('b'), message } as const };
-  const { nodes, flights, cause } = timelineOf({ header: HEADER, steps: [{ ...step, choices: [], effects: [] }] });
-  assert.deepEqual([nodes, [...flights.sentIn], [...flights.endedIn], [...cause]], [['a', 'b'], [-1], [0], [-1]]);
+  const { nodes, messages, cause } = timelineOf({ header: HEADER, steps: [{ ...step, choices: [], effects: [] }] });
+  assert.deepEqual([nodes, [...messages.sentIn], [...messages.endedIn], [...cause]], [['a', 'b'], [-1], [0], [-1]]);
 });
 
 const HEADER = { format: 'coterie-trace', version: 1, origin: 'sim', subject: 'ping-pong' } as const;

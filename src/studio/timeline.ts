@@ -28,12 +28,12 @@ export const StepKind = {
 } as const;
 export type StepKind = (typeof StepKind)[keyof typeof StepKind];
 
-export const FlightEnd = {
+export const MessageEnd = {
   underWay: 0,
   arrived: 1,
   lost: 2,
 } as const;
-export type FlightEnd = (typeof FlightEnd)[keyof typeof FlightEnd];
+export type MessageEnd = (typeof MessageEnd)[keyof typeof MessageEnd];
 
 /**
  * All that a diagram draws of a trace, in columns: the step `trace.steps[i]` has row i, and -1 stands for none. People
@@ -53,14 +53,14 @@ export interface Timeline {
   readonly type: Uint16Array;
   /** This step sent the message, set the timer, or booted the node; -1 if the trace does not tell. */
   readonly cause: Int32Array;
-  readonly flights: Flights;
+  readonly messages: Messages;
   readonly cuts: readonly Cut[];
   /** Names types of messages and timers; the first is empty. */
   readonly types: readonly string[];
 }
 
 /** Messages between nodes, in the order in which they were sent. One that comes twice has two rows. */
-export interface Flights {
+export interface Messages {
   readonly count: number;
   /** It was sent in this step; -1 if its sender was not recorded. */
   readonly sentIn: Int32Array;
@@ -69,7 +69,7 @@ export interface Flights {
   /** Its sender and its receiver have these lanes. */
   readonly from: Int16Array;
   readonly to: Int16Array;
-  /** Each is a `FlightEnd`. */
+  /** Each is a `MessageEnd`. */
   readonly end: Uint8Array;
   /** It is this effect of the step that sent it; -1 if that was not recorded. */
   readonly effect: Int32Array;
@@ -91,14 +91,14 @@ export interface Cut {
 /** Messages come from here that no node sent. */
 const OUTSIDE: NodeId = 'outside';
 
-/** Returns the message of a flight; null if the step that sent it was not recorded. */
-export function messageOf({ steps }: Trace, { flights }: Timeline, flight: number): SentMessage | null {
-  const step = steps[flights.sentIn[flight] ?? -1];
+/** Returns the message in a row of the timeline's messages; null if the step that sent it was not recorded. */
+export function messageOf({ steps }: Trace, { messages }: Timeline, row: number): SentMessage | null {
+  const step = steps[messages.sentIn[row] ?? -1];
   if (step === undefined || !('process' in step)) return null;
-  const sent = step.effects[flights.effect[flight] ?? -1];
+  const sent = step.effects[messages.effect[row] ?? -1];
   if (sent?.type === 'send') return { from: step.process, to: sent.to, message: sent.message };
   // Outputs go to the system's clients.
-  const end = steps[flights.endedIn[flight] ?? -1];
+  const end = steps[messages.endedIn[row] ?? -1];
   if (end === undefined || !('process' in end) || end.event.type !== 'message') return null;
   return { from: step.process, to: end.process, message: end.event.message };
 }
@@ -112,7 +112,7 @@ interface Sent {
   readonly message: Message;
   readonly step: number;
   /** Is -1 for a message within its node. */
-  readonly flight: number;
+  readonly row: number;
 }
 
 class Reader {
@@ -184,7 +184,7 @@ class Reader {
       nodes: [...this.#lanes.keys()],
       count,
       ...columns,
-      flights: {
+      messages: {
         count: this.#sentIn.length,
         sentIn: Int32Array.from(this.#sentIn),
         endedIn: Int32Array.from(this.#endedIn),
@@ -249,8 +249,8 @@ class Reader {
   }
 
   #send(from: Address, to: Address, message: Message, step: number, effect: number): void {
-    const flight = nodeOf(from) === nodeOf(to) ? -1 : this.#begin(from, to, message, step, effect);
-    this.#queueOf(from, to).push({ message, step, flight });
+    const row = nodeOf(from) === nodeOf(to) ? -1 : this.#begin(from, to, message, step, effect);
+    this.#queueOf(from, to).push({ message, step, row });
   }
 
   #begin(from: Address, to: Address, message: Message, step: number, effect: number, isCopy = 0): number {
@@ -258,7 +258,7 @@ class Reader {
     this.#endedIn.push(-1);
     this.#from.push(this.#laneOf(nodeOf(from)));
     this.#to.push(this.#laneOf(nodeOf(to)));
-    this.#end.push(FlightEnd.underWay);
+    this.#end.push(MessageEnd.underWay);
     this.#effect.push(effect);
     this.#isCopy.push(isCopy);
     return this.#type.push(this.#indexOf(message.type)) - 1;
@@ -281,21 +281,21 @@ class Reader {
   #arrive(from: Address, to: Address, message: Message, index: number): number {
     const sent = this.#take(from, to, message);
     if (sent !== undefined) {
-      this.#finish(sent.flight, index, FlightEnd.arrived);
+      this.#finish(sent.row, index, MessageEnd.arrived);
       return sent.step;
     }
     if (nodeOf(from) === nodeOf(to) || nodeOf(from) === OUTSIDE) return -1;
-    const told = this.#takeOutput(from, message);
-    if (told !== undefined) {
-      this.#finish(this.#begin(from, to, message, told.step, told.effect), index, FlightEnd.arrived);
-      return told.step;
+    const output = this.#takeOutput(from, message);
+    if (output !== undefined) {
+      this.#finish(this.#begin(from, to, message, output.step, output.effect), index, MessageEnd.arrived);
+      return output.step;
     }
     // Some models have a network that delivers again whatever was ever sent. A recorded member hears from others, which
     // were not recorded.
     const first = this.#boots.has(nodeOf(from)) ? this.#findLanded(from, to, message) : -1;
     const step = this.#sentIn[first] ?? -1;
-    const flight = this.#begin(from, to, message, step, this.#effect[first] ?? -1, first === -1 ? 0 : 1);
-    this.#finish(flight, index, FlightEnd.arrived);
+    const row = this.#begin(from, to, message, step, this.#effect[first] ?? -1, first === -1 ? 0 : 1);
+    this.#finish(row, index, MessageEnd.arrived);
     return step;
   }
 
@@ -313,10 +313,10 @@ class Reader {
 
   /** Finds the last such message that is under way no more; -1 if there is none. */
   #findLanded(from: Address, to: Address, message: Message): number {
-    return this.#sentIn.findLastIndex((sentIn, flight) => {
+    return this.#sentIn.findLastIndex((sentIn, row) => {
       const step = this.#steps[sentIn];
       if (step === undefined || !('process' in step) || step.process !== from) return false;
-      const sent = step.effects[this.#effect[flight] ?? -1];
+      const sent = step.effects[this.#effect[row] ?? -1];
       return sent?.type === 'send' && sent.to === to && equal(sent.message, message);
     });
   }
@@ -329,10 +329,10 @@ class Reader {
     return at === -1 ? undefined : queue.splice(at, 1)[0];
   }
 
-  #finish(flight: number, step: number, end: FlightEnd): void {
-    if (flight === -1) return;
-    this.#endedIn[flight] = step;
-    this.#end[flight] = end;
+  #finish(row: number, step: number, end: MessageEnd): void {
+    if (row === -1) return;
+    this.#endedIn[row] = step;
+    this.#end[row] = end;
   }
 
   #onFate({ at, type, from, to, message }: MessageFate, index: number): number {
@@ -342,13 +342,13 @@ class Reader {
     const sent = this.#take(from, to, message, isNew);
     if (sent === undefined) return -1;
     if (type === 'lost') {
-      this.#finish(sent.flight, index, FlightEnd.lost);
+      this.#finish(sent.row, index, MessageEnd.lost);
       return sent.step;
     }
     queue.push(sent);
     if (type === 'duplicated') {
-      const flight = this.#begin(from, to, message, sent.step, this.#effect[sent.flight] ?? -1, 1);
-      queue.push({ ...sent, flight });
+      const row = this.#begin(from, to, message, sent.step, this.#effect[sent.row] ?? -1, 1);
+      queue.push({ ...sent, row });
     }
     return sent.step;
   }

@@ -11,7 +11,7 @@ import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
-import type { Library } from '../../src/studio/library.ts';
+import type { Loader } from '../../src/studio/loader.ts';
 import { openLink } from '../../src/studio/open.ts';
 import { parseLink } from '../../src/studio/run-link.ts';
 import { MAIN } from './cluster.ts';
@@ -53,17 +53,17 @@ test('the site is written for any server of files, and opens a protocol from its
   page.setDefaultTimeout(PATIENCE_MS);
   await page.goto(`http://127.0.0.1:${(files.address() as AddressInfo).port}/below/`);
   await page.getByRole('link', { name: 'bully', exact: true }).click();
-  await page.locator('.map [data-flight]').first().click();
+  await page.locator('.map [data-message]').first().click();
   assert.match((await page.locator('.steps [aria-current]').textContent()) ?? '', /from n\d/);
 });
 
 test('a failing seed is served as the run that it is made smaller to, and opens where it breaks something', async (t) => {
   const address = new URL(await serve(t, 'ricart-agrawala', '--mistake', '--seed', '1'));
-  const library: Library = {
+  const loader: Loader = {
     module: (name) => import(`../../src/protocols/${name.includes('/') ? name : `${name}/index`}.ts`),
     text: async (name) => (await fetch(new URL(name, address))).text(),
   };
-  const run = await openLink(await parseLink(address.hash), library, () => Promise.reject());
+  const run = await openLink(await parseLink(address.hash), loader, () => Promise.reject());
   assert.deepEqual(run.branch.violations, [{ at: run.at, property: 'alone', reason: 'a and c are inside at once' }]);
 });
 

@@ -17,8 +17,8 @@ const FUZZERS: Readonly<Record<string, Fuzzer>> = {
 /** Runs one seed of every fuzzer, and adds to the counts of outcomes. */
 export async function fuzz(seed: number, outcomes: Map<string, number> = new Map()): Promise<void> {
   // What a server throws comes out of a socket's event, and not out of the fuzzer.
-  const tell = (): void => console.error(`run it again: npm run hunt -- --fuzz --from ${seed}`);
-  process.once('uncaughtExceptionMonitor', tell);
+  const printCommand = (): void => console.error(`run it again: npm run hunt -- --fuzz --from ${seed}`);
+  process.once('uncaughtExceptionMonitor', printCommand);
   for (const [port, fuzzer] of Object.entries(FUZZERS)) {
     const saw = (outcome: string) =>
       outcomes.set(`${port}: ${outcome}`, (outcomes.get(`${port}: ${outcome}`) ?? 0) + 1);
@@ -26,5 +26,5 @@ export async function fuzz(seed: number, outcomes: Map<string, number> = new Map
       throw new Error(`seed ${seed} harms the port for ${port}`, { cause });
     });
   }
-  process.off('uncaughtExceptionMonitor', tell);
+  process.off('uncaughtExceptionMonitor', printCommand);
 }

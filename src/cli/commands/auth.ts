@@ -24,7 +24,7 @@ interface AuthCommand<Request, Response> extends Pick<Command, 'summary'>, Parti
   readonly example: string;
   readonly ask?: (given: Arguments, terminal: Terminal) => Partial<Request> | Promise<Partial<Request>>;
   /** A command that changes nothing says what it has found. */
-  readonly tell?: (response: Response) => readonly [json: object, lines: readonly string[]];
+  readonly describe?: (response: Response) => readonly [json: object, lines: readonly string[]];
 }
 
 const KEY_FLAGS = { ...SELECTION_FLAGS, ...HEX_FLAG };
@@ -43,7 +43,7 @@ export const auth: readonly Command[] = [
   command('auth status', authService.authStatus, {
     summary: 'Tell whether authentication is on',
     example: '$0 auth status',
-    tell: ({ enabled }) => [{ enabled }, [`authentication is ${enabled ? 'on' : 'off'}`]],
+    describe: ({ enabled }) => [{ enabled }, [`authentication is ${enabled ? 'on' : 'off'}`]],
   }),
 ];
 
@@ -74,12 +74,12 @@ export const user: readonly Command[] = [
     summary: "List a user's roles",
     example: '$0 user get ann',
     ask: named,
-    tell: ({ roles }) => [{ roles }, roles],
+    describe: ({ roles }) => [{ roles }, roles],
   }),
   command('user list', authService.userList, {
     summary: 'List the users',
     example: '$0 user list',
-    tell: ({ users }) => [{ users }, users],
+    describe: ({ users }) => [{ users }, users],
   }),
   command('user delete NAME', authService.userDelete, {
     summary: 'Delete a user',
@@ -109,7 +109,7 @@ export const role: readonly Command[] = [
     summary: "List a role's permissions",
     example: '$0 role get shop',
     ask: named,
-    tell: ({ permissions }) => [
+    describe: ({ permissions }) => [
       {
         permissions: permissions.map(({ type, key, end }) => ({
           type,
@@ -123,7 +123,7 @@ export const role: readonly Command[] = [
   command('role list', authService.roleList, {
     summary: 'List the roles',
     example: '$0 role list',
-    tell: ({ roles }) => [{ roles }, roles],
+    describe: ({ roles }) => [{ roles }, roles],
   }),
   command('role delete ROLE', authService.roleDelete, {
     summary: 'Delete a role',
@@ -135,7 +135,7 @@ export const role: readonly Command[] = [
 function command<Request, Response>(
   usage: string,
   method: Method<Request, Response>,
-  { summary, flags, example, ask, tell }: NoInfer<AuthCommand<Request, Response>>,
+  { summary, flags, example, ask, describe }: NoInfer<AuthCommand<Request, Response>>,
 ): Command {
   const words = usage.split(' ');
   return {
@@ -149,8 +149,8 @@ function command<Request, Response>(
       const request = method.request.of(await ask?.(given, terminal));
       const backend = connectBackend(endpoints, options);
       try {
-        const response = await backend.request(method, request, tell !== undefined);
-        const [json, lines] = tell?.(response) ?? [{ done: true }, ['done']];
+        const response = await backend.request(method, request, describe !== undefined);
+        const [json, lines] = describe?.(response) ?? [{ done: true }, ['done']];
         return answer(given, terminal, json, lines.map((line) => `${line}\n`).join(''));
       } catch (error) {
         throw await diagnose(error, endpoints, options);

@@ -80,12 +80,12 @@ async function printRecording(given: Arguments, terminal: Terminal, run: Recorde
   const file = given.text('save');
   if (file !== undefined)
     await saveText(file, 'the trace', formatTrace(given.has('without-values') ? withoutValues(trace) : trace));
-  const told = given.has('all')
+  const described = given.has('all')
     ? describeTrace(trace, nodesInTrace(await tracedProtocol(header)), () => true).steps
     : trace.steps.map((step, index) => describeStep(readableStep(step), index + 1));
   const isAsked = ({ number }: DescribedStep): boolean =>
     isAt(trace.steps[number - 1] as TraceStep, given.text('node'));
-  const steps = told.filter(isAsked).map((step) => ({ ...step, number: step.number + ahead }));
+  const steps = described.filter(isAsked).map((step) => ({ ...step, number: step.number + ahead }));
   const result: ReplayResult =
     divergence === null
       ? { type: 'same', steps: count }

@@ -81,7 +81,7 @@ with what its disk holds. Some protocols work on files: map-reduce counts their 
 };
 
 /** Shows what each node told of itself last, at different instants: so only what is reached for good can be seen in it. */
-class ToldWorld extends World {
+class ReportedWorld extends World {
   readonly #processes = new Map<Address, AnyProcess>();
   readonly #nodes: ReadonlyMap<NodeId, NodeDefinition>;
 
@@ -141,7 +141,7 @@ class System {
   readonly #placed: Placed;
   readonly #terminal: Terminal;
   readonly #isJson: boolean;
-  readonly #world: ToldWorld;
+  readonly #world: ReportedWorld;
   readonly #goals: Map<string, Goal>;
   readonly #running = new Map<NodeId, ChildProcess>();
   #isStopping = false;
@@ -150,7 +150,7 @@ class System {
   constructor(protocol: Protocol<Spec>, placed: Placed, terminal: Terminal, isJson: boolean) {
     const { goals = {}, eventually = {} } = protocol.spec;
     this.#goals = new Map(Object.entries({ ...goals, ...eventually }));
-    this.#world = new ToldWorld(protocol.nodes);
+    this.#world = new ReportedWorld(protocol.nodes);
     const { promise, reject } = Promise.withResolvers<never>();
     this.failure = promise;
     this.#fail = reject;
@@ -211,12 +211,12 @@ class System {
   #start(node: NodeId): void {
     const { subject, directory, places } = this.#placed;
     const pid = this.#running.get(node)?.pid;
-    this.#tell(node, { event: 'starts', pid }, `starts, with pid ${pid}`);
+    this.#print(node, { event: 'starts', pid }, `starts, with pid ${pid}`);
     this.#say(node, { type: 'run', subject, node, directory: join(directory, node), places });
   }
 
   async #restart(node: NodeId, signal: NodeJS.Signals): Promise<void> {
-    this.#tell(node, { event: 'killed', signal }, `is killed by ${signal}`);
+    this.#print(node, { event: 'killed', signal }, `is killed by ${signal}`);
     await setTimeout(AWAY_MS, undefined, { ref: false });
     if (this.#isStopping) return;
     await this.#load(node);
@@ -230,19 +230,19 @@ class System {
   #onReport(node: NodeId, report: Report): void {
     if (report.type === 'failed') this.#fail(new CommandFailure(`${node} can't go on: ${report.why}`));
     if (report.type === 'output')
-      this.#tell(node, { event: 'output', output: report.output }, `outputs ${print(report.output)}`);
+      this.#print(node, { event: 'output', output: report.output }, `outputs ${print(report.output)}`);
     if (report.type === 'changed') {
-      for (const change of report.changes) this.#tell(node, { event: 'changed', change }, change);
+      for (const change of report.changes) this.#print(node, { event: 'changed', change }, change);
       this.#world.note(node, report.fields);
       for (const [goal, isReached] of this.#goals) {
         if (!isReached(this.#world)) continue;
         this.#goals.delete(goal);
-        this.#tell('all', { event: 'reached', goal }, `'${goal}' is reached`);
+        this.#print('all', { event: 'reached', goal }, `'${goal}' is reached`);
       }
     }
   }
 
-  #tell(node: NodeId, event: Readonly<Record<string, unknown>>, text: string): void {
+  #print(node: NodeId, event: Readonly<Record<string, unknown>>, text: string): void {
     const atMs = Math.round(performance.now() - this.#startedMs);
     const line = `${(atMs / 1_000).toFixed(2).padStart(7)} s  ${node}: ${text}\n`;
     void this.#terminal.write(this.#isJson ? toJsonLine({ node, atMs, ...event }) : line);

@@ -5,7 +5,7 @@ interface Message extends Post {
   readonly type: 'post';
 }
 
-interface Letter {
+interface UnsentMessage {
   readonly to: Address;
   readonly post: Post;
 }
@@ -16,7 +16,7 @@ interface Letter {
  */
 export class ReliableMember extends Member<Message, 'send'> {
   /** Messages leave one after the other, and a crash may come between any two. */
-  unsent: Letter[] = [];
+  unsent: UnsentMessage[] = [];
   /** It came back from a crash, and knows nothing of what was before. */
   readonly hasReturned: boolean;
 
@@ -33,9 +33,9 @@ export class ReliableMember extends Member<Message, 'send'> {
 
   override onTimer(timer: 'send' | 'write'): void {
     if (timer === 'write') return super.onTimer(timer);
-    const letter = this.unsent.shift();
-    if (letter === undefined) return;
-    this.send(letter.to, { type: 'post', ...letter.post });
+    const next = this.unsent.shift();
+    if (next === undefined) return;
+    this.send(next.to, { type: 'post', ...next.post });
     if (this.unsent.length > 0) this.setTimer('send', 0, 1);
   }
 

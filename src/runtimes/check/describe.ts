@@ -30,10 +30,10 @@ export function describeViolation<S, A>(model: Model<S, A>, violation: Violation
     case 'error': {
       const { reason, frames, run, attempted } = violation;
       const where = frames.map((frame) => `\n  ${describeFrame(frame, fileName)}`).join('');
-      const told = describeRun(model, run);
-      if (attempted === null) return `${reason}${where}\n\n${told}`;
+      const described = describeRun(model, run);
+      if (attempted === null) return `${reason}${where}\n\n${described}`;
       const last = numbered(describedStep(model, lastState(run), attempted, null), run.steps.length + 1);
-      return `A step throws: ${reason}${adviceOn(reason)}${where}\n\n${told}\n${last}`;
+      return `A step throws: ${reason}${adviceOn(reason)}${where}\n\n${described}\n${last}`;
     }
     case 'goal':
       return `'${violation.property}' is never reached.`;

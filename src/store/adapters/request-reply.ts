@@ -49,7 +49,7 @@ export function exactlyOnce(
     if (why !== null)
       throw new UnreachableError(`${call.method} was not executed: cannot connect to a member: ${why}`, false);
     const answer = await handler(fromBinary(method.input, call.body), { ...call.options, backend, deadlineMs }).catch(
-      (error: unknown) => tell(error, call.method, call.options),
+      (error: unknown) => rethrow(error, call.method, call.options),
     );
     return toBinary(method.output, create(method.output, answer));
   };
@@ -75,8 +75,8 @@ async function endpointsOf(server: Caller, method: string): Promise<readonly str
   throw new UnreachableError(`${method} was not executed: no member says where it serves clients; name them`, false);
 }
 
-/** Says a failure of the store in the caller's terms. */
-function tell(cause: unknown, method: string, { signal }: CallOptions): never {
+/** Throws a failure of the store in the caller's terms. */
+function rethrow(cause: unknown, method: string, { signal }: CallOptions): never {
   if (signal?.aborted) throw new CancelledError(`${method} was cancelled`, true, { cause: signal.reason });
   if (cause instanceof CallError || !(cause instanceof Error)) throw cause;
   if (cause instanceof UnavailableError) throw new UnreachableError(`${method} was ${cause.message}`, false, { cause });

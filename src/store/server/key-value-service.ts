@@ -40,7 +40,7 @@ export function keyValueService(member: Member, server: () => ServerStatus | nul
       principal: STRANGER,
     });
     member.monitor?.calls.follow(request, answer);
-    return answer.catch(tell);
+    return answer.catch(rethrow);
   };
   const service = createService(
     KeyValue,
@@ -134,8 +134,8 @@ function withoutOrigin(message: string): string {
   return message.replace(/^(etcdserver|coterie): (mvcc: )?/, '');
 }
 
-/** Says a failure of the member in the caller's terms. */
-function tell(error: unknown): never {
+/** Throws a failure of the member in the caller's terms. */
+function rethrow(error: unknown): never {
   if (error instanceof UnavailableError) throw new NotExecutedError(error.message.replace(/^not executed: /, ''));
   if (error instanceof UnknownOutcomeError) throw new NoAnswerError(error.why);
   throw error;

@@ -14,14 +14,14 @@ export interface Chart {
   readonly outages: readonly Spell[];
   /** The node is up, but cut off from most of the others. */
   readonly isolations: readonly Spell[];
-  /** A flight has these rows; where its sender or its end is not known, both are one. */
+  /** A message has these rows; where its sender or its end is not known, both are one. */
   readonly beginsIn: Int32Array;
   readonly endsIn: Int32Array;
-  /** No flight from this one on begins before this row, and none up to this one ends after that. Both only grow. */
+  /** No message from this one on begins before this row, and none up to this one ends after that. Both only grow. */
   readonly earliest: Int32Array;
   readonly latest: Int32Array;
-  /** This flight ends in a row; -1 if none does. */
-  readonly flightOf: Int32Array;
+  /** This message ends in a row; -1 if none does. */
+  readonly messageIn: Int32Array;
   /** From `ranksOf`; -1 for a type of timer. */
   readonly rank: Int16Array;
 }
@@ -34,29 +34,29 @@ export interface Spell {
 }
 
 export function chartOf(timeline: Timeline, order: Order): Chart {
-  const { count, flights } = timeline;
-  const beginsIn = flights.sentIn.map((row, flight) => (row < 0 ? (flights.endedIn[flight] ?? 0) : row));
-  const endsIn = flights.endedIn.map((row, flight) => (row < 0 ? (beginsIn[flight] ?? 0) : row));
+  const { count, messages } = timeline;
+  const beginsIn = messages.sentIn.map((row, message) => (row < 0 ? (messages.endedIn[message] ?? 0) : row));
+  const endsIn = messages.endedIn.map((row, message) => (row < 0 ? (beginsIn[message] ?? 0) : row));
   const earliest = beginsIn.slice();
   const latest = endsIn.slice();
-  const flightOf = new Int32Array(count).fill(-1);
-  for (let flight = 0; flight < flights.count; flight += 1) {
-    latest[flight] = Math.max(latest[flight] ?? 0, latest[flight - 1] ?? 0);
-    const back = flights.count - 1 - flight;
+  const messageIn = new Int32Array(count).fill(-1);
+  for (let message = 0; message < messages.count; message += 1) {
+    latest[message] = Math.max(latest[message] ?? 0, latest[message - 1] ?? 0);
+    const back = messages.count - 1 - message;
     earliest[back] = Math.min(earliest[back] ?? 0, earliest[back + 1] ?? count);
-    const end = flights.endedIn[flight] ?? -1;
-    if (end >= 0) flightOf[end] = flight;
+    const end = messages.endedIn[message] ?? -1;
+    if (end >= 0) messageIn[end] = message;
   }
   const places = order === 'time' ? timeline.atMs : timeline.atMs.map((_, row) => row + 1);
   const found = { rows: rowsOf(timeline), outages: outagesOf(timeline), isolations: isolationsOf(timeline) };
-  return { timeline, order, places, ...found, beginsIn, endsIn, earliest, latest, flightOf, rank: ranksOf(timeline) };
+  return { timeline, order, places, ...found, beginsIn, endsIn, earliest, latest, messageIn, rank: ranksOf(timeline) };
 }
 
 /** Tells for each of `timeline.types` which message it is, in the order in which a run first has them. */
-export function ranksOf({ flights, types }: Timeline): Int16Array {
+export function ranksOf({ messages, types }: Timeline): Int16Array {
   const ranks = new Int16Array(types.length).fill(-1);
   let known = 0;
-  for (const type of flights.type) {
+  for (const type of messages.type) {
     if (ranks[type] !== -1) continue;
     ranks[type] = known;
     known += 1;

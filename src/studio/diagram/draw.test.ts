@@ -89,7 +89,7 @@ test('whoever points at a step, or at a message, finds it', () => {
   const [x, y] = [(row: number) => frame.left + (row + 1 - view.from) * frame.scale, frame.laneY];
   const middle = [(x(9) + x(13)) / 2, ((y[0] ?? 0) + (y[1] ?? 0)) / 2] as const;
   const hit = hitAt(chart, frame, view, ...middle);
-  assert.deepEqual(hit, { type: 'message', flight: 3 });
+  assert.deepEqual(hit, { type: 'message', message: 3 });
 });
 
 function assertSame(one: Window, other: Window): void {

@@ -3,7 +3,7 @@ import type { Chart } from './chart.ts';
 import { drawWork } from './density.ts';
 import { type Frame, frameOf, placeOf, type Remarks, RULER, rowsSeen, STRIP, type View, WATCHED } from './frame.ts';
 import { drawLabels, NAME_GAP } from './labels.ts';
-import { drawChain, drawMessages, drawTraffic, flightsSeen, wayOf } from './messages.ts';
+import { drawChain, drawMessages, drawTraffic, messagesSeen, wayOf } from './messages.ts';
 import { faded, type Shape, widthOf } from './shapes.ts';
 import { drawFaults, drawHere, drawLanes, drawRing, drawSteps } from './steps.ts';
 import { drawStrip } from './strip.ts';
@@ -21,18 +21,18 @@ export function draw(chart: Chart, remarks: Remarks, relations: Uint8Array, view
   const frame = frameOf(chart, remarks, view);
   const { theme, from, at, pointed } = view;
   const rows = rowsSeen(chart, view, frame);
-  const flights = flightsSeen(chart, rows);
-  const gap = (frame.right - frame.left) / (flights[1] - flights[0]);
+  const messages = messagesSeen(chart, rows);
+  const gap = (frame.right - frame.left) / (messages[1] - messages[0]);
   const isFar = gap < LINE_GAP;
   const stretch = { from, scale: frame.scale, left: frame.left, width: frame.right - frame.left };
   const roles = drawRoles(chart, frame, remarks, view);
   const words = roles.filter((shape) => shape.type === 'text');
-  const labels = gap < NAME_GAP ? [] : drawLabels(chart, frame, view, relations, [flights, rows], words);
+  const labels = gap < NAME_GAP ? [] : drawLabels(chart, frame, view, relations, [messages, rows], words);
   const bars = frame.laneY.map((y) => ({ top: y - 4, height: 8 }));
   return [
     ...drawDifference(chart, frame, remarks, view),
     ...drawLanes(chart, frame, view),
-    ...(isFar ? [drawTraffic(chart, frame, view, flights)] : drawMessages(chart, frame, view, relations, flights)),
+    ...(isFar ? [drawTraffic(chart, frame, view, messages)] : drawMessages(chart, frame, view, relations, messages)),
     ...(isFar ? [drawWork(chart, rows, stretch, theme.ink, bars)] : []),
     ...(isFar ? drawChain(chart, frame, view, relations, rows) : []),
     ...roles.filter((shape) => shape.type !== 'text'),
@@ -40,7 +40,7 @@ export function draw(chart: Chart, remarks: Remarks, relations: Uint8Array, view
     ...drawViolations(chart, frame, remarks, view),
     ...drawRing(chart, frame, from, at, theme.here, theme.paper),
     ...(pointed?.type === 'step' ? drawRing(chart, frame, from, pointed.at, theme.quiet, theme.paper) : []),
-    ...(pointed?.type === 'message' ? drawPointed(chart, frame, view, pointed.flight) : []),
+    ...(pointed?.type === 'message' ? drawPointed(chart, frame, view, pointed.message) : []),
     ...(isFar ? [] : drawSteps(chart, frame, view, relations, rows)),
     ...drawFaults(chart, frame, view),
     ...words,
@@ -48,7 +48,7 @@ export function draw(chart: Chart, remarks: Remarks, relations: Uint8Array, view
     ...drawWatched(chart, frame, remarks, view),
     ...drawMargin(chart, frame, remarks, view),
     ...drawRuler(chart, frame, view),
-    ...(labels.length < (flights[1] - flights[0]) / 2 ? drawLegend(chart, frame, view) : []),
+    ...(labels.length < (messages[1] - messages[0]) / 2 ? drawLegend(chart, frame, view) : []),
     ...drawStrip(chart, frame, remarks, view),
   ];
 }
@@ -66,8 +66,8 @@ function drawDifference(chart: Chart, frame: Frame, { common }: Remarks, { from,
   ];
 }
 
-function drawPointed(chart: Chart, frame: Frame, { from, theme }: View, flight: number): readonly Shape[] {
-  const { x1, y1, x2, y2 } = wayOf(chart, frame, from, flight);
+function drawPointed(chart: Chart, frame: Frame, { from, theme }: View, message: number): readonly Shape[] {
+  const { x1, y1, x2, y2 } = wayOf(chart, frame, from, message);
   return [{ type: 'lines', ink: faded(theme.here, 0.3), width: 9, at: [x1, y1, x2, y2] }];
 }
 

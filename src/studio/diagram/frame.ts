@@ -17,8 +17,8 @@ export interface View {
 
 export type Hit =
   | { readonly type: 'step'; readonly at: number }
-  /** The message is this row of the timeline's flights. */
-  | { readonly type: 'message'; readonly flight: number };
+  /** The message is this row of the timeline's messages. */
+  | { readonly type: 'message'; readonly message: number };
 
 /** Holds what is known of a run besides its steps. */
 export interface Remarks {

@@ -1,6 +1,6 @@
 import { type Chart, firstFrom } from './chart.ts';
 import { type Frame, type Hit, rowsSeen, type View } from './frame.ts';
-import { flightsSeen, type Way, wayOf } from './messages.ts';
+import { messagesSeen, type Way, wayOf } from './messages.ts';
 
 const REACH = 12;
 const LINE_REACH = 6;
@@ -23,14 +23,14 @@ export function hitAt(chart: Chart, frame: Frame, view: View, x: number, y: numb
     const nearest = distance(next - 1) < distance(next) ? next - 1 : next;
     if (distance(nearest) <= REACH) return { type: 'step', at: (rows[nearest] ?? 0) + 1 };
   }
-  const [first, last] = flightsSeen(chart, rowsSeen(chart, view, frame));
+  const [first, last] = messagesSeen(chart, rowsSeen(chart, view, frame));
   if (last - first > LINES_MAX) return null;
   let [found, least] = [-1, LINE_REACH];
-  for (let flight = first; flight < last; flight += 1) {
-    const distance = distanceTo(wayOf(chart, frame, view.from, flight), x, y);
-    if (distance < least) [found, least] = [flight, distance];
+  for (let message = first; message < last; message += 1) {
+    const distance = distanceTo(wayOf(chart, frame, view.from, message), x, y);
+    if (distance < least) [found, least] = [message, distance];
   }
-  return found < 0 ? null : { type: 'message', flight: found };
+  return found < 0 ? null : { type: 'message', message: found };
 }
 
 function distanceTo({ x1, y1, x2, y2 }: Way, x: number, y: number): number {

@@ -1,4 +1,4 @@
-import { FlightEnd, StepKind } from '../timeline.ts';
+import { MessageEnd, StepKind } from '../timeline.ts';
 import { type Chart, firstFrom } from './chart.ts';
 import type { Frame, View } from './frame.ts';
 import { relationOf, wayOf } from './messages.ts';
@@ -57,7 +57,7 @@ export function drawLabels(
   frame: Frame,
   { from, at, theme }: View,
   relations: Uint8Array,
-  [flights, rows]: readonly [readonly [number, number], readonly [number, number]],
+  [messages, rows]: readonly [readonly [number, number], readonly [number, number]],
   words: readonly Writing[],
 ): readonly Shape[] {
   const labels = new Labels(frame);
@@ -66,20 +66,20 @@ export function drawLabels(
     labels.keepFree(x + width / 2, y, width);
   }
   const { timeline } = chart;
-  const some = Array.from({ length: flights[1] - flights[0] }, (_, index) => flights[0] + index);
-  const byRelation = Map.groupBy(some, (flight) => relationOf(chart, relations, at - 1, flight));
-  for (const flight of some) {
-    if (timeline.flights.end[flight] !== FlightEnd.lost) continue;
-    const { x2, y2 } = wayOf(chart, frame, from, flight);
+  const some = Array.from({ length: messages[1] - messages[0] }, (_, index) => messages[0] + index);
+  const byRelation = Map.groupBy(some, (message) => relationOf(chart, relations, at - 1, message));
+  for (const message of some) {
+    if (timeline.messages.end[message] !== MessageEnd.lost) continue;
+    const { x2, y2 } = wayOf(chart, frame, from, message);
     labels.keepFree(x2, y2, 12);
   }
   const nameOf = (type: number | undefined): string => timeline.types[type ?? 0] ?? '';
   for (const relation of [Relation.chain, Relation.possible, Relation.none]) {
     const ink = relation === Relation.chain ? theme.ink : theme.quiet;
-    for (const flight of byRelation.get(relation) ?? []) {
-      if (relation !== Relation.chain && isCrowded(chart, frame.scale, flight)) continue;
-      const { x1, y1, x2, y2 } = wayOf(chart, frame, from, flight);
-      const text = nameOf(timeline.flights.type[flight]);
+    for (const message of byRelation.get(relation) ?? []) {
+      if (relation !== Relation.chain && isCrowded(chart, frame.scale, message)) continue;
+      const { x1, y1, x2, y2 } = wayOf(chart, frame, from, message);
+      const text = nameOf(timeline.messages.type[message]);
       ALONG.some((share) => labels.write(text, x1 + (x2 - x1) * share, y1 + (y2 - y1) * share, ink, theme.paper));
     }
   }
@@ -98,8 +98,8 @@ export function drawLabels(
 }
 
 /** Tells whether so much happens right before or after a message is sent that names would hide it all. */
-function isCrowded({ places, beginsIn }: Chart, scale: number, flight: number): boolean {
-  const row = beginsIn[flight] ?? 0;
+function isCrowded({ places, beginsIn }: Chart, scale: number, message: number): boolean {
+  const row = beginsIn[message] ?? 0;
   const here = places[row] ?? 0;
   const before = here - (places[row - AROUND] ?? Number.NEGATIVE_INFINITY);
   const after = (places[row + AROUND] ?? Number.POSITIVE_INFINITY) - here;

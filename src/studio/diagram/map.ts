@@ -39,7 +39,7 @@ interface Way {
 
 /** Messages that are shown as one: the first of them is the oldest. */
 interface Group {
-  readonly flights: readonly number[];
+  readonly messages: readonly number[];
   readonly from: number;
   readonly to: number;
   readonly type: number;
@@ -73,8 +73,8 @@ const STYLE = `<style>
 const COLOURS = ['blue', 'green', 'purple'];
 
 /**
- * Draws the nodes in a ring, and what is under way between them. Each message bears its row of the timeline's flights as
- * `data-flight`, and is a button; each node bears its name as `data-node`. The colours are the page's.
+ * Draws the nodes in a ring, and what is under way between them. Each message bears its row of the timeline's messages as
+ * `data-message`, and is a button; each node bears its name as `data-node`. The colours are the page's.
  */
 export function drawMap({ timeline, at, roles }: MapView): string {
   const words = timeline.nodes.map((name, lane) => (isUpAt(timeline, at, lane) ? (roles?.get(name) ?? null) : 'down'));
@@ -89,15 +89,15 @@ export function drawMap({ timeline, at, roles }: MapView): string {
   const chips = placed(timeline, at, nodes, wayOf);
   const links = [...ways.values()].map((way) => `<path class="way" d="${pathOf(way)}"/>`);
   const row = at - 1;
-  const arrived = timeline.kind[row] === StepKind.message ? timeline.flights.endedIn.indexOf(row) : -1;
-  const [from, to] = [timeline.flights.from[arrived] ?? 0, timeline.flights.to[arrived] ?? 0];
+  const arrived = timeline.kind[row] === StepKind.message ? timeline.messages.endedIn.indexOf(row) : -1;
+  const [from, to] = [timeline.messages.from[arrived] ?? 0, timeline.messages.to[arrived] ?? 0];
   const last = arrived < 0 ? [] : [`<path class="arrived" d="${pathOf(wayOf(from, to))}"/>`];
   const ranks = ranksOf(timeline);
   const discs = nodes.map((box, lane) => {
     return nodeElement(timeline.nodes[lane] ?? '', box, timeline.lane[row] === lane, words[lane] ?? null);
   });
-  const messages = chips.map((chip) => chipElement(timeline, chip, COLOURS[ranks[chip.group.type] ?? -1] ?? ''));
-  const parts = [STYLE, HEADS, ...cutsAt(timeline, at, nodes), ...links, ...last, ...discs, ...messages];
+  const buttons = chips.map((chip) => chipElement(timeline, chip, COLOURS[ranks[chip.group.type] ?? -1] ?? ''));
+  const parts = [STYLE, HEADS, ...cutsAt(timeline, at, nodes), ...links, ...last, ...discs, ...buttons];
   const label = 'the nodes, and the messages under way';
   const size = `viewBox="0 0 ${WIDTH} ${heightOf(nodes.length)}"`;
   return `<svg xmlns="http://www.w3.org/2000/svg" class="run-map" ${size} role="group" aria-label="${label}">
@@ -155,14 +155,14 @@ function touches(one: Box, other: Box): boolean {
 }
 
 /** Finds what is under way at a moment: each message by itself, the oldest first. */
-function messagesAt({ flights }: Timeline, at: number): readonly Group[] {
+function messagesAt({ messages }: Timeline, at: number): readonly Group[] {
   const found: Group[] = [];
-  for (let flight = 0; flight < flights.count; flight += 1) {
-    const ended = flights.endedIn[flight] ?? -1;
-    const sent = flights.sentIn[flight] ?? -1;
+  for (let message = 0; message < messages.count; message += 1) {
+    const ended = messages.endedIn[message] ?? -1;
+    const sent = messages.sentIn[message] ?? -1;
     if (sent < 0 || sent >= at || (ended >= 0 && ended < at)) continue;
-    const [from, to, type] = [flights.from[flight] ?? 0, flights.to[flight] ?? 0, flights.type[flight] ?? 0];
-    found.push({ flights: [flight], from, to, type });
+    const [from, to, type] = [messages.from[message] ?? 0, messages.to[message] ?? 0, messages.type[message] ?? 0];
+    found.push({ messages: [message], from, to, type });
   }
   return found;
 }
@@ -171,7 +171,7 @@ function messagesAt({ flights }: Timeline, at: number): readonly Group[] {
 function together(groups: readonly Group[], nameOf: (group: Group) => string): readonly Group[] {
   return [...Map.groupBy(groups, nameOf).values()].flatMap((alike) => {
     const [first] = alike;
-    return first === undefined ? [] : [{ ...first, flights: alike.flatMap(({ flights }) => flights) }];
+    return first === undefined ? [] : [{ ...first, messages: alike.flatMap(({ messages }) => messages) }];
   });
 }
 
@@ -193,12 +193,12 @@ function placed(timeline: Timeline, at: number, nodes: readonly Box[], wayOf: Wa
     (single.length > SINGLE_MAX ? null : chipsOf(single, (group) => count(group, '', 0), taken, wayOf)) ??
     chipsOf(
       byType,
-      (group) => count(group, '×', group.flights.length === 1 ? 0 : group.flights.length),
+      (group) => count(group, '×', group.messages.length === 1 ? 0 : group.messages.length),
       taken,
       wayOf,
     ) ??
-    chipsOf(byWay, (group) => count(group, '+', group.flights.length - 1), taken, wayOf) ??
-    chipsOf(byWay, (group) => count(group, '+', group.flights.length - 1), taken, wayOf, true) ??
+    chipsOf(byWay, (group) => count(group, '+', group.messages.length - 1), taken, wayOf) ??
+    chipsOf(byWay, (group) => count(group, '+', group.messages.length - 1), taken, wayOf, true) ??
     []
   );
 }
@@ -292,8 +292,8 @@ function isUpAt({ lane, kind }: Timeline, at: number, node: number): boolean {
 }
 
 function chipElement({ nodes, types }: Timeline, { group, text, ...box }: Chip, colour: string): string {
-  const { from, to, type, flights } = group;
+  const { from, to, type, messages } = group;
   const title = escaped(`${types[type]} from ${nodes[from]} to ${nodes[to]}`);
-  const button = `data-flight="${flights[0]}" role="button" tabindex="0" aria-label="${title}"`;
+  const button = `data-message="${messages[0]}" role="button" tabindex="0" aria-label="${title}"`;
   return `<g class="message ${colour}" ${button}><title>${title}</title>${pill(box)}${text === '' ? '' : textIn(box, text, 4)}</g>`;
 }

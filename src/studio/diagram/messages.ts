@@ -1,4 +1,4 @@
-import { FlightEnd } from '../timeline.ts';
+import { MessageEnd } from '../timeline.ts';
 import { Batches } from './batches.ts';
 import { type Chart, firstFrom } from './chart.ts';
 import { COLUMN, DEPTHS, depthOf } from './density.ts';
@@ -28,39 +28,39 @@ const GAP = 6;
 /** The opacity depends on the relation to the current step. */
 const OPACITY = [0.22, 0.6, 1];
 
-/** The flights that can be seen among these rows are among those from the first to before the last. */
-export function flightsSeen(
+/** The messages that can be seen among these rows are among those from the first to before the last. */
+export function messagesSeen(
   { earliest, latest }: Chart,
   [first, last]: readonly [number, number],
 ): readonly [number, number] {
   return [firstFrom(latest, first), firstFrom(earliest, last)];
 }
 
-export function wayOf(chart: Chart, { laneY, left, scale, right }: Frame, from: number, flight: number): Way {
+export function wayOf(chart: Chart, { laneY, left, scale, right }: Frame, from: number, message: number): Way {
   const { places, beginsIn, endsIn, timeline } = chart;
-  const { flights } = timeline;
-  const begin = places[beginsIn[flight] ?? 0] ?? 0;
-  const y1 = laneY[flights.from[flight] ?? 0] ?? 0;
-  const toY = laneY[flights.to[flight] ?? 0] ?? 0;
+  const { messages } = timeline;
+  const begin = places[beginsIn[message] ?? 0] ?? 0;
+  const y1 = laneY[messages.from[message] ?? 0] ?? 0;
+  const toY = laneY[messages.to[message] ?? 0] ?? 0;
   const x1 = left + (begin - from) * scale;
-  if (flights.end[flight] === FlightEnd.underWay) {
+  if (messages.end[message] === MessageEnd.underWay) {
     const end = left + ((places.at(-1) ?? 0) - from) * scale + 0.8 * REACH;
     return { x1, y1, x2: Math.min(x1 + REACH, end, Math.max(right, x1)), y2: y1 + (toY - y1) * UNDER_WAY_AT };
   }
-  const x2 = left + ((places[endsIn[flight] ?? 0] ?? 0) - from) * scale;
-  const isLost = flights.end[flight] === FlightEnd.lost;
+  const x2 = left + ((places[endsIn[message] ?? 0] ?? 0) - from) * scale;
+  const isLost = messages.end[message] === MessageEnd.lost;
   // Nobody recorded when this one was sent.
-  if ((flights.sentIn[flight] ?? 0) < 0) return { x1: x1 - REACH / 3, y1: toY + (y1 - toY) / 3, x2, y2: toY };
+  if ((messages.sentIn[message] ?? 0) < 0) return { x1: x1 - REACH / 3, y1: toY + (y1 - toY) / 3, x2, y2: toY };
   return { x1, y1, x2, y2: isLost ? y1 + (toY - y1) * LOST_AT : toY };
 }
 
-export function relationOf({ timeline }: Chart, relations: Uint8Array, row: number, flight: number): number {
-  const { sentIn, endedIn, end } = timeline.flights;
-  const sent = sentIn[flight] ?? -1;
-  const ended = endedIn[flight] ?? -1;
+export function relationOf({ timeline }: Chart, relations: Uint8Array, row: number, message: number): number {
+  const { sentIn, endedIn, end } = timeline.messages;
+  const sent = sentIn[message] ?? -1;
+  const ended = endedIn[message] ?? -1;
   if (row >= 0 && (sent === row || ended === row)) return Relation.chain;
   const sender = relations[sent] ?? Relation.possible;
-  return end[flight] === FlightEnd.arrived
+  return end[message] === MessageEnd.arrived
     ? Math.min(sender, relations[ended] ?? sender)
     : Math.min(sender, Relation.possible);
 }
@@ -75,12 +75,12 @@ export function drawMessages(
 ): readonly Shape[] {
   const isNear = frame.scale * (chart.order === 'step' ? 1 : meanGap(chart)) >= 10 || last - first < 200;
   const layers = [new Batches(), new Batches(), new Batches()];
-  for (let flight = first; flight < last; flight += 1) {
-    const way = wayOf(chart, frame, from, flight);
+  for (let message = first; message < last; message += 1) {
+    const way = wayOf(chart, frame, from, message);
     if (way.x2 < frame.left || way.x1 > frame.right) continue;
-    const relation = relationOf(chart, relations, at - 1, flight);
+    const relation = relationOf(chart, relations, at - 1, message);
     const layer = layers[relation];
-    if (layer !== undefined) drawMessage(layer, way, chart, flight, relation, isNear, theme);
+    if (layer !== undefined) drawMessage(layer, way, chart, message, relation, isNear, theme);
   }
   // Many lines stand apart better when they are of one pixel, and such are painted much faster.
   const thin = (shape: Shape): Shape =>
@@ -100,12 +100,12 @@ export function drawChain(
   const drawn = new Map<number, number>();
   for (let row = first; row < last; row += 1) {
     if (relations[row] !== Relation.chain) continue;
-    const flight = chart.flightOf[row] ?? -1;
-    if (flight < 0) continue;
-    const way = wayOf(chart, frame, from, flight);
+    const message = chart.messageIn[row] ?? -1;
+    if (message < 0) continue;
+    const way = wayOf(chart, frame, from, message);
     if (way.x1 - (drawn.get(way.y1) ?? Number.NEGATIVE_INFINITY) < 2 * COLUMN) continue;
     drawn.set(way.y1, way.x1);
-    drawMessage(layer, way, chart, flight, Relation.chain, false, theme);
+    drawMessage(layer, way, chart, message, Relation.chain, false, theme);
   }
   return layer.shapes();
 }
@@ -118,15 +118,15 @@ export function meanGap({ places }: Chart): number {
 function drawMessage(
   layer: Batches,
   way: Way,
-  { rank, timeline: { flights } }: Chart,
-  flight: number,
+  { rank, timeline: { messages } }: Chart,
+  message: number,
   relation: number,
   isNear: boolean,
   theme: Theme,
 ): void {
-  const ink = faded(inkOf(rank[flights.type[flight] ?? 0] ?? -1, theme), OPACITY[relation] ?? 1);
+  const ink = faded(inkOf(rank[messages.type[message] ?? 0] ?? -1, theme), OPACITY[relation] ?? 1);
   const width = (relation === Relation.chain ? 2.2 : 1.4) - (isNear ? 0 : 0.4);
-  const isUnderWay = flights.end[flight] === FlightEnd.underWay;
+  const isUnderWay = messages.end[message] === MessageEnd.underWay;
   const lines = layer.like({ type: 'lines', ink, width, ...(isUnderWay && { dash: [5, 4] }) });
   const { x1, y1, x2, y2 } = way;
   if (!isNear) {
@@ -135,17 +135,17 @@ function drawMessage(
   }
   const length = Math.hypot(x2 - x1, y2 - y1) || 1;
   const [dx, dy] = [(x2 - x1) / length, (y2 - y1) / length];
-  const isArrived = flights.end[flight] === FlightEnd.arrived;
+  const isArrived = messages.end[message] === MessageEnd.arrived;
   const [endX, endY] = isArrived ? [x2 - dx * GAP, y2 - dy * GAP] : [x2, y2];
   const [bodyX, bodyY] = isArrived ? [endX - dx * HEAD, endY - dy * HEAD] : [x2, y2];
-  if (flights.isCopy[flight] === 1) {
+  if (messages.isCopy[message] === 1) {
     const [ox, oy] = [-dy * 1.8, dx * 1.8];
     lines.push(x1 + ox, y1 + oy, bodyX + ox, bodyY + oy, x1 - ox, y1 - oy, bodyX - ox, bodyY - oy);
   } else lines.push(x1, y1, bodyX, bodyY);
   if (isArrived) {
     const [ox, oy] = [-dy * HEAD * 0.45, dx * HEAD * 0.45];
     layer.like({ type: 'triangles', ink }).push(endX, endY, bodyX + ox, bodyY + oy, bodyX - ox, bodyY - oy);
-  } else if (flights.end[flight] === FlightEnd.lost)
+  } else if (messages.end[message] === MessageEnd.lost)
     drawCross(layer, x2, y2, 4, faded(theme.ink, OPACITY[relation] ?? 1));
 }
 
@@ -163,18 +163,18 @@ export function drawTraffic(
   [first, last]: readonly [number, number],
 ): Cells {
   const { places, beginsIn, rank, timeline } = chart;
-  const { flights, nodes } = timeline;
+  const { messages, nodes } = timeline;
   const { left, right, scale, laneY } = frame;
   const columns = Math.ceil((right - left) / COLUMN);
   const kinds = theme.types.length + 1;
   const crossings = new Int32Array(nodes.length * columns * kinds);
-  for (let flight = first; flight < last; flight += 1) {
-    const column = Math.floor((((places[beginsIn[flight] ?? 0] ?? 0) - from) * scale) / COLUMN);
+  for (let message = first; message < last; message += 1) {
+    const column = Math.floor((((places[beginsIn[message] ?? 0] ?? 0) - from) * scale) / COLUMN);
     if (column < 0 || column >= columns) continue;
-    const one = flights.from[flight] ?? 0;
-    const other = flights.to[flight] ?? 0;
+    const one = messages.from[message] ?? 0;
+    const other = messages.to[message] ?? 0;
     // The last kind is all types that have no colour of their own.
-    const kind = Math.min(rank[flights.type[flight] ?? 0] ?? 0, kinds - 1);
+    const kind = Math.min(rank[messages.type[message] ?? 0] ?? 0, kinds - 1);
     const upper = (Math.min(one, other) * columns + column) * kinds + kind;
     const lower = (Math.max(one, other) * columns + column) * kinds + kind;
     crossings[upper] = (crossings[upper] ?? 0) + 1;

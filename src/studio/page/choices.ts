@@ -16,11 +16,11 @@ export function Choices({ session }: { readonly session: Session }): VNode {
   const { nodes } = session.moment.value;
   const faults = choices.filter(({ type }) => FAULTS.includes(type));
   const isCut = choices.some(({ type }) => type === 'heal');
-  const arriving = new Set(choices.map(({ type, flight }) => (type === 'deliver' ? flight : null)));
+  const arriving = new Set(choices.map(({ type, message }) => (type === 'deliver' ? message : null)));
   const inboxes = nodes.flatMap((moment): VNode[] => {
     // Where messages stay on the network, one that would change nothing any more could only be lost.
-    const isOver = ({ type, flight }: Choice): boolean =>
-      type === 'lose' && moment.isUp && !isCut && !arriving.has(flight);
+    const isOver = ({ type, message }: Choice): boolean =>
+      type === 'lose' && moment.isUp && !isCut && !arriving.has(message);
     const own = choices.filter(
       (choice) => choice.node === moment.node && !FAULTS.includes(choice.type) && !isOver(choice),
     );
@@ -50,7 +50,7 @@ interface InboxProps {
 }
 
 function Inbox({ session, moment: { node, isUp }, choices }: InboxProps): VNode {
-  const events = Map.groupBy(choices, ({ flight, name }) => flight ?? name.replace(/~.*/, ''));
+  const events = Map.groupBy(choices, ({ message, name }) => message ?? name.replace(/~.*/, ''));
   return html`<section class="inbox" aria-label=${`What can happen at ${node}`}>
     <h3>${node}${!isUp && html` <span class="quiet">is down</span>`}</h3>
     ${Array.from(events, ([event, ways]) => html`<${Event} key=${event} session=${session} ways=${ways} />`)}
@@ -72,9 +72,9 @@ function Event({ session, ways }: { readonly session: Session; readonly ways: re
 }
 
 /** Says what happens at a node that is named above. */
-function labelOf(session: Session, { type, name, text, flight }: Choice): string | VNode {
+function labelOf(session: Session, { type, name, text, message }: Choice): string | VNode {
   if (type === 'timer') return name.replace(/^timer:[^:]*:|~.*/g, '');
-  const sent = flight === null ? null : messageOf(session.branch.value.trace, session.timeline.value, flight);
+  const sent = message === null ? null : messageOf(session.branch.value.trace, session.timeline.value, message);
   if (sent === null) return text;
   return html`<b>${sent.message.type}</b> <i>from ${nodeOf(sent.from)}</i> <code>${contentsOf(sent.message)}</code>`;
 }
@@ -99,12 +99,12 @@ interface TakeProps {
 }
 
 function Take({ session, choice, label }: TakeProps): VNode {
-  const point = (flight: number | null) => (): void => {
-    session.diagram.value?.point(flight === null ? null : { type: 'message', flight });
+  const point = (message: number | null) => (): void => {
+    session.diagram.value?.point(message === null ? null : { type: 'message', message });
   };
   return html`<button type="button" class=${`take ${choice.type} ${label === null ? 'icon' : ''}`} title=${choice.text}
-    aria-label=${choice.text} onClick=${() => session.take(choice)} onMouseEnter=${point(choice.flight)}
-    onFocus=${point(choice.flight)} onMouseLeave=${point(null)} onBlur=${point(null)}>
+    aria-label=${choice.text} onClick=${() => session.take(choice)} onMouseEnter=${point(choice.message)}
+    onFocus=${point(choice.message)} onMouseLeave=${point(null)} onBlur=${point(null)}>
     ${sign(SIGNS[choice.type])}${label !== null && html`<span>${label}</span>`}
   </button>`;
 }

@@ -4,7 +4,7 @@ import type { VNode } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { isDone, STAGES } from './progress.ts';
 
-interface Told {
+interface ListedLesson {
   readonly name: string;
   readonly what: string;
   readonly year: number;
@@ -13,7 +13,7 @@ interface Told {
 
 interface Theme {
   readonly theme: string;
-  readonly lessons: readonly Told[];
+  readonly lessons: readonly ListedLesson[];
 }
 
 const wanted = signal('');
@@ -58,7 +58,7 @@ async function load(): Promise<void> {
 }
 
 /** Somebody who has just come is called to the first lesson, and later to the next. */
-function Next({ name, what, year, goal }: Told): VNode {
+function Next({ name, what, year, goal }: ListedLesson): VNode {
   const [seen = '', task = ''] = goal.split(': ');
   return html`<section class="first">
     <h2>${seen}.</h2>
@@ -88,7 +88,7 @@ function Lessons({ theme, lessons }: Theme): VNode {
   </section>`;
 }
 
-function Item({ name, what, year, goal }: Told): VNode {
+function Item({ name, what, year, goal }: ListedLesson): VNode {
   const done = STAGES.filter((stage) => isDone(name, stage));
   const marks = STAGES.map((stage) => html`<i class=${done.includes(stage) ? 'done' : ''}></i>`);
   return html`<li>

@@ -22,8 +22,8 @@ import { paint } from './paint.ts';
 export interface DiagramEvents {
   /** Somebody chose a step; `at` counts as `Run.at` does. */
   onStep(at: number): void;
-  /** Somebody chose a message, a row of the timeline's flights. */
-  onMessage(flight: number): void;
+  /** Somebody chose a message, a row of the timeline's messages. */
+  onMessage(message: number): void;
   /** Says in a line what the pointer is over. */
   titleOf(hit: Hit): string;
 }
@@ -274,7 +274,7 @@ export class Diagram {
     if (this.#dragged > 5 || this.#isInStrip) return;
     const hit = this.#hit(event.offsetX, event.offsetY);
     if (hit?.type === 'step') this.#events.onStep(hit.at);
-    if (hit?.type === 'message') this.#events.onMessage(hit.flight);
+    if (hit?.type === 'message') this.#events.onMessage(hit.message);
   }
 
   /** Moves the window to where the strip was touched. */

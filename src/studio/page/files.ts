@@ -1,12 +1,12 @@
 import { SUBJECT, variantOf } from '../../protocols/entry.ts';
-import type { Exports, Library } from '../library.ts';
+import type { Exports, Loader } from '../loader.ts';
 import { addressOfCarried, isCarried } from '../run-link.ts';
 
 /**
  * Finds what a link names beside the page, whose address this is.
  * @param trusts  asked before code runs that came in a link
  */
-export function libraryAt(base: string, trusts: (run: string) => boolean = () => true): Library {
+export function loaderAt(base: string, trusts: (run: string) => boolean = () => true): Loader {
   /** Code and texts come from this site, or in the link itself. */
   const placeOf = (address: string): string => {
     const place = new URL(address, base);

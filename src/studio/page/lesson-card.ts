@@ -7,7 +7,7 @@ import type { Lesson } from '../../protocols/entry.ts';
 import { heldBack, momentOf, successAt } from '../lesson.ts';
 import { formatLink, NO_LINK } from '../run-link.ts';
 import { findMistake, searchProtocol } from './ask.ts';
-import { libraryAt } from './files.ts';
+import { loaderAt } from './files.ts';
 import { isDone, markDone, type Stage } from './progress.ts';
 import type { Session } from './session.ts';
 
@@ -89,7 +89,7 @@ export async function openLesson(name: string): Promise<void> {
 }
 
 async function lessonOf(name: string): Promise<Lesson> {
-  const { lesson } = await libraryAt(document.baseURI).module(`${name}/mistake`);
+  const { lesson } = await loaderAt(document.baseURI).module(`${name}/mistake`);
   return lesson as Lesson; // as a test sees
 }
 

@@ -11,9 +11,9 @@ export function NodeMap({ session }: { readonly session: Session }): VNode {
   const drawn = drawMap({ timeline: session.timeline.value, at, roles: words });
   const press = (target: EventTarget | null): void => {
     if (!(target instanceof Element)) return;
-    const flight = target.closest('[data-flight]')?.getAttribute('data-flight');
+    const message = target.closest('[data-message]')?.getAttribute('data-message');
     const node = target.closest('[data-node]')?.getAttribute('data-node');
-    const choice = session.choices.value.find((each) => each.type === 'deliver' && String(each.flight) === flight);
+    const choice = session.choices.value.find((each) => each.type === 'deliver' && String(each.message) === message);
     if (choice !== undefined) session.take(choice);
     else if (typeof node === 'string') session.node.value = node;
   };

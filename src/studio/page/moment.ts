@@ -33,7 +33,7 @@ export function Now({ session, commands }: { readonly session: Session; readonly
       <span class="links"><${CommandButton} command=${cause} label="cause" /><${CommandButton} command=${consequence} label="consequence" /></span>
       <span class="zoom">${buttons(farther, whole, nearer, ...(isTimed ? [order] : []))}</span>
     </div>
-    <div class="told">
+    <div class="description">
       <p class="unseen" role="status">${sentence}</p>
       <${Headline} session=${session} at=${at} />
       <${Changes} moment=${session.moment.value} />

@@ -16,13 +16,13 @@ import {
 import type { ProtocolModule } from '../system.ts';
 import { simulateSeed } from './ask.ts';
 import { commandsOf, onKey } from './commands.ts';
-import { libraryAt } from './files.ts';
+import { loaderAt } from './files.ts';
 import { Session } from './session.ts';
 import { Studio, type Subject } from './studio.ts';
 import { check, findCause } from './tasks.ts';
 
 const trusted = new Set<string>();
-const library = libraryAt(document.baseURI, (run) => {
+const loader = loaderAt(document.baseURI, (run) => {
   if (!trusted.has(run) && confirm(ASKED)) trusted.add(run);
   return trusted.has(run);
 });
@@ -53,9 +53,9 @@ async function showRun(link: RunLink): Promise<void> {
     isGoingBack = false;
     return;
   }
-  if (link.run !== null && isCarried(link.run)) await library.module(link.run); // before the worker runs it, which can't ask
+  if (link.run !== null && isCarried(link.run)) await loader.module(link.run); // before the worker runs it, which can't ask
   shown?.end();
-  const session = new Session(await openLink(link, library, simulate));
+  const session = new Session(await openLink(link, loader, simulate));
   if (link.node !== null) session.node.value = link.node;
   session.filter.value = link.only ?? '';
   const subject = await subjectOf(link, session);
@@ -140,7 +140,7 @@ async function share(opened: RunLink, session: Session): Promise<void> {
     session.notice.value = { text };
   };
   const { subject } = session.run.branch.trace.header;
-  const brought = subject.startsWith('own/') ? await carried(subject, library.text) : subject;
+  const brought = subject.startsWith('own/') ? await carried(subject, loader.text) : subject;
   const run = opened.run === subject ? brought : opened.run;
   const hash = await linkTo(session.run, { ...opened, run, node, only }, brought);
   if (hash === null) return say('This run is too long for a link: send its file, which can be dropped on this page.');
@@ -153,7 +153,7 @@ async function subjectOf(link: RunLink, session: Session): Promise<Subject & { r
   const name = link.run === null || link.run.endsWith('.trace') ? subject : link.run;
   // These are no modules of their own.
   if (name === 'store' || name.endsWith('.jsonc')) return { name, goal: reason ?? '', isBroken: false };
-  const { about, mistake, lesson } = (await library.module(name)) as Partial<ProtocolModule>;
+  const { about, mistake, lesson } = (await loader.module(name)) as Partial<ProtocolModule>;
   return {
     name: titleOf(name),
     goal: lesson?.goal ?? mistake ?? about?.what ?? reason ?? '',

@@ -18,7 +18,7 @@ export function Space({ session }: { readonly session: Session }): VNode {
     if (canvas.current === null) return undefined;
     const drawn = new Diagram(canvas.current, {
       onStep: (step) => session.goTo(step),
-      onMessage: (flight) => session.goTo((run.timeline.flights.endedIn[flight] ?? -1) + 1 || run.at),
+      onMessage: (message) => session.goTo((run.timeline.messages.endedIn[message] ?? -1) + 1 || run.at),
       titleOf: (hit) => titleOf(session, run.timeline, hit),
     });
     diagram.value = drawn;
@@ -37,10 +37,10 @@ export function Space({ session }: { readonly session: Session }): VNode {
   return html`<section class="space" style=${style} aria-label="Space and time"><canvas ref=${canvas} aria-hidden="true"></canvas></section>`;
 }
 
-function titleOf({ run }: Session, { flights, types, nodes }: Timeline, hit: Hit): string {
+function titleOf({ run }: Session, { messages, types, nodes }: Timeline, hit: Hit): string {
   if (hit.type === 'step') return `${hit.at}. ${run.titleOf(hit.at)}`;
   const name = (lane: number | undefined): string => nodes[lane ?? -1] ?? '';
-  return `${types[flights.type[hit.flight] ?? 0]} from ${name(flights.from[hit.flight])} to ${name(flights.to[hit.flight])}`;
+  return `${types[messages.type[hit.message] ?? 0]} from ${name(messages.from[hit.message])} to ${name(messages.to[hit.message])}`;
 }
 
 /** Another branch below this one, and the step behind which they are two. */

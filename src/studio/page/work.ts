@@ -1,12 +1,12 @@
 /** Works beside the page: simulates, searches, and finds out when something became likely. */
 import type { Trace } from '../../kernel/index.ts';
 import { runIntoMistake, searchWhole } from '../lesson.ts';
-import { checkedModule, trialOf } from '../library.ts';
 import { type OddsAt, oddsUpTo } from '../likely.ts';
+import { checkedModule, trialOf } from '../loader.ts';
 import { openTrace } from '../open.ts';
 import { type Searched, searchOn } from '../search.ts';
 import { tracedSeed } from '../simulate.ts';
-import { libraryAt } from './files.ts';
+import { loaderAt } from './files.ts';
 
 export type Question =
   | { readonly type: 'simulate'; readonly name: string; readonly seed: number }
@@ -25,7 +25,7 @@ export type Answer =
   | { readonly type: 'failed'; readonly why: string };
 
 /** The page is three folders above this file. */
-const LIBRARY = libraryAt(new URL('../../../', import.meta.url).href);
+const LOADER = loaderAt(new URL('../../../', import.meta.url).href);
 
 addEventListener('message', ({ data }: MessageEvent<Question>) => {
   work(data).then(post, (error) =>
@@ -39,19 +39,19 @@ function post(answer: Answer): void {
 
 async function work(question: Question): Promise<Answer> {
   if (question.type === 'simulate') {
-    const steps = tracedSeed(await trialOf(question.name, LIBRARY), question.seed);
+    const steps = tracedSeed(await trialOf(question.name, LOADER), question.seed);
     let next = steps.next();
     for (; !next.done; next = steps.next(true)) post({ type: 'progress', done: next.value });
     return { type: 'simulated', trace: next.value };
   }
   if (question.type === 'mistake') {
     const subject = `${question.name}/mistake`;
-    return { type: 'simulated', trace: runIntoMistake(subject, await checkedModule(subject, LIBRARY)) };
+    return { type: 'simulated', trace: runIntoMistake(subject, await checkedModule(subject, LOADER)) };
   }
   if (question.type === 'whole') {
-    return { type: 'searched', result: searchWhole(await checkedModule(question.name, LIBRARY)) };
+    return { type: 'searched', result: searchWhole(await checkedModule(question.name, LOADER)) };
   }
-  const run = await openTrace(question.trace, LIBRARY);
+  const run = await openTrace(question.trace, LOADER);
   run.goTo(question.at);
   if (question.type === 'odds') {
     for (const odds of oddsUpTo(run, question.at)) post({ type: 'odds', odds });

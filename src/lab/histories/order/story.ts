@@ -35,7 +35,7 @@ export function describeCycle(cycle: readonly Edge[], known: Precedence, names: 
 class Proof {
   readonly #known: Precedence;
   readonly #names: Names;
-  readonly #told = new Set<Edge>();
+  readonly #described = new Set<Edge>();
   readonly #steps: { readonly edge: Edge; readonly why: string }[] = [];
   readonly #mentioned = new Set<number>();
 
@@ -45,8 +45,8 @@ class Proof {
   }
 
   conclude(edge: Edge): void {
-    if (this.#told.has(edge)) return;
-    this.#told.add(edge);
+    if (this.#described.has(edge)) return;
+    this.#described.add(edge);
     const { why, round } = edge;
     if (why.type === 'overwritten') this.#concludePath(edge.from, why.reader, round);
     if (why.type === 'replaces') this.#concludePath(why.version, edge.to, round);

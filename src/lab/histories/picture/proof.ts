@@ -121,8 +121,8 @@ function endsOf(from: Spot, to: Spot): readonly [Point, Point] {
 }
 
 function badge({ x, y }: Point, kind: string, text: string | number, title = ''): string {
-  const told = title === '' ? '' : `<title>${title.replaceAll('&', '&amp;').replaceAll('<', '&lt;')}</title>`;
-  return `<g class="badge ${kind}">${told}<circle cx="${px(x)}" cy="${px(y)}" r="${BADGE_PX}"/><text x="${px(x)}" y="${px(y + 3.5)}">${text}</text></g>`;
+  const tooltip = title === '' ? '' : `<title>${title.replaceAll('&', '&amp;').replaceAll('<', '&lt;')}</title>`;
+  return `<g class="badge ${kind}">${tooltip}<circle cx="${px(x)}" cy="${px(y)}" r="${BADGE_PX}"/><text x="${px(x)}" y="${px(y + 3.5)}">${text}</text></g>`;
 }
 
 function pathOf(points: readonly Point[]): string {

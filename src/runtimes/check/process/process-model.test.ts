@@ -26,8 +26,9 @@ function replays<H>(model: ProcessModel<H>, options: ProcessModelOptions<H>, run
   const trace = parseTrace(formatTrace(traceOfRun(model, run, { subject: 'test' })));
   assert.deepEqual(replayTrace(trace, options.nodes), { type: 'same', steps: trace.steps.length });
   const again = processModel(options);
-  const told = (told: ProcessModel<H>, of: typeof run) => of.steps.map(({ action }) => told.describeAction?.(action));
-  assert.deepEqual(told(again, runOfTrace(again, trace)), told(model, run));
+  const described = (of: ProcessModel<H>, { steps }: typeof run) =>
+    steps.map(({ action }) => of.describeAction?.(action));
+  assert.deepEqual(described(again, runOfTrace(again, trace)), described(model, run));
 }
 
 test('a lock whose server remembers the holder excludes', () => {

@@ -144,7 +144,7 @@ function memberRow(
       .flatMap(reportsIn)
       .map(({ revision }) => revision),
   );
-  const told =
+  const described =
     typeof standing === 'object' &&
     figures({
       ...(!status.groups && { lag: furthest - standing.revision }),
@@ -155,7 +155,7 @@ function memberRow(
   const word = role === 'down' ? '<span class="wrong">does not answer</span>' : role;
   const where = `${escaped(clientAddress)}${standing === 'connected' ? ' · an earlier version' : ''}`;
   return `<li class="member ${role}"><div><b class="node">${escaped(name)}</b> ${word} <span class="quiet">· ${where}</span></div>
-${told || ''}${lane(name, samples, peak)}</li>`;
+${described || ''}${lane(name, samples, peak)}</li>`;
 }
 
 function lane(name: string, samples: readonly Sample[], peak: number): string {

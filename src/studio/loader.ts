@@ -9,34 +9,34 @@ import type { ProtocolModule } from './system.ts';
 export type Exports = Readonly<Record<string, unknown>>;
 
 /** Finds what links name, in a page or on a disk. */
-export interface Library {
+export interface Loader {
   /** Imports the module of an entry of the catalogue, or one beside the page. */
   readonly module: (name: string) => Promise<Exports>;
   readonly text: (name: string) => Promise<string>;
 }
 
-export async function checkedModule(name: string, library: Library): Promise<ProtocolModule> {
-  const exports = await library.module(name);
+export async function checkedModule(name: string, loader: Loader): Promise<ProtocolModule> {
+  const exports = await loader.module(name);
   const { nodes } = protocolOf(exports, name);
   return { ...exports, nodes };
 }
 
 /** Returns what the simulator runs by that name: a protocol, or a scenario of the store. */
-export async function trialOf(name: string, library: Library): Promise<Trial> {
+export async function trialOf(name: string, loader: Loader): Promise<Trial> {
   if (name.endsWith('.jsonc')) {
     const { parseScenario } = await import('../lab/scenarios/parse.ts');
-    const scenario = parseScenario(await library.text(name), name);
+    const scenario = parseScenario(await loader.text(name), name);
     if (scenario.system === 'store') return storeTrial(scenario);
     throw new Error(`the studio shows scenarios of the store: ${name} is one of '${scenario.system}'`);
   }
-  const protocol = await simulatedProtocol(name, library);
+  const protocol = await simulatedProtocol(name, loader);
   return protocolTrial(protocol, protocol.scenario === null ? null : settingOf(protocol.scenario, name));
 }
 
 /** Returns what a trace is of, made anew at each call, as some properties remember what they have seen. */
 export async function tracedProtocol(
   { subject, origin, options }: TraceHeader,
-  library: Library,
+  loader: Loader,
 ): Promise<() => Protocol> {
   const { plan, node = '' } = (options ?? {}) as { readonly plan?: Plan<StoreGroup>; readonly node?: NodeId }; // as written
   if (subject === STORE && origin === 'host') {
@@ -44,11 +44,11 @@ export async function tracedProtocol(
   }
   if (subject === STORE && plan !== undefined) return () => storeProtocol(plan.system);
   const protocol =
-    origin === 'check' ? protocolOf(await library.module(subject), subject) : await simulatedProtocol(subject, library);
+    origin === 'check' ? protocolOf(await loader.module(subject), subject) : await simulatedProtocol(subject, loader);
   return () => protocol;
 }
 
-async function simulatedProtocol(name: string, library: Library): Promise<Protocol> {
+async function simulatedProtocol(name: string, loader: Loader): Promise<Protocol> {
   const [, entry] = /^([a-z][a-z-]*)\/[a-z-]+$/.exec(name) ?? [];
-  return largerProtocolOf(await library.module(name), entry === undefined ? null : await library.module(entry), name);
+  return largerProtocolOf(await loader.module(name), entry === undefined ? null : await loader.module(entry), name);
 }
