@@ -23,7 +23,7 @@ interface Known {
   readonly isOpen: boolean;
 }
 
-/** A branch that somebody makes, step by step. */
+/** Holds a branch that somebody makes step by step. */
 export class GrowingBranch implements Branch {
   readonly name: string;
   readonly parent: GrowingBranch | null;
@@ -33,7 +33,7 @@ export class GrowingBranch implements Branch {
   /** Lists the state at the end of every action that ends behind the step `seenFrom`. */
   readonly seen: Seen[];
   readonly seenFrom: number;
-  /** Is false for what was recorded: whoever goes on behind its end makes a branch. */
+  /** Is false for a recorded run: going on past its end makes a new branch. */
   readonly isOpen: boolean;
   trace: Trace;
   readonly #player: Player;

@@ -26,13 +26,13 @@ interface Possibilities {
   readonly all: ReadonlyMap<string, Possible>;
 }
 
-/** A run of which every moment can be gone on from in other ways. */
+/** Holds a run that can be continued in other ways from any of its moments. */
 export class Branches implements Run {
   readonly branches: GrowingBranch[];
   branch: GrowingBranch;
   at: number;
   readonly system: System;
-  /** Remembers what can happen where one is. */
+  /** Remembers what can happen at the current moment. */
   #possible: Possibilities | null = null;
 
   /**
@@ -124,7 +124,7 @@ export class Branches implements Run {
     }
   }
 
-  /** Tells whether something breaks within so many steps, if chance decides from here on: another one for each seed. */
+  /** Tells whether a property breaks within so many steps if chance decides from here on. Each seed decides differently. */
   breaksByChance(steps: number, seed: string): boolean {
     const seen = this.#here();
     const here = this.branch.sceneAt(seen.at);
@@ -166,7 +166,7 @@ export class Branches implements Run {
     return found;
   }
 
-  /** Makes ready for a search from where one is; null if a process threw, and nothing can follow. */
+  /** Prepares a search from the current moment; returns null if a process threw, and nothing can follow. */
   searched(): { readonly model: StudioModel; readonly start: WorldState } | null {
     const { at, state } = this.#here();
     if (state === null) return null;
@@ -174,7 +174,7 @@ export class Branches implements Run {
     return { model, start: model.stateOf(this.system.model.snapshot(state)) };
   }
 
-  /** Finds the model's state where one is, at the end of the action that the step belongs to. */
+  /** Finds the model's state at the end of the action that the current step belongs to. */
   #here(): Seen {
     const { branch, at } = this;
     const seen = branch.seenAt(at);
@@ -211,7 +211,7 @@ export class Branches implements Run {
     return stepped(model, state, action, { atMs, nowMs });
   }
 
-  /** Goes to the end of a branch that may grow there: a new one, unless one is there already. */
+  /** Goes to the end of a branch that may grow from the current moment, and makes that branch if there is none. */
   #openAt({ at, state }: Seen, name: string): void {
     if (at < this.branch.length || !this.branch.isOpen) {
       const others = this.branches.filter((branch) => branch.name.startsWith(name)).length;
@@ -268,21 +268,21 @@ function countedOn(steps: readonly TraceStep[], at: number): number {
   return (steps[at - 1]?.at ?? 0) + 1;
 }
 
-/** Somebody wants it at once, and takes no time for it; but a timer has to wait until it is due. */
+/** Returns the earliest time of an action: it happens at once, unless it is a timer that is not due yet. */
 function earliest(action: Action, { replay }: Scene): number {
   if (action.type !== 'node' || action.event.type !== 'timer') return replay.nowMs;
   const ahead = replay.clockMs(action.node) - replay.nowMs;
   return Math.max(replay.nowMs, action.event.timer.dueMs - ahead);
 }
 
-/** Counts the steps that both begin with: branches share those that they did not take anew. */
+/** Counts the steps that both runs begin with: branches share the steps that they did not take anew. */
 function commonSteps(one: readonly TraceStep[], other: readonly TraceStep[]): number {
   let common = 0;
   while (common < one.length && common < other.length && isSame(one[common], other[common])) common += 1;
   return common;
 }
 
-/** Tells whether the same happens in both steps, be it at another time. */
+/** Tells whether the same happens in both steps, even if at different times. */
 function isSame(one: TraceStep | undefined, other: TraceStep | undefined): boolean {
   if (one === other) return true;
   if (one === undefined || other === undefined) return false;

@@ -16,7 +16,7 @@ interface Due {
 /** Decides by chance what happens next, in virtual time, as the network, disks and timers would have it. Nothing goes wrong. */
 export class Chance {
   readonly #random: Random;
-  /** Says when each thing happens that can, from when it first could. */
+  /** Holds the time at which each possible event happens, drawn when it first became possible. */
   readonly #due = new Map<string, number>();
   #nowMs: number;
 

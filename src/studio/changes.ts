@@ -1,9 +1,9 @@
 import { type Address, type NodeDefinition, type NodeId, print, Replay, type Trace } from '../kernel/index.ts';
 import { ABSENT, partAt } from './state-parts.ts';
 
-/** From this moment on, a part of a process's state is this. */
+/** Gives the value that a part of a process's state has from a moment on. */
 export interface Change {
-  /** Counts as `Run.at`. */
+  /** Counts as `Run.at` does. */
   readonly at: number;
   readonly process: Address;
   /** Is printed, unless it is a number. */

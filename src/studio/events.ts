@@ -7,11 +7,11 @@ import { MessageEnd, messageOf, type Timeline } from './timeline.ts';
 export interface Sendings {
   /** Returns its row in the timeline: the first that is under way or, if none is, the last that was; null if it never was sent. */
   readonly rowOf: (message: SentMessage) => number | null;
-  /** Names the message of a row by who sent it, and as which one of his: `a.17`. */
+  /** Names the message of a row by its sender and its number among that sender's messages: `a.17`. */
   readonly nameOf: (row: number) => string;
 }
 
-/** Tells of an action what a viewer needs to know. `text` says what would happen. */
+/** Describes an action for a viewer. `text` says what would happen. */
 export function choiceOf(action: Action, text: string, sendings: Sendings): Choice {
   const chosen = 'transition' in action ? action.transition.doings.chosen : [];
   const options = chosen.length === 0 ? '' : `=${chosen.map((index) => index + 1).join('.')}`;

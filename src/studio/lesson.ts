@@ -4,10 +4,10 @@ import { type Branch, type Choice, FAULTS, type Moment } from './run.ts';
 import type { Searched } from './search.ts';
 import type { ProtocolModule } from './system.ts';
 
-/** Is the reason of a run whose last steps come again and again. */
+/** A run has this reason if its last steps repeat for ever. */
 const FOR_EVER = 'it can go on like this for ever';
 
-/** Finds the shortest run into a mistake, as `coterie check` does. What goes on for ever is told once. */
+/** Finds the shortest run into a mistake, as `coterie check` does. A cycle appears in it once. */
 export function runIntoMistake(subject: string, module: ProtocolModule): Trace {
   const model = modelOf(module);
   const found = explore(model).violations.find(({ type }) => type !== 'goal');

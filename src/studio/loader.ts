@@ -8,7 +8,7 @@ import type { ProtocolModule } from './system.ts';
 
 export type Exports = Readonly<Record<string, unknown>>;
 
-/** Finds what links name, in a page or on a disk. */
+/** Loads what links name, in a page or from a disk. */
 export interface Loader {
   /** Imports the module of an entry of the catalogue, or one beside the page. */
   readonly module: (name: string) => Promise<Exports>;
@@ -33,12 +33,12 @@ export async function trialOf(name: string, loader: Loader): Promise<Trial> {
   return protocolTrial(protocol, protocol.scenario === null ? null : settingOf(protocol.scenario, name));
 }
 
-/** Returns what a trace is of, made anew at each call, as some properties remember what they have seen. */
+/** Returns a maker of the protocol that a trace ran, as some properties remember what they have seen. */
 export async function tracedProtocol(
   { subject, origin, options }: TraceHeader,
   loader: Loader,
 ): Promise<() => Protocol> {
-  const { plan, node = '' } = (options ?? {}) as { readonly plan?: Plan<StoreGroup>; readonly node?: NodeId }; // as written
+  const { plan, node = '' } = (options ?? {}) as { readonly plan?: Plan<StoreGroup>; readonly node?: NodeId }; // the header is as its origin wrote it
   if (subject === STORE && origin === 'host') {
     return () => protocolOf({ nodes: { [node]: growingNode({ initial: null }) } }, STORE);
   }

@@ -6,14 +6,14 @@ import type { Scene } from './player.ts';
 import type { NodeMoment, ProcessMoment, PropertyMoment } from './run.ts';
 import type { StudioSpec } from './system.ts';
 
-/** Changes that a step's sentence tells; its details tell all. */
+/** A step's sentence names at most so many changes; its details list all. */
 const CHANGES_MAX = 2;
 
 export function titleOf(step: TraceStep | undefined, at: number): string {
   return step === undefined ? 'the start' : describeStep(step, at).what;
 }
 
-/** Tells a step in a sentence, and in detail. */
+/** Describes a step in a sentence, and in detail. */
 export function describeMoment(
   step: TraceStep | undefined,
   at: number,
@@ -47,7 +47,7 @@ export function nodeMoment(node: NodeId, before: Scene, now: Scene): NodeMoment 
   };
 }
 
-/** Asks each property of a world, and those about steps also of the world before. */
+/** Evaluates each property in the scene `now`; properties of steps also see the scene before. */
 export function propertiesAt(
   { invariants = {}, steps = {}, goals = {}, eventually = {} }: StudioSpec,
   before: Scene,
@@ -71,7 +71,7 @@ export function propertiesAt(
   ];
 }
 
-/** A property may ask for what no trace tells, or of a node that has not started yet: then it has no answer here. */
+/** A property has no answer if it asks for what no trace holds, or about a node that has not started yet. */
 function asked<T>(ask: () => T): T | undefined {
   try {
     return ask();

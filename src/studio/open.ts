@@ -30,14 +30,14 @@ export async function openLink(
   }
 }
 
-/** Opens any trace: what it is of is found by its subject. */
+/** Opens any trace, and finds its protocol by its subject. */
 export async function openTrace(trace: Trace, loader: Loader): Promise<Branches> {
   const { origin, subject } = trace.header;
   if (origin === 'check') return openFound(trace, await checkedModule(subject, loader));
   return openRecorded(trace, simulatedSystem(await tracedProtocol(trace.header, loader)));
 }
 
-/** Chooses again what a link tells. Throws at what is not possible there any more. */
+/** Makes the choices of a link again. Throws if one of them is not possible any more. */
 export function follow(run: Run, edits: readonly LinkedEdit[]): void {
   for (const { at, name } of edits) {
     if (name.startsWith(START)) continue; // the run was opened so
@@ -50,7 +50,7 @@ export function follow(run: Run, edits: readonly LinkedEdit[]): void {
 
 /**
  * Opens a protocol at its start, as the checker sees it.
- * @param number  of those in which it can start, if its processes choose as they start: the first is 1
+ * @param number  says which of its possible starts is opened, if its processes choose as they start: the first is 1
  */
 export function startRun(subject: string, module: ProtocolModule, number = 1): Branches {
   const system = checkedSystem(module);
@@ -97,7 +97,7 @@ export function openFound(trace: Trace, module: ProtocolModule): Branches {
 /** Opens what the simulator or a real machine has recorded. */
 export function openRecorded(trace: Trace, system: System): Branches {
   const run = new Branches(system, trace, null, false);
-  // Faults go on when all nodes have come to rest, and then there is nothing to see.
+  // Faults go on after all nodes have come to rest, but then there is nothing to see.
   const last = trace.steps.findLastIndex((step) => !('type' in step && step.type === 'note'));
   if (run.branch.violations.length === 0) run.goTo(last + 1);
   return run;

@@ -22,7 +22,7 @@ import {
 } from '../kernel/index.ts';
 import type { SetTimer } from '../runtimes/check/process/node-state.ts';
 
-/** So many steps lie between two copies that are kept, and are taken again for a look in between. */
+/** The player keeps a copy of the scene every so many steps, and replays the steps in between. */
 const APART = 1_000;
 
 type RunningTimer = ArmedTimer & SetTimer;
@@ -192,7 +192,7 @@ export class Player {
     return scene;
   }
 
-  /** A player for a run that begins with the same steps. */
+  /** Makes a player for a run that begins with the same `at` steps. */
   branch(at: number): Player {
     const player = new Player(new Map());
     player.#copies.splice(0, 1, ...this.#copies.slice(0, Math.floor(at / APART) + 1));

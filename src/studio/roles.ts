@@ -2,7 +2,7 @@ import { nodeOf } from '../kernel/index.ts';
 import type { Role } from './diagram/frame.ts';
 import type { Run } from './run.ts';
 
-/** Protocols have these fields for what part a node plays, and a word for each value that is worth one. */
+/** These fields of protocols say which role a node has; the values that are worth showing have a word each. */
 const FIELDS: Readonly<Record<string, (value: number | string) => string | null>> = {
   role: (value) => (value === '"follower"' ? null : String(value).replaceAll('"', '')),
   isInside: (value) => (value === 'true' ? 'inside' : null),
@@ -10,10 +10,10 @@ const FIELDS: Readonly<Record<string, (value: number | string) => string | null>
   leads: (value) => (value === 'true' ? 'leader' : null),
 };
 
-/** In longer runs one looks for other things, and to find roles would take too long. */
+/** Longer runs show no roles, as finding them would take too long. */
 const STEPS_MAX = 20_000;
 
-/** Finds when which node led, or was inside. */
+/** Finds when each node led, or was in its critical section. */
 export function rolesIn(run: Pick<Run, 'changes' | 'timeline'>): readonly Role[] {
   const { count } = run.timeline;
   if (count > STEPS_MAX) return [];

@@ -10,11 +10,11 @@ export interface RunLink {
   readonly run: string | null;
   /** The simulator makes the run from this; null if somebody makes it by hand. */
   readonly seed: number | null;
-  /** Lists what was chosen, on the way from how the run begins. */
+  /** Lists the choices that were made since the run's beginning. */
   readonly edits: readonly LinkedEdit[];
-  /** Is null at the end of all that. */
+  /** The link leads to this moment; null stands for the end of the last choice. */
   readonly at: number | null;
-  /** Is selected. */
+  /** This node is selected. */
   readonly node: string | null;
   /** Steps are filtered by this text. */
   readonly only: string | null;
@@ -27,15 +27,15 @@ export const NO_LINK: RunLink = { run: null, seed: null, edits: [], at: null, no
 /** Longer links get lost on their way. */
 const LINK_MAX = 30_000;
 
-/** It was chosen after so many steps; null if that is where the one before it led. */
+/** Names a choice, and after how many steps it was made; null if it follows the choice before it. */
 export interface LinkedEdit {
   readonly at: number | null;
   readonly name: string;
 }
 
 /**
- * Links to where somebody is in a run. Null if the link would be too long, as it holds what was recorded: then that is a file.
- * @param opened  the link by which the run was opened, and what is selected now
+ * Links to the current moment of a run. Returns null if a recorded trace makes the link too long: that needs a file.
+ * @param opened  is the link by which the run was opened, with what is selected now
  * @param subject  stands for the protocol of a recorded run, where the link is opened
  */
 export async function linkTo(
@@ -50,7 +50,7 @@ export async function linkTo(
   return link.length > LINK_MAX ? null : link;
 }
 
-/** @param hash  the part of an address that begins with `#` */
+/** @param hash  is the part of an address that begins with `#` */
 export async function parseLink(hash: string): Promise<RunLink> {
   const fields = new Map(
     hash
@@ -108,7 +108,7 @@ export function parseEdits(text: string): readonly LinkedEdit[] {
     });
 }
 
-/** Leaves what a fragment may hold, and no field of it is ended by. */
+/** Decodes the characters that a URL's fragment may hold and that end none of its fields. */
 function readable(encoded: string): string {
   return encoded.replaceAll('%3A', ':').replaceAll('%2F', '/').replaceAll('%2B', '+').replaceAll('%3D', '=');
 }
@@ -129,7 +129,7 @@ export function titleOf(run: string): string {
 
 /**
  * Makes the name of a run that holds a module of the user's, and all of the user's that it imports.
- * @param address  of the module, as in `own/lock.js`
+ * @param address  locates the module, as in `own/lock.js`
  * @param read  gives a text as the site serves it
  */
 export async function carried(address: string, read: (address: string) => Promise<string>): Promise<string> {

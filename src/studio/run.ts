@@ -3,7 +3,7 @@ import type { Change } from './changes.ts';
 import type { Timeline } from './timeline.ts';
 
 /**
- * A run that somebody looks at: a tree of branches, and where he is in it. Nothing in it is ever overwritten: whatever
+ * Holds a run that somebody looks at: a tree of branches, and the current place in it. Nothing is overwritten: whatever
  * goes another way than before makes a branch.
  *
  * Steps are counted from 1, as `coterie replay` counts them: `at` 0 is before the first.
@@ -12,12 +12,12 @@ export interface Run {
   readonly branches: readonly Branch[];
   readonly branch: Branch;
   readonly at: number;
-  /** Is of the branch. */
+  /** Belongs to the current branch. */
   readonly timeline: Timeline;
   goTo(at: number, branch?: Branch): void;
-  /** Tells all of a moment of the branch, by default of where one is. */
+  /** Describes a moment of the branch in full, by default the current one. */
   moment(at?: number): Moment;
-  /** Says in a line what happens in a step of the branch; far cheaper than a moment. */
+  /** Says in a line what happens in a step of the branch, which is far cheaper than `moment`. */
   titleOf(at: number): string;
   /** Follows one part of every process's state through the branch. */
   changes(path: readonly string[]): readonly Change[];
@@ -58,7 +58,7 @@ export interface Violation {
 }
 
 export interface Moment {
-  /** For example `b receives {type: "vote"} from c; phase was "wants", is now "inside"`. */
+  /** Reads like `b receives {type: "vote"} from c; phase was "wants", is now "inside"`. */
   readonly sentence: string;
   /** Lists effects and changes, a line each. */
   readonly details: readonly string[];
@@ -78,7 +78,7 @@ export interface NodeMoment {
 export interface ProcessMoment {
   readonly name: string;
   readonly state: object;
-  /** The process was so ahead of this step; null if the step did not change it. */
+  /** Holds the process as it was before this step; null if the step did not change it. */
   readonly before: object | null;
 }
 
@@ -98,7 +98,7 @@ export interface Choice {
   readonly text: string;
   readonly type: 'deliver' | 'lose' | 'twice' | 'timer' | 'disk' | 'input' | 'crash' | 'restart' | 'cut' | 'heal';
   readonly node: NodeId | null;
-  /** Is about this message under way, a row of `timeline.messages`. */
+  /** The choice is about the message in this row of `timeline.messages`. */
   readonly message: number | null;
 }
 

@@ -5,7 +5,7 @@ import type { Branches } from './branches.ts';
 export type Searched =
   /** These choices lead to where it breaks, in the fewest steps. */
   | { readonly type: 'found'; readonly property: string; readonly choices: readonly string[]; readonly states: number }
-  /** @param isAll  nothing was left out */
+  /** `isAll` says that the search left nothing out. */
   | { readonly type: 'nothing'; readonly isAll: boolean; readonly states: number };
 
 const STATES_MAX = 400_000;
@@ -38,7 +38,7 @@ export function actionsOf(violation: Found): readonly Action[] {
   return violation.type === 'error' && violation.attempted !== null ? [...actions, violation.attempted] : actions;
 }
 
-/** Takes the actions of a search in the run, to learn their names there. Null if they lead elsewhere: some process has a will of its own. */
+/** Takes the actions of a search in the run, to learn their names there. Returns null if one is not possible there. */
 export function choicesOf(run: Branches, actions: readonly Action[]): readonly string[] | null {
   const names: string[] = [];
   for (const action of actions) {

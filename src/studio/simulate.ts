@@ -2,7 +2,7 @@ import type { Trace } from '../kernel/index.ts';
 import { failingPlan, makeSmaller } from '../lab/scenarios/smaller.ts';
 import type { Steps, Trial } from '../lab/scenarios/trial.ts';
 
-/** Runs a seed, and returns the trace of it: if it fails, of a smaller run that fails in the same way, as `coterie sim` tells it. */
+/** Runs a seed and returns its trace. A run that fails is shrunk first, as `coterie sim` does it. */
 export function* tracedSeed(
   trial: Trial,
   seed: number,

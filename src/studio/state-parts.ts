@@ -1,6 +1,6 @@
 import { print } from '../kernel/index.ts';
 
-/** A value's parts by the names that people know them by: fields, places in a list, keys of a map, members of a set. */
+/** Lists a value's parts by the names that people know: fields, places in a list, keys of a map, members of a set. */
 export function partsOf(value: unknown): readonly (readonly [string, unknown])[] {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return [];
   if (value instanceof Map) return Array.from(value, ([key, part]) => [nameOf(key), part]);
@@ -21,7 +21,7 @@ export interface Pair {
 /** Stands for a part that is not there. */
 export const ABSENT: unique symbol = Symbol('absent');
 
-/** Puts the parts of a value beside what they were before: in the order of now, and what is gone last. */
+/** Pairs the parts of a value with what they were before, in their present order. Parts that are gone come last. */
 export function pairsOf(before: unknown, after: unknown): readonly Pair[] {
   const old = new Map(partsOf(before));
   const pairs = partsOf(after).map(([part, now]): Pair => {
@@ -32,7 +32,7 @@ export function pairsOf(before: unknown, after: unknown): readonly Pair[] {
   return [...pairs, ...Array.from(old, ([part, was]) => ({ part, was, now: ABSENT }))];
 }
 
-/** Follows a path of names; `ABSENT` where it leads nowhere. */
+/** Follows a path of names, and returns `ABSENT` if it leads nowhere. */
 export function partAt(value: unknown, path: readonly string[]): unknown {
   return path.reduce((whole, name) => (partsOf(whole).find(([part]) => part === name) ?? [name, ABSENT])[1], value);
 }

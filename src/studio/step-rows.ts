@@ -2,9 +2,9 @@ import { type Message, type NodeId, nodeOf, print, type Timer, type TraceStep } 
 import type { Run } from './run.ts';
 import { StepKind } from './timeline.ts';
 
-/** A row of the list of steps: one step, or several of one node, next to each other, in which no message comes or goes. */
+/** A row of the list holds one step, or consecutive steps of one node in which no message comes or goes. */
 export interface StepRow {
-  /** Counts from 1, as `Run.at`. */
+  /** Counts from 1, as `Run.at` does. */
   readonly at: number;
   readonly count: number;
 }
@@ -14,7 +14,7 @@ const FOLDED_MIN = 3;
 
 const STARTS: readonly StepKind[] = [StepKind.boot, StepKind.start, StepKind.recover];
 
-/** @param unfolded  the rows that begin with these steps are told step by step */
+/** @param unfolded  the rows that begin with these steps are shown step by step */
 export function foldedRows({ timeline }: Pick<Run, 'timeline'>, unfolded: ReadonlySet<number>): readonly StepRow[] {
   const { count, kind, lane, messages } = timeline;
   const isLocal = kind.map((each) => Number(each !== StepKind.message && each < StepKind.crash));
@@ -47,7 +47,7 @@ const KINDS: Readonly<Record<string, readonly StepKind[]>> = {
 
 /**
  * Finds the steps that have every word: the name of a node, a kind of step, a field that the step changed (`.phase`), or
- * anything in what is told of it.
+ * anything in its title.
  */
 export function filteredRows(run: Searched, filter: string): readonly StepRow[] {
   const { count, kind, lane, nodes } = run.timeline;
@@ -76,7 +76,7 @@ function changedIn(run: Searched, field: string): ReadonlySet<number> {
   return new Set(run.changes(field.slice(1).split('.')).map(({ at }) => at));
 }
 
-/** Titles in small letters, which take far longer to write than to search. Branches share their steps. */
+/** Keeps titles in lower case, as they take far longer to write than to search. Branches share their steps. */
 const titles = new WeakMap<TraceStep, string>();
 
 function smallTitleOf(run: Searched, row: number): string {
@@ -102,7 +102,7 @@ export interface Brief {
   readonly node: NodeId | null;
   readonly what: string;
   readonly from: NodeId | null;
-  /** The rest of a message, as far as it has one. */
+  /** Holds the fields of the step's message besides its type, if it has any. */
   readonly contents: string;
 }
 

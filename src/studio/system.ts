@@ -10,7 +10,7 @@ import {
 } from '../runtimes/check/index.ts';
 import type { FaultKind } from '../runtimes/sim/index.ts';
 
-/** A module exports this for the checker; the command line has looked at it before the page does. */
+/** A module exports this for the checker; the command line has validated it before the page reads it. */
 export interface ProtocolModule {
   readonly nodes: ReadonlyMap<NodeId, NodeDefinition> | Readonly<Record<NodeId, NodeDefinition>>;
   readonly spec?: Partial<ProcessModelOptions<unknown>>;
@@ -23,7 +23,7 @@ export interface ProtocolModule {
 
 export type StudioModel = ProcessModel<unknown>;
 
-/** Lets everything happen, also what changes nothing that a property could tell, with these faults. */
+/** Lets everything happen with these faults, also what no property could notice. */
 function optionsOf(
   module: ProtocolModule,
   budgets: ProcessModelOptions<unknown>['budgets'],
@@ -37,7 +37,7 @@ function optionsOf(
 const ANY = Number.POSITIVE_INFINITY;
 const EVERYTHING = { crashes: ANY, drops: ANY, duplicates: ANY, partitions: ANY };
 
-/** Specifications of the checker and of the simulator are both such. */
+/** The specifications of the checker and of the simulator both have this shape. */
 export interface StudioSpec {
   readonly invariants?: Readonly<Record<string, (world: TracedWorld) => string | null>>;
   readonly steps?: Readonly<Record<string, (before: TracedWorld, after: TracedWorld) => string | null>>;
@@ -48,24 +48,24 @@ export interface StudioSpec {
 /** Says what runs, what can happen in it, and what must hold of it. */
 export interface System {
   readonly nodes: ReadonlyMap<NodeId, NodeDefinition>;
-  /** Everything may happen in it, as often as somebody likes. */
+  /** Allows every event and every fault, any number of times. */
   readonly model: StudioModel;
-  /** Is for a search from a moment: it has all properties, and as few faults as the protocol is to bear. */
+  /** Makes the model for a search from a moment: it has all properties, and only the faults that the protocol must bear. */
   readonly searched: (from: Replay) => StudioModel;
-  /** Is made anew for each look, as some properties remember what they have seen. */
+  /** Makes the specification anew at each call, as some properties remember what they have seen. */
   readonly spec: () => StudioSpec;
   /** Tells whether steps take time; else they are only counted. */
   readonly isTimed: boolean;
 }
 
-/** A system as the checker sees it. */
+/** Returns a system as the checker sees it. */
 export function checkedSystem(module: ProtocolModule): System {
   const options = optionsOf(module, EVERYTHING);
   const searched = (): StudioModel => processModel(optionsOf(module, module.check?.budgets));
   return { nodes: options.nodes, model: processModel(options), searched, spec: () => options, isTimed: false };
 }
 
-/** A system as the simulator and real machines run it, each node with a clock and a disk. */
+/** Returns a system as the simulator and real machines run it, each node with a clock and a disk. */
 export function simulatedSystem(protocol: () => Protocol): System {
   const { clients, without, nodes: served } = protocol();
   const nodes = nodesInTrace(protocol());

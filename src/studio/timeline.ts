@@ -36,16 +36,16 @@ export const MessageEnd = {
 export type MessageEnd = (typeof MessageEnd)[keyof typeof MessageEnd];
 
 /**
- * All that a diagram draws of a trace, in columns: the step `trace.steps[i]` has row i, and -1 stands for none. People
+ * Holds in columns all that a diagram draws: the step `trace.steps[i]` has row i, and -1 stands for none. People
  * count steps from 1, so row i is step i + 1 of `Run.at`.
  */
 export interface Timeline {
-  /** Each has a lane, from the top. */
+  /** Each node has a lane, in this order from the top. */
   readonly nodes: readonly NodeId[];
   /** Counts the steps. */
   readonly count: number;
   readonly atMs: Float64Array;
-  /** The step is of the node in this lane; -1 if it is of none. */
+  /** The step belongs to the node in this lane; -1 if it belongs to none. */
   readonly lane: Int16Array;
   /** Each is a `StepKind`. */
   readonly kind: Uint8Array;
@@ -59,7 +59,7 @@ export interface Timeline {
   readonly types: readonly string[];
 }
 
-/** Messages between nodes, in the order in which they were sent. One that comes twice has two rows. */
+/** Lists the messages between nodes in the order in which they were sent. One that comes twice has two rows. */
 export interface Messages {
   readonly count: number;
   /** It was sent in this step; -1 if its sender was not recorded. */
@@ -75,7 +75,7 @@ export interface Messages {
   readonly effect: Int32Array;
   /** Is 1 for the second copy of a message that the network duplicated. */
   readonly isCopy: Uint8Array;
-  /** An index into `types`. */
+  /** Each is an index into `types`. */
   readonly type: Uint16Array;
 }
 
@@ -88,7 +88,7 @@ export interface Cut {
   readonly endsIn: number;
 }
 
-/** Messages come from here that no node sent. */
+/** Messages that no node sent come from here. */
 const OUTSIDE: NodeId = 'outside';
 
 /** Returns the message in a row of the timeline's messages; null if the step that sent it was not recorded. */
@@ -123,7 +123,7 @@ class Reader {
   readonly #underWay = new Map<Address, Map<Address, Sent[]>>();
   /** Finds by process and by a timer's key the step that set it last. */
   readonly #timers = new Map<Address, Map<string, number>>();
-  /** Finds by process what it has put out, in case somebody is told it. */
+  /** Finds the outputs of each process, as a client may receive them as messages. */
   readonly #outputs = new Map<
     Address,
     { readonly output: unknown; readonly step: number; readonly effect: number }[]

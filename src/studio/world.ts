@@ -16,8 +16,8 @@ import type { Scene, Written } from './player.ts';
 import type { StudioModel } from './system.ts';
 
 /**
- * Makes of a moment of any run a state of the checker's model, from which whatever can happen may be tried. A trace does
- * not tell how far a disk was, so it holds all that was written by then.
+ * Turns a moment of any run into a state of the checker's model, from which any possible action can be tried. A trace
+ * does not say how far a disk was, so the disk holds all that was written by then.
  */
 export function stateAt(model: StudioModel, scene: Scene, inFlight: readonly SentMessage[]): WorldState {
   const nodes = new Map(

@@ -3,7 +3,7 @@ import type { Shape } from './shapes.ts';
 type Batch = Exclude<Shape, { readonly type: 'text' | 'curve' | 'cells' }>;
 type Style<S> = S extends Batch ? Omit<S, 'at'> : never;
 
-/** Gathers what looks alike into one shape, in the order in which each look was first asked for. */
+/** Gathers all that looks alike into one shape. Shapes come in the order in which they were first asked for. */
 export class Batches {
   readonly #rows = new Map<string, { readonly style: Style<Batch>; readonly at: number[] }>();
 

@@ -3,30 +3,30 @@ import { StepKind, type Timeline } from '../timeline.ts';
 /** Steps stand side by side, or as far apart as they were in time. */
 export type Order = 'step' | 'time';
 
-/** A timeline that can be drawn at any moment of a gesture: what drawing would look for each time is found once. */
+/** Holds a timeline with all that drawing looks up, so that each frame of a gesture is drawn quickly. */
 export interface Chart {
   readonly timeline: Timeline;
   readonly order: Order;
   /** Each row stands here, in steps or in milliseconds; places never go back. */
   readonly places: Float64Array;
-  /** The rows of each lane. */
+  /** Lists the rows of each lane. */
   readonly rows: readonly Int32Array[];
   readonly outages: readonly Spell[];
-  /** The node is up, but cut off from most of the others. */
+  /** In these spells a node is up, but cut off from most of the others. */
   readonly isolations: readonly Spell[];
-  /** A message has these rows; where its sender or its end is not known, both are one. */
+  /** A message begins and ends in these rows; they are the same if its sending or its end is not known. */
   readonly beginsIn: Int32Array;
   readonly endsIn: Int32Array;
   /** No message from this one on begins before this row, and none up to this one ends after that. Both only grow. */
   readonly earliest: Int32Array;
   readonly latest: Int32Array;
-  /** This message ends in a row; -1 if none does. */
+  /** Gives for each row the message that ends in it; -1 if none does. */
   readonly messageIn: Int32Array;
-  /** From `ranksOf`; -1 for a type of timer. */
+  /** Holds what `ranksOf` returns; a type of timer has -1. */
   readonly rank: Int16Array;
 }
 
-/** Something is so with a node from one row to another, or to the last if it does not end. */
+/** A node is in some condition from one row to another, or to the last if the condition does not end. */
 export interface Spell {
   readonly lane: number;
   readonly from: number;
@@ -52,7 +52,7 @@ export function chartOf(timeline: Timeline, order: Order): Chart {
   return { timeline, order, places, ...found, beginsIn, endsIn, earliest, latest, messageIn, rank: ranksOf(timeline) };
 }
 
-/** Tells for each of `timeline.types` which message it is, in the order in which a run first has them. */
+/** Ranks the types of messages among `timeline.types` by the order in which the run first has them. */
 export function ranksOf({ messages, types }: Timeline): Int16Array {
   const ranks = new Int16Array(types.length).fill(-1);
   let known = 0;

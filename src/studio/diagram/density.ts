@@ -1,16 +1,16 @@
 import type { Chart } from './chart.ts';
 import { type Cells, faded } from './shapes.ts';
 
-/** A part of the canvas so wide shows how much went on in it, once lines and dots would be one another's background. */
+/** When lines and dots would cover one another, columns of this width show how much went on. */
 export const COLUMN = 3;
 export const DEPTHS: readonly number[] = [0.12, 0.24, 0.38, 0.54, 0.72, 0.9];
 
-/** Returns which of the depths something has that happened so often, where so often is usual. */
+/** Returns the index of the depth for a count, by how it compares with the usual count. */
 export function depthOf(count: number, usual: number): number {
   return Math.min(Math.floor((DEPTHS.length / 2) * Math.sqrt(count / usual)), DEPTHS.length - 1);
 }
 
-/** A part of a run, from a place on, drawn so wide. */
+/** Says which part of a run is drawn, and how wide. */
 export interface Stretch {
   readonly from: number;
   readonly scale: number;

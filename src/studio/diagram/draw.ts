@@ -8,14 +8,14 @@ import { faded, type Shape, widthOf } from './shapes.ts';
 import { drawFaults, drawHere, drawLanes, drawRing, drawSteps } from './steps.ts';
 import { drawStrip } from './strip.ts';
 
-/** Lines that are closer than this, in pixels, would be one another's background. */
+/** Lines that are closer than this, in pixels, would cover one another. */
 const LINE_GAP = 2.5;
 
 /**
  * Draws a run in space and time: a lane for each node, time to the right, steps as dots and messages as lines. What has
- * nothing to do with where one is fades.
+ * nothing to do with the current step fades.
  *
- * @param relations  what `relationsTo` says of `view.at - 1`
+ * @param relations  holds what `relationsTo` says of `view.at - 1`
  */
 export function draw(chart: Chart, remarks: Remarks, relations: Uint8Array, view: View): readonly Shape[] {
   const frame = frameOf(chart, remarks, view);
@@ -53,7 +53,7 @@ export function draw(chart: Chart, remarks: Remarks, relations: Uint8Array, view
   ];
 }
 
-/** Lays a ground below what another run does not have. */
+/** Shades the part of the run that the compared run does not share. */
 function drawDifference(chart: Chart, frame: Frame, { common }: Remarks, { from, theme }: View): readonly Shape[] {
   if (common === undefined || common >= chart.timeline.count) return [];
   const [before, after] = [placeOf(chart, common), placeOf(chart, common + 1)];
@@ -169,7 +169,7 @@ function drawMargin(chart: Chart, frame: Frame, { watched = [] }: Remarks, { hei
   return [ground, ...names, ...fields, { type: 'text', ink: theme.quiet, text: 'run', ...place }];
 }
 
-/** Says whose colours these are, where the names of messages have no room. */
+/** Draws a legend of the colours, for when the names of messages have no room. */
 function drawLegend({ rank, timeline }: Chart, { left, right }: Frame, { theme }: View): readonly Shape[] {
   const names = theme.types.flatMap((ink, index) => {
     const text = timeline.types[rank.indexOf(index)];
@@ -192,7 +192,7 @@ function drawLegend({ rank, timeline }: Chart, { left, right }: Frame, { theme }
 
 const TICK = 90;
 
-/** Says which steps, or which time, one sees. */
+/** Labels the steps or the times that are in sight. */
 function drawRuler(chart: Chart, { left, right, scale }: Frame, { from, to, theme }: View): readonly Shape[] {
   const raw = TICK / scale;
   const power = 10 ** Math.floor(Math.log10(raw));

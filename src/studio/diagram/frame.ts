@@ -8,7 +8,7 @@ export interface View {
   readonly height: number;
   readonly from: number;
   readonly to: number;
-  /** One is here: 0 is the start, and 1 is behind the first step. */
+  /** Is the current moment: 0 is the start, and 1 is after the first step. */
   readonly at: number;
   readonly theme: Theme;
   /** The pointer is over this. */
@@ -23,7 +23,7 @@ export type Hit =
 /** Holds what is known of a run besides its steps. */
 export interface Remarks {
   readonly violations?: readonly { readonly at: number; readonly property: string }[];
-  /** So many of the runs that go on from this moment end in something wrong, from 0 to 1. */
+  /** Gives for some moments the share of the runs from there that end in a violation, from 0 to 1. */
   readonly odds?: readonly { readonly at: number; readonly share: number }[];
   readonly roles?: readonly Role[];
   /** The run is compared with another, which begins with the same steps up to here. */
@@ -39,7 +39,7 @@ export interface Role {
   readonly to: number;
 }
 
-/** A field of a node that is drawn as a line, by the moments at which it changed. */
+/** Lists the changes of a node's field that is drawn as a line. */
 export interface Watched {
   readonly node: string;
   readonly name: string;
@@ -53,23 +53,23 @@ export interface Frame {
   /** The lanes lie between these two. */
   readonly top: number;
   readonly bottom: number;
-  /** Pixels for each place. */
+  /** Each place takes so many pixels. */
   readonly scale: number;
   readonly laneY: readonly number[];
   /** Each watched field has its line around this height. */
   readonly watchedY: readonly number[];
-  /** The whole run is shown from here on, down to the edge; null if there is nothing to it that is not seen anyway. */
+  /** The strip with the whole run begins at this height; null if it would show nothing new. */
   readonly stripTop: number | null;
 }
 
 export const RULER = 24;
 export const STRIP = 52;
-/** The height of a watched field's line, and what is free around it. */
+/** The line of a watched field is so high, and has this gap around it. */
 export const WATCHED = 22;
 const WATCHED_GAP = 8;
-/** The widest that a step can be. */
+/** A step is at most so many pixels wide. */
 const STEP_MAX = 120;
-/** Closer steps than these are seen better with a strip that leads to them. */
+/** Steps that are closer than this get a strip that leads to them. */
 export const STEP_EASY = 24;
 
 export function frameOf(chart: Chart, remarks: Remarks, { width, height, from, to }: View): Frame {
@@ -100,7 +100,7 @@ function sidesOf({ timeline }: Chart, width: number): { readonly left: number; r
   return { left: Math.min(longest + 26, width / 3), right: width - 8 };
 }
 
-/** A part of a run, by places of its chart. */
+/** Bounds a part of a run by places of its chart. */
 export interface Window {
   readonly from: number;
   readonly to: number;
@@ -115,7 +115,7 @@ interface Extent {
   readonly last: number;
   /** The lanes are so long. */
   readonly length: number;
-  /** The room behind the last step, in pixels. */
+  /** So many pixels are free after the last step. */
   readonly after: number;
 }
 
@@ -125,7 +125,7 @@ function extentOf(chart: Chart, width: number): Extent {
   return { first: placeOf(chart, 0), last: chart.places.at(-1) ?? 0, length, after: Math.min(ROOM_AFTER, length / 6) };
 }
 
-/** The window in which the whole run is seen. */
+/** Returns the window that shows the whole run. */
 export function wholeOf(chart: Chart, width: number): Window {
   const { first, last, length, after } = extentOf(chart, width);
   const fitting = Math.max(length - ROOM_BEFORE - after, 1) / (last - first || 1);
@@ -170,13 +170,13 @@ function within(chart: Chart, width: number, { from, to }: Window): Window {
   return { from: begin, to: begin + to - from };
 }
 
-/** Where a moment stands: at its step, or before the first. */
+/** Returns the place of a moment: that of its step, or one before the first. */
 export function placeOf({ places, order }: Chart, at: number): number {
   if (at === 0) return order === 'step' ? 0 : (places[0] ?? 0);
   return places[Math.min(at, places.length) - 1] ?? 0;
 }
 
-/** The rows that are seen, with some room beside them: from the first to before the last. */
+/** Returns the rows in sight, with a margin: from the first to before the last. */
 export function rowsSeen({ places }: Chart, { from, to }: Window, { scale }: Frame): readonly [number, number] {
   const room = 16 / scale;
   return [firstFrom(places, from - room), firstFrom(places, to + room)];

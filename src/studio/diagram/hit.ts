@@ -14,7 +14,7 @@ export function hitAt(chart: Chart, frame: Frame, view: View, x: number, y: numb
   const rows = chart.rows[lane];
   const place = view.from + (x - frame.left) / frame.scale;
   if (rows !== undefined) {
-    // Places only grow with rows, so the lane's own rows can be halved.
+    // Places only grow with rows, so a binary search finds the step among the lane's rows.
     const next = firstFrom(rows, firstFrom(chart.places, place));
     const distance = (index: number): number => {
       const row = rows[index];

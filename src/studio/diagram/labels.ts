@@ -6,12 +6,12 @@ import { Relation } from './relation.ts';
 import { type Shape, type Writing, widthOf } from './shapes.ts';
 
 const SIZE = 11;
-/** A name stands somewhere along its line: where it ends few lines meet, so that is tried first. */
+/** A name is tried at these shares of its line, first nearer to the end, where fewer lines meet. */
 const ALONG = [0.62, 0.5, 0.38, 0.74, 0.28, 0.82];
 
 /** Lines that are so far apart, in pixels, can have names. */
 export const NAME_GAP = 8;
-/** So many steps before and after a message tell how crowded it is; they are so far apart where names have room. */
+/** So many steps before and after a message show how crowded it is; names need steps that are `STEP_GAP` apart. */
 const AROUND = 3;
 const STEP_GAP = 6;
 

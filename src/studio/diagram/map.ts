@@ -2,7 +2,7 @@ import { StepKind, type Timeline } from '../timeline.ts';
 import { ranksOf } from './chart.ts';
 import { escaped, widthOf } from './shapes.ts';
 
-/** A moment of a run. */
+/** Names the moment of a run that a map shows. */
 export interface MapView {
   readonly timeline: Timeline;
   /** Counts as `Run.at` does. */
@@ -17,7 +17,7 @@ const CHIP_HEIGHT = 18;
 const DOT = 11;
 const NAME_SIZE = 13;
 const CHIP_SIZE = 11;
-/** A way bends by this part of its length to its right, so that there and back are two. */
+/** A way bends to its right by this part of its length, so that the ways there and back lie apart. */
 const BEND = 0.14;
 
 interface Point {
@@ -37,7 +37,7 @@ interface Way {
   readonly end: Point;
 }
 
-/** Messages that are shown as one: the first of them is the oldest. */
+/** These messages are shown as one; the first of them is the oldest. */
 interface Group {
   readonly messages: readonly number[];
   readonly from: number;
@@ -167,7 +167,7 @@ function messagesAt({ messages }: Timeline, at: number): readonly Group[] {
   return found;
 }
 
-/** Shows those messages as one that have the same name for this purpose. */
+/** Groups the messages that are given the same name. */
 function together(groups: readonly Group[], nameOf: (group: Group) => string): readonly Group[] {
   return [...Map.groupBy(groups, nameOf).values()].flatMap((alike) => {
     const [first] = alike;

@@ -7,7 +7,7 @@ import { Relation } from './relation.ts';
 import { type Cells, faded, type Shape } from './shapes.ts';
 import { inkOf, type Theme } from './theme.ts';
 
-/** A line on the canvas, from where a message is sent to where it ends. */
+/** A way is the line on the canvas from where a message is sent to where it ends. */
 export interface Way {
   readonly x1: number;
   readonly y1: number;
@@ -15,20 +15,20 @@ export interface Way {
   readonly y2: number;
 }
 
-/** A lost message gets so far, and one that is still under way. */
+/** A lost message covers the first share of its way, and one that is still under way the second. */
 const LOST_AT = 0.6;
 const UNDER_WAY_AT = 0.5;
-/** One that is still under way reaches so far to the right, at most. */
+/** A message that is still under way reaches at most so far to the right. */
 const REACH = 90;
 const HEAD = 7;
 const WIDE_MAX = 60;
-/** Room for the dots at both ends. */
+/** This gap leaves room for the dots at both ends. */
 const GAP = 6;
 
 /** The opacity depends on the relation to the current step. */
 const OPACITY = [0.22, 0.6, 1];
 
-/** The messages that can be seen among these rows are among those from the first to before the last. */
+/** Returns the range of messages that may be seen among these rows: from the first to before the last. */
 export function messagesSeen(
   { earliest, latest }: Chart,
   [first, last]: readonly [number, number],
@@ -65,7 +65,7 @@ export function relationOf({ timeline }: Chart, relations: Uint8Array, row: numb
     : Math.min(sender, Relation.possible);
 }
 
-/** Draws each message as a line: with its head if it is near, and as faint as it has to do with where one is. */
+/** Draws each message as a line, with a head if it is near. It is fainter the less it has to do with the current step. */
 export function drawMessages(
   chart: Chart,
   frame: Frame,
@@ -88,7 +88,7 @@ export function drawMessages(
   return layers.flatMap((layer, relation) => (relation === Relation.chain ? layer.shapes() : layer.shapes().map(thin)));
 }
 
-/** Draws from afar only those messages that led to where one is or came of it, and one of many in the same place. */
+/** Draws from afar only the messages that led to the current step or came of it, and only one of many in the same place. */
 export function drawChain(
   chart: Chart,
   frame: Frame,

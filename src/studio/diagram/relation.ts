@@ -4,7 +4,7 @@ import { StepKind, type Timeline } from '../timeline.ts';
 export const Relation = {
   /** Neither could know of the other: they are concurrent. */
   none: 0,
-  /** One may have had an influence on the other: it happened before. */
+  /** One may have influenced the other: it happened before. */
   possible: 1,
   /** The row led to the other, message by message and timer by timer, or came of it. */
   chain: 2,

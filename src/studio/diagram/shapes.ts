@@ -1,6 +1,6 @@
 /** A picture is made of shapes. Coordinates stand in a row, so that thousands of lines are one shape and one stroke. */
 export type Shape =
-  /** x1, y1, x2, y2 of one line after another. */
+  /** `at` holds x1, y1, x2, y2 of one line after another. */
   | {
       readonly type: 'lines';
       readonly ink: string;
@@ -8,23 +8,23 @@ export type Shape =
       readonly dash?: readonly number[];
       readonly at: readonly number[];
     }
-  /** x, y of one corner after another. */
+  /** `at` holds x, y of one corner after another. */
   | { readonly type: 'curve'; readonly ink: string; readonly width: number; readonly at: readonly number[] }
-  /** The corners of one triangle after another. */
+  /** `at` holds the corners of one triangle after another. */
   | { readonly type: 'triangles'; readonly ink: string; readonly at: readonly number[] }
-  /** x, y of one centre after another. */
+  /** `at` holds x, y of one centre after another. */
   | { readonly type: 'dots'; readonly ink: string; readonly radius: number; readonly at: readonly number[] }
-  /** x, y, width, height of one after another. */
+  /** `at` holds x, y, width, height of one rectangle after another. */
   | { readonly type: 'rectangles'; readonly ink: string; readonly at: readonly number[] }
   | Cells
   | Writing;
 
-/** Rows of small cells of one width. */
+/** Shades rows of small cells that have one width. */
 export interface Cells {
   readonly type: 'cells';
-  /** For each cell, row by row, an index into `inks` and one more; 0 if nothing is there. */
+  /** Holds for each cell, row by row, its index into `inks` plus one; 0 if the cell is empty. */
   readonly shades: Uint8Array;
-  /** Each has eight digits. */
+  /** Each colour has eight hexadecimal digits. */
   readonly inks: readonly string[];
   readonly left: number;
   readonly column: number;
@@ -36,18 +36,18 @@ export interface Writing {
   readonly ink: string;
   readonly text: string;
   readonly x: number;
-  /** The middle of its height. */
+  /** The middle of the text is at this height. */
   readonly y: number;
   readonly size: number;
   readonly align: 'left' | 'center' | 'right';
   readonly isBold?: boolean;
-  /** Is drawn around the letters, so that they can be read on lines. */
+  /** This colour is drawn around the letters, so that they can be read on top of lines. */
   readonly halo?: string;
 }
 
 export const FONT = 'system-ui, sans-serif';
 
-/** About as wide as the letters are; the pure part has no font to measure with. */
+/** Estimates the width of a text, as the pure part has no font to measure with. */
 export function widthOf(text: string, size: number): number {
   return text.length * size * 0.6;
 }

@@ -112,7 +112,7 @@ function drawClock(
   above.like({ type: 'lines', ink, width: 1.3 }).push(x, y + 0.5, x, y - 3.2, x, y, x + 2.6, y);
 }
 
-/** Draws crashes and what comes of them from any distance; close ones only once. */
+/** Draws crashes and what comes of them at any zoom, and only one of those that are close together. */
 export function drawFaults(chart: Chart, frame: Frame, { from, theme }: View): readonly Shape[] {
   const layer = new Batches();
   const signs: Shape[] = [];
@@ -133,7 +133,7 @@ export function drawFaults(chart: Chart, frame: Frame, { from, theme }: View): r
   return [...layer.shapes(), ...signs];
 }
 
-/** Draws a ring around the step that one is at, and the line that parts what was from what comes. */
+/** Draws a ring around the current step, and the line that parts the past from the future. */
 export function drawHere(chart: Chart, frame: Frame, { from, at, theme }: View): readonly Shape[] {
   const x = frame.left + (placeOf(chart, at) - from) * frame.scale;
   if (x < frame.left - 1 || x > frame.right) return [];
@@ -157,7 +157,7 @@ export function drawRing(
   const layer = new Batches();
   layer.like({ type: 'dots', ink, radius: RADIUS + 5 }).push(x, y);
   layer.like({ type: 'dots', ink: paper, radius: RADIUS + 2.6 }).push(x, y);
-  // Where steps are too many to be drawn, this one is.
+  // The current step is drawn even where steps are too many to be drawn.
   layer.like({ type: 'dots', ink, radius: RADIUS - 1 }).push(x, y);
   return layer.shapes();
 }

@@ -61,7 +61,7 @@ export function drawStrip(chart: Chart, frame: Frame, remarks: Remarks, view: Vi
   return [...layer.shapes(), ...drawOdds(chart, remarks, view, x, [top + INSET, bottom - INSET])];
 }
 
-/** Draws how likely something wrong was at each moment, and writes by how much where it grew most. */
+/** Draws how likely a violation was at each moment, and labels the place where that grew most. */
 function drawOdds(
   chart: Chart,
   { odds = [] }: Remarks,

@@ -1,4 +1,4 @@
-/** The page's colours, each as `#` and six digits. */
+/** Holds the page's colours, each as `#` and six digits. */
 export interface Theme {
   readonly ink: string;
   readonly quiet: string;
@@ -6,9 +6,9 @@ export interface Theme {
   readonly raised: string;
   readonly line: string;
   readonly wrong: string;
-  /** Marks where one is. */
+  /** Marks the current step. */
   readonly here: string;
-  /** Tell apart the types of messages that a run has first; all further ones are quiet. */
+  /** These colours go to the types of messages that a run has first; all further types are `quiet`. */
   readonly types: readonly string[];
 }
 
@@ -26,7 +26,7 @@ export function themeOf(colour: (name: string) => string): Theme {
   };
 }
 
-/** @param rank  the type's place among the run's types of messages */
+/** @param rank  is the type's place among the run's types of messages */
 export function inkOf(rank: number, theme: Theme): string {
   return theme.types[rank] ?? theme.quiet;
 }

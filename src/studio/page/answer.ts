@@ -2,7 +2,7 @@
 const APPLICATION = new URL('../../../examples/questions/index.ts', import.meta.url).href;
 const STATES_MAX = 200_000;
 
-/** The application says of calls what can be seen of them, each with a shortest run; and tells of others in words. */
+/** The application answers in words. For calls it also lists what can be observed, each with a shortest run. */
 export interface Asked {
   readonly text: string;
   readonly data: {
@@ -13,7 +13,7 @@ export interface Asked {
 
 export type Seen = { readonly report: string } | { readonly value: string };
 
-/** Holds the question as its file has it, and tells it from those asked before. */
+/** Holds a question as its file has it, and a number that tells it from those asked before. */
 export interface Asking {
   readonly number: number;
   readonly question: object;

@@ -4,9 +4,9 @@ import type { Run } from '../run.ts';
 import type { Searched } from '../search.ts';
 import type { Answer, Question } from './work.ts';
 
-/** Something is being worked out beside the page, which stays quick. */
+/** A worker does this beside the page, which stays quick. */
 export interface Work<T> {
-  /** Fails with an `Error` that says why. Stays open for ever if the work is stopped. */
+  /** Rejects with an `Error` that says why. Never settles if the work is stopped. */
   readonly answer: Promise<T>;
   readonly stop: () => void;
 }
@@ -29,7 +29,7 @@ export function searchProtocol(name: string): Work<Searched> {
   return ask({ type: 'whole', name }, (answer) => (answer.type === 'searched' ? answer.result : null));
 }
 
-/** Searches all that can follow where one is. `choices` of what is found lead there from here, by `Run.take`. */
+/** Searches all that can follow the current moment. The `choices` of a result lead to it from here, by `Run.take`. */
 export function searchFromHere(run: Run, onProgress: (states: number) => void = () => {}): Work<Searched> {
   return ask({ type: 'search', ...momentOf(run) }, (answer) => {
     if (answer.type === 'states') onProgress(answer.states);
@@ -66,7 +66,7 @@ function ask<T>(question: Question, read: (answer: Answer) => T | null): Work<T>
   return { answer, stop: () => worker.terminate() };
 }
 
-/** Sends no more of a run than its past, and what happens at the same time. */
+/** Cuts a run down to its past, and to what happens at the same time. */
 function momentOf({ branch, at }: Run): { readonly trace: Trace; readonly at: number } {
   const { header, steps } = branch.trace;
   let end = at;

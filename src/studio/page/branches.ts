@@ -4,7 +4,7 @@ import type { Branch } from '../run.ts';
 import type { Session } from './session.ts';
 import { sign } from './signs.ts';
 
-/** All ways that the run has gone, each under the one that it left. */
+/** Shows all branches of the run, each under the one that it left. */
 export function Branches({ session }: { readonly session: Session }): VNode {
   const here = session.branch.value;
   return html`<section class="branches" aria-label="Branches"><ul>

@@ -7,10 +7,10 @@ import { messageOf } from '../timeline.ts';
 import type { Session } from './session.ts';
 import { type Sign, sign } from './signs.ts';
 
-/** They stand in this order. */
+/** Choices are listed in this order. */
 const TYPES: readonly Choice['type'][] = ['deliver', 'lose', 'twice', 'timer', 'disk', 'input', 'restart'];
 
-/** Everything that can happen now, at the node where it would; a press makes it happen. */
+/** Shows everything that can happen now, at the node where it would; a press makes it happen. */
 export function Choices({ session }: { readonly session: Session }): VNode {
   const choices = session.choices.value;
   const { nodes } = session.moment.value;

@@ -42,7 +42,7 @@ export type CommandName =
 
 export type Commands = Readonly<Record<CommandName, Command>>;
 
-/** Is done by the page rather than by the run. */
+/** The page does these, and not the run. */
 export interface PageActions {
   readonly check: () => void;
   readonly odds: () => void;
@@ -52,7 +52,7 @@ export interface PageActions {
   readonly choose: () => void;
 }
 
-/** So many steps happen by chance when a run is given back to its seed. */
+/** So many steps happen when chance is asked to go on. */
 const RUN_ON = 20;
 
 export function commandsOf(session: Session, page: PageActions): Commands {
@@ -136,7 +136,7 @@ export function commandsOf(session: Session, page: PageActions): Commands {
   };
 }
 
-/** Letters do something only where nobody writes. */
+/** Letters are commands only where nobody types text. */
 export function onKey(event: KeyboardEvent, commands: Commands): void {
   if (event.ctrlKey || event.metaKey || event.altKey) return;
   const { target } = event;
@@ -168,7 +168,7 @@ interface CommandButtonProps {
   readonly command: Command;
   /** Stands beside the sign; without it the button has the sign alone. */
   readonly label?: string;
-  /** Somebody new should begin with it. */
+  /** Marks the button with which a newcomer should begin. */
   readonly isCalled?: boolean;
 }
 

@@ -21,7 +21,7 @@ const themes = signal<readonly Theme[]>([]);
 /** The checker looks for the run of this lesson. */
 const opening = signal<string | null>(null);
 
-/** The first page: all protocols as lessons, in an order in which each stands on those before, and what was done of them. */
+/** Shows the first page: all protocols as lessons, each after those that it builds on, and what was done of them. */
 export function Course(): VNode {
   if (themes.value.length === 0) void load();
   useEffect(() => {
@@ -57,7 +57,7 @@ async function load(): Promise<void> {
   themes.value = await (await fetch('./course.json')).json();
 }
 
-/** Somebody who has just come is called to the first lesson, and later to the next. */
+/** Invites a newcomer to the first lesson, and later to the next. */
 function Next({ name, what, year, goal }: ListedLesson): VNode {
   const [seen = '', task = ''] = goal.split(': ');
   return html`<section class="first">

@@ -46,7 +46,7 @@ export class Diagram {
   #window: Window = { from: 0, to: 1 };
   /** The view glides from there. */
   #start: { readonly window: Window; readonly sinceMs: number } | null = null;
-  /** The window was chosen for a canvas so wide. */
+  /** The window was chosen for a canvas of this width. */
   #width = 0;
   #pointed: Hit | null = null;
   #theme: Theme | null = null;
@@ -54,7 +54,7 @@ export class Diagram {
   /** The ground was drawn for these. */
   #drawn: readonly unknown[] = [];
   #frame = 0;
-  /** The pointer went so far since it came down: a click goes nowhere. */
+  /** The pointer has moved so far since it was pressed, which tells a drag from a click. */
   #dragged = 0;
   #isInStrip = false;
 
@@ -101,7 +101,7 @@ export class Diagram {
     this.#draw();
   }
 
-  /** Zooms around where one is, if that is seen. */
+  /** Zooms around the current step, if that is in sight. */
   zoom(factor: number): void {
     const { from, to } = this.#window;
     const place = this.#chart?.places[this.#at - 1] ?? from;
@@ -137,7 +137,7 @@ export class Diagram {
     this.#draw();
   }
 
-  /** Goes there in a moment, so that the eye can follow; at once if somebody wants no motion, or sees no part of it yet. */
+  /** Glides to a window, so that the eye can follow. Jumps if the user wants no motion, or sees no part of it yet. */
   #glideTo(window: Window): void {
     const { from, to } = this.#seen;
     const isFollowed = window.from < to && window.to > from && !matchMedia('(prefers-reduced-motion: reduce)').matches;
@@ -155,7 +155,7 @@ export class Diagram {
     return { from: from + (window.from - from) * left, to: to + (window.to - to) * left };
   }
 
-  /** Follows the hand at once. */
+  /** Moves the window at once, to follow a gesture. */
   #follow(window: Window): void {
     this.#start = null;
     this.#window = window;

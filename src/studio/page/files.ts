@@ -3,8 +3,8 @@ import type { Exports, Loader } from '../loader.ts';
 import { addressOfCarried, isCarried } from '../run-link.ts';
 
 /**
- * Finds what a link names beside the page, whose address this is.
- * @param trusts  asked before code runs that came in a link
+ * Loads what a link names from the site of the page at `base`.
+ * @param trusts  is asked before code runs that came in a link
  */
 export function loaderAt(base: string, trusts: (run: string) => boolean = () => true): Loader {
   /** Code and texts come from this site, or in the link itself. */

@@ -90,7 +90,7 @@ export async function openLesson(name: string): Promise<void> {
 
 async function lessonOf(name: string): Promise<Lesson> {
   const { lesson } = await loaderAt(document.baseURI).module(`${name}/mistake`);
-  return lesson as Lesson; // as a test sees
+  return lesson as Lesson; // a test checks that every mistake has one
 }
 
 async function showRest(name: string, { stepsLeft }: Lesson): Promise<void> {

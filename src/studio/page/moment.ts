@@ -6,7 +6,7 @@ import { briefOf } from '../step-rows.ts';
 import { CommandButton, type Commands } from './commands.ts';
 import type { Session } from './session.ts';
 
-/** Tells what happens in this step, and leads to others. */
+/** Describes the current step, and leads to others. */
 export function Now({ session, commands }: { readonly session: Session; readonly commands: Commands }): VNode {
   const at = session.at.value;
   const { sentence, details } = session.moment.value;
@@ -18,7 +18,7 @@ export function Now({ session, commands }: { readonly session: Session; readonly
   const broken = session.violations.value.filter((each) => each.at === at);
   const { first, cause, back, on, consequence, last, previous, next, play, nearer, farther, whole, order } = commands;
   const { isPlaying } = session;
-  // Who has just come is called to what there is to see: ahead, or how it came to what is broken here.
+  // A newcomer is invited to what there is to see: the steps ahead, or those that led to the violation here.
   const ahead = at < count ? on : broken.length > 0 ? back : null;
   const called = session.hasActed.value ? null : ahead;
   const buttons = (...all: readonly (typeof first)[]): readonly VNode[] => {
@@ -56,7 +56,7 @@ function Headline({ session, at }: { readonly session: Session; readonly at: num
 
 const START = { node: null, what: 'Nothing has happened yet', from: null, contents: '' };
 
-/** So many changes are told beside the diagram; the state has them all. */
+/** At most so many changes are shown beside the diagram; the state has them all. */
 const CHANGES_MAX = 5;
 
 function Changes({ moment }: { readonly moment: Moment }): VNode | null {

@@ -6,7 +6,7 @@ import { sign } from './signs.ts';
 /** Says what the page is working on, or what came of it. */
 export interface Notice {
   readonly text: string;
-  /** Stops the work; there is none without it. */
+  /** Stops the work; is left out if nothing is at work. */
   readonly stop?: () => void;
   /** Leads to what was found. */
   readonly link?: { readonly label: string; readonly follow: () => void };

@@ -1,6 +1,6 @@
 import { type Signal, signal } from '@preact/signals';
 
-/** Somebody has done this with a lesson: he has foretold what comes, brought it about himself, and had it checked. */
+/** A lesson has three stages: the learner predicts what comes, brings it about, and has it checked. */
 export const STAGES = ['predicted', 'broken', 'checked'] as const;
 export type Stage = (typeof STAGES)[number];
 

@@ -1,4 +1,4 @@
-/** A question as its file has it, as far as it is changed here; docs/questions.md tells of all fields. */
+/** Has the fields of a question's file that the page changes; docs/questions.md describes all fields. */
 export interface Question {
   readonly title: string;
   readonly asks?: string;
@@ -20,7 +20,7 @@ interface Call {
 export interface Choice {
   readonly field: string;
   readonly label: string;
-  /** The first holds where the question says nothing. */
+  /** The first option applies if the question says nothing. */
   readonly options: readonly (readonly [value: unknown, label: string])[];
 }
 
@@ -41,7 +41,7 @@ const yesOrNo = (yes: string, no: string): Choice['options'] => [
   [true, yes],
 ];
 
-/** All that can be promised of a call, and all that may go wrong with it. */
+/** Lists all that can be promised of a call, and all that may go wrong with it. */
 export const CHOICES: readonly Choice[] = [
   SEMANTICS,
   {
@@ -101,7 +101,7 @@ function fieldOf(part: unknown, name: string): unknown {
   return typeof part === 'object' && part !== null ? Reflect.get(part, name) : undefined;
 }
 
-/** Changes a field, and with the semantics what would contradict them. */
+/** Changes a field. A change of the semantics also changes the fields that would contradict them. */
 export function changed(old: Question, field: string, value: unknown): Question {
   const [first = '', second] = field.split('.');
   const part = second === undefined ? value : { ...(fieldOf(old, first) as object), [second]: value };
@@ -115,7 +115,7 @@ export function changed(old: Question, field: string, value: unknown): Question 
     retries: undefined,
     server: { ...server, cache: undefined },
     deadline: isPatient && program.some(({ reported }) => reported === 'timeout'),
-    // Where every copy counts, there has to be an end of them.
+    // Where every copy counts, their number needs a bound.
     network: isFiltered || !program.some((call) => 'increment' in call) ? network : { deliveriesMax: 2, ...network },
   };
 }

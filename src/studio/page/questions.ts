@@ -6,10 +6,10 @@ import { CHOICES, type Choice, changed, describeCall, describeReport, optionOf, 
 
 const worked = signal<readonly Question[]>([]);
 const question = signal<Question | null>(null);
-/** Is the question as it was before anything was changed. */
+/** Holds the question as it was before anything was changed. */
 const original = signal<Question | null>(null);
 const reply = signal<Reply | null>(null);
-/** Was possible before the last change. */
+/** Holds what was possible before the last change. */
 const before = signal<readonly string[]>([]);
 const opened = signal<string | null>(null);
 const isWaiting = signal(false);
@@ -40,7 +40,7 @@ function listen(to: Worker): Worker {
   return to;
 }
 
-/** Which values can a call have returned? One changes what is promised of it, and sees what becomes possible. */
+/** Shows which values a call can have returned. The user changes what is promised of it, and sees what becomes possible. */
 function Questions(): VNode {
   if (worked.value.length === 0) void load();
   const { value } = question;

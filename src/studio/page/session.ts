@@ -10,7 +10,7 @@ import { StepKind, type Timeline } from '../timeline.ts';
 import type { Diagram } from './diagram.ts';
 import type { Notice } from './notices.ts';
 
-/** A part of a process's state that somebody follows. The path holds what the tree of the state calls its branches. */
+/** Names a part of a process's state that the user follows, by its path in the tree of the state. */
 export interface Watched {
   readonly node: NodeId;
   readonly process: string;
@@ -28,14 +28,14 @@ function lineOf(run: Run, field: Watched): NonNullable<Remarks['watched']>[numbe
   return { node, name: path.join('.'), changes };
 }
 
-/** One person looks at a run: where he is in it, what he has selected, and all that he can do there. */
+/** Holds one user's view of a run: the current moment, what is selected, and all that can be done there. */
 export class Session {
   readonly run: Run;
-  /** Counts what changed in the run, which itself tells nobody. */
+  /** Counts the changes of the run, which does not announce them itself. */
   readonly #turn: Signal<number> = signal(0);
   readonly at: ReadonlySignal<number>;
   readonly branch: ReadonlySignal<Branch>;
-  /** Are lists of their own, as those of the run grow unseen. */
+  /** These lists are copies, as the run's own grow without a signal. */
   readonly branches: ReadonlySignal<readonly Branch[]>;
   readonly violations: ReadonlySignal<readonly Violation[]>;
   readonly timeline: ReadonlySignal<Timeline>;
@@ -49,17 +49,17 @@ export class Session {
   readonly order: Signal<Order> = signal('step');
   /** Is null until there is a canvas. */
   readonly diagram: Signal<Diagram | null> = signal(null);
-  /** Is compared with the branch in which one is. */
+  /** This branch is compared with the current one. */
   readonly other: Signal<Branch | null> = signal(null);
-  /** Is false for somebody who has just come, and has not gone anywhere yet. */
+  /** Is false until the user has gone anywhere in the run. */
   readonly hasActed: Signal<boolean> = signal(false);
-  /** Says where one is, as a link does. */
+  /** Names the current moment, as a link does. */
   readonly place: ReadonlySignal<Pick<RunLink, 'edits' | 'at' | 'node' | 'only'>>;
   readonly notice: Signal<Notice | null> = signal(null);
   readonly odds: Signal<NonNullable<Remarks['odds']>> = signal([]);
-  /** Is drawn beside the steps. */
+  /** These are drawn beside the steps. */
   readonly remarks: ReadonlySignal<Remarks>;
-  /** Counts the steps with which both begin; null if none is compared. */
+  /** Counts the steps with which both branches begin; null if none is compared. */
   readonly common: ReadonlySignal<number | null>;
   readonly roles: ReadonlySignal<readonly Role[]>;
   readonly isPlaying: Signal<boolean> = signal(false);
@@ -141,7 +141,7 @@ export class Session {
     this.#change(() => this.run.runOn(steps));
   }
 
-  /** Goes to the next step, or to the one before, that is of the selected node. */
+  /** Goes to the selected node's next step, or to its previous one. */
   stepOfNode(by: -1 | 1): void {
     const { lane, nodes } = this.run.timeline;
     const selected = nodes.indexOf(this.node.value);

@@ -34,7 +34,7 @@ interface Shown {
 }
 
 let shown: Shown | null = null;
-/** The address has changed first, and stays as it is. */
+/** Is true when the address has changed first, and must stay as it is. */
 let isGoingBack = false;
 
 export async function showAddress(): Promise<void> {
@@ -53,7 +53,7 @@ async function showRun(link: RunLink): Promise<void> {
     isGoingBack = false;
     return;
   }
-  if (link.run !== null && isCarried(link.run)) await loader.module(link.run); // before the worker runs it, which can't ask
+  if (link.run !== null && isCarried(link.run)) await loader.module(link.run); // the page asks for trust, as the worker cannot
   shown?.end();
   const session = new Session(await openLink(link, loader, simulate));
   if (link.node !== null) session.node.value = link.node;
@@ -120,7 +120,7 @@ function isSameRun(one: RunLink, other: RunLink): boolean {
 /** A longer trace would not fit into an address, however small it is packed. */
 const TRACE_MAX = 400_000;
 
-/** The address is the run. What somebody does to it can be gone back from; what he looks at only stands in the address. */
+/** Keeps the run in the address. A choice makes an entry in the browser's history; a mere look replaces the address. */
 function keepAddress({ run, seed, trace }: RunLink, session: Session): void {
   const { value: place } = session.place;
   if (isGoingBack) return;

@@ -1,7 +1,7 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 
-/** Strokes on a square of 16: the same shapes on every machine, whatever its fonts have. */
+/** Signs are strokes on a square of 16, so that they look the same on every machine, whatever its fonts. */
 const SIGNS = {
   deliver: 'M2 8h11M9 4l4 4-4 4',
   lose: 'M1.5 8h5M9 5l5 6M14 5l-5 6',

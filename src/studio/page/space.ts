@@ -10,7 +10,7 @@ import type { Session } from './session.ts';
 const STEPS_SEEN = 50;
 const STEPS_SEEN_MAX = 120;
 
-/** The run as a diagram of space and time. Whoever doesn't see it has the list of steps, which tells the same. */
+/** Shows the run as a diagram of space and time. Those who cannot see it have the list of steps, which says the same. */
 export function Space({ session }: { readonly session: Session }): VNode {
   const canvas = useRef<HTMLCanvasElement>(null);
   const { run, diagram, timeline, at, order, remarks } = session;
@@ -27,7 +27,7 @@ export function Space({ session }: { readonly session: Session }): VNode {
   useSignalEffect(() => {
     diagram.value?.show(timeline.value, at.value, remarks.value, order.value);
   });
-  // Of a long run one sees first where one is; the strip below has the whole.
+  // A long run opens around the current step; the strip below shows the whole.
   useSignalEffect(() => {
     order.value;
     const { count } = run.timeline;
@@ -43,7 +43,7 @@ function titleOf({ run }: Session, { messages, types, nodes }: Timeline, hit: Hi
   return `${types[messages.type[hit.message] ?? 0]} from ${name(messages.from[hit.message])} to ${name(messages.to[hit.message])}`;
 }
 
-/** Another branch below this one, and the step behind which they are two. */
+/** Shows another branch below this one, and the step after which they differ. */
 export function Comparison({ session }: { readonly session: Session }): VNode | null {
   const canvas = useRef<HTMLCanvasElement>(null);
   const other = session.other.value;

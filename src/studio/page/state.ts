@@ -77,7 +77,7 @@ interface PartProps {
   readonly isWatched: (path: readonly string[]) => boolean;
 }
 
-/** A part of the state. It is open if something within it changed, until somebody opens or closes it himself. */
+/** Shows a part of the state. It is open if something within it changed, until the user opens or closes it. */
 function Part({ path, was, now, watch, isWatched }: PartProps): VNode {
   const choice = useSignal<boolean | null>(null);
   const hasChanged = !equal(was, now);
@@ -103,7 +103,7 @@ function Part({ path, was, now, watch, isWatched }: PartProps): VNode {
   </li>`;
 }
 
-/** Of more parts than these, those that are as before wait until somebody asks for them. */
+/** If a value has more parts than these, the unchanged ones are hidden until the user asks for them. */
 const PARTS_MAX = 12;
 
 interface PartsProps extends Pick<PartProps, 'path' | 'watch' | 'isWatched'> {
@@ -127,7 +127,7 @@ function Parts({ path, pairs, watch, isWatched }: PartsProps): VNode {
   </ul>`;
 }
 
-/** Says how much a value holds, for when its parts are told below. */
+/** Says how much a value holds, for when its parts are shown below. */
 function summaryOf(value: unknown): string {
   const { length } = partsOf(value);
   return Array.isArray(value) || value instanceof Map || value instanceof Set ? `${length} in it` : '';
@@ -139,7 +139,7 @@ function shortened(text: string): string {
   return text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)} …` : text;
 }
 
-/** A row for each field that any node has, a column for each node. */
+/** Shows a row for each field that any node has, and a column for each node. */
 function Table({ nodes }: { readonly nodes: readonly NodeMoment[] }): VNode {
   const processes = new Set(nodes.flatMap((each) => each.processes.map(({ name }) => name)));
   return html`<div class="table"><table>

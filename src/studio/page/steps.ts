@@ -35,7 +35,7 @@ function signOf(kind: StepKind, step: TraceStep | undefined): Sign {
     : SIGNS[kind];
 }
 
-/** The run as a list, which is the diagram for those who don't see it. Its rows are made only while they are in sight. */
+/** Shows the run as a list, also for those who cannot see the diagram. Only the rows in sight are made. */
 export function Steps({ session }: { readonly session: Session }): VNode {
   const list = useRef<HTMLDivElement>(null);
   const view = useSignal({ top: 0, height: 600 });
@@ -134,7 +134,7 @@ function Row({ row: { at, count }, place, session, isCurrent, isStop, unfold }: 
   const { run } = session;
   const { branch, timeline } = run;
   const isBroken = session.violations.value.some((each) => each.at >= at && each.at < at + count);
-  const kind = timeline.kind[at - 1] as StepKind; // as timelineOf wrote it
+  const kind = timeline.kind[at - 1] as StepKind; // timelineOf wrote nothing else
   const style = { height: `${ROW_HEIGHT}px`, transform: `translateY(${place * ROW_HEIGHT}px)` };
   const go = (): void => (count === 1 ? session.goTo(at) : unfold(at));
   return html`<li style=${style} class=${isBroken ? 'broken' : ''}>

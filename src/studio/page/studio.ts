@@ -33,7 +33,6 @@ interface StudioProps {
   readonly subject: Subject;
 }
 
-/** All that is seen of a run. */
 export function Studio({ session, commands, subject }: StudioProps): VNode {
   const pane = useSignal<keyof typeof PANES>('next');
   const { check, odds, share, help, runOn } = commands;

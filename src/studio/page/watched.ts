@@ -5,7 +5,7 @@ import { ABSENT, partAt } from '../state-parts.ts';
 import { nameOf, type Session, type Watched } from './session.ts';
 import { sign } from './signs.ts';
 
-/** The fields that somebody follows, wherever he is. */
+/** Shows the fields that the user follows, at every moment. */
 export function WatchedFields({ session }: { readonly session: Session }): VNode | null {
   const watched = session.watched.value;
   if (watched.length === 0) return null;
