@@ -5,6 +5,7 @@ import { clone } from '../../kernel/data/clone.ts';
 import { hashHex } from '../../kernel/data/hash.ts';
 import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import { afterPrefix, DamagedRowError } from '../../kernel/storage.ts';
+import { StoreSpecification } from '../../lab/scenarios/store/shards/specification.ts';
 import type { Outcome } from '../../protocols/state-machine.ts';
 import { StoreRequest } from '../api/command_pb.ts';
 import { Compare } from '../api/kv_pb.ts';
@@ -13,7 +14,6 @@ import { INDEX } from './index-nodes.ts';
 import { StoreMachine, type Told, type Unfinished } from './machine.ts';
 import { EVERYTHING, range, txn } from './requests.ts';
 import { someRequest } from './some-request.fixture.ts';
-import { StoreSpecification } from './specification.ts';
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 const A = 97;

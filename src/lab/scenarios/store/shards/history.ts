@@ -4,8 +4,8 @@ import type { KeyValue } from '../../../../store/api/kv_pb.ts';
 import { footprintOf } from '../../../../store/groups/footprint.ts';
 import { toByteString } from '../../../../store/machine/byte-string.ts';
 import type { Told } from '../../../../store/machine/machine.ts';
-import { type Content, StoreSpecification } from '../../../../store/machine/specification.ts';
 import { isLeaseQuestion, isReadOnly, isStale } from '../../../../store/machine/validate.ts';
+import { type Content, StoreSpecification } from './specification.ts';
 
 /** A request that was never answered is never complete: it may take effect at any later time, or not at all. */
 export interface Exchange {

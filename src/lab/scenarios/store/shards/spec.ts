@@ -8,12 +8,12 @@ import { ALL_KEYS, type GroupId, NO_MAP, owns, replicaOf, type StoreMap } from '
 import { Router } from '../../../../store/groups/router/router.ts';
 import { Recovery } from '../../../../store/groups/router/write.ts';
 import { LATEST } from '../../../../store/machine/index-nodes.ts';
-import type { Content } from '../../../../store/machine/specification.ts';
 import { CLIENTS } from '../../protocol.ts';
 import type { ShardHappening } from '../scenario.ts';
 import { ShardClients } from './clients.ts';
 import { groupIn } from './group-world.ts';
 import { ITEMS } from './requests.ts';
+import type { Content } from './specification.ts';
 
 type Goal = (world: SimulatedWorld) => boolean;
 

@@ -1,4 +1,9 @@
-import type { IncrementRequest, StoreErrorCode, StoreRequest, StoreResponse } from '../api/command_pb.ts';
+import type {
+  IncrementRequest,
+  StoreErrorCode,
+  StoreRequest,
+  StoreResponse,
+} from '../../../../store/api/command_pb.ts';
 import type {
   Compare,
   KeyValue,
@@ -8,13 +13,13 @@ import type {
   RangeRequest,
   RangeResponse,
   TxnRequest,
-} from '../api/kv_pb.ts';
-import type { LeaseGrantRequest, LeaseRevokeRequest } from '../api/lease_pb.ts';
-import { toByteString } from './byte-string.ts';
-import { refuse } from './refusal.ts';
-import { put, remove, txn } from './requests.ts';
-import type { KeyRange } from './span.ts';
-import { isLeaseQuestion } from './validate.ts';
+} from '../../../../store/api/kv_pb.ts';
+import type { LeaseGrantRequest, LeaseRevokeRequest } from '../../../../store/api/lease_pb.ts';
+import { toByteString } from '../../../../store/machine/byte-string.ts';
+import { refuse } from '../../../../store/machine/refusal.ts';
+import { put, remove, txn } from '../../../../store/machine/requests.ts';
+import type { KeyRange } from '../../../../store/machine/span.ts';
+import { isLeaseQuestion } from '../../../../store/machine/validate.ts';
 
 export type Content = ReadonlyMap<string, KeyValue>;
 
