@@ -4,7 +4,7 @@ import { EVERYTHING, put } from '../machine/requests.ts';
 import type { ResponseTo } from '../server/api.ts';
 import { PageSize, pagesOf } from '../server/pages.ts';
 import type { Backend, EtcdRequest } from './backend.ts';
-import { RefusedError } from './errors.ts';
+import { RefusedError, UnavailableError } from './errors.ts';
 
 export interface Copied {
   /** Counts the keys. */
@@ -22,7 +22,7 @@ const LOOK_MS = 250;
 export async function copyStore(from: Backend, to: Backend): Promise<Copied> {
   const { revision } = await ask(from, RangeRequest.of({ key: EVERYTHING.key }));
   await using leases = new HeldLeases(to);
-  await forEach((await ask(from, { type: 'leases' })).leases, async ({ id }) => {
+  await forEach(await leasesOf(from), async ({ id }) => {
     const { grantedTtlSeconds } = await ask(from, { type: 'leaseTimeToLive', id, keys: false });
     if (grantedTtlSeconds > 0) await leases.grant(id, grantedTtlSeconds);
   });
@@ -35,6 +35,16 @@ export async function copyStore(from: Backend, to: Backend): Promise<Copied> {
     copied += alive.length;
   }
   return { copied, leases: leases.held.size, revision };
+}
+
+async function leasesOf(store: Backend): Promise<readonly { readonly id: bigint }[]> {
+  try {
+    return (await ask(store, { type: 'leases' })).leases;
+  } catch (error) {
+    // Version 0.1 has no leases, and a copy is the only way to carry its data over.
+    if (error instanceof UnavailableError && error.message.includes('LeaseLeases is not served')) return [];
+    throw error;
+  }
 }
 
 /** Keeps leases alive for as long as a copy takes: their holders still speak to the source. */
