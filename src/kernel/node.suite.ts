@@ -10,6 +10,8 @@ export interface Scenario {
   readonly definition: NodeDefinition;
   /** The node crashes once, at any moment, and starts again. */
   readonly crashes: boolean;
+  /** The node is held up for so long when it has started, while its clock goes on. */
+  readonly pauseMs?: number;
   /** Its outputs make one of these texts, joined by spaces, from its first start until nothing happens any more. */
   readonly outcomes: readonly string[];
 }
@@ -229,6 +231,24 @@ class Snoozing extends Process<never, string, never, string> {
   override onTimer(timer: string): void {
     this.output(timer);
     if (timer === 'bell') this.cancelTimer('cancelled');
+  }
+
+  override onMessage(): void {}
+}
+
+/** Changes its mind about timers that have all become due during a pause. */
+class Sleeper extends Process<never, string, number, string> {
+  override onStart(): void {
+    for (const [index, timer] of ['first', 'postponed', 'cancelled', 'kept'].entries()) this.setTimer(timer, 2 + index);
+    this.persist(1);
+    this.output('started');
+  }
+
+  override onTimer(timer: string): void {
+    this.output(timer);
+    if (timer !== 'first') return;
+    this.setTimer('postponed', 10);
+    this.cancelTimer('cancelled');
   }
 
   override onMessage(): void {}
@@ -486,6 +506,12 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     definition: () => new Snoozing(),
     crashes: false,
     outcomes: ['bell snoozed last'],
+  },
+  'a pause loses nothing, and timers that became due in it can still be put off or cancelled': {
+    definition: () => new Sleeper(),
+    crashes: false,
+    pauseMs: 20,
+    outcomes: ['started first kept postponed'],
   },
   'a timer whose time is over before that of a later one fires first': {
     definition: () => new Alternating(),

@@ -47,6 +47,7 @@ class Run {
   async outcome(): Promise<string> {
     const directory = await temporaryDirectory(clean);
     let host = await this.#open(directory);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, this.#scenario.pauseMs ?? 0);
     if (this.#moment !== null) {
       if (this.#moment === 'output') await this.#until(() => this.#seen.length > 0);
       else await passed(this.#moment);

@@ -10,7 +10,7 @@ const SPAN_MS = 100;
 
 nodeSuite(
   'simulator',
-  async ({ definition, crashes }) =>
+  async ({ definition, crashes, pauseMs }) =>
     Array.from({ length: SEEDS }, (_, seed) => {
       const seen: unknown[] = [];
       const random = new Random(seed);
@@ -23,6 +23,7 @@ nodeSuite(
       for (let pause = 0; pause < 5; pause += 1) {
         sim.at(random.between(0, SPAN_MS / 5), () => sim.isUp('n') && sim.pause('n', random.between(0, SPAN_MS / 10)));
       }
+      if (pauseMs !== undefined) sim.at(0, () => sim.pause('n', pauseMs));
       if (crashes) {
         sim.at(random.between(0, SPAN_MS) * random.between(0, 1), () => sim.crash('n'));
         sim.at(SPAN_MS * 2, () => sim.restart('n'));
