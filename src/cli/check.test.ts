@@ -202,7 +202,7 @@ export const spec = { invariants: { any: () => null } };`);
     assert.match(hidden.stdout, /write `private x` instead of `#x`/);
     const thrown = await process("onStart() { throw new Error('boom'); }");
     assert.equal(thrown.code, 2);
-    assert.match(thrown.stderr, /node 'a' throws when it boots: boom at A\.onStart \(.*\.js:2:\d+\)/);
+    assert.match(thrown.stderr, /node 'a' throws when it boots: boom\n {2}at A\.onStart \(.*\.js:2:\d+\)/);
   });
 
   it('ends with the line that shows the violation in the studio, from whichever start it came', async () => {

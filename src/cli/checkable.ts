@@ -1,4 +1,3 @@
-import { framesOf } from '../kernel/index.ts';
 import { checkExports, protocolOf } from '../lab/scenarios/index.ts';
 import {
   asksSomething,
@@ -11,7 +10,6 @@ import {
 } from '../runtimes/check/index.ts';
 import { UsageError } from './command.ts';
 import { importModule } from './import-module.ts';
-import { describeFrames } from './thrown.ts';
 
 /** A module exports this for the checker. Only the module knows what its states, or its history, look like. */
 export type Checkable = CheckableProcesses | CheckableModel;
@@ -90,9 +88,7 @@ export function refused<T>(use: () => T): T {
     return use();
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    const frames = framesOf(error instanceof Error ? (error.cause ?? error) : error);
-    const where = frames.length === 0 ? '' : `\n${describeFrames(frames).trimEnd()}`;
-    throw new UsageError(`it cannot be checked: ${why}${adviceOn(why)}${where}`, { cause: error });
+    throw new UsageError(`it cannot be checked: ${why}${adviceOn(why)}`, { cause: error });
   }
 }
 

@@ -36,7 +36,7 @@ export type Report =
       readonly fields: ReadonlyMap<string, object>;
     }
   | { readonly type: 'output'; readonly output: unknown }
-  | { readonly type: 'failed'; readonly why: string };
+  | { readonly type: 'failed'; readonly error: Error };
 
 const LOOK_EVERY_MS = 50;
 /** Protocols that send nothing twice count on it that the others are there. */
@@ -78,8 +78,8 @@ async function run({ subject, node, directory, places }: Extract<Order, { type: 
   return host;
 }
 
-function fail({ message }: Error): void {
-  toParent({ type: 'failed', why: message });
+function fail(error: Error): void {
+  toParent({ type: 'failed', error });
   process.exitCode = 1;
   process.disconnect();
 }

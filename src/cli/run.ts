@@ -8,6 +8,7 @@ import { nearest } from './nearest.ts';
 import { programName, withPagesFromHere } from './program-name.ts';
 import { runWithSettings } from './settings.ts';
 import type { Terminal } from './terminal.ts';
+import { describeFrames, usersFrames } from './thrown.ts';
 
 /** Runs a command line, and tells every failure in one line that says what to do. */
 export async function run(typed: readonly string[], terminal: Terminal): Promise<number> {
@@ -15,8 +16,9 @@ export async function run(typed: readonly string[], terminal: Terminal): Promise
     return await dispatch(typed, terminal);
   } catch (error) {
     const message = withPagesFromHere(oneLine(error));
-    if (asksForJson(typed)) terminal.warn(JSON.stringify({ code: codeOf(error), message }));
-    else terminal.warn(`coterie: ${message}`);
+    const frames = usersFrames(error);
+    if (!asksForJson(typed)) terminal.warn(`coterie: ${message}\n${describeFrames(frames)}`.trimEnd());
+    else terminal.warn(JSON.stringify({ code: codeOf(error), message, ...(frames.length > 0 && { frames }) }));
     return EXIT_OF.get(codeOf(error)) ?? EXIT.failed;
   }
 }

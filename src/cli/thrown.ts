@@ -1,5 +1,16 @@
 import { relative } from 'node:path';
-import { describeFrame, type StackFrame } from '../kernel/index.ts';
+import { fileURLToPath } from 'node:url';
+import { describeFrame, framesOf, type StackFrame } from '../kernel/thrown.ts';
+
+const SOURCES = fileURLToPath(new URL('../', import.meta.url));
+
+/** Finds the way to an error, or to one that caused it, if it was thrown in a module of the user's. */
+export function usersFrames(error: unknown): readonly StackFrame[] {
+  if (!(error instanceof Error)) return [];
+  const frames = framesOf(error);
+  const file = frames[0]?.file ?? SOURCES;
+  return file.startsWith(SOURCES) || file.includes('/node_modules/') ? usersFrames(error.cause) : frames;
+}
 
 /** Shows the way to an error, a line for each call, the innermost first; files as they are typed from here. */
 export function describeFrames(frames: readonly StackFrame[]): string {

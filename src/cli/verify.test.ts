@@ -164,6 +164,6 @@ describe('coterie verify', () => {
       'throwing.js',
       "export const model = { init: () => 0, run() { throw new Error('no'); } };\n",
     );
-    await refused([STALE, '--model', throwing], `${STALE} cannot be checked: no`);
+    await refused([STALE, '--model', throwing], `${STALE} cannot be checked: no\n  at run (${throwing}:1:53)`);
   });
 });

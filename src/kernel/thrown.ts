@@ -29,7 +29,7 @@ export function describeFrame(frame: StackFrame, fileName: (file: string) => str
 /** Engines tell the stack as text: a line for each frame, `at Server.onMessage (file:///lock.ts:12:5)`. */
 function parseStack(error: unknown): StackFrame[] {
   const stack = error instanceof Error ? (error.stack ?? '') : '';
-  return [...stack.matchAll(/^ +at (?:(.*) \()?(?:file:\/\/)?([^()\n]+):(\d+):(\d+)\)?$/gm)].map(
+  return [...stack.matchAll(/^ +at (?:(.*) \(|async )?(?:file:\/\/)?([^()\n]+):(\d+):(\d+)\)?$/gm)].map(
     ([, name = '', file = '', line, column]) => ({ function: name, file, line: Number(line), column: Number(column) }),
   );
 }

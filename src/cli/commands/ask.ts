@@ -47,7 +47,7 @@ order of events is searched, and each value that can be read is told with a shor
       if (!(error instanceof Error && error.name === 'QuestionError' && 'field' in error)) throw error;
       const line = lines.get(String(error.field));
       const where = line === undefined ? file : `${file}:${line}`;
-      throw new UsageError(`${where}: ${error.message}; see docs/questions.md`, { cause: error });
+      throw new UsageError(`${where}: ${error.message}; see docs/questions.md`);
     }
   },
 };

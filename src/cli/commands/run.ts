@@ -228,7 +228,8 @@ class System {
   }
 
   #onReport(node: NodeId, report: Report): void {
-    if (report.type === 'failed') this.#fail(new CommandFailure(`${node} can't go on: ${report.why}`));
+    if (report.type === 'failed')
+      this.#fail(new CommandFailure(`${node} can't go on: ${report.error.message}`, { cause: report.error }));
     if (report.type === 'output')
       this.#print(node, { event: 'output', output: report.output }, `outputs ${print(report.output)}`);
     if (report.type === 'changed') {
