@@ -31,7 +31,7 @@ test('a violation is made smaller, told step by step, saved, and repeated by the
   assert.match(found.stdout, /with this fault:\n {2}at [\d.]+ ms, for [\d.]+ ms: server down\n/);
   assert.match(
     found.stdout,
-    /client\d: holds was false, is now true\n\n7 steps had no part in it: --all shows them\n\nrepeat it: /,
+    /client\d: holds was false, is now true\n\n6 steps had no part in it: --all shows them\n\nrepeat it: /,
   );
   assert.match(found.stdout, /\nsee it: .* studio \S+forgetful-lock\.fixture\.ts --seed 1\n$/);
   const [, line = ''] = /repeat it: npm run -s coterie -- (.*)\n/.exec(found.stdout) ?? [];

@@ -1,7 +1,9 @@
 import {
   type Address,
+  type AnyProcess,
   address,
   equal,
+  MemoryStorage,
   type NodeId,
   nodeOf,
   type ProcessStep,
@@ -10,6 +12,7 @@ import {
   type Timer,
   type Trace,
   type TraceStep,
+  withStorages,
 } from '../../kernel/index.ts';
 import type { SimulatedWorld } from '../../runtimes/sim/index.ts';
 import { nodesInTrace, type Protocol } from './protocol.ts';
@@ -30,17 +33,18 @@ export function stepsThatLedTo(property: string, trace: Trace, protocol: Protoco
   const isCompared = steps.length <= COMPARED_STEPS_MAX;
   const changed = new Set<number>();
   const end = new Replay(nodesInTrace(protocol));
+  const beginnings = new Map<Address, Replay>();
   for (const [index, step] of steps.entries()) {
+    if ('process' in step && !beginnings.has(step.process)) beginnings.set(step.process, end.copy());
     const before = isCompared ? end.copy() : null;
-    const repeated = end.take(step);
-    if (repeated === null || !('process' in step)) continue;
-    if (before === null || !equal(before.process(step.process), repeated.process)) changed.add(index);
+    end.take(step);
+    if ('process' in step && (before === null || !isAlike(step.process, before, end))) changed.add(index);
   }
   const invariant = protocol.spec.invariants?.[property];
   const isOfOneStep = property === THROWN || Object.hasOwn(protocol.spec.steps ?? {}, property);
   if (invariant === undefined && !isOfOneStep) return null;
   const causes = new Causes(steps, changed);
-  const culprits = invariant === undefined ? [] : culpritsIn(new TracedWorld(end), invariant);
+  const culprits = invariant === undefined ? [] : culpritsIn(end, beginnings, invariant);
   const ends = culprits.flatMap((at) => causes.lastChanges.get(at) ?? []);
   return causes.pastOf(ends.length === 0 ? [last] : ends);
 }
@@ -48,22 +52,44 @@ export function stepsThatLedTo(property: string, trace: Trace, protocol: Protoco
 /** A run violates this if a process throws. */
 export const THROWN = 'noProcessThrows';
 
-/** Processes that are enough for the world to be wrong: without any of them, nothing would be. */
-function culpritsIn(world: TracedWorld, invariant: (world: SimulatedWorld) => string | null): Address[] {
-  const all = [...world.processes()].map(([at]) => at);
-  return all.filter((at) => {
-    world.hidden.add(at);
-    const isStillWrong = isWrong(world, invariant);
-    if (!isStillWrong) world.hidden.delete(at);
-    return !isStillWrong;
-  });
+function isAlike(at: Address, one: Replay, other: Replay): boolean {
+  return equal(one.process(at), other.process(at)) && equal(one.storages.get(at), other.storages.get(at));
 }
 
-function isWrong(world: TracedWorld, invariant: (world: SimulatedWorld) => string | null): boolean {
+/**
+ * Finds the processes that have a part in what is wrong. One has none if the invariant says the same with that process
+ * as it was before its first step. To leave it out would not do: an invariant may ask that somebody leads, or has a copy.
+ */
+function culpritsIn(
+  end: Replay,
+  beginnings: ReadonlyMap<Address, Replay>,
+  invariant: (world: SimulatedWorld) => string | null,
+): Address[] {
+  const undone = new Map<Address, Replay>();
+  const process = (at: Address): AnyProcess | undefined => end.process(at) && (undone.get(at) ?? end).process(at);
+  const world = new TracedWorld({
+    nowMs: end.nowMs,
+    process,
+    processes: () => [...end.processes()].map(([at, last]) => [at, process(at) ?? last]),
+    clockMs: (node) => end.clockMs(node),
+    during: (use) => withStorages((at) => (undone.get(at) ?? end).storages.get(at) ?? new MemoryStorage(), use),
+  });
+  const wrong = verdictOf(world, invariant);
+  const culprits: Address[] = [];
+  for (const [at, beginning] of beginnings) {
+    undone.set(at, beginning);
+    if (verdictOf(world, invariant) === wrong) continue;
+    undone.delete(at);
+    culprits.push(at);
+  }
+  return culprits;
+}
+
+function verdictOf(world: TracedWorld, invariant: (world: SimulatedWorld) => string | null): string | null {
   try {
-    return world.during(() => invariant(world) !== null);
-  } catch {
-    return false; // it needs the process that is hidden
+    return world.during(() => invariant(world));
+  } catch (error) {
+    return String(error);
   }
 }
 
@@ -81,6 +107,8 @@ class Causes {
   readonly #lastCrashes = new Map<NodeId, number>();
   readonly #timers = new Map<string, number>();
   readonly #spawns = new Map<Address, number>();
+  /** Finds the last step in which each process flushed: a later life finds its storage as that left it. */
+  readonly #flushes = new Map<Address, number>();
   readonly #records = new Map<string, number>();
 
   constructor(steps: readonly TraceStep[], changed: ReadonlySet<number>) {
@@ -110,7 +138,7 @@ class Causes {
   #onStep(index: number, { process, event, effects }: ProcessStep): void {
     const causes = [this.lastChanges.get(process)];
     if (event.type === 'message') causes.push(this.#take(keyOf(event.from, process, event.message)));
-    if (event.type === 'start') causes.push(this.#spawns.get(process));
+    if (event.type === 'start') causes.push(this.#spawns.get(process), this.#flushes.get(process));
     if (event.type === 'timer') causes.push(this.#timers.get(keyOf(process, event.timer)));
     if (event.type === 'recover') causes.push(this.#records.get(keyOf(process, event.record)));
     this.#causes.set(
@@ -120,6 +148,7 @@ class Causes {
     for (const effect of effects) {
       if (effect.type === 'send') this.#put(keyOf(process, effect.to, effect.message), index);
       if (effect.type === 'spawn') this.#spawns.set(address(nodeOf(process), effect.name), index);
+      if (effect.type === 'flush') this.#flushes.set(process, index);
       if (effect.type === 'persist') this.#records.set(keyOf(process, effect.record), index);
       if (effect.type === 'checkpoint')
         for (const record of effect.records) this.#records.set(keyOf(process, record), index);
@@ -127,7 +156,8 @@ class Causes {
         this.#timers.set(keyOf(process, effect.timer), index);
       }
     }
-    if (this.#changed.has(index)) this.lastChanges.set(process, index);
+    const isMadeAnew = event.type === 'start' && this.#lastCrashes.has(nodeOf(process));
+    if (isMadeAnew || this.#changed.has(index)) this.lastChanges.set(process, index);
   }
 
   /** A timer that does nothing but set itself again leads back to who set it first. */

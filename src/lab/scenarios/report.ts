@@ -1,5 +1,5 @@
 import type { Trace, TraceStep } from '../../kernel/index.ts';
-import { grouped } from '../../runtimes/check/index.ts';
+import { counted, grouped } from '../../runtimes/check/describe.ts';
 import { describeFault } from './describe-fault.ts';
 import { stepsThatLedTo } from './past.ts';
 import type { Protocol } from './protocol.ts';
@@ -10,7 +10,6 @@ import type { Plan, Trial } from './trial.ts';
 import { lengthOf } from './year/text-report.ts';
 
 const STEPS_SHOWN = 40;
-const FIRST_STEPS_SHOWN = 30;
 const LAST_STEPS_SHOWN = 10;
 const FAULTS_SHOWN = 12;
 
@@ -76,17 +75,27 @@ export interface Excerpt {
   readonly rest: string;
 }
 
-/** Returns the steps that led to the end of a run; of one in which something never came, how it began and ended. */
+/** Returns the steps that led to the end of a run; of one in which something never came, its outline. */
 export function excerptOf({ steps: all, ...trace }: Trace, protocol: Protocol, property: string): Excerpt {
   const past = stepsThatLedTo(property, { ...trace, steps: all }, protocol);
-  const chosen = all.filter((_, index) =>
-    past === null ? index < FIRST_STEPS_SHOWN || index >= all.length - LAST_STEPS_SHOWN : past.has(index),
-  );
+  const indexes = past ?? outlineOf(all);
+  const chosen = all.filter((_, index) => indexes.has(index));
   const steps = new Set(chosen.slice(-STEPS_SHOWN));
-  const others = past === null ? 'are left out' : 'had no part in it';
+  const [earlier, others] = [chosen.length - steps.size, all.length - chosen.length];
+  const why = past !== null ? 'had no part in it' : others === 1 ? 'is left out' : 'are left out';
   const lines = [
-    ...(chosen.length > steps.size ? [`${grouped(chosen.length - steps.size)} earlier steps led there, too`] : []),
-    ...(all.length > chosen.length ? [`${grouped(all.length - chosen.length)} steps ${others}`] : []),
+    ...(earlier > 0 ? [`${counted(earlier, 'earlier step')} led there, too`] : []),
+    ...(others > 0 ? [`${counted(others, 'step')} ${why}`] : []),
   ];
   return { steps, rest: lines.length === 0 ? '' : `\n${lines.join('; ')}: --all shows them\n` };
+}
+
+/** Picks the last steps, the first losses and crashes with the step before each, and as much of the beginning as fits. */
+function outlineOf(steps: readonly TraceStep[]): ReadonlySet<number> {
+  const indexes = [...steps.keys()];
+  const isFault = (step?: TraceStep): boolean =>
+    step !== undefined && 'type' in step && (step.type === 'lost' || step.type === 'crash');
+  const faults = indexes.filter((index) => isFault(steps[index])).slice(0, FAULTS_SHOWN);
+  const wanted = [...indexes.slice(-LAST_STEPS_SHOWN), ...faults.flatMap((index) => [index - 1, index]), ...indexes];
+  return new Set([...new Set(wanted)].slice(0, STEPS_SHOWN));
 }

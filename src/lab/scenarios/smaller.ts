@@ -22,7 +22,7 @@ const TRIES_MAX = 3_000;
 const TRIED_STEPS = 200_000;
 
 /**
- * Looks for a plan that still violates the same property with fewer faults, mishaps, operations and nodes, and in fewer
+ * Looks for a plan that still violates the same property with fewer faults, mishaps and operations, and in fewer
  * steps. What one search makes needless another may drop, so they take turns until none finds anything. The same plan
  * always leads to the same smaller one.
  */
@@ -47,7 +47,7 @@ export function* makeSmaller<D>(
   return { failing: smallest, runs };
 }
 
-/** A property that cannot be told, as it throws without one of the nodes, is not the property that is violated. */
+/** A property that cannot be told, as it throws, is not the property that is violated. */
 function isSame(one: Failure, other: Failure): boolean {
   return one.property === other.property && (one.frames === undefined) === (other.frames === undefined);
 }
@@ -62,11 +62,7 @@ function isWorse<D>(one: FailingPlan<D>, other: FailingPlan<D>): boolean {
 
 function sizes<D>({ plan, mishaps, steps }: FailingPlan<D>): readonly number[] {
   const places = plan.faults.map((fault) => ('nodes' in fault ? fault.nodes : fault.links).length);
-  return [
-    places.reduce((sum, count) => sum + count, mishaps.length),
-    plan.operations.length - plan.absent.length,
-    steps,
-  ];
+  return [places.reduce((sum, count) => sum + count, mishaps.length), plan.operations.length, steps];
 }
 
 type Search<D> = Generator<Plan<D>, void, boolean>;
@@ -82,7 +78,6 @@ function* searchFrom<D>(trial: Trial<D>, smallest: () => FailingPlan<D>): Search
     yield* shorter(smallest);
     yield* within(fewer(smallest().mishaps), (mishaps) => withMishaps(smallest().plan, mishaps));
     yield* within(fewer(smallest().plan.operations), (operations) => ({ ...smallest().plan, operations }));
-    yield* withFewerNodes(smallest);
     yield* sooner(smallest);
     yield* withOneFault(trial, smallest, { all, round });
   }
@@ -144,16 +139,6 @@ function* shorter<D>(smallest: () => FailingPlan<D>): Search<D> {
   while (smallest().plan.durationMs > 1) {
     const half = cutAt(smallest().plan, smallest().plan.durationMs / 2);
     if (!(yield half)) return;
-  }
-}
-
-/** A node that is left out is down all the time: what is wrong with the world is wrong without it, too. */
-function* withFewerNodes<D>(smallest: () => FailingPlan<D>): Search<D> {
-  const { failure, plan } = smallest();
-  if (failure.inTheEnd) return; // without a node, much is never reached
-  for (const node of plan.nodes) {
-    const { absent } = smallest().plan;
-    if (!absent.includes(node)) yield { ...smallest().plan, absent: [...absent, node] };
   }
 }
 

@@ -19,8 +19,6 @@ export interface Seen {
 /** Shows the world as it is at a step of a trace, to a specification of either the checker or the simulator. */
 export class TracedWorld extends World implements SimulatedWorld, CheckedWorld<unknown> {
   readonly seed = 0;
-  /** These processes are left out, as if their nodes were down. */
-  readonly hidden: Set<Address> = new Set();
   readonly history: unknown;
   readonly #seen: Seen;
 
@@ -34,12 +32,12 @@ export class TracedWorld extends World implements SimulatedWorld, CheckedWorld<u
     return this.#seen.nowMs;
   }
 
-  *processes(): Iterable<readonly [Address, AnyProcess]> {
-    for (const [at, process] of this.#seen.processes()) if (!this.hidden.has(at)) yield [at, process];
+  processes(): Iterable<readonly [Address, AnyProcess]> {
+    return this.#seen.processes();
   }
 
   process(at: Address): AnyProcess | undefined {
-    return this.hidden.has(at) ? undefined : this.#seen.process(at);
+    return this.#seen.process(at);
   }
 
   during<T>(use: () => T): T {

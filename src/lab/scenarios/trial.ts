@@ -39,10 +39,7 @@ export interface Plan<D = unknown> extends DrawnWorld {
   /** The simulator draws all else from this: it is the seed, until a failing run is made smaller. */
   readonly chance: number;
   readonly system: D;
-  readonly nodes: readonly NodeId[];
   readonly domains: Domains;
-  /** These nodes take no part: none, until a failing run is made smaller. */
-  readonly absent: readonly NodeId[];
   /** These are asked of the system from outside, in the order of time. */
   readonly operations: readonly PlannedInput[];
   /** The world goes on for so long; then everything heals, and what must come again comes within the time below. */
@@ -114,10 +111,8 @@ export class Trial<D = unknown> {
       seed,
       chance: seed,
       system,
-      nodes: [...protocol.nodes.keys()],
       ...world,
       domains,
-      absent: [],
       operations: drawOperations(protocol, durationMs, random.fork('operations')),
       durationMs: Math.max(durationMs, lastFaultEndsAtMs(world.faults)),
       healsWithinMs,
@@ -190,13 +185,13 @@ class Run {
   constructor(protocol: Protocol, plan: Plan, { scenario, record = false }: RunOptions) {
     const { nodes, clients, spec, roles, room, name, checks } = protocol;
     const { eventually = {}, goals = {}, ...always } = spec;
-    const { chance, network, disk, clocks, faults, domains, absent } = plan;
+    const { chance, network, disk, clocks, faults, domains } = plan;
     this.#protocol = protocol;
     this.#plan = plan;
     this.#isRecorded = record;
     this.#simulation = new Simulation({
       seed: chance,
-      ...{ nodes, absent },
+      nodes,
       ...(clients === null ? {} : { clients: new Map([[CLIENTS, clients]]) }),
       ...(room === null ? {} : { onRoom: (node: NodeId, hasRoom: boolean) => this.#give(...room(node, hasRoom)) }),
       ...{ network, disk, clocks, faults, domains, roles, record, ...checks },
@@ -239,18 +234,22 @@ class Run {
     return null;
   }
 
-  /** Ends all faults: what every run has to come to must come within the bound. */
+  /** Ends all faults but the network's own losses and duplicates: what every run has to come to must come within the bound. */
   #heal(): Failure | null {
     const simulation = this.#simulation;
     const { healsWithinMs } = this.#plan;
     simulation.heal();
+    const mishapsBefore = simulation.mishaps.length;
     for (const input of this.#protocol.whenHealed) this.#give(input);
     const missing = (): string[] =>
       Object.keys(this.#protocol.spec.eventually ?? {}).filter((goal) => !simulation.reached.has(goal));
     simulation.run({ untilMs: simulation.nowMs + healsWithinMs, until: () => missing().length === 0 });
     const [property] = missing();
     if (property === undefined) return null;
-    const what = `not reached, although all faults were over ${healsWithinMs} ms before`;
+    const what =
+      simulation.mishaps.length === mishapsBefore
+        ? `not reached, although all faults were over ${healsWithinMs} ms before`
+        : `not reached within ${healsWithinMs} ms in which only single messages were lost or duplicated`;
     return { property, what, atMs: simulation.nowMs, inTheEnd: true };
   }
 

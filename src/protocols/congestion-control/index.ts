@@ -37,6 +37,10 @@ export const nodes: Nodes = link(1, ['a', 'b'], (...given) => new Sender(...give
 
 export const check: Checked = { timely: true, budgets: { timers: 7 } };
 
-export const larger: Larger = { nodes: link(20, ['a', 'b', 'c', 'd'], (...given) => new Sender(...given, 500)) };
+export const larger: Larger = {
+  nodes: link(20, ['a', 'b', 'c', 'd'], (...given) => new Sender(...given, 500)),
+  // On lossy links the window stays at one packet, and each loss costs a timeout.
+  scenario: { swarm: {}, healsWithinMs: 600_000 },
+};
 
 export const faults: readonly string[] = ['pauses', 'drops', 'reordering', 'delays', 'partitions', 'clocks'];

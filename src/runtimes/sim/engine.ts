@@ -59,6 +59,8 @@ export class Engine {
   readonly recorder: Recorder | null;
   /** Each has a stream of chance of its own, so that a change of one fault does not redraw all others. */
   readonly random: { readonly disk: Random; readonly timers: Random; readonly clocks: Random };
+  /** So many nodes have yet to start for the first time: as in the checker, nothing is judged before they have. */
+  unstarted = 0;
   /** Invariants ask for these again and again; null when one has come or gone since. */
   processes: readonly (readonly [Address, AnyProcess])[] | null = null;
   readonly #options: SimulationOptions;
@@ -208,7 +210,7 @@ export class Engine {
   /** Has a process handle an event, and checks the step. */
   step(process: AnyProcess, event: Event, context: StepContext): readonly Effect[] {
     // Half recovered is no state of the world: nothing is checked until the process starts.
-    const before = this.checks.hasSteps && event.type !== 'recover' ? clone(process) : null;
+    const before = this.checks.hasSteps && event.type !== 'recover' && this.unstarted === 0 ? clone(process) : null;
     let effects: readonly Effect[];
     try {
       effects = step(process, event, context);
@@ -222,9 +224,9 @@ export class Engine {
     return effects;
   }
 
-  /** A process has handled an event, and what it asked for is done. */
-  onStepped(): void {
-    this.#uncheckedSteps += 1;
+  /** Processes have handled so many events, and what they asked for is done. */
+  onStepped(count: number): void {
+    this.#uncheckedSteps += count;
     if (this.#uncheckedSteps >= this.#checkEverySteps) this.check();
   }
 
@@ -235,6 +237,7 @@ export class Engine {
 
   /** @throws InvariantViolation */
   check(): void {
+    if (this.unstarted > 0) return;
     this.#uncheckedSteps = 0;
     this.checks.onWorld(this.#world, this.#violated);
   }

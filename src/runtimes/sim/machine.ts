@@ -107,7 +107,9 @@ export class Machine implements Runtime<PendingTimer> {
     this.node.boot(this.#definition, { life: () => this.life, storage, records: this.disk.records() });
     const started = [...this.node.residents.values()];
     for (const resident of started) this.#connect(resident.address, resident);
-    for (const resident of started) if (resident.isAlive) this.step(resident, { type: 'start' });
+    for (const resident of started) if (resident.isAlive) this.#give(resident, { type: 'start' });
+    if (this.life === 1) this.#engine.unstarted -= 1;
+    this.#engine.onStepped(started.length); // they start together: there is no world between two of them
     if (this.disk.isFull) this.#engine.onRoom?.(this.id, false);
   }
 
@@ -200,15 +202,18 @@ export class Machine implements Runtime<PendingTimer> {
 
   /** Has a process take an event, and the world go on from there. */
   step(resident: Resident<PendingTimer>, event: Event): void {
+    this.#give(resident, event);
+    this.#engine.onStepped(1);
+  }
+
+  #give(resident: Resident<PendingTimer>, event: Event): void {
     this.#engine.statistics.steps += 1;
     const { life } = this;
     this.node.give(resident, event);
-    if (this.isUp && this.life === life) {
-      if (!this.#isSyncing && this.disk.hasUnsynced) this.#sync();
-      if (this.#slownesses.size > 0) this.#beBusyWith(event);
-      if (this.#memoryLimits.size > 0) this.#checkMemory();
-    }
-    this.#engine.onStepped();
+    if (!this.isUp || this.life !== life) return;
+    if (!this.#isSyncing && this.disk.hasUnsynced) this.#sync();
+    if (this.#slownesses.size > 0) this.#beBusyWith(event);
+    if (this.#memoryLimits.size > 0) this.#checkMemory();
   }
 
   /** A slow node is busy for a while after each event: what comes meanwhile waits, as in a pause. */

@@ -84,8 +84,6 @@ export interface SimulationOptions {
    * their clocks show true time, and `*` does not name them.
    */
   readonly clients?: ReadonlyMap<NodeId, NodeDefinition>;
-  /** These nodes never start. */
-  readonly absent?: readonly NodeId[];
   readonly network?: NetworkOptions;
   readonly disk?: Partial<DiskOptions>;
   readonly clocks?: Partial<ClockOptions>;

@@ -134,7 +134,8 @@ export class Simulation extends World implements SimulatedWorld {
     if (this.#machines.has(node)) throw new Error(`there is a node '${node}' already`);
     const machine = new (this.#options.machine ?? Machine)(node, definition, clock, this.#engine);
     this.#machines.set(node, machine);
-    if (this.#options.absent?.includes(node) !== true) this.#engine.at(this.#engine.nowUs, () => machine.boot());
+    this.#engine.unstarted += 1;
+    this.#engine.at(this.#engine.nowUs, () => machine.boot());
   }
 
   /** Runs something at a true time, such as a client's request. */
@@ -199,10 +200,13 @@ export class Simulation extends World implements SimulatedWorld {
 
   /** Ends one partition, or all of them. */
   heal(cut?: object): void {
+    let wasCut = false;
     this.#engine.network.eachLink((link) => {
-      if (link.cuts.size > 0) link.cuts = new Set([...link.cuts].filter((each) => cut !== undefined && each !== cut));
+      if (link.cuts.size === 0) return;
+      wasCut = true;
+      link.cuts = new Set([...link.cuts].filter((each) => cut !== undefined && each !== cut));
     });
-    this.#engine.noteCuts(() => (cut === undefined ? 'heal every partition' : 'heal a partition'));
+    if (wasCut) this.#engine.noteCuts(() => (cut === undefined ? 'heal every partition' : 'heal a partition'));
   }
 
   /**
