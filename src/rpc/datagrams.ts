@@ -1,8 +1,8 @@
 import { createHmac, createSecretKey, randomInt, timingSafeEqual } from 'node:crypto';
 import { crc32 } from 'node:zlib';
+import { isCount } from '../kernel/data/plain.ts';
 import { CodecError, decode, encode } from '../kernel/index.ts';
 import { countRefusal } from '../runtimes/host/refusals.ts';
-import { isWhole } from './message-codec.ts';
 import { OptionError } from './options.ts';
 
 /** Makes alterations of a datagram evident, by a tag at its end, over all before it. */
@@ -119,7 +119,7 @@ export class Reassembler {
     from: string,
     nowMs: number,
   ): readonly unknown[] | null {
-    const isPlaced = isWhole(number) && isWhole(index) && isWhole(count) && index < count && count <= PARTS_MAX;
+    const isPlaced = isCount(number) && isCount(index) && isCount(count) && index < count && count <= PARTS_MAX;
     if (!isPlaced || !(part instanceof Uint8Array) || part.length > PART_BYTES_MAX) return this.drop('malformed');
     this.#makeRoom(nowMs);
     const key = `${number} ${from}`;

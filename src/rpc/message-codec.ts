@@ -1,3 +1,4 @@
+import { isCount } from '../kernel/data/plain.ts';
 import { encode } from '../kernel/index.ts';
 import type { requestReply as protocol } from '../protocols/index.ts';
 
@@ -51,12 +52,12 @@ function toldBy(result: protocol.Result): unknown {
 export function messageIn(array: readonly unknown[]): Message | null {
   const type = wordAt(array[0], TYPES);
   const [, client, life, sequence, server] = array;
-  if (!isName(client) || !isWhole(life)) return null;
+  if (!isName(client) || !isCount(life)) return null;
   if (type === 'exterminate') return array.length === 3 ? { type, client, life } : null;
-  if (!isWhole(sequence)) return null;
+  if (!isCount(sequence)) return null;
   const id = { client, life, sequence };
   if (type === 'abandon') return array.length === 4 ? { type, id } : null;
-  if (!isWhole(server)) return null;
+  if (!isCount(server)) return null;
   if (type === 'request') return requestIn(id, server, array);
   const [, , , , , stampMs, final, resultType, told] = array;
   if (!isTime(stampMs)) return null;
@@ -73,8 +74,8 @@ function requestIn(id: protocol.CallId, server: number, array: readonly unknown[
   const isRequest =
     array.length === 14 &&
     semantics !== undefined &&
-    isWhole(session) &&
-    isWhole(acknowledged) &&
+    isCount(session) &&
+    isCount(acknowledged) &&
     typeof method === 'string' &&
     body instanceof Uint8Array &&
     isMetadata(metadata) &&
@@ -103,7 +104,7 @@ function resultIn(type: protocol.Result['type'] | undefined, told: unknown): pro
     case 'interrupted':
       return typeof told === 'string' ? { type, message: told } : null;
     case 'overloaded':
-      return isWhole(told) ? { type, retryAfterMs: told } : null;
+      return isCount(told) ? { type, retryAfterMs: told } : null;
     case 'sessionExpired':
       return told === null ? { type } : null;
     default:
@@ -117,10 +118,6 @@ function wordAt<const Word extends string>(place: unknown, words: readonly Word[
 
 function isName(value: unknown): value is string {
   return typeof value === 'string' && Buffer.byteLength(value) <= NAME_BYTES_MAX;
-}
-
-export function isWhole(value: unknown): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
 /** Tells whether a value is a number of milliseconds. It is infinite for a caller who waits for ever. */
