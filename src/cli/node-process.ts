@@ -10,11 +10,13 @@ import {
   print,
   processesOf,
   processOf,
+  type StackFrame,
 } from '../kernel/index.ts';
 import { changesOf } from '../runtimes/check/describe.ts';
 import type { Endpoint } from '../runtimes/host/endpoint.ts';
 import { Host } from '../runtimes/host/host.ts';
 import { protocolNamed } from './protocol-named.ts';
+import { usersFrames } from './thrown.ts';
 
 export type Order =
   | {
@@ -36,7 +38,7 @@ export type Report =
       readonly fields: ReadonlyMap<string, object>;
     }
   | { readonly type: 'output'; readonly output: unknown }
-  | { readonly type: 'failed'; readonly error: Error };
+  | { readonly type: 'failed'; readonly why: string; readonly frames: readonly StackFrame[] };
 
 const LOOK_EVERY_MS = 50;
 /** Protocols that send nothing twice count on it that the others are there. */
@@ -79,7 +81,7 @@ async function run({ subject, node, directory, places }: Extract<Order, { type: 
 }
 
 function fail(error: Error): void {
-  toParent({ type: 'failed', error });
+  toParent({ type: 'failed', why: error.message, frames: usersFrames(error) });
   process.exitCode = 1;
   process.disconnect();
 }

@@ -1,12 +1,24 @@
 import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describeFrame, framesOf, type StackFrame } from '../kernel/thrown.ts';
+import { CommandFailure } from './command.ts';
 
 const SOURCES = fileURLToPath(new URL('../', import.meta.url));
+
+/** A node that runs in another process has thrown, and has said where. */
+export class NodeFailure extends CommandFailure {
+  readonly frames: readonly StackFrame[];
+
+  constructor(message: string, frames: readonly StackFrame[]) {
+    super(message);
+    this.frames = frames;
+  }
+}
 
 /** Finds the way to an error, or to one that caused it, if it was thrown in a module of the user's. */
 export function usersFrames(error: unknown): readonly StackFrame[] {
   if (!(error instanceof Error)) return [];
+  if (error instanceof NodeFailure) return error.frames;
   const frames = framesOf(error);
   const file = frames[0]?.file ?? SOURCES;
   return file.startsWith(SOURCES) || file.includes('/node_modules/') ? usersFrames(error.cause) : frames;

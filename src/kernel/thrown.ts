@@ -29,8 +29,11 @@ export function describeFrame(frame: StackFrame, fileName: (file: string) => str
 /** Engines tell the stack as text: a line for each frame, `at Server.onMessage (file:///lock.ts:12:5)`. */
 function parseStack(error: unknown): StackFrame[] {
   const stack = error instanceof Error ? (error.stack ?? '') : '';
-  return [...stack.matchAll(/^ +at (?:(.*) \(|async )?(?:file:\/\/)?([^()\n]+):(\d+):(\d+)\)?$/gm)].map(
-    ([, name = '', file = '', line, column]) => ({ function: name, file, line: Number(line), column: Number(column) }),
+  return [...stack.matchAll(/^ +at (?:(.*?) \(|async )?((?:\/|\w+:).*):(\d+):(\d+)\)?$/gm)].map(
+    ([, name = '', place = '', line, column]) => {
+      const file = place.startsWith('file://') ? decodeURIComponent(place.slice('file://'.length)) : place;
+      return { function: name, file, line: Number(line), column: Number(column) };
+    },
   );
 }
 

@@ -30,6 +30,7 @@ import { toJsonLine } from '../json.ts';
 import type { Order, Report } from '../node-process.ts';
 import { protocolNamed } from '../protocol-named.ts';
 import type { Terminal } from '../terminal.ts';
+import { NodeFailure } from '../thrown.ts';
 
 const HOST = '127.0.0.1';
 const NODE_PROCESS = fileURLToPath(import.meta.url).replace(/commands([/\\])run(\.[jt]s)$/, 'node-process$2');
@@ -228,8 +229,7 @@ class System {
   }
 
   #onReport(node: NodeId, report: Report): void {
-    if (report.type === 'failed')
-      this.#fail(new CommandFailure(`${node} can't go on: ${report.error.message}`, { cause: report.error }));
+    if (report.type === 'failed') this.#fail(new NodeFailure(`${node} can't go on: ${report.why}`, report.frames));
     if (report.type === 'output')
       this.#print(node, { event: 'output', output: report.output }, `outputs ${print(report.output)}`);
     if (report.type === 'changed') {
