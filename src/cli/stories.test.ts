@@ -161,3 +161,108 @@ test('an exception on a real node is told with its file and line', async () => {
   const { stderr } = await runRecorded(['run', file, '--seconds', '60']);
   assert.match(stderr, /a can't go on: .*reading 'field'.*\n {2}at Careless\.onTimer \(.*real\.ts:2:\d+\)\n/);
 });
+
+test('what a node throws ends a real run, whatever its cause is', async () => {
+  const file = await protocol(
+    'uncloneable',
+    `
+    class Careless extends Process {
+      onStart() { this.setTimer('t', 1); }
+      onTimer() { throw new Error('boom', { cause: { retry() {} } }); }
+      onMessage() {}
+    }
+    export const nodes = { a: () => new Careless() };`,
+  );
+  const { code, stderr } = await runRecorded(['run', file, '--seconds', '60']);
+  assert.equal(code, 1);
+  assert.match(stderr, /a can't go on: boom\n {2}at Careless\.onTimer /);
+});
+
+test('a file is named as it is called, with spaces, parentheses and any letters', async () => {
+  const file = await protocol(
+    'büro (copy)',
+    `${QUIET.replace('GOAL', 'oops()')}\nexport const nodes = { a: () => new Quiet() };`,
+  );
+  const { failing } = JSON.parse((await runRecorded(['sim', file, '--json'])).stdout);
+  assert.deepEqual([failing.property, failing.frames[0].file], ['some', file]);
+});
+
+/** Each node turns its switch at these times. */
+const SWITCHES = `
+  class Switch extends Process {
+    isOn = false;
+    constructor(times) { super(); this.times = times; }
+    onStart() { for (const ms of this.times) this.setTimer(\`at \${ms}\`, ms); }
+    onTimer() { this.isOn = !this.isOn; }
+    onMessage() {}
+  }
+  export const nodes = { a: () => new Switch([10, 20]), b: () => new Switch([30]) };
+  const isOn = (world, at) => world.process(at).isOn;
+  export const faults = [];`;
+
+for (const [kind, spec] of Object.entries({
+  invariants: "(world) => (isOn(world, 'b') && !isOn(world, 'a') ? 'b is alone' : null)",
+  steps: "(before, after) => (!isOn(before, 'b') && isOn(after, 'b') && !isOn(after, 'a') ? 'b is alone' : null)",
+})) {
+  test(`a process that has come back to how it began has a part in what ${kind} find`, async () => {
+    const file = await protocol(kind, `${SWITCHES}\nexport const spec = { ${kind}: { together: ${spec} } };`);
+    assert.match(
+      (await runRecorded(['sim', file])).stdout,
+      /a: isOn was true, is now false\n(?:.*\n)*.*b: isOn was false/,
+    );
+  });
+}
+
+test('an invariant that remembers what it has seen clears nobody', async () => {
+  const spec = `let wasOn = false; export const spec = { invariants: { first: (world) => {
+    const was = wasOn;
+    wasOn = !isOn(world, 'b') && (was || isOn(world, 'a'));
+    return was && isOn(world, 'b') ? 'a was first' : null;
+  } } };`;
+  const { stdout } = await runRecorded(['sim', await protocol('remembers', SWITCHES + spec), '--as-is']);
+  assert.match(stdout, /a was first\n(?:.*\n)*.*a: isOn was false, is now true/);
+});
+
+const BOSSES = `
+  class Worker extends Process { isReady = false; onStart() { this.isReady = true; } onMessage() {} }
+  class Boss extends Process {
+    onStart() { this.setTimer('hire', this.self === 'a/boss' ? 10 : 20); }
+    onTimer(timer) {
+      if (timer === 'fire') return this.retire('worker');
+      this.spawn('worker', null);
+      this.setTimer('fire', 100);
+    }
+    onMessage() {}
+  }
+  const firm = () => Object.assign(() => new Map([['boss', new Boss()]]), { spawn: () => new Worker() });
+  export const nodes = { a: firm(), b: firm() };
+  export const faults = ['crashes'];`;
+
+test('processes that were spawned are told with who spawned each', async () => {
+  const spec = "export const spec = { invariants: { one: (world) => (world.all(Worker).length > 1 ? 'two' : null) } };";
+  const { stdout } = await runRecorded(['sim', await protocol('spawned', BOSSES + spec)]);
+  for (const node of ['a', 'b']) assert.match(stdout, new RegExp(`${node}/boss spawns 'worker'`));
+});
+
+for (const [claim, code, spec] of [
+  ['a crash is judged', 1, "invariants: { up: (world) => (world.all(Boss).length === 0 ? 'down' : null) }"],
+  [
+    'a retirement is part of its step',
+    1,
+    "steps: { stay: (one, next) => (next.all(Boss).length === 2 && next.all(Worker).length < one.all(Worker).length ? 'gone' : null) }",
+  ],
+  [
+    'processes start within the step that makes them',
+    0,
+    "steps: { ready: (one, next) => ([...one.all(Worker), ...next.all(Worker)].every(([, { isReady }]) => isReady) ? null : 'half') }",
+  ],
+] as const) {
+  test(`in the simulator as in the checker, ${claim}`, async () => {
+    const file = await protocol(claim.replaceAll(' ', '-'), `${BOSSES}\nexport const spec = { ${spec} };`);
+    const ends = [await runRecorded(['check', file, '--faults', 'crashes=2']), await runRecorded(['sim', file])];
+    assert.deepEqual(
+      ends.map((end) => end.code),
+      [code, code],
+    );
+  });
+}

@@ -1,6 +1,5 @@
 import {
   type Address,
-  type AnyProcess,
   address,
   equal,
   MemoryStorage,
@@ -14,11 +13,10 @@ import {
   type TraceStep,
   withStorages,
 } from '../../kernel/index.ts';
-import type { SimulatedWorld } from '../../runtimes/sim/index.ts';
-import { nodesInTrace, type Protocol } from './protocol.ts';
+import { CLIENTS, nodesInTrace, type Protocol } from './protocol.ts';
 import { TracedWorld } from './traced-world.ts';
 
-/** Only shorter runs tell whether a step changed its process, as it takes a copy of the process at each. */
+/** In a longer run every step counts as a change, and every process has a part: to tell would take a copy at each step. */
 const COMPARED_STEPS_MAX = 3_000;
 
 /**
@@ -30,67 +28,99 @@ export function stepsThatLedTo(property: string, trace: Trace, protocol: Protoco
   const { steps } = trace;
   const last = steps.findLastIndex((step) => 'process' in step);
   if (last === -1) return null;
-  const isCompared = steps.length <= COMPARED_STEPS_MAX;
-  const changed = new Set<number>();
-  const end = new Replay(nodesInTrace(protocol));
-  const beginnings = new Map<Address, Replay>();
-  for (const [index, step] of steps.entries()) {
-    if ('process' in step && !beginnings.has(step.process)) beginnings.set(step.process, end.copy());
-    const before = isCompared ? end.copy() : null;
-    end.take(step);
-    if ('process' in step && (before === null || !isAlike(step.process, before, end))) changed.add(index);
-  }
   const invariant = protocol.spec.invariants?.[property];
-  const isOfOneStep = property === THROWN || Object.hasOwn(protocol.spec.steps ?? {}, property);
-  if (invariant === undefined && !isOfOneStep) return null;
-  const causes = new Causes(steps, changed);
-  const culprits = invariant === undefined ? [] : culpritsIn(end, beginnings, invariant);
-  const ends = culprits.flatMap((at) => causes.lastChanges.get(at) ?? []);
-  return causes.pastOf(ends.length === 0 ? [last] : ends);
+  const ofSteps = protocol.spec.steps?.[property];
+  if (invariant === undefined && ofSteps === undefined && property !== THROWN) return null;
+  if (steps.length > COMPARED_STEPS_MAX) {
+    const causes = new Causes(steps, new Set(steps.keys()));
+    return causes.pastOf([last, ...(property === THROWN ? [] : causes.lastChanges.values())]);
+  }
+  const run = replayed(steps, protocol);
+  const causes = new Causes(steps, run.changed);
+  const verdict: Verdict = (show) =>
+    invariant?.(show(run.end)) ?? ofSteps?.(show(run.beforeLast), show(run.end)) ?? null;
+  const culprits = property === THROWN ? [] : culpritsIn(run, verdict);
+  return causes.pastOf([last, ...culprits.flatMap((at) => causes.lastChanges.get(at) ?? [])]);
 }
 
 /** A run violates this if a process throws. */
 export const THROWN = 'noProcessThrows';
 
-function isAlike(at: Address, one: Replay, other: Replay): boolean {
-  return equal(one.process(at), other.process(at)) && equal(one.storages.get(at), other.storages.get(at));
+interface Replayed {
+  /** These steps changed their process or its storage. */
+  readonly changed: ReadonlySet<number>;
+  /** Each process had an earlier state at these moments, or was not spawned yet. */
+  readonly earlier: ReadonlyMap<Address, readonly Replay[]>;
+  readonly beforeLast: Replay;
+  readonly end: Replay;
 }
 
+function replayed(steps: readonly TraceStep[], protocol: Protocol): Replayed {
+  const changed = new Set<number>();
+  const earlier = new Map<Address, Replay[]>();
+  const end = new Replay(nodesInTrace(protocol));
+  let beforeLast = end;
+  for (const [index, step] of steps.entries()) {
+    const before = end.copy();
+    end.take(step);
+    if ('process' in step) beforeLast = before;
+    const at = 'process' in step ? step.process : 'birth' in step ? address(step.node, step.birth.name) : null;
+    if (at === null) continue;
+    if (equal(before.process(at), end.process(at)) && equal(before.storages.get(at), end.storages.get(at))) continue;
+    changed.add(index);
+    earlier.set(at, [...(earlier.get(at) ?? []), before]);
+  }
+  return { changed, earlier, beforeLast, end };
+}
+
+/** Asks a property about the end of a run, whose moments it is shown in this way. */
+type Verdict = (show: (moment: Replay) => TracedWorld) => string | null;
+
 /**
- * Finds the processes that have a part in what is wrong. One has none if the invariant says the same with that process
- * as it was before its first step. To leave it out would not do: an invariant may ask that somebody leads, or has a copy.
+ * Finds the processes that have a part in what is wrong. One has none if the verdict is the same with each state that it had
+ * before. To leave it out would not show that: an invariant may ask that somebody leads, or has a copy.
  */
-function culpritsIn(
-  end: Replay,
-  beginnings: ReadonlyMap<Address, Replay>,
-  invariant: (world: SimulatedWorld) => string | null,
-): Address[] {
+function culpritsIn({ earlier, end }: Replayed, verdict: Verdict): Address[] {
   const undone = new Map<Address, Replay>();
-  const process = (at: Address): AnyProcess | undefined => end.process(at) && (undone.get(at) ?? end).process(at);
-  const world = new TracedWorld({
-    nowMs: end.nowMs,
-    process,
-    processes: () => [...end.processes()].map(([at, last]) => [at, process(at) ?? last]),
-    clockMs: (node) => end.clockMs(node),
-    during: (use) => withStorages((at) => (undone.get(at) ?? end).storages.get(at) ?? new MemoryStorage(), use),
-  });
-  const wrong = verdictOf(world, invariant);
+  const ask = (): string | null => {
+    const storage = (at: Address): MemoryStorage => (undone.get(at) ?? end).storages.get(at) ?? new MemoryStorage();
+    try {
+      return withStorages(storage, () => verdict((moment) => worldWith(undone, moment)));
+    } catch (error) {
+      return String(error);
+    }
+  };
+  const wrong = ask();
+  // A property that remembers what it has seen finds nothing wrong with the end alone.
+  if (wrong === null) return [...earlier.keys()];
   const culprits: Address[] = [];
-  for (const [at, beginning] of beginnings) {
-    undone.set(at, beginning);
-    if (verdictOf(world, invariant) === wrong) continue;
+  for (const [at, moments] of earlier) {
+    const hasNoPart = moments.toReversed().every((moment) => {
+      undone.set(at, moment);
+      return ask() === wrong;
+    });
+    if (hasNoPart) continue;
     undone.delete(at);
     culprits.push(at);
   }
   return culprits;
 }
 
-function verdictOf(world: TracedWorld, invariant: (world: SimulatedWorld) => string | null): string | null {
-  try {
-    return world.during(() => invariant(world));
-  } catch (error) {
-    return String(error);
+/** Shows a moment with some processes as they were at other moments. */
+function worldWith(undone: ReadonlyMap<Address, Replay>, moment: Replay): TracedWorld {
+  const processes = new Map(moment.processes());
+  for (const [at, then] of undone) {
+    const process = then.process(at);
+    if (process === undefined) processes.delete(at);
+    else processes.set(at, process);
   }
+  return new TracedWorld({
+    nowMs: moment.nowMs,
+    processes: () => processes,
+    process: (at) => processes.get(at),
+    clockMs: (node) => moment.clockMs(node),
+    during: (use) => use(),
+  });
 }
 
 class Causes {
@@ -147,7 +177,9 @@ class Causes {
     );
     for (const effect of effects) {
       if (effect.type === 'send') this.#put(keyOf(process, effect.to, effect.message), index);
+      if (effect.type === 'output') this.#put(keyOf(process, CLIENTS, effect.output), index);
       if (effect.type === 'spawn') this.#spawns.set(address(nodeOf(process), effect.name), index);
+      if (effect.type === 'retire') this.lastChanges.set(address(nodeOf(process), effect.name), index);
       if (effect.type === 'flush') this.#flushes.set(process, index);
       if (effect.type === 'persist') this.#records.set(keyOf(process, effect.record), index);
       if (effect.type === 'checkpoint')
@@ -156,7 +188,7 @@ class Causes {
         this.#timers.set(keyOf(process, effect.timer), index);
       }
     }
-    const isMadeAnew = event.type === 'start' && this.#lastCrashes.has(nodeOf(process));
+    const isMadeAnew = event.type === 'start' && (this.#lastCrashes.has(nodeOf(process)) || this.#spawns.has(process));
     if (isMadeAnew || this.#changed.has(index)) this.lastChanges.set(process, index);
   }
 

@@ -33,16 +33,16 @@ export class Checks {
   /** Calls `violated` with what does not hold, in the order in which it was given. */
   onWorld(world: SimulatedWorld, violated: Violated): void {
     for (const [name, check] of this.#invariants) ask(name, () => check(world), violated);
-    if (this.#goals.length > 0) this.#noteGoals(world);
+    if (this.#goals.length > 0) this.#noteGoals(world, violated);
   }
 
   onStep(before: WorldBefore, after: SimulatedWorld, violated: Violated): void {
     for (const [name, check] of this.#steps) ask(name, () => check(before, after), violated);
   }
 
-  #noteGoals(world: SimulatedWorld): void {
+  #noteGoals(world: SimulatedWorld, violated: Violated): void {
     this.#goals = this.#goals.filter(([name, isReached]) => {
-      if (!isReached(world)) return true;
+      if (!answerOf(name, () => isReached(world), violated)) return true;
       this.reached.add(name);
       return false;
     });
@@ -50,11 +50,14 @@ export class Checks {
 }
 
 function ask(name: string, check: () => string | null, violated: Violated): void {
-  let what: string | null;
+  const what = answerOf(name, check, violated);
+  if (what !== null) violated(name, describeReason(what));
+}
+
+function answerOf<T>(name: string, property: () => T, violated: Violated): T {
   try {
-    what = check();
+    return property();
   } catch (error) {
     return violated(name, `it cannot be told, as '${name}' threw: ${String(error)}`, error);
   }
-  if (what !== null) violated(name, describeReason(what));
 }

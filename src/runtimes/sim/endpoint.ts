@@ -24,10 +24,6 @@ export interface NetworkMessage extends SentMessage {
   readonly endpoint: Endpoint;
   /** In paranoid runs the receiver gets this copy, which was made when the message was sent; null otherwise. */
   readonly copy: Message | null;
-  /** Is null if the message comes from outside. */
-  readonly sender: Machine | null;
-  /** The sender had taken so many steps when the message left. */
-  readonly senderSteps: number;
 }
 
 /** A packet takes this much on the wire besides its content: about the headers of Ethernet, IP and TCP. */

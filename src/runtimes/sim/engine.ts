@@ -59,8 +59,6 @@ export class Engine {
   readonly recorder: Recorder | null;
   /** Each has a stream of chance of its own, so that a change of one fault does not redraw all others. */
   readonly random: { readonly disk: Random; readonly timers: Random; readonly clocks: Random };
-  /** So many nodes have yet to start for the first time: as in the checker, nothing is judged before they have. */
-  unstarted = 0;
   /** Invariants ask for these again and again; null when one has come or gone since. */
   processes: readonly (readonly [Address, AnyProcess])[] | null = null;
   readonly #options: SimulationOptions;
@@ -73,6 +71,7 @@ export class Engine {
   readonly #choices: Random;
   readonly #checkEverySteps: number;
   #uncheckedSteps = 0;
+  #isJudged = false;
 
   constructor(options: SimulationOptions, world: SimulatedWorld, names: Names) {
     const random = new Random(options.seed);
@@ -140,11 +139,11 @@ export class Engine {
   }
 
   /** Makes a message ready to go, as it is now. */
-  message(sender: Machine | null, from: Address, to: Address, message: Message): NetworkMessage {
+  message(from: Address, to: Address, message: Message): NetworkMessage {
     const endpoint = this.endpoint(to);
     try {
       const copy = this.paranoid && !endpoint.isClient ? cloneAsSent(message) : null;
-      return { from, to, message, endpoint, copy, sender, senderSteps: sender?.steps ?? 0 };
+      return { from, to, message, endpoint, copy };
     } catch (error) {
       throw this.#failure(`a message of ${from} cannot cross the network`, error);
     }
@@ -192,9 +191,8 @@ export class Engine {
     const { resident, machine } = message.endpoint;
     if (resident === null || machine === null) return this.#loseAtReceiver(message);
     if (machine.isPaused) return this.#receiveLater(message, machine, resident);
-    const { from, message: sent, copy, sender, senderSteps } = message;
-    // Only its sender holds the original, and changes nothing without a step.
-    if (copy !== null && sender?.steps !== senderSteps && !equalInOrder(sent, copy))
+    const { from, message: sent, copy } = message;
+    if (copy !== null && !equalInOrder(sent, copy))
       throw this.#failure(`a message of ${from} was changed after it was sent`, print(sent));
     machine.step(resident, { type: 'message', from, message: copy ?? sent });
   }
@@ -207,10 +205,8 @@ export class Engine {
     );
   }
 
-  /** Has a process handle an event, and checks the step. */
+  /** Has a process handle an event, and records the step. */
   step(process: AnyProcess, event: Event, context: StepContext): readonly Effect[] {
-    // Half recovered is no state of the world: nothing is checked until the process starts.
-    const before = this.checks.hasSteps && event.type !== 'recover' && this.unstarted === 0 ? clone(process) : null;
     let effects: readonly Effect[];
     try {
       effects = step(process, event, context);
@@ -219,14 +215,26 @@ export class Engine {
       throw this.#failure(`process '${context.self}' threw at ${print(event)}`, error);
     }
     this.recorder?.onStep(this.nowUs / 1000, context, event, effects);
-    if (before !== null)
-      this.checks.onStep(new WorldBefore(this.#world, context.self, before), this.#world, this.#violated);
     return effects;
   }
 
-  /** Processes have handled so many events, and what they asked for is done. */
-  onStepped(count: number): void {
-    this.#uncheckedSteps += count;
+  /** The first nodes have all started: as in the checker, this is the first world that is judged. */
+  beginToJudge(): void {
+    this.#isJudged = true;
+    this.check();
+  }
+
+  /**
+   * Keeps the world as it is before a move, if an invariant will ask for it. A move is one of the checker's: a step of a
+   * process with all its effects, a boot with all its starts, or a crash.
+   */
+  beforeMove(stepping: Resident | null): WorldBefore | null {
+    return this.checks.hasSteps && this.#isJudged ? new WorldBefore(this.#world, stepping?.address) : null;
+  }
+
+  afterMove(before: WorldBefore | null): void {
+    if (before !== null) this.checks.onStep(before, this.#world, this.#violated);
+    this.#uncheckedSteps += 1;
     if (this.#uncheckedSteps >= this.#checkEverySteps) this.check();
   }
 
@@ -237,7 +245,7 @@ export class Engine {
 
   /** @throws InvariantViolation */
   check(): void {
-    if (this.unstarted > 0) return;
+    if (!this.#isJudged) return;
     this.#uncheckedSteps = 0;
     this.checks.onWorld(this.#world, this.#violated);
   }

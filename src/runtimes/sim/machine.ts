@@ -55,7 +55,6 @@ export class Machine implements Runtime<PendingTimer> {
   readonly node: Node<PendingTimer>;
   /** Counts the starts. */
   life = 0;
-  steps = 0;
   isUp = false;
   readonly #engine: Engine;
   readonly #definition: NodeDefinition;
@@ -98,6 +97,7 @@ export class Machine implements Runtime<PendingTimer> {
       this.#refuseToStart();
       return;
     }
+    const before = this.#engine.beforeMove(null);
     this.isUp = true;
     this.life += 1;
     this.clock.reboot();
@@ -108,8 +108,7 @@ export class Machine implements Runtime<PendingTimer> {
     const started = [...this.node.residents.values()];
     for (const resident of started) this.#connect(resident.address, resident);
     for (const resident of started) if (resident.isAlive) this.#give(resident, { type: 'start' });
-    if (this.life === 1) this.#engine.unstarted -= 1;
-    this.#engine.onStepped(started.length); // they start together: there is no world between two of them
+    this.#engine.afterMove(before);
     if (this.disk.isFull) this.#engine.onRoom?.(this.id, false);
   }
 
@@ -144,7 +143,9 @@ export class Machine implements Runtime<PendingTimer> {
   /** Ends this life: memory is gone, and of what was not yet durable, some may be. */
   crash(wreckage?: Wreckage): void {
     if (!this.isUp) throw new Error(`node '${this.id}' is down already`);
+    const before = this.#engine.beforeMove(null);
     this.isUp = false;
+    this.#engine.statistics.crashes += 1;
     this.#record('crash');
     for (const resident of this.node.residents.values()) {
       this.#connect(resident.address, null);
@@ -157,6 +158,7 @@ export class Machine implements Runtime<PendingTimer> {
     this.#pausedUntil = 0;
     this.#isSyncing = false;
     this.disk.crash(wreckage);
+    this.#engine.afterMove(before);
   }
 
   /** Nothing is processed until then, or until `resume`; the clock goes on and messages queue up. */
@@ -202,8 +204,9 @@ export class Machine implements Runtime<PendingTimer> {
 
   /** Has a process take an event, and the world go on from there. */
   step(resident: Resident<PendingTimer>, event: Event): void {
+    const before = this.#engine.beforeMove(resident);
     this.#give(resident, event);
-    this.#engine.onStepped(1);
+    this.#engine.afterMove(before);
   }
 
   #give(resident: Resident<PendingTimer>, event: Event): void {
@@ -239,7 +242,6 @@ export class Machine implements Runtime<PendingTimer> {
     const engine = this.#engine;
     engine.note(() => `${this.id} is killed: ${bytes} bytes of messages wait in it`);
     engine.statistics.memoryKills += 1;
-    engine.statistics.crashes += 1;
     engine.network.forgetQueued(this.id, engine.nowUs);
     this.crash();
     const { life } = this;
@@ -253,7 +255,6 @@ export class Machine implements Runtime<PendingTimer> {
   }
 
   handle(resident: Resident<PendingTimer>, event: Event): readonly Effect[] {
-    this.steps += 1;
     this.#context.self = resident.address;
     this.#context.now = this.clock.read(this.#engine.nowUs) / 1000;
     return this.#engine.step(resident.process, event, this.#context);
@@ -286,7 +287,7 @@ export class Machine implements Runtime<PendingTimer> {
   }
 
   send(resident: Resident<PendingTimer>, to: Address, content: Message): void {
-    const message = this.#engine.message(this, resident.address, to, content);
+    const message = this.#engine.message(resident.address, to, content);
     if (this.#slownesses.size > 0) this.#bytesHandled += bytesOf(message);
     if (message.endpoint.node === this.id) this.#engine.deliverLocally(message);
     else this.#engine.deliverRemotely(this.id, message);

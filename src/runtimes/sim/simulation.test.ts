@@ -12,7 +12,7 @@ import {
 import { linksBetween, oneWay } from './faults.ts';
 import type { SimulationOptions } from './options.ts';
 import { Simulation } from './simulation.ts';
-import { InvariantViolation, ProcessFailure } from './world.ts';
+import { InvariantViolation, ProcessFailure, type SimulatedWorld } from './world.ts';
 
 type Ping = { readonly type: 'ping'; readonly value: number } | { readonly type: 'pong'; readonly value: number };
 
@@ -305,6 +305,29 @@ test('a message that is changed after it was sent is found', () => {
     ]),
   });
   assert.throws(() => sim.run({ untilMs: 100 }), ProcessFailure);
+});
+
+test('so is one that another node changes, with which its sender shares a part', () => {
+  const items: number[] = [];
+  const sender = Object.assign(new Mutator(), { items, onTimer: () => undefined });
+  const other = Object.assign(new Mutator(), { items, onStart: () => void items.push(1) });
+  const sim = new Simulation({
+    seed: 1,
+    nodes: new Map<string, NodeDefinition>([
+      ['a', () => sender],
+      ['b', () => other],
+    ]),
+  });
+  sim.at(0, () => sim.pause('a'));
+  assert.throws(() => sim.run({ untilMs: 100 }), /a message of a was changed after it was sent/);
+});
+
+test('invariants go on being checked after a node that was added has failed to boot', () => {
+  const invariants = { early: ({ nowMs }: SimulatedWorld) => (nowMs < 50 ? null : 'late') };
+  const sim = pingers({ invariants });
+  sim.add('broken', () => assert.fail('it cannot be made'));
+  assert.throws(() => sim.run({ untilMs: 10 }), /it cannot be made/);
+  assert.throws(() => sim.run({ untilMs: 100 }), /invariant 'early' is violated/);
 });
 
 test('copies of a message share nothing', () => {

@@ -60,6 +60,7 @@ export class Simulation extends World implements SimulatedWorld {
       this.#boot(node, definition, new NodeClock({ offsetUs: 0, driftPpm: 0 }));
     }
     for (const [node, definition] of options.nodes) this.add(node, definition);
+    this.#engine.at(0, () => this.#engine.beginToJudge());
     for (const fault of options.faults ?? []) scheduleFault(this, fault);
   }
 
@@ -134,7 +135,6 @@ export class Simulation extends World implements SimulatedWorld {
     if (this.#machines.has(node)) throw new Error(`there is a node '${node}' already`);
     const machine = new (this.#options.machine ?? Machine)(node, definition, clock, this.#engine);
     this.#machines.set(node, machine);
-    this.#engine.unstarted += 1;
     this.#engine.at(this.#engine.nowUs, () => machine.boot());
   }
 
@@ -153,7 +153,7 @@ export class Simulation extends World implements SimulatedWorld {
   deliver<M extends Message>(node: NodeId, process: string, message: M, from: Address = OUTSIDE): void {
     const engine = this.#engine;
     engine.at(engine.nowUs + 1, {
-      message: engine.message(null, from, address(node, process), message),
+      message: engine.message(from, address(node, process), message),
       receiver: null,
     });
   }
@@ -161,7 +161,6 @@ export class Simulation extends World implements SimulatedWorld {
   /** Takes a node down at once; what its disk keeps of unsynced records is drawn, unless it is told. */
   crash(node: NodeId, wreckage?: Wreckage): void {
     this.#machine(node).crash(wreckage);
-    this.statistics.crashes += 1;
   }
 
   /** Takes a node away for ever, with all that is on its disk. */

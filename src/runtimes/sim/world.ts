@@ -1,4 +1,4 @@
-import { type Address, type AnyProcess, type NodeId, type Spec, World } from '../../kernel/index.ts';
+import { type Address, type AnyProcess, clone, type NodeId, type Spec, World } from '../../kernel/index.ts';
 import type { Statistics } from './statistics.ts';
 
 /** An observer outside of the simulation sees this world, true time and every clock included. */
@@ -22,25 +22,23 @@ export interface SimulatedSpec {
   readonly goals?: Readonly<Record<string, (world: SimulatedWorld) => boolean>>;
 }
 
-/** Shows the world as it was before a step: all as it is now, but for the one process that the step was of. */
+/** Keeps the processes of a world, with a copy of the one that is about to take a step. */
 export class WorldBefore extends World {
-  readonly #after: World;
-  readonly #stepped: Address;
-  readonly #before: AnyProcess;
+  readonly #processes: ReadonlyMap<Address, AnyProcess>;
 
-  constructor(after: World, stepped: Address, before: AnyProcess) {
+  constructor(world: World, stepping: Address | undefined) {
     super();
-    this.#after = after;
-    this.#stepped = stepped;
-    this.#before = before;
+    const processes = new Map(world.processes());
+    const process = stepping && processes.get(stepping);
+    this.#processes = stepping && process ? processes.set(stepping, clone(process)) : processes;
   }
 
-  *processes(): Iterable<readonly [Address, AnyProcess]> {
-    for (const [at, process] of this.#after.processes()) yield [at, at === this.#stepped ? this.#before : process];
+  processes(): Iterable<readonly [Address, AnyProcess]> {
+    return this.#processes;
   }
 
   process(at: Address): AnyProcess | undefined {
-    return at === this.#stepped ? this.#before : this.#after.process(at);
+    return this.#processes.get(at);
   }
 }
 
