@@ -1,7 +1,10 @@
 /**
  * Measures how fast the simulator is: events a second of trivial processes, which is its own cost; and seeds of the whole store under
- * every fault at once, with all checks. In
- * seconds of processor time, so that what else the machine does counts less.
+ * every fault at once, with all checks. Both are in seconds of processor time, so that what else the machine does counts less.
+ *
+ *     node bench/sim.ts [seeds of the store, 40 by default]
+ *
+ * Seeds differ much in their work, and V8 compiles for a third of the time of the first 40: compare two versions over some hundreds.
  */
 import { readFileSync } from 'node:fs';
 import { type Address, address, type NodeDefinition, Process } from '../src/kernel/index.ts';
@@ -122,4 +125,4 @@ function measureStore(seeds: number): void {
   console.log(`${'the store, every fault and every check on'.padEnd(48)} ${rates.join(', ')}`);
 }
 
-measureStore(40);
+measureStore(Number(process.argv[2] ?? 40));
