@@ -170,3 +170,20 @@ test('writes of unknown outcome that nobody saw are not tried in every combinati
   ];
   assert.equal(checkLinearizability(history, withoutHints(keyValue), { placements: 1_000 }).linearizable, false);
 });
+
+test('writes of unknown outcome are saved for where no other will do', () => {
+  const key = 'k';
+  const rounds = [...Array(20).keys()];
+  const deleted = (atMs: number) => op('a', atMs, atMs + 2, { type: 'delete', key } as const, true);
+  const history: Operation<KeyValueInput>[] = [
+    ...rounds.map((value) => op(`lost ${value}`, 0, null, { type: 'put', key, value } as const)),
+    ...rounds.flatMap((round) => [
+      deleted(10 * round),
+      op('b', 10 * round + 1, 10 * round + 3, { type: 'put', key, value: `early ${round}` } as const),
+      op('c', 10 * round + 2, 10 * round + 6, { type: 'put', key, value: `late ${round}` } as const),
+      deleted(10 * round + 7),
+    ]),
+    ...rounds.map((value) => op('a', 1_000 + 2 * value, 1_001 + 2 * value, { type: 'get', key } as const, value)),
+  ];
+  assert.equal(checkLinearizability(history, keyValue, { placements: 1_000 }).linearizable, true);
+});

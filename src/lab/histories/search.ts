@@ -42,6 +42,7 @@ const NONE = -1;
  *   when the history forces it, which is near where it took place (Lowe's just-in-time idea).
  * - Of operations that asked the same and were answered the same, only the one that returned first is tried: where another
  *   comes first in some order, the two can be swapped in it.
+ * - An operation of unknown outcome is tried after those that returned: it may be needed at any later time, and they may not.
  * - A write of unknown outcome is never overwritten unseen: the order with the fewest such writes does without it.
  * - If a read is stuck because a write came after the one that it saw, the search goes back to where that was decided, and
  *   tries that write before. Each such pair is learnt once; beyond that it goes back step by step, and misses nothing.
@@ -197,14 +198,18 @@ export class Search<S, I, O> {
     });
   }
 
+  /** Lists what may come next, the operations of unknown outcome last. */
   #candidates(): number[] {
     const pending = this.#pending;
     const candidates: number[] = [];
-    for (let at = pending.first; at !== pending.end; at = pending.after(at)) candidates.push(at);
-    return candidates;
+    const unknown: number[] = [];
+    for (let at = pending.first; at !== pending.end; at = pending.after(at)) {
+      (this.#endOf(at) === Number.POSITIVE_INFINITY ? unknown : candidates).push(at);
+    }
+    return candidates.concat(unknown);
   }
 
-  /** Returns the operation of each kind that returned first, in the order in which they were called. */
+  /** Returns the operation of each kind that returned first, in the order of the candidates. */
   #firstOfEachKind(candidates: readonly number[]): number[] {
     if (candidates.length < 2) return [...candidates];
     const first = this.#first;
