@@ -5,10 +5,10 @@ import type { Fault } from './faults.ts';
 import type { SimulationOptions } from './options.ts';
 import { Simulation } from './simulation.ts';
 
-type Letter = { readonly type: 'letter'; readonly number: number; readonly padding: Uint8Array };
+type Numbered = { readonly type: 'letter'; readonly number: number; readonly padding: Uint8Array };
 
 /** Sends a letter to each other node every 10 ms, and persists those that it gets. */
-class Correspondent extends Process<Letter, string, number, string> {
+class Correspondent extends Process<Numbered, string, number, string> {
   readonly others: readonly Address[];
   readonly bytes: number;
   written = 0;
@@ -38,7 +38,7 @@ class Correspondent extends Process<Letter, string, number, string> {
     }
   }
 
-  override onMessage(from: Address, { number }: Letter): void {
+  override onMessage(from: Address, { number }: Numbered): void {
     this.got.set(`${from} ${number}`, this.now());
     this.persist(number);
   }
@@ -223,9 +223,9 @@ test('a trace tells of every message that a node has not looked at when it is ki
   assert.equal(sim.statistics.memoryKills, 1);
   const ended = new Set<string>();
   for (const step of sim.trace.steps) {
-    if ('reason' in step && step.to === 'b') ended.add(`${step.from} ${(step.message as Letter).number}`);
+    if ('reason' in step && step.to === 'b') ended.add(`${step.from} ${(step.message as Numbered).number}`);
     if ('process' in step && step.process === 'b' && step.event.type === 'message') {
-      ended.add(`${step.event.from} ${(step.event.message as Letter).number}`);
+      ended.add(`${step.event.from} ${(step.event.message as Numbered).number}`);
     }
   }
   for (const from of ['a', 'c', 'd']) {
