@@ -33,14 +33,14 @@ export class Checks {
   /** Calls `violated` with what does not hold, in the order in which it was given. */
   onWorld(world: SimulatedWorld, violated: Violated): void {
     for (const [name, check] of this.#invariants) ask(name, () => check(world), violated);
-    if (this.#goals.length > 0) this.#noteGoals(world, violated);
   }
 
   onStep(before: WorldBefore, after: SimulatedWorld, violated: Violated): void {
     for (const [name, check] of this.#steps) ask(name, () => check(before, after), violated);
   }
 
-  #noteGoals(world: SimulatedWorld, violated: Violated): void {
+  noteGoals(world: SimulatedWorld, violated: Violated): void {
+    if (this.#goals.length === 0) return;
     this.#goals = this.#goals.filter(([name, isReached]) => {
       if (!answerOf(name, () => isReached(world), violated)) return true;
       this.reached.add(name);

@@ -238,6 +238,12 @@ export class Engine {
     if (this.#uncheckedSteps >= this.#checkEverySteps) this.check();
   }
 
+  /** A crash may violate an invariant, but it reaches no goal: all who are up are done when nobody is up. */
+  afterCrash(before: WorldBefore | null): void {
+    if (before !== null) this.checks.onStep(before, this.#world, this.#violated);
+    if (this.#isJudged) this.checks.onWorld(this.#world, this.#violated);
+  }
+
   output(from: Address, output: unknown): void {
     this.statistics.outputs += 1;
     this.#options.onOutput?.(output, { from, atMs: this.nowUs / 1000 });
@@ -248,6 +254,7 @@ export class Engine {
     if (!this.#isJudged) return;
     this.#uncheckedSteps = 0;
     this.checks.onWorld(this.#world, this.#violated);
+    this.checks.noteGoals(this.#world, this.#violated);
   }
 
   #loseAtReceiver(message: NetworkMessage): void {

@@ -158,7 +158,7 @@ export class Machine implements Runtime<PendingTimer> {
     this.#pausedUntil = 0;
     this.#isSyncing = false;
     this.disk.crash(wreckage);
-    this.#engine.afterMove(before);
+    this.#engine.afterCrash(before);
   }
 
   /** Nothing is processed until then, or until `resume`; the clock goes on and messages queue up. */
