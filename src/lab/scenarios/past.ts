@@ -31,15 +31,11 @@ export function stepsThatLedTo(property: string, trace: Trace, protocol: Protoco
   const invariant = protocol.spec.invariants?.[property];
   const ofSteps = protocol.spec.steps?.[property];
   if (invariant === undefined && ofSteps === undefined && property !== THROWN) return null;
-  if (steps.length > COMPARED_STEPS_MAX) {
-    const causes = new Causes(steps, new Set(steps.keys()));
-    return causes.pastOf([last, ...(property === THROWN ? [] : causes.lastChanges.values())]);
-  }
-  const run = replayed(steps, protocol);
-  const causes = new Causes(steps, run.changed);
-  const verdict: Verdict = (show) =>
-    invariant?.(show(run.end)) ?? ofSteps?.(show(run.beforeLast), show(run.end)) ?? null;
-  const culprits = property === THROWN ? [] : culpritsIn(run, verdict);
+  const run = steps.length <= COMPARED_STEPS_MAX ? replayed(steps, protocol) : null;
+  const causes = new Causes(steps, run?.changed ?? new Set(steps.keys()));
+  if (property === THROWN) return causes.pastOf([last]);
+  const verdict: Verdict = (before, after) => invariant?.(after) ?? ofSteps?.(before, after) ?? null;
+  const culprits = run === null ? [...causes.lastChanges.keys()] : culpritsIn(run, verdict);
   return causes.pastOf([last, ...culprits.flatMap((at) => causes.lastChanges.get(at) ?? [])]);
 }
 
@@ -68,24 +64,26 @@ function replayed(steps: readonly TraceStep[], protocol: Protocol): Replayed {
     if (at === null) continue;
     if (equal(before.process(at), end.process(at)) && equal(before.storages.get(at), end.storages.get(at))) continue;
     changed.add(index);
-    earlier.set(at, [...(earlier.get(at) ?? []), before]);
+    const moments = earlier.get(at) ?? [];
+    moments.push(before);
+    earlier.set(at, moments);
   }
   return { changed, earlier, beforeLast, end };
 }
 
-/** Asks a property about the end of a run, whose moments it is shown in this way. */
-type Verdict = (show: (moment: Replay) => TracedWorld) => string | null;
+/** Asks a property about the worlds before and after the last step. */
+type Verdict = (before: TracedWorld, after: TracedWorld) => string | null;
 
 /**
  * Finds the processes that have a part in what is wrong. One has none if the verdict is the same with each state that it had
  * before. To leave it out would not show that: an invariant may ask that somebody leads, or has a copy.
  */
-function culpritsIn({ earlier, end }: Replayed, verdict: Verdict): Address[] {
+function culpritsIn({ earlier, beforeLast, end }: Replayed, verdict: Verdict): Address[] {
   const undone = new Map<Address, Replay>();
   const ask = (): string | null => {
     const storage = (at: Address): MemoryStorage => (undone.get(at) ?? end).storages.get(at) ?? new MemoryStorage();
     try {
-      return withStorages(storage, () => verdict((moment) => worldWith(undone, moment)));
+      return withStorages(storage, () => verdict(worldWith(undone, beforeLast), worldWith(undone, end)));
     } catch (error) {
       return String(error);
     }
