@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util';
+import { argumentWords, flagWords, shellLine } from '../kernel/shell.ts';
 import { type Command, type Flag, UsageError } from './command.ts';
 import { nearest } from './nearest.ts';
-import { shellWord } from './shell-word.ts';
 
 export const JSON_FLAG: Flag = { help: 'print JSON' };
 
@@ -70,10 +70,10 @@ export class Arguments {
     const flags = Object.entries({ ...Object.fromEntries(this.#typed), ...changes });
     const words = flags.flatMap(([flag, value]) => {
       if (value === null) return [];
-      if (flag === 'user') return ['--user', value.replace(/:.*/s, '')]; // the line may end up in a log
-      return value === '' ? [`--${flag}`] : [`--${flag}`, value];
+      if (flag === 'user') return flagWords(flag, value.replace(/:.*/s, '')); // the line may end up in a log
+      return value === '' ? [`--${flag}`] : flagWords(flag, value);
     });
-    return [...this.#positionals, ...words].map(shellWord).join(' ');
+    return shellLine(argumentWords(this.#positionals, words));
   }
 
   number(flag: string, { min, max }: { readonly min: number; readonly max: number }): number | undefined {

@@ -1,3 +1,4 @@
+import { printable } from '../kernel/printable.ts';
 import {
   describedStart,
   describedStep,
@@ -20,7 +21,7 @@ export interface Searched<S, A> {
 
 export function describeSearched<S, A>({ file, model, result, seconds }: Searched<S, A>): string {
   const found = describeResult(model, result, fromHere);
-  return `${file}: ${found}\n\n${describeEffort(result, seconds)}${describeOutcomes(result)}\n`;
+  return `${printable(file)}: ${found}\n\n${describeEffort(result, seconds)}${describeOutcomes(result)}\n`;
 }
 
 function describeEffort({ states, bytes, collisionProbability }: Result<unknown, unknown>, seconds: number): string {
@@ -37,8 +38,8 @@ function describeChance(probability: number): string {
 
 function describeOutcomes({ outcomes }: Result<unknown, unknown>): string {
   const lines = Object.entries(outcomes).map(([name, values]) => {
-    const each = [...values].map(([value, { steps }]) => `\n  ${value} (first after ${steps.length} steps)`);
-    return `\n\nat the end of all runs, '${name}' is${each.length === 0 ? ' never seen' : `:${each.join('')}`}`;
+    const each = [...values].map(([value, { steps }]) => `\n  ${printable(value)} (first after ${steps.length} steps)`);
+    return `\n\nat the end of all runs, '${printable(name)}' is${each.length === 0 ? ' never seen' : `:${each.join('')}`}`;
   });
   return lines.join('');
 }

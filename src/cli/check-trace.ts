@@ -1,4 +1,5 @@
 import { formatTrace, parseTrace } from '../kernel/index.ts';
+import { argumentWords, shellLine } from '../kernel/shell.ts';
 import {
   type Action,
   type ProcessModel,
@@ -59,7 +60,9 @@ export async function saveTrace<H>(
   const trace = traceOfRun(model, run, { subject: subjectOf(given), reason }, attempted);
   await saveText(out, 'the trace', formatTrace(trace));
   if (!given.has('json'))
-    await terminal.write(`\nsaved: '${programName()} studio ${out}' shows it, 'replay' tells it again\n`);
+    await terminal.write(
+      `\nsaved for 'replay' and the studio: ${programName()} studio ${shellLine(argumentWords([out]))}\n`,
+    );
 }
 
 interface Traceable {

@@ -218,7 +218,7 @@ export const spec = { invariants: { any: () => null } };`);
   it('saves the run to a violation, which can be read back, and searched on from', async () => {
     const out = join(directory, 'lock.trace');
     const { stdout } = await check(NAIVE, '--faults', 'crashes=1', '--trace', out);
-    assert.match(stdout, /saved: '.* studio .*lock\.trace' shows it, 'replay' tells it again\n$/);
+    assert.match(stdout, /saved for 'replay' and the studio: .* studio .*lock\.trace\n$/);
     const { header } = parseTrace(await readFile(out, 'utf8'));
     assert.deepEqual([header.origin, header.subject], ['check', NAIVE]);
     const again = await check(NAIVE, '--faults', 'crashes=1', '--from', out, '--step', '2', '--json');

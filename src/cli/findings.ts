@@ -1,3 +1,5 @@
+import { printable, printableLines } from '../kernel/printable.ts';
+import { flagWords, shellLine } from '../kernel/shell.ts';
 import type { StoreStatus } from '../store/client/index.ts';
 import type { MemberReport } from './diagnosis.ts';
 import { programName } from './program-name.ts';
@@ -28,7 +30,11 @@ export function isWell(findings: readonly Finding[]): boolean {
 }
 
 export function describeFindings(findings: readonly Finding[]): string {
-  return findings.map(({ level, what, remedy }) => `${level}: ${what}\n${remedy.replaceAll(/^/gm, '  ')}\n`).join('');
+  return findings
+    .map(
+      ({ level, what, remedy }) => `${level}: ${printable(what)}\n${printableLines(remedy).replaceAll(/^/gm, '  ')}\n`,
+    )
+    .join('');
 }
 
 export function megabytes(bytes: number): string {
@@ -63,7 +69,8 @@ export function findingsOf(members: readonly MemberReport[]): Finding[] {
 
 function* absences(members: readonly MemberReport[]): Generator<Finding> {
   const absent = members.filter(({ status }) => status === null);
-  if (absent.length === 0) return;
+  const [first] = absent;
+  if (first === undefined) return;
   const margin = marginOf(members);
   const what = `no answer from ${names(absent)}`;
   if (margin < 0) {
@@ -71,13 +78,13 @@ function* absences(members: readonly MemberReport[]): Generator<Finding> {
     yield problem('noQuorum', `${what}: without a majority nothing is read or written`, remedy);
     return;
   }
-  const join = `${programName()} serve --join ${members.find(({ status }) => status !== null)?.address} --replace ${absent[0]?.name}`;
+  const join = `${joinCommand(members)} ${shellLine(flagWords('replace', first.name))}`;
   const ofCore = margin === 0 ? 'one more failure stops the store' : `${margin} more may fail`;
   const risk = isGrown(members) ? `'${programName()} shards' shows which groups lack replicas` : ofCore;
   yield problem(
     'noAnswer',
     `${what}; ${risk}`,
-    `Start ${names(absent)} again, or see the log there. For a member that is lost:\n${join}`,
+    `Start ${printable(names(absent))} again, or see the log there. For a member that is lost:\n${join}`,
   );
 }
 
@@ -145,8 +152,13 @@ function* shape(members: readonly MemberReport[]): Generator<Finding> {
     yield note(
       'evenVoters',
       `${length} voters survive no more failures than ${length - 1}`,
-      `Add one: ${programName()} serve --join ${members.find(({ status }) => status !== null)?.address}`,
+      `Add one: ${joinCommand(members)}`,
     );
+}
+
+function joinCommand(members: readonly MemberReport[]): string {
+  const address = members.find(({ status }) => status !== null)?.address ?? 'HOST:PORT';
+  return `${programName()} serve ${shellLine(flagWords('join', address))}`;
 }
 
 export function isGrown(members: readonly MemberReport[]): boolean {

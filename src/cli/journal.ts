@@ -1,3 +1,4 @@
+import { printable } from '../kernel/printable.ts';
 import type { LogFields } from '../runtimes/host/log.ts';
 import { toJsonLine } from './json.ts';
 
@@ -19,7 +20,7 @@ export interface Entry extends LogFields {
 }
 
 export function asText({ time, message, repeats }: Entry): string {
-  return `${time} ${message}${repeats === undefined ? '' : ` (and ${repeats} times since the last such line)`}`;
+  return `${time} ${printable(message)}${repeats === undefined ? '' : ` (and ${repeats} times since the last such line)`}`;
 }
 
 /** Makes the log of a member, for people or as lines of JSON. */

@@ -1,3 +1,4 @@
+import { shellWord } from '../kernel/shell.ts';
 import { programName } from './program-name.ts';
 import { DEFAULT_ENDPOINT } from './store-access.ts';
 
@@ -13,7 +14,7 @@ export function nextSteps(
   tls: readonly string[] = [],
 ): string {
   const secured = ['', ...tls].join(' ');
-  const where = endpoints[0] === DEFAULT_ENDPOINT ? '' : ` --endpoints ${endpoints.join(',')}`;
+  const where = endpoints[0] === DEFAULT_ENDPOINT ? '' : ` --endpoints ${shellWord(endpoints.join(','))}`;
   const calls = callFlags === null ? [] : ['call put greeting hello', 'call get greeting'];
   const called = calls.map((typed) => `\n  ${[programName(), typed, ...(callFlags ?? [])].join(' ')}`).join('');
   return `
@@ -21,7 +22,7 @@ Next, in another terminal:
 
   ${programName()} put greeting hello${where}${secured}
   ${programName()} get greeting${where}${secured}
-  etcdctl --endpoints ${endpoints.join(',')}${secured.replace('--ca', '--cacert')} get greeting${called}
+  etcdctl --endpoints ${shellWord(endpoints.join(','))}${secured.replace('--ca', '--cacert')} get greeting${called}
 
 Ctrl-C stops it; started again, it has all of its data.
 `;

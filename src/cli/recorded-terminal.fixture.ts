@@ -14,6 +14,7 @@ export async function runRecorded(typed: readonly string[], changes: Partial<Ter
   let stderr = '';
   const terminal: Terminal = {
     env: {},
+    isTty: false,
     write: async (chunk) => void stdout.push(Buffer.from(chunk)),
     warn: (line) => {
       stderr += `${line}\n`;

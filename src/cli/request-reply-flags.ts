@@ -1,10 +1,10 @@
 import { open } from 'node:fs/promises';
+import { flagWords, shellWord } from '../kernel/shell.ts';
 import { isForOthers, isWildcard } from '../runtimes/host/endpoint.ts';
 import { advertisedHosts } from '../store/server/advertised-hosts.ts';
 import type { RequestReplyOptions } from '../store/server/request-reply.ts';
 import type { Arguments } from './arguments.ts';
 import { type Flag, UsageError } from './command.ts';
-import { shellWord } from './shell-word.ts';
 
 /** `serve --request-reply 4600` serves calls there. */
 export const DEFAULT_SERVER = '127.0.0.1:4600';
@@ -62,7 +62,7 @@ export function callFlags(given: Arguments, server: string): string[] {
   const keyFile = given.text('request-reply-key');
   return [
     ...(server === DEFAULT_SERVER ? [] : ['--server', server]),
-    ...(keyFile === undefined ? [] : ['--key', keyFile]),
+    ...(keyFile === undefined ? [] : flagWords('key', keyFile)),
   ].map(shellWord);
 }
 

@@ -31,6 +31,7 @@ async function coterie(typed: readonly string[], input = '', writes = Number.POS
     warn: (line) => {
       stderr += `${line}\n`;
     },
+    isTty: false,
     progress: () => {},
     input: async () => input,
     interrupted: () => enough.promise,

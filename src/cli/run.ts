@@ -3,6 +3,7 @@ import type { ErrorCode } from '../store/client/index.ts';
 import { parse } from './arguments.ts';
 import { type Command, EXIT, EXIT_OF, type ExitCode, UsageError } from './command.ts';
 import { allCommands, commandsOf } from './commands/index.ts';
+import { withEscapedOutput } from './escaped-output.ts';
 import { commandHelp, groupHelp, overview } from './help.ts';
 import { nearest } from './nearest.ts';
 import { programName, withPagesFromHere } from './program-name.ts';
@@ -11,16 +12,21 @@ import type { Terminal } from './terminal.ts';
 import { describeFrames, usersFrames } from './thrown.ts';
 
 /** Runs a command line, and tells every failure in one line that says what to do. */
-export async function run(typed: readonly string[], terminal: Terminal): Promise<number> {
+export async function run(typed: readonly string[], unescaped: Terminal): Promise<number> {
+  const terminal = withEscapedOutput(unescaped);
   try {
     return await dispatch(typed, terminal);
   } catch (error) {
     const message = withPagesFromHere(oneLine(error));
     const frames = usersFrames(error);
-    if (!asksForJson(typed)) terminal.warn(`coterie: ${message}\n${describeFrames(frames)}`.trimEnd());
+    if (!asksForJson(typed)) warnLines(terminal, `coterie: ${message}\n${describeFrames(frames)}`);
     else terminal.warn(JSON.stringify({ code: codeOf(error), message, ...(frames.length > 0 && { frames }) }));
     return EXIT_OF.get(codeOf(error)) ?? EXIT.failed;
   }
+}
+
+function warnLines(terminal: Terminal, text: string): void {
+  for (const line of text.trimEnd().split('\n')) terminal.warn(line);
 }
 
 function asksForJson(typed: readonly string[]): boolean {
@@ -71,7 +77,7 @@ async function runGroup(name: string, typed: readonly string[], terminal: Termin
   }
   const message = `${name} needs a command: see 'coterie ${name} --help'`;
   if (asksForJson(typed)) throw new UsageError(message);
-  terminal.warn(`coterie: ${name} needs a command\n\n${help.trimEnd()}`);
+  warnLines(terminal, `coterie: ${name} needs a command\n\n${help}`);
   return EXIT.wrongUse;
 }
 

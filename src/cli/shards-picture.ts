@@ -1,3 +1,4 @@
+import { printable } from '../kernel/printable.ts';
 import { MAX_KEY } from '../kernel/storage.ts';
 import type { Shard } from '../store/groups/map.ts';
 import type { NodeView, Overview } from '../store/groups/placement/messages.ts';
@@ -26,8 +27,8 @@ export function pictureOf(overview: Overview): string {
     `${counted(groups.length, 'group')} on ${counted(nodes.length, 'node')}: ${counted(keys, 'key')}, ${describeSize(bytes)}, ${load} requests/s\n`,
     `${groupTable(overview)}${LEGEND}\n`,
     nodeTable(overview),
-    ...(changes.length === 0 ? ['nothing splits or moves'] : changes),
-    ...obstacles.map((obstacle) => `problem: ${obstacle}`),
+    ...(changes.length === 0 ? ['nothing splits or moves'] : changes.map(printable)),
+    ...obstacles.map((obstacle) => `problem: ${printable(obstacle)}`),
     describeSettings(settings),
   ].join('\n');
 }

@@ -1,3 +1,4 @@
+import { argumentWords, flagWords, shellLine } from '../kernel/shell.ts';
 import type { Action, ProcessModel, ProcessModelOptions, Result, WorldState } from '../runtimes/check/index.ts';
 import { startLike } from '../studio/open.ts';
 import { formatEdits } from '../studio/run-link.ts';
@@ -5,7 +6,6 @@ import { actionsOf, choicesOf } from '../studio/search.ts';
 import type { Arguments } from './arguments.ts';
 import { subjectOf } from './catalogue.ts';
 import { programName } from './program-name.ts';
-import { shellWord } from './shell-word.ts';
 
 /** Returns the command line that shows a search's first finding in the studio; empty if there is no run to it. */
 export function describeWayToStudio(
@@ -20,7 +20,9 @@ export function describeWayToStudio(
   const run = startLike(subjectOf(given), module, model, violation.run.start);
   if (choicesOf(run, actionsOf(violation)) === null) return '';
   const mistake = given.has('mistake') ? ['--mistake'] : [];
-  return describeStudio([given.at(0), ...mistake, '--edits', formatEdits(run.branch.edits)].map(shellWord).join(' '));
+  return describeStudio(
+    shellLine(argumentWords([given.at(0)], [...mistake, ...flagWords('edits', formatEdits(run.branch.edits))])),
+  );
 }
 
 export function describeStudio(typed: string): string {

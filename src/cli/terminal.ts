@@ -9,6 +9,8 @@ export interface Terminal {
     readonly COTERIE_USER?: string | undefined;
     readonly COTERIE_PASSWORD?: string | undefined;
   };
+  /** Whether stdout is a terminal, and not a pipe or a file. */
+  readonly isTty: boolean;
   /** Writes to stdout. */
   write(chunk: string | Uint8Array): Promise<void>;
   /** Writes a line to stderr. */
@@ -25,6 +27,7 @@ export interface Terminal {
 
 export const processTerminal: Terminal = {
   env: process.env,
+  isTty: process.stdout.isTTY === true,
   write: (chunk) => new Promise((resolve) => process.stdout.write(chunk, () => resolve())),
   warn: (line) => void process.stderr.write(`${line}\n`),
   progress: (line) => {

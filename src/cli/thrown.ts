@@ -1,5 +1,6 @@
 import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { printable } from '../kernel/printable.ts';
 import { describeFrame, framesOf, type StackFrame } from '../kernel/thrown.ts';
 import { CommandFailure } from './command.ts';
 
@@ -26,7 +27,7 @@ export function usersFrames(error: unknown): readonly StackFrame[] {
 
 /** Shows the way to an error, a line for each call, the innermost first; files as they are typed from here. */
 export function describeFrames(frames: readonly StackFrame[]): string {
-  return frames.map((frame) => `  ${describeFrame(frame, fromHere)}\n`).join('');
+  return frames.map((frame) => `  ${printable(describeFrame(frame, fromHere))}\n`).join('');
 }
 
 /** Names a file as it is typed from here, if it is below. */

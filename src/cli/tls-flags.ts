@@ -1,8 +1,8 @@
+import { flagWords, shellWord } from '../kernel/shell.ts';
 import type { TlsOptions } from '../runtimes/host/certificates.ts';
 import { type Security, securityOf } from '../store/server/security.ts';
 import type { Arguments } from './arguments.ts';
 import { type Flag, UsageError } from './command.ts';
-import { shellWord } from './shell-word.ts';
 
 export const TLS_FLAGS: Readonly<Record<keyof TlsOptions, Flag>> = {
   ca: { value: 'FILE', help: 'speak TLS, and trust the certificates that this authority has signed' },
@@ -44,10 +44,10 @@ export function securityWords(given: Arguments): string[] {
 export function clientWords(given: Arguments): string[] {
   const trust = given.text('ca') ?? given.text('cert');
   const own = given.has('client-cert-auth') ? wordsOf(given, ['cert', 'key']) : [];
-  return trust === undefined ? [] : ['--ca', trust, ...own].map(shellWord);
+  return trust === undefined ? [] : [...flagWords('ca', trust), ...own].map(shellWord);
 }
 
 function wordsOf(given: Arguments, flags: readonly string[]): string[] {
-  const words = flags.filter((flag) => given.has(flag)).flatMap((flag) => [`--${flag}`, given.text(flag) ?? '']);
+  const words = flags.filter((flag) => given.has(flag)).flatMap((flag) => flagWords(flag, given.text(flag) ?? ''));
   return words.filter((word) => word !== '');
 }

@@ -1,3 +1,5 @@
+import { printable } from '../kernel/printable.ts';
+import { argumentWords, shellLine } from '../kernel/shell.ts';
 import {
   htmlReport,
   lengthOf,
@@ -43,10 +45,11 @@ function describe(name: string, year: Year, summary: YearSummary, seconds: numbe
   const { failure, days, simulatedMs, steps } = summary;
   const { scenario, seed } = year;
   if (failure !== null) {
-    const repeat = `${programName()} sim ${name} --seed ${seed} --machines ${scenario.machines} --days ${scenario.days}`;
-    return `${name}: violated\n\nthe store violates ${failure.property} after ${days} days: ${failure.what}\n\nrepeat it: ${repeat}\n`;
+    const flags = ['--seed', `${seed}`, '--machines', `${scenario.machines}`, '--days', `${scenario.days}`];
+    const repeat = `${programName()} sim ${shellLine(argumentWords([name], flags))}`;
+    return `${printable(name)}: violated\n\nthe store violates ${failure.property} after ${days} days: ${failure.what}\n\nrepeat it: ${repeat}\n`;
   }
   const verdict = days < scenario.days ? `cut short after ${days} of ${scenario.days} days` : 'holds';
   const cost = `${grouped(steps)} steps, ${lengthOf(simulatedMs)} simulated in ${seconds.toFixed(1)} s`;
-  return `${name}, seed ${seed}: ${verdict}: nothing that was acknowledged is lost\n${cost}\n\n${textReport(year, summary)}`;
+  return `${printable(name)}, seed ${seed}: ${verdict}: nothing that was acknowledged is lost\n${cost}\n\n${textReport(year, summary)}`;
 }

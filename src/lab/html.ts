@@ -1,7 +1,8 @@
+import { printableLines } from '../kernel/printable.ts';
 import { COLOURS } from './colours.ts';
 
 export function escaped(text: string): string {
-  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
+  return printableLines(text).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
 }
 
 const STYLE = `${COLOURS}

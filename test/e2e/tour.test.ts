@@ -188,7 +188,10 @@ describe('the tour', () => {
     for (const name of ['a', 'b']) process.kill(await up.pidOf(name), 'SIGKILL');
     assert.equal(await up.ended, 1);
     const again = `up --nodes 2 --client-port ${port} --data '${data}'`;
-    assert.match(up.complaints, new RegExp(`every member has ended: start them again with '.* ${again}'; their data`));
+    assert.match(
+      up.complaints,
+      new RegExp(`every member has ended; their data is kept. Start them again with: .* ${again}`),
+    );
   });
 
   it('coterie up ends in one line if a member can not start', async () => {

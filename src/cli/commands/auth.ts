@@ -1,3 +1,5 @@
+import { printable } from '../../kernel/printable.ts';
+import { argumentWords, flagWords, shellLine } from '../../kernel/shell.ts';
 import { authService, type Permission, PermissionType } from '../../store/api/auth_pb.ts';
 import type { Method } from '../../store/api/codec.ts';
 import { bytesToJson, prefixEnd, toText } from '../../store/client/bytes.ts';
@@ -8,7 +10,6 @@ import type { Arguments } from '../arguments.ts';
 import { type Command, UsageError } from '../command.ts';
 import { diagnose } from '../diagnosis.ts';
 import { answer } from '../json.ts';
-import { shellWord } from '../shell-word.ts';
 import {
   connectOptionsOf,
   ENDPOINT_FLAGS,
@@ -151,7 +152,7 @@ function command<Request, Response>(
       try {
         const response = await backend.request(method, request, describe !== undefined);
         const [json, lines] = describe?.(response) ?? [{ done: true }, ['done']];
-        return answer(given, terminal, json, lines.map((line) => `${line}\n`).join(''));
+        return answer(given, terminal, json, lines.map((line) => `${printable(line)}\n`).join(''));
       } catch (error) {
         throw await diagnose(error, endpoints, options);
       } finally {
@@ -176,8 +177,9 @@ function typeOf(typed: string): PermissionType {
 
 /** Writes keys as they are typed. */
 function keysOf({ key, end }: Permission): string {
-  const first = shellWord(toText(key));
-  if (end.length === 0) return first;
-  if (isUnbounded(end)) return key.length === 0 || isUnbounded(key) ? "'' --prefix" : `${first} and all keys after it`;
-  return Buffer.compare(end, prefixEnd(key)) === 0 ? `${first} --prefix` : `${first} --range ${shellWord(toText(end))}`;
+  const typed = (flags: readonly string[]): string => shellLine(argumentWords([toText(key)], flags));
+  if (end.length === 0) return typed([]);
+  if (isUnbounded(end))
+    return key.length === 0 || isUnbounded(key) ? "'' --prefix" : `${typed([])} and all keys after it`;
+  return typed(Buffer.compare(end, prefixEnd(key)) === 0 ? ['--prefix'] : flagWords('range', toText(end)));
 }

@@ -1,6 +1,7 @@
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { printable } from '../../kernel/printable.ts';
 import { downloadBackup } from '../../store/client/maintenance.ts';
 import { type Backup, backupOf, saveBackup, unusable } from '../../store/server/backup-file.ts';
 import type { Arguments } from '../arguments.ts';
@@ -50,7 +51,12 @@ a first backup that fails ends the command; a later one is reported, and tried a
         `saved revision ${revision} in ${file}, ${bytes} bytes`,
         ...removed.map((old) => `removed ${old}`),
       ];
-      await answer(given, terminal, { file, revision, bytes, takenAt, removed }, `${lines.join('\n')}\n`);
+      await answer(
+        given,
+        terminal,
+        { file, revision, bytes, takenAt, removed },
+        `${lines.map(printable).join('\n')}\n`,
+      );
     };
     await once();
     if (everyMs === null) return EXIT.ok;

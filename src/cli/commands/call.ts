@@ -1,7 +1,9 @@
+import { printable } from '../../kernel/printable.ts';
 import type { CallOptions, Client, KeyValue, RpcClient } from '../../rpc/index.ts';
 import { bytesToJson } from '../../store/client/bytes.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Command, EXIT, EXIT_OF, type ExitCode, type Flag, UsageError } from '../command.ts';
+import { valueLine } from '../escaped-output.ts';
 import { parseHostPort } from '../host-port.ts';
 import { toJsonLine } from '../json.ts';
 import { DEFAULT_SERVER, readSecret } from '../request-reply-flags.ts';
@@ -43,6 +45,7 @@ Example, with a member that runs by '$0 serve --request-reply 4600':
 
 /** Holds the result of a call as text for people, as JSON for programs, and as an exit code for the shell. */
 interface Answer {
+  /** Lines to print, or the bytes of a stored value. */
   readonly text: string | Uint8Array;
   readonly json: Readonly<Record<string, unknown>>;
   readonly exit?: ExitCode;
@@ -69,8 +72,7 @@ const METHODS: Readonly<Record<string, Method>> = {
     call: async (store, given, options) => {
       const { value, revision } = await store.get({ key: bytes(given.at(0)) }, options);
       if (value === undefined) return NO_SUCH_KEY;
-      const text = Buffer.concat([value, bytes('\n')]);
-      return { text, json: { ...bytesToJson('value', value), revision: Number(revision) } };
+      return { text: value, json: { ...bytesToJson('value', value), revision: Number(revision) } };
     },
   },
   put: {
@@ -137,7 +139,7 @@ const METHODS: Readonly<Record<string, Method>> = {
     arguments: [],
     call: async (store, _given, options) => {
       const { member, leader, members, revision, network, cache, calls } = await store.status({}, options);
-      const text = `member ${member} of ${members.join(', ')}; leader ${leader || 'none'}; revision ${revision}\n`;
+      const text = `${printable(`member ${member} of ${members.join(', ')}; leader ${leader || 'none'}`)}; revision ${revision}\n`;
       const json = { member, leader: leader || null, members, revision: Number(revision) };
       const counts = Object.entries({ network, cache, calls }).map(([what, counted]) => {
         const numbers = Object.entries(counted).map(([name, count]) => [name, Number(count)] as const);
@@ -198,7 +200,8 @@ async function run(method: Method, given: Arguments, terminal: Terminal): Promis
     const options = { semantics, timeoutMs };
     const { text, json, exit = EXIT.ok } = await method.call(createClient(KeyValue, client), given, options);
     endWait();
-    await terminal.write(given.has('json') ? toJsonLine({ outcome: 'answered', ...json }) : text);
+    if (given.has('json')) await terminal.write(toJsonLine({ outcome: 'answered', ...json }));
+    else await terminal.write(typeof text === 'string' ? text : valueLine(terminal, text));
     return exit;
   } catch (error) {
     if (!(error instanceof CallError)) throw error;

@@ -1,10 +1,10 @@
+import { flagWords, shellLine } from '../../kernel/shell.ts';
 import { isForOthers } from '../../runtimes/host/endpoint.ts';
 import type { Arguments } from '../arguments.ts';
 import { columns } from '../columns.ts';
 import { type Command, UsageError } from '../command.ts';
 import { answer } from '../json.ts';
 import { programName } from '../program-name.ts';
-import { shellWord } from '../shell-word.ts';
 
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
 
@@ -46,7 +46,8 @@ named; members take up changed files while they serve. Whoever has ca.key can ma
       ]),
     ]);
     const member = issued.find(({ hosts }) => hosts.length > 0);
-    const words = member && ['--ca', ca, '--cert', member.cert, '--key', member.key].map(shellWord).join(' ');
+    const words =
+      member && shellLine([...flagWords('ca', ca), ...flagWords('cert', member.cert), ...flagWords('key', member.key)]);
     const next = words === undefined ? '' : `\nTo try them on this machine:\n\n  ${programName()} up ${words}\n`;
     return answer(given, terminal, { ca, crl, issued, revoked }, table + next);
   },

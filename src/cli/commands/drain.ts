@@ -1,3 +1,5 @@
+import { printable } from '../../kernel/printable.ts';
+import { argumentWords, shellLine } from '../../kernel/shell.ts';
 import type { Overview } from '../../store/groups/placement/messages.ts';
 import { describeSize } from '../../store/server/describe-shards.ts';
 import { counted } from '../columns.ts';
@@ -23,17 +25,17 @@ To restart a node, just stop it: it hands over what it leads. Example:
       const node = given.at(0);
       if ((await store.show()).version === 0)
         throw new CommandFailure(
-          `the store is one group, so there is nothing to move: ${programName()} member remove ${node}`,
+          `the store is one group, so there is nothing to move: ${programName()} member remove ${shellLine(argumentWords([node]))}`,
         );
       await store.change({ type: given.has('cancel') ? 'undrain' : 'drain', node });
-      if (given.has('cancel')) return answer(given, terminal, { node, drained: false }, `${node} stays\n`);
+      if (given.has('cancel')) return answer(given, terminal, { node, drained: false }, `${printable(node)} stays\n`);
       await store.avoid(node);
       await store.follow((overview) => progressOf(node, overview));
       return answer(
         given,
         terminal,
         { node, drained: true },
-        `${node} holds nothing and is no member any more: it may be switched off\n`,
+        `${printable(node)} holds nothing and is no member any more: it may be switched off\n`,
       );
     }),
 };

@@ -1,3 +1,4 @@
+import { printable } from '../../kernel/printable.ts';
 import type { KeyValue, Store } from '../../store/client/index.ts';
 import { type Command, CommandFailure, EXIT } from '../command.ts';
 import { toJsonLine } from '../json.ts';
@@ -48,5 +49,5 @@ an error when the term is lost. 'etcdctl elect' holds the same elections. Exampl
 };
 
 function lineOf(leader: KeyValue | null): string {
-  return leader === null ? '\n' : `${leader.keyText}\t${leader.valueText}\n`;
+  return leader === null ? '\n' : `${printable(leader.keyText)}\t${printable(leader.valueText)}\n`;
 }

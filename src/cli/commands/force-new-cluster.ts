@@ -1,3 +1,4 @@
+import { printable } from '../../kernel/printable.ts';
 import { ownerOf } from '../../runtimes/host/directory.ts';
 import { parseEndpoint } from '../../runtimes/host/endpoint.ts';
 import type { ConnectOptions } from '../../store/client/index.ts';
@@ -48,7 +49,7 @@ It is refused while another of them answers, and for a store that has grown. Exa
     await member.close();
     const lost = old.members.map((one) => one.name).filter((one) => one !== name);
     const text =
-      `${name} is the only member of a new cluster, at revision ${revision}, and ${lost.join(' and ')} can't come back. Start it as before; ` +
+      `${printable(name)} is the only member of a new cluster, at revision ${revision}, and ${printable(lost.join(' and '))} can't come back. Start it as before; ` +
       "others join it with 'serve --join', on empty directories\n";
     return answer(given, terminal, { name, clusterId, revision, lost }, text);
   },

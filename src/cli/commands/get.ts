@@ -1,7 +1,9 @@
 import { type KeyValue, op, type RangeOptions, type Selection, type Store } from '../../store/client/index.ts';
 import { type Command, EXIT } from '../command.ts';
+import { dataLine, toHex, valueLine } from '../escaped-output.ts';
 import { toJsonLine } from '../json.ts';
 import { ENDPOINT_FLAGS, HEX_FLAG, SELECTION_FLAGS, selectionOf, withStore } from '../store-access.ts';
+import type { Terminal } from '../terminal.ts';
 
 export const get: Command = {
   name: 'get',
@@ -23,7 +25,8 @@ export const get: Command = {
 One key prints its value, byte for byte, and a newline; --prefix and --range print a line for each key: the key, a
 tab, the value. A key that is not there prints nothing, and is no failure. --json tells values of any bytes apart:
 each in base64, and as text too where it is UTF-8; with the store's revision, the count of all keys selected, and
-whether the limit left more. Example:
+whether the limit left more. On a terminal, control characters are shown as escapes; a pipe or a file gets the
+exact bytes. Example:
 
   $0 put greeting hello && $0 get greeting
 `,
@@ -43,16 +46,16 @@ whether the limit left more. Example:
     await withStore(given, terminal, async (store) => {
       if (given.has('json')) return terminal.write(toJsonLine(await jsonOf(store, keys, options)));
       const shown = keysOnly ? 'key' : 'key' in keys ? 'value' : 'both';
-      for await (const kv of store.range(keys, options)) await terminal.write(lineOf(kv, shown, hex));
+      for await (const kv of store.range(keys, options)) await terminal.write(lineOf(terminal, kv, shown, hex));
     });
     return EXIT.ok;
   },
 };
 
-function lineOf({ key, value }: KeyValue, shown: 'key' | 'value' | 'both', hex: boolean): Buffer {
-  const written = (bytes: Uint8Array): Uint8Array => (hex ? Buffer.from(Buffer.from(bytes).toString('hex')) : bytes);
-  const parts = { key: [written(key)], value: [written(value)], both: [written(key), TAB, written(value)] }[shown];
-  return Buffer.concat([...parts, NEWLINE]);
+function lineOf(terminal: Terminal, kv: KeyValue, shown: 'key' | 'value' | 'both', hex: boolean): Uint8Array | string {
+  const [key, value] = hex ? [toHex(kv.key), toHex(kv.value)] : [kv.key, kv.value];
+  if (shown === 'value') return valueLine(terminal, value);
+  return dataLine(terminal, shown === 'key' ? [key] : [key, value]);
 }
 
 /** Reads all of the keys at one revision: the one asked for, or the one at which they were counted. */
@@ -70,6 +73,3 @@ async function jsonOf(store: Store, keys: Selection, options: RangeOptions): Pro
   }
   return { revision, count, more: kvs.length < count, kvs };
 }
-
-const TAB = Buffer.from('\t');
-const NEWLINE = Buffer.from('\n');

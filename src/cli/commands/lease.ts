@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { printable } from '../../kernel/printable.ts';
 import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
@@ -94,7 +95,7 @@ Prints what is left of its time, and then a line for each key. Example:
     const { ttlSeconds, grantedTtlSeconds, keys } = await ask(given, terminal, request);
     if (ttlSeconds < 0) throw gone(given.at(0));
     const names = keys.map(toText);
-    const text = [`${ttlSeconds} s of ${grantedTtlSeconds} s`, ...names, ''].join('\n');
+    const text = [`${ttlSeconds} s of ${grantedTtlSeconds} s`, ...names.map(printable), ''].join('\n');
     return answer(given, terminal, { ttlSeconds, grantedTtlSeconds, keys: names }, text);
   },
 };

@@ -1,3 +1,5 @@
+import { printable } from '../../kernel/printable.ts';
+import { flagWords, shellLine } from '../../kernel/shell.ts';
 import { Members } from '../../store/client/members.ts';
 import { describeMember } from '../../store/client/remote.ts';
 import type { Arguments } from '../arguments.ts';
@@ -121,14 +123,16 @@ async function addMember(given: Arguments, terminal: Terminal, at: string, repla
   const door =
     members.map(describeMember).find(({ clientAddress }) => clientAddress !== '')?.clientAddress ?? 'HOST:PORT';
   const secured = added.peerUrls[0]?.startsWith('https:') ? ' --ca FILE --cert FILE --key FILE' : '';
-  const start = `${programName()} serve --join ${door} --name ${describeMember(added).name} --peer ${at}${secured}`;
+  const { name } = describeMember(added);
+  const flags = [...flagWords('join', door), ...flagWords('name', name), ...flagWords('peer', at)];
+  const start = `${programName()} serve ${shellLine(flags)}${secured}`;
   if (given.has('json')) {
     await terminal.write(toJsonLine({ member: describeMember(added), start }));
     return EXIT.ok;
   }
-  const then = replaces === null ? '' : `, and ${replaces} is removed then`;
+  const then = replaces === null ? '' : `, and ${printable(replaces)} is removed then`;
   await terminal.write(
-    `${describeMember(added).name} is a member, and votes when it has caught up${then}. Start it:\n\n  ${start}\n`,
+    `${printable(name)} is a member, and votes when it has caught up${then}. Start it:\n\n  ${start}\n`,
   );
   return EXIT.ok;
 }
@@ -144,5 +148,5 @@ async function changeOne(
     await members.change(how, found.id);
     return found;
   });
-  return answer(given, terminal, { id, name, done }, `${name}: ${done}\n`);
+  return answer(given, terminal, { id, name, done }, `${printable(name)}: ${done}\n`);
 }

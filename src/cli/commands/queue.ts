@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { printable } from '../../kernel/printable.ts';
 import type { Job, Queue, QueueOptions } from '../../store/client/index.ts';
 import { JobState } from '../../store/client/recipes/job-keys.ts';
 import type { Arguments } from '../arguments.ts';
@@ -29,7 +30,7 @@ VALUE is JSON: an object, a number, or text in quotes of its own. Prints the job
     const id = await withQueue(given, terminal, (queue) =>
       queue.add(value, { delayMs, ...(named === undefined ? {} : { id: named }) }),
     );
-    return answer(given, terminal, { id }, `${id}\n`);
+    return answer(given, terminal, { id }, `${printable(id)}\n`);
   },
 };
 
@@ -50,7 +51,7 @@ A line for each: its id, its state, how often it was begun, its value, and the l
         for await (const job of queue.list(each)) {
           const { id, state, attempts, value, error } = job;
           const cells = [
-            id,
+            printable(id),
             state,
             attempts,
             JSON.stringify(value),

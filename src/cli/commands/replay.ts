@@ -6,6 +6,8 @@ import {
   TraceError,
   type TraceStep,
 } from '../../kernel/index.ts';
+import { printable } from '../../kernel/printable.ts';
+import { argumentWords, shellLine } from '../../kernel/shell.ts';
 import {
   type DescribedStep,
   describeStep,
@@ -20,7 +22,6 @@ import { type Command, CommandFailure, EXIT, type ExitCode, UsageError } from '.
 import { readBytes, saveText } from '../files.ts';
 import { toJsonLine } from '../json.ts';
 import { type RecordedRun, recordingAt, repeatRecording } from '../recorded-run.ts';
-import { shellWord } from '../shell-word.ts';
 import { readableStep, withoutValues } from '../store-trace.ts';
 import { describeStudio } from '../studio-line.ts';
 import type { Terminal } from '../terminal.ts';
@@ -102,7 +103,7 @@ async function printRecording(given: Arguments, terminal: Terminal, run: Recorde
     await terminal.write(formatStep({ number: step, atMs, what, details: [] }));
   await terminal.write('\n');
   for (const step of steps) await terminal.write(formatStep(step, fromHere));
-  await terminal.write(`\n${verdict(result, false)}\n${describeStudio(shellWord(given.at(0)))}`);
+  await terminal.write(`\n${verdict(result, false)}\n${describeStudio(shellLine(argumentWords([given.at(0)])))}`);
   return exitCode(result);
 }
 
@@ -123,11 +124,11 @@ async function report(
     return exitCode(result);
   }
   const of = seed === undefined ? '' : `, seed ${seed}`;
-  await terminal.write(`${subject}${of}: ${grouped(all.length)} steps, from ${ORIGINS[origin]}\n`);
-  if (reason !== undefined) await terminal.write(`kept because of ${reason}\n`);
+  await terminal.write(`${printable(subject + of)}: ${grouped(all.length)} steps, from ${ORIGINS[origin]}\n`);
+  if (reason !== undefined) await terminal.write(`kept because of ${printable(String(reason))}\n`);
   await terminal.write('\n');
   for (const step of steps) await terminal.write(formatStep(step, fromHere));
-  await terminal.write(`${rest}\n${verdict(result)}\n${describeStudio(shellWord(given.at(0)))}`);
+  await terminal.write(`${rest}\n${verdict(result)}\n${describeStudio(shellLine(argumentWords([given.at(0)])))}`);
   return exitCode(result);
 }
 
@@ -142,7 +143,7 @@ function verdict(result: ReplayResult, isFile = true): string {
   if (result.type === 'same') return `the same: every effect of ${grouped(result.steps)} steps, byte for byte`;
   const { step, expected, found } = result;
   const line = isFile ? ` (line ${step + 2} of the file)` : '';
-  return `not the same from step ${step + 1} on${line}: expected ${expected}, found ${found}`;
+  return `not the same from step ${step + 1} on${line}: expected ${printable(expected)}, found ${printable(found)}`;
 }
 
 function exitCode(result: ReplayResult): ExitCode {

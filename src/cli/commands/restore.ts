@@ -1,4 +1,6 @@
 import { join } from 'node:path';
+import { printable } from '../../kernel/printable.ts';
+import { flagWords, shellLine } from '../../kernel/shell.ts';
 import { type Backup, checkBackup } from '../../store/server/backup-file.ts';
 import type { RestoreOptions } from '../../store/server/restore.ts';
 import type { Arguments } from '../arguments.ts';
@@ -6,7 +8,6 @@ import { type Command, UsageError } from '../command.ts';
 import { parseCluster } from '../host-port.ts';
 import { answer } from '../json.ts';
 import { programName } from '../program-name.ts';
-import { shellWord } from '../shell-word.ts';
 
 /** Half of the numbers that JavaScript holds exactly are left for the store's writes. */
 const REVISION_MAX = 2 ** 52;
@@ -35,8 +36,8 @@ Members that are restored each on its own machine are given the same FILE, --clu
     const backup = await checkBackup(given.at(0));
     const { file, takenAt, bytes } = backup;
     const found = { file, revision: backup.revision, bytes, takenAt };
-    const what = `revision ${backup.revision} of ${takenAt}`;
-    if (given.has('check')) return answer(given, terminal, found, `${file} is whole, and holds ${what}\n`);
+    const what = `revision ${backup.revision} of ${printable(takenAt)}`;
+    if (given.has('check')) return answer(given, terminal, found, `${printable(file)} is whole, and holds ${what}\n`);
     // Loaded only here, so that the other commands need no storage engine.
     const server = await import('../../store/server/restore.ts');
     const revision = revisionOf(
@@ -47,7 +48,7 @@ Members that are restored each on its own machine are given the same FILE, --clu
     );
     const id = await server.restore(backup, { members, directories, revision });
     const json = { clusterId: BigInt(`0x${id}`), revision, data: Object.fromEntries(directories), backup: found };
-    const lines = starts.map((words) => `  ${programName()} ${words.map(shellWord).join(' ')}\n`).join('');
+    const lines = starts.map((words) => `  ${programName()} ${shellLine(words)}\n`).join('');
     const start = 'Start it so, and add the other flags that you had';
     return answer(
       given,
@@ -82,8 +83,13 @@ function planOf(given: Arguments): Plan {
   const isAll = cluster !== undefined && name === undefined;
   const directoryOf = (one: string): string => (isAll || data === undefined ? join(data ?? 'coterie-data', one) : data);
   const directories = new Map((isAll ? names : [name ?? 'a']).map((one) => [one, directoryOf(one)]));
-  const others = cluster === undefined ? [] : ['--cluster', cluster];
-  const starts = [...directories].map(([one, directory]) => ['serve', '--name', one, '--data', directory, ...others]);
+  const others = cluster === undefined ? [] : flagWords('cluster', cluster);
+  const starts = [...directories].map(([one, directory]) => [
+    'serve',
+    ...flagWords('name', one),
+    ...flagWords('data', directory),
+    ...others,
+  ]);
   return { members, directories, starts };
 }
 
@@ -92,7 +98,7 @@ function planForUp(count: number, data: string): Plan {
   return {
     members: new Map(names.map((name) => [name, null])),
     directories: new Map(names.map((name) => [name, join(data, name)])),
-    starts: [['up', '--nodes', `${count}`, '--data', data]],
+    starts: [['up', '--nodes', `${count}`, ...flagWords('data', data)]],
   };
 }
 

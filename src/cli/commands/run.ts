@@ -19,6 +19,7 @@ import {
   type Spec,
   World,
 } from '../../kernel/index.ts';
+import { printable } from '../../kernel/printable.ts';
 import { type PlannedInput, type Protocol, protocolTrial } from '../../lab/scenarios/index.ts';
 import type { TextFile } from '../../protocols/entry.ts';
 import type { Endpoint } from '../../runtimes/host/index.ts';
@@ -245,7 +246,7 @@ class System {
 
   #print(node: NodeId, event: Readonly<Record<string, unknown>>, text: string): void {
     const atMs = Math.round(performance.now() - this.#startedMs);
-    const line = `${(atMs / 1_000).toFixed(2).padStart(7)} s  ${node}: ${text}\n`;
+    const line = `${(atMs / 1_000).toFixed(2).padStart(7)} s  ${printable(node)}: ${printable(text)}\n`;
     void this.#terminal.write(this.#isJson ? toJsonLine({ node, atMs, ...event }) : line);
   }
 }

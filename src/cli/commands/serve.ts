@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
+import { printable } from '../../kernel/printable.ts';
+import { flagWords, shellLine } from '../../kernel/shell.ts';
 import { ownerOf } from '../../runtimes/host/directory.ts';
 import { type Endpoint, formatEndpoint, isWildcard } from '../../runtimes/host/endpoint.ts';
 import type { ConnectOptions } from '../../store/client/index.ts';
@@ -27,7 +29,6 @@ import {
   requestReplyOf,
   SERVE_FLAGS,
 } from '../request-reply-flags.ts';
-import { shellWord } from '../shell-word.ts';
 import { connectOptionsOf, DEFAULT_ENDPOINT } from '../store-access.ts';
 import type { Terminal } from '../terminal.ts';
 import { clientWords, readSecurity, SECURITY_FLAGS, securityWords } from '../tls-flags.ts';
@@ -279,7 +280,9 @@ async function announceReady(
   const foundAt = found.length === 0 ? '' : ` (found at ${found.join(', ')})`;
   const callsOn = calls === null ? '' : `, request-reply on ${calls}${foundAt}`;
   const others = `${peer === null ? '' : `, peers on ${peer}`}${callsOn}`;
-  await terminal.write(`${name}: serving clients on ${client}${others}; pid ${process.pid}, data in ${directory}\n`);
+  await terminal.write(
+    `${printable(name)}: serving clients on ${client}${others}; pid ${process.pid}, data in ${printable(directory)}\n`,
+  );
   if (cluster !== null) return;
   const callAt = requestReply === null ? null : callFlags(given, reachable(requestReply));
   await terminal.write(nextSteps([reachable(clientAt)], callAt, clientWords(given)));
@@ -296,8 +299,20 @@ function withRemedy(
   if (door === '' || listen === undefined) return error;
   let number = 2;
   while (existsSync(`${directory}-${number}`)) number += 1;
-  const at = ['--data', `${directory}-${number}`, '--client', formatEndpoint(client), '--peer', formatEndpoint(listen)];
-  const typed = ['serve', '--join', door, '--replace', name, ...at, ...securityWords(given)].map(shellWord).join(' ');
+  const at = [
+    ...flagWords('data', `${directory}-${number}`),
+    '--client',
+    formatEndpoint(client),
+    '--peer',
+    formatEndpoint(listen),
+  ];
+  const typed = shellLine([
+    'serve',
+    ...flagWords('join', door),
+    ...flagWords('replace', name),
+    ...at,
+    ...securityWords(given),
+  ]);
   return new CommandFailure(`${error.message}. Here, on this machine: ${programName()} ${typed}`, { cause: error });
 }
 

@@ -1,3 +1,4 @@
+import { printable } from '../../kernel/printable.ts';
 import type { Overview } from '../../store/groups/placement/messages.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../../store/groups/placement/settings.ts';
 import { describeChanges, describeKey, describeSize } from '../../store/server/describe-shards.ts';
@@ -118,7 +119,7 @@ The key need not exist. Waits until a new group holds the range. Example:
         given,
         terminal,
         { group, replicas },
-        `group ${group} holds the range from ${describeKey(at)}, on ${replicas.toSorted().join(', ')}\n`,
+        `group ${group} holds the range from ${describeKey(at)}, on ${printable(replicas.toSorted().join(', '))}\n`,
       );
     });
   },
@@ -149,7 +150,12 @@ Waits until they are there. The store may move them again for its balance, unles
       await store.change({ type: 'move', group, to });
       const overview = await store.follow((now) => (groupIn(now)?.move ? describeChanges(now).join('; ') : null));
       const { replicas = [] } = groupIn(overview) ?? {};
-      return answer(given, terminal, { group, replicas }, `group ${group} is on ${replicas.toSorted().join(', ')}\n`);
+      return answer(
+        given,
+        terminal,
+        { group, replicas },
+        `group ${group} is on ${printable(replicas.toSorted().join(', '))}\n`,
+      );
     });
   },
 };

@@ -1,4 +1,6 @@
 import { formatTrace, type Trace } from '../../kernel/index.ts';
+import { printable } from '../../kernel/printable.ts';
+import { argumentWords, shellLine } from '../../kernel/shell.ts';
 import {
   describeFaults,
   describeSmaller,
@@ -130,10 +132,13 @@ class Report {
     const protocol = this.#trial.protocol(plan);
     const excerpt = given.has('all') ? null : excerptOf(trace, protocol, property);
     const { steps } = describeTrace(trace, nodesInTrace(protocol), (step) => excerpt?.steps.has(step) ?? true);
-    const hint = saved === undefined ? 'add --trace FILE to save it' : `${programName()} replay ${saved} runs it again`;
+    const hint =
+      saved === undefined
+        ? 'add --trace FILE to save it'
+        : `${programName()} replay ${shellLine(argumentWords([saved]))} runs it again`;
     await this.#write(
       `violated, by the ${grouped(seeds)}${nth(seeds)} seed\n`,
-      `seed ${plan.seed} violates ${property} after ${atMs} ms: ${what}\n${describeFrames(frames)}`,
+      `seed ${plan.seed} violates ${printable(property)} after ${atMs} ms: ${printable(what)}\n${describeFrames(frames)}`,
       asIs ? '' : describeSmaller(found, failing, runs),
       `${describeFaults(plan, trace)}\n`,
       steps.map((step) => formatStep({ ...step, frames: [] })).join('') + (excerpt?.rest ?? ''),
@@ -144,7 +149,7 @@ class Report {
   }
 
   #write(verdict: string, ...parts: readonly string[]): Promise<void> {
-    return this.#terminal.write(`${this.#trial.name}: ${verdict}\n${parts.join('')}`);
+    return this.#terminal.write(`${printable(this.#trial.name)}: ${verdict}\n${parts.join('')}`);
   }
 
   #repeat(seed: number): string {

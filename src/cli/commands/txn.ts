@@ -1,5 +1,6 @@
 import type { OperationResult } from '../../store/client/index.ts';
 import { type Command, CommandFailure, EXIT } from '../command.ts';
+import { dataLine } from '../escaped-output.ts';
 import { readBytes } from '../files.ts';
 import { toJsonLine, txnToJson } from '../json.ts';
 import { ENDPOINT_FLAGS, withStore } from '../store-access.ts';
@@ -30,22 +31,23 @@ Prints which side was executed, and what each of its operations gave. Example:
       await terminal.write(toJsonLine(txnToJson(result)));
     } else {
       await terminal.write(`${result.succeeded ? 'then' : 'else'}, at revision ${result.revision}\n`);
-      for (const each of result.results) await terminal.write(describe(each));
+      for (const fields of result.results.flatMap(linesOf)) await terminal.write(dataLine(terminal, fields));
     }
     return EXIT.ok;
   },
 };
 
-function describe(result: OperationResult): Uint8Array {
+/** Returns the fields of each line. */
+function linesOf(result: OperationResult): Uint8Array[][] {
   switch (result.type) {
     case 'get':
-      return Buffer.concat(result.kvs.flatMap(({ key, value }) => [key, Buffer.from('\t'), value, Buffer.from('\n')]));
+      return result.kvs.map(({ key, value }) => [key, value]);
     case 'put':
-      return Buffer.from('put\n');
+      return [[Buffer.from('put')]];
     case 'delete':
-      return Buffer.from(`deleted ${result.deleted}\n`);
+      return [[Buffer.from(`deleted ${result.deleted}`)]];
     case 'txn':
-      return Buffer.concat(result.results.map(describe));
+      return result.results.flatMap(linesOf);
     default:
       return result satisfies never;
   }

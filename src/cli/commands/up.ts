@@ -1,5 +1,7 @@
 import { resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { printable } from '../../kernel/printable.ts';
+import { flagWords, shellLine } from '../../kernel/shell.ts';
 import type { ConnectOptions } from '../../store/client/index.ts';
 import { WITHOUT_TLS } from '../../store/server/security.ts';
 import type { Arguments } from '../arguments.ts';
@@ -20,7 +22,6 @@ import {
 import { nextSteps } from '../next-steps.ts';
 import { programName } from '../program-name.ts';
 import { ADVERTISE_FLAG, advertisedHost, callFlags, requestReplyOf, SERVE_FLAGS } from '../request-reply-flags.ts';
-import { shellWord } from '../shell-word.ts';
 import { connectOptionsOf } from '../store-access.ts';
 import type { Terminal } from '../terminal.ts';
 import { clientWords, readSecurity, SECURITY_FLAGS, securityWords } from '../tls-flags.ts';
@@ -88,7 +89,7 @@ async function servingOf(given: Arguments): Promise<LocalServing> {
   upkeepOf(given);
   const flags = Object.keys({ ...SERVE_FLAGS, ...UPKEEP_FLAGS, ...ADVERTISE_FLAG }).flatMap((flag) => {
     const value = flag === 'request-reply' ? undefined : given.text(flag);
-    return value === undefined ? [] : [`--${flag}`, value];
+    return value === undefined ? [] : flagWords(flag, value);
   });
   return { requestReplyPort: read?.port ?? null, flags: [...flags, ...securityWords(given)] };
 }
@@ -165,12 +166,12 @@ class LocalCluster {
     if (this.#reporting.tlsFlags.length === 0) this.#terminal.warn(`the cluster ${WITHOUT_TLS}`);
     const clients = this.#nodes.map(({ client }) => client);
     const failuresSurvived = Math.floor((clients.length - 1) / 2);
-    const text = `ready: leader ${leader}\n${describeSurvival(clients.length, failuresSurvived)}\n`;
+    const text = `ready: leader ${printable(leader)}\n${describeSurvival(clients.length, failuresSurvived)}\n`;
     const next = nextSteps(clients, this.#reporting.callFlags, this.#reporting.tlsFlags);
     await this.#report({ event: 'ready', leader, failuresSurvived }, `${text}${next}`);
     await Promise.all(this.#processes.map(({ exited }) => exited));
     throw new CommandFailure(
-      `every member has ended: start them again with '${this.#reporting.again}'; their data is kept`,
+      `every member has ended; their data is kept. Start them again with: ${this.#reporting.again}`,
     );
   }
 
@@ -195,7 +196,7 @@ class LocalCluster {
     // This member has ended, so its early complaints were about more than waiting for the others.
     for (const line of this.#early ?? []) if (line.startsWith(`${node.name}: `)) this.#terminal.warn(line);
     const how = signal === null ? `with code ${code}` : `by ${signal}`;
-    const again = `${programName()} serve ${node.serveFlags.map(shellWord).join(' ')}`;
+    const again = `${programName()} serve ${shellLine(node.serveFlags)}`;
     const advice = this.#removed.has(node.name) ? '' : `; to start it again:\n  ${again}`;
     const text = `${node.name}: pid ${pid} has ended, ${how}${advice}\n`;
     await this.#report({ event: 'exited', name: node.name, pid, code, signal }, text);

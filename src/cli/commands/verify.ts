@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
+import { printable } from '../../kernel/printable.ts';
 import {
   type Call,
   HistoryError,
@@ -189,7 +190,7 @@ function asText(file: string, { verdict, text, bars }: Verdict, seconds: number,
   const counts = `${grouped(bars.length)} operations of ${clients} clients, in ${seconds.toFixed(1)} s`;
   const out = given.text('html');
   const hint = verdict === 'holds' ? '' : '(--html OUT.html draws it)\n';
-  return `${file}: ${verdict}. ${counts}\n${text}\n${out === undefined ? hint : `drawn in ${out}\n`}`;
+  return `${printable(file)}: ${verdict}. ${counts}\n${text}\n${out === undefined ? hint : `drawn in ${printable(out)}\n`}`;
 }
 
 function asJson(file: string, model: string, { verdict, text, details, bars }: Verdict, seconds: number): string {

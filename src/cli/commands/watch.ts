@@ -1,6 +1,7 @@
 import { bytesToJson } from '../../store/client/bytes.ts';
 import type { Change, WatchOptions } from '../../store/client/index.ts';
 import { type Command, EXIT } from '../command.ts';
+import { dataLine, toHex } from '../escaped-output.ts';
 import { toJsonLine } from '../json.ts';
 import { ENDPOINT_FLAGS, HEX_FLAG, SELECTION_FLAGS, selectionOf, withStore } from '../store-access.ts';
 
@@ -31,7 +32,9 @@ says the revision, too. Goes on through failures of members, and misses nothing;
       initial: given.has('initial'),
       ...(revision === undefined ? {} : { revision }),
     };
-    const line = given.has('json') ? jsonLineOf : (change: Change) => lineOf(change, given.has('hex'));
+    const line = given.has('json')
+      ? jsonLineOf
+      : (change: Change) => dataLine(terminal, fieldsOf(change, given.has('hex')));
     await withStore(given, terminal, async (store) => {
       // A watch waits for members that are away, but no waiting mends a certificate.
       await store.status({ signal: interrupted.signal }).catch((error) => {
@@ -47,15 +50,11 @@ says the revision, too. Goes on through failures of members, and misses nothing;
   },
 };
 
-function lineOf({ type, key, kv }: Change, hex: boolean): Buffer {
+function fieldsOf({ type, key, kv }: Change, hex: boolean): Uint8Array[] {
   const parts = [key, ...(kv === null ? [] : [kv.value])];
-  const written = parts.flatMap((bytes) => [TAB, hex ? Buffer.from(Buffer.from(bytes).toString('hex')) : bytes]);
-  return Buffer.concat([Buffer.from(type), ...written, NEWLINE]);
+  return [Buffer.from(type), ...(hex ? parts.map(toHex) : parts)];
 }
 
 function jsonLineOf({ type, revision, key, kv }: Change): string {
   return toJsonLine({ type, revision, ...(kv === null ? bytesToJson('key', key) : kv.toJSON()) });
 }
-
-const TAB = Buffer.from('\t');
-const NEWLINE = Buffer.from('\n');

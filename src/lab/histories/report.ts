@@ -1,4 +1,5 @@
 import { print } from '../../kernel/index.ts';
+import { printable } from '../../kernel/printable.ts';
 import { describeOperation, type Operation } from './history.ts';
 import type { Counterexample, LinearizabilityResult } from './linearizability.ts';
 import type { SequentialModel } from './sequential-model.ts';
@@ -36,7 +37,9 @@ function describeCounterexample<S, I, O>(found: Counterexample<S, I, O>, model: 
     ...(concurrent.length > 0 ? ['not even with the help of these, which overlap with it:'] : []),
     ...[...concurrent].sort(knownFirst).slice(0, CONCURRENT_SHOWN).map(show),
     ...(concurrent.length > CONCURRENT_SHOWN ? [`  … ${concurrent.length - CONCURRENT_SHOWN} more`] : []),
-  ].join('\n');
+  ]
+    .map(printable)
+    .join('\n');
 }
 
 function knownFirst(a: Operation, b: Operation): number {
@@ -50,5 +53,5 @@ function describe<S, I, O>(operation: Operation<I, O>, model: SequentialModel<S,
 }
 
 function partOf(partition: string): string {
-  return partition === '' ? '' : ` at '${partition}'`;
+  return partition === '' ? '' : ` at '${printable(partition)}'`;
 }

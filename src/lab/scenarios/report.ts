@@ -1,4 +1,5 @@
 import type { Trace, TraceStep } from '../../kernel/index.ts';
+import { printable } from '../../kernel/printable.ts';
 import { counted, grouped } from '../../runtimes/check/describe.ts';
 import { describeFault } from './describe-fault.ts';
 import { stepsThatLedTo } from './past.ts';
@@ -26,7 +27,7 @@ export function describeTally(trial: Trial, tally: Tally, seconds: number): stri
   if (described.length > 0) lines.push(`  ${described.join(', ')}`);
   if (trial.reaches.length > 0) {
     const reached = trial.reaches.map((what) => `${what} in ${tally.reached.get(what) ?? 0}`);
-    lines.push(`  seeds that reached: ${reached.join(', ')}`);
+    lines.push(`  seeds that reached: ${printable(reached.join(', '))}`);
   }
   return `${lines.join('\n')}\n`;
 }
@@ -66,7 +67,7 @@ export function describeFaults({ faults }: Plan, { steps }: Trace): string {
   if (all.length === 0) return 'no fault is needed for it\n';
   const shown = all.sort((a, b) => a.atMs - b.atMs).slice(0, FAULTS_SHOWN);
   const more = all.length > shown.length ? `  … ${grouped(all.length - shown.length)} more\n` : '';
-  return `with ${all.length === 1 ? 'this fault' : 'these faults'}:\n${shown.map(({ what }) => `  ${what}\n`).join('')}${more}`;
+  return `with ${all.length === 1 ? 'this fault' : 'these faults'}:\n${shown.map(({ what }) => `  ${printable(what)}\n`).join('')}${more}`;
 }
 
 /** Steps of a run that are worth reading, and a line about the others. */

@@ -14,6 +14,7 @@ import {
   type Trace,
   type TraceStep,
 } from '../../kernel/index.ts';
+import { printable } from '../../kernel/printable.ts';
 import { describeChange } from '../../runtimes/check/describe-change.ts';
 import { describeTimer } from '../../runtimes/check/process/action.ts';
 import { describeEffect } from '../../runtimes/check/process/story.ts';
@@ -99,9 +100,9 @@ export function formatStep(
   { number, atMs, what, details, frames = [] }: DescribedStep,
   fileName?: (file: string) => string,
 ): string {
-  const head = `${String(number).padStart(5)}. ${atMs.toFixed(3).padStart(11)} ms  ${what}\n`;
+  const head = `${String(number).padStart(5)}. ${atMs.toFixed(3).padStart(11)} ms  ${printable(what)}\n`;
   const below = [...details, ...frames.map((frame) => `  ${describeFrame(frame, fileName)}`)];
-  return head + below.map((line) => `${' '.repeat(24)}${line}\n`).join('');
+  return head + below.map((line) => `${' '.repeat(24)}${printable(line)}\n`).join('');
 }
 
 function describeNodeStep(step: Exclude<TraceStep, ProcessStep>): string {

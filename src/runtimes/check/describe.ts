@@ -1,4 +1,5 @@
 import { describeFrame, diff, print } from '../../kernel/index.ts';
+import { printable } from '../../kernel/printable.ts';
 import { describeChange } from './describe-change.ts';
 import { lastState, type Model, type Run, type Step } from './model.ts';
 import type { Cut, Result, Violation } from './result.ts';
@@ -25,7 +26,7 @@ export function describeViolation<S, A>(model: Model<S, A>, violation: Violation
     case 'invariant':
     case 'step': {
       const { property, reason, run } = violation;
-      return `'${property}' is violated after ${counted(run.steps.length, 'step')}: ${reason}\n\n${describeRun(model, run)}`;
+      return `'${printable(property)}' is violated after ${counted(run.steps.length, 'step')}: ${printable(reason)}\n\n${describeRun(model, run)}`;
     }
     case 'error': {
       const { reason, frames, run, attempted } = violation;
@@ -102,7 +103,9 @@ export function changesOf(before: unknown, after: unknown): string[] {
 }
 
 function numbered({ what, details }: DescribedStep, number: number): string {
-  return [`${String(number).padStart(3)}. ${what}`, ...details.map((detail) => `       ${detail}`)].join('\n');
+  return [`${String(number).padStart(3)}. ${what}`, ...details.map((detail) => `       ${detail}`)]
+    .map(printable)
+    .join('\n');
 }
 
 function describeVerdict<S, A>(model: Model<S, A>, result: Result<S, A>): string {

@@ -78,7 +78,7 @@ test('the data of another version are refused, and it is said how to carry them 
   assert.equal(
     await refused({ format: 2, node: 'a', cluster: 'a', lineage }),
     'an earlier version of coterie wrote "DIR" (format 2, expected 6). To carry the keys over, start that ' +
-      `version with 'npx coterie serve --name a --data "DIR" --client 127.0.0.1:2399', ` +
+      `version with \`npx coterie serve --name a --data DIR --client 127.0.0.1:2399\`, ` +
       "start this one on another directory, and run 'npx coterie copy 127.0.0.1:2399'",
   );
   assert.equal(

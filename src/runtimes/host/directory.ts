@@ -1,6 +1,7 @@
 import { access, constants, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { NodeId } from '../../kernel/address.ts';
+import { flagWords, shellLine } from '../../kernel/shell.ts';
 import { isMissing, localDisk, makeDirectory, replaceDurably } from './disk.ts';
 import { FORMAT, FORMAT_BEFORE } from './format.ts';
 import { isLineage, type Lineage, NO_LINEAGE, withAnotherLife } from './lineage.ts';
@@ -221,7 +222,7 @@ function describeOtherVersion(
       "start this one on another directory and other ports, and run 'npx coterie copy OLD:PORT --endpoints NEW:PORT'";
     return `${what}. To carry the keys over, start all members with that version, ${carried}`;
   }
-  const serve = `'npx coterie serve --name ${node} --data "${resolve(path)}" --client 127.0.0.1:2399'`;
+  const serve = `\`npx coterie serve ${shellLine([...flagWords('name', String(node)), '--data', resolve(path)])} --client 127.0.0.1:2399\``;
   const carried = "start this one on another directory, and run 'npx coterie copy 127.0.0.1:2399'";
   return `${what}. To carry the keys over, start that version with ${serve}, ${carried}`;
 }

@@ -1,3 +1,4 @@
+import { printable } from '../../kernel/printable.ts';
 import type { ListenErrorCode } from '../../runtimes/host/listen-error.ts';
 import type { StoreErrorCode } from '../api/command_pb.ts';
 import type { SchemaIssue } from './recipes/standard-schema.ts';
@@ -73,7 +74,7 @@ export class RefusedError extends Error {
   readonly code: StoreErrorCode;
 
   constructor(code: StoreErrorCode, message: string) {
-    super(message);
+    super(printable(message));
     this.code = code;
   }
 }
@@ -102,7 +103,7 @@ export class InvalidValueError extends Error {
   readonly issues: readonly SchemaIssue[];
 
   constructor(key: string, issues: readonly SchemaIssue[]) {
-    super(`${key}: ${issues.map(describeIssue).join('; ')}`);
+    super(printable(`${key}: ${issues.map(describeIssue).join('; ')}`));
     this.key = key;
     this.issues = issues;
   }
@@ -125,7 +126,7 @@ export class DirectoryError extends Error {
   readonly code: DirectoryErrorCode;
 
   constructor(code: DirectoryErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
+    super(printable(message), options);
     this.code = code;
   }
 }
@@ -136,7 +137,7 @@ export class MemberError extends Error {
   readonly code: MemberErrorCode;
 
   constructor(code: MemberErrorCode, message: string) {
-    super(message);
+    super(printable(message));
     this.code = code;
   }
 }

@@ -1,3 +1,4 @@
+import { printable } from '../../kernel/printable.ts';
 import { type Endpoint, formatEndpoint, ownerOf } from '../../runtimes/host/index.ts';
 import type { Member } from '../server/api.ts';
 import { type EtcdDoor, etcdDoor, serveNobody } from '../server/etcd.ts';
@@ -53,7 +54,8 @@ export async function startInstance(options: InstanceOptions): Promise<Instance>
   const here = cluster.get(name) ?? listen;
   const security = securityOf(options.access);
   if (security.tls)
-    security.tls.credentials.onUnusable = (line) => process.emitWarning(`instance "${name}" ${line}`, 'Coterie');
+    security.tls.credentials.onUnusable = (line) =>
+      process.emitWarning(printable(`instance "${name}" ${line}`), 'Coterie');
   await checkPeerPort(security, listen, here);
   const owner = await ownerOf(directory);
   await using others = new Others(options);

@@ -1,3 +1,4 @@
+import { printable } from '../../kernel/printable.ts';
 import { ownerOf } from '../../runtimes/host/directory.ts';
 import { formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import { type SecurityOptions, WITHOUT_TLS } from '../server/security.ts';
@@ -86,6 +87,6 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   if (tls && access.cert === undefined) throw new InvalidArgumentError('a member at https:// needs cert, key and ca');
   const place = { directory, name, access, cluster: members, listen: listen === undefined ? own : toEndpoint(listen) };
   const backend = await ThreadedBackend.start({ ...place, keepHistory }, signal);
-  if (access.cert === undefined) process.emitWarning(`instance "${name}" ${WITHOUT_TLS}`, 'Coterie');
+  if (access.cert === undefined) process.emitWarning(printable(`instance "${name}" ${WITHOUT_TLS}`), 'Coterie');
   return new BackedStore(backend);
 }

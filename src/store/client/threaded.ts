@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
+import { printable } from '../../kernel/printable.ts';
 import { type StoreRefusal, StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import { WatchCreate, WatchResponse } from '../api/watch_pb.ts';
 import { isRepeatable } from '../machine/validate.ts';
@@ -155,7 +156,10 @@ export class ThreadedBackend implements Backend {
   #onAnswer(answer: Answer, name: string): void {
     switch (answer.type) {
       case 'waiting':
-        process.emitWarning(`instance "${name}" waits for its place in the cluster: ${answer.why}`, 'Coterie');
+        process.emitWarning(
+          printable(`instance "${name}" waits for its place in the cluster: ${answer.why}`),
+          'Coterie',
+        );
         break;
       case 'stopped':
         this.#stopped = toError(answer.failure);

@@ -1,3 +1,5 @@
+import { printableLines } from '../../kernel/printable.ts';
+
 /** A picture is made of shapes. Coordinates stand in a row, so that thousands of lines are one shape and one stroke. */
 export type Shape =
   /** `at` holds x1, y1, x2, y2 of one line after another. */
@@ -60,7 +62,7 @@ export function faded(ink: string, opacity: number): string {
 }
 
 export function escaped(text: string): string {
-  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
+  return printableLines(text).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
 }
 
 /** Writes shapes as a picture of its own: for pages without scripts, and for tests that people can look at. */

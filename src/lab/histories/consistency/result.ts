@@ -1,4 +1,5 @@
 import { print } from '../../../kernel/index.ts';
+import { printable } from '../../../kernel/printable.ts';
 import type { Operation } from '../history.ts';
 import { type Edge, INITIALLY, type Precedence } from '../order/precedence.ts';
 import { describeCycle, type Names, type Step } from '../order/story.ts';
@@ -42,9 +43,11 @@ export function describeConsistency(result: ConsistencyResult): string {
     case 'holds':
       return `${name} holds`;
     case 'unknown':
-      return `unknown whether ${name} holds: ${result.reason}`;
+      return `unknown whether ${name} holds: ${printable(result.reason)}`;
     case 'violated':
-      return [`${name} is violated (${result.pattern}):`, ...result.story.map((line) => `  ${line}`)].join('\n');
+      return [`${name} is violated (${result.pattern}):`, ...result.story.map((line) => `  ${printable(line)}`)].join(
+        '\n',
+      );
     default:
       return result satisfies never;
   }

@@ -1,3 +1,4 @@
+import { printable } from '../../../kernel/printable.ts';
 import { findCycles } from './cycles.ts';
 import { type Dependency, describeDependencies, type Observed, processOrder, realTimeOrder } from './dependency.ts';
 import { observeListAppend } from './list-append.ts';
@@ -127,7 +128,7 @@ export function describeIsolation({ model, verdict, reason, anomalies, transacti
   if (counts !== '') lines.push(`${verdict === 'violated' ? 'found' : 'found, and allowed by it'}: ${counts}`);
   const violations = anomalies.filter(({ name }) => isProscribed(name, model));
   for (const anomaly of oneOfEach(violations).slice(0, STORIES_SHOWN)) lines.push(...describe(anomaly, transactions));
-  return lines.join('\n');
+  return lines.map(printable).join('\n');
 }
 
 function describe({ name, transactions: involved, story }: Anomaly, transactions: readonly Transaction[]): string[] {

@@ -1,3 +1,4 @@
+import { printableLines } from '../../../kernel/printable.ts';
 import type { Histogram } from '../../../runtimes/host/histogram.ts';
 import { refusalCounts } from '../../../runtimes/host/refusals.ts';
 import { electionService } from '../../api/election_pb.ts';
@@ -146,8 +147,13 @@ function formatFamily([name, help, values, given]: Family): string {
 
 function formatSeries(name: string, labels: Labels, value: number | Histogram): string {
   if (typeof value !== 'number') return formatHistogram(name, labels, value);
-  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${text}"`);
+  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${labelValue(text)}"`);
   return `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${value}\n`;
+}
+
+/** Prometheus's text format has escapes for backslash, double quote and newline only. */
+function labelValue(text: string): string {
+  return printableLines(text).replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n');
 }
 
 function formatHistogram(name: string, labels: Labels, { bounds, counts, sumSeconds }: Histogram): string {
