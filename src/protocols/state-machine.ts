@@ -87,6 +87,12 @@ export interface StateMachine {
   /** Says no while something may become `due`, which a leader that rests does not ask. Yes by default. */
   mayRest?(): boolean;
 
+  /**
+   * Says no while the answer to a question depends on a command that is due or executed in part. The leader asks again
+   * after each slot that it executes. Yes by default.
+   */
+  canConsult?(question: Uint8Array): boolean;
+
   /** Answers a question that only a leader can answer, who is certain to be it still. */
   consult(question: Uint8Array, nowMs: number): unknown;
 

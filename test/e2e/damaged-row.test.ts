@@ -59,6 +59,23 @@ test('a member of a cluster names a damaged row, and receives it from the others
   assert.equal(await text(own, 'other'), 'whole');
 });
 
+test('a follower heals a damaged row that many clients read at once', async (t) => {
+  const cluster = await TestCluster.start();
+  t.after(() => cluster.close());
+  const damaged = await cluster.follower();
+  await using store = connect(cluster.endpoints);
+  await store.put(KEY, NEEDLE);
+  await restartDamaged(damaged);
+  await using own = connect(damaged.client, { discover: false });
+  const readUntilAnswered = () =>
+    until(
+      () => text(own).catch(() => (damaged.isRunning ? undefined : 'the member has exited')),
+      () => 'the key cannot be read',
+    );
+  const values = await Promise.all(Array.from({ length: 8 }, readUntilAnswered));
+  assert.deepEqual(new Set(values), new Set([NEEDLE]));
+});
+
 test('a store of one names a damaged value to whoever needs it, and goes on with the rest', async (t) => {
   const cluster = await TestCluster.start(1);
   t.after(() => cluster.close());

@@ -3,9 +3,9 @@ import { type Ballot, isSameBallot } from './ballot.ts';
 import { batchOf, CommandSet, commandsOf } from './batch.ts';
 import type { Candidate } from './election.ts';
 import { commandBytes, NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
-import { isAcceptQuorum, type Membership } from './membership.ts';
+import { everyone, isAcceptQuorum, type Membership } from './membership.ts';
 import type { Abdicate, Accept, Accepted, Command, Heartbeat, HeartbeatAck, Request, Value } from './messages.ts';
-import { LEASE_MS_MAX } from './options.ts';
+import { driftFactor, LEASE_MS_MAX } from './options.ts';
 import { untilBeatMs } from './pulse.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
@@ -70,6 +70,8 @@ export interface Term {
   proposedBytes: number;
   beat: number;
   readonly progress: Map<NodeId, Progress>;
+  /** Slot of the membership change that added each member, for the members added during this term. */
+  readonly addedAt: Map<NodeId, Slot>;
   /** The leader was elected then, by its own clock. */
   readonly sinceMs: number;
   /** The heartbeat timer last came then. */
@@ -124,6 +126,7 @@ export class Leader extends Role {
       proposedBytes: 0,
       beat: 0,
       progress: new Map(),
+      addedAt: new Map(),
       sinceMs: this.now(),
       beatAtMs: this.now(),
       awakeSinceMs: this.now(),
@@ -289,6 +292,19 @@ export class Leader extends Role {
     return isAcceptQuorum(membership, votes);
   }
 
+  /** Forgets the progress of members that leave or are added: a name may be reused by a node that has no data. */
+  onMembershipChange(before: Membership, after: Membership, slot: Slot): void {
+    const { term } = this;
+    if (term === null) return;
+    const [oldMembers, newMembers] = [new Set(everyone(before)), new Set(everyone(after))];
+    for (const node of [...oldMembers, ...newMembers]) {
+      if (oldMembers.has(node) && newMembers.has(node)) continue;
+      term.progress.delete(node);
+      if (newMembers.has(node)) term.addedAt.set(node, slot);
+      else term.addedAt.delete(node);
+    }
+  }
+
   /** Makes room for more proposals. Another replica may have told what is chosen before the own proposal came back. */
   forgetThrough(chosen: Slot): void {
     const { term } = this;
@@ -381,9 +397,9 @@ export class Leader extends Role {
    * Tells whether this replica may read without asking, at `nowMs` of its own clock: a phase-2 quorum acknowledged
    * heartbeats that left less than a lease ago, where its clock may run slow and theirs fast.
    */
-  holdsLease(nowMs: number, { learner: { membership }, timing: { driftMax } }: Replica): boolean {
+  holdsLease(nowMs: number, { learner: { membership }, timing }: Replica): boolean {
     if (this.term === null || this.term.isWaiting) return false;
-    const share = (1 - driftMax) / (1 + driftMax);
+    const share = driftFactor(timing);
     return this.isAcknowledged(membership, ({ sentAtMs, leaseMs }) => nowMs < sentAtMs + share * leaseMs);
   }
 

@@ -172,10 +172,10 @@ export class Learner extends Role {
         break;
       case 'membership':
         this.hasNewVoters ||= value.membership.voters.length !== this.membership.voters.length;
-        this.membership = value.membership;
+        this.setMembership(value.membership, slot, replica);
         break;
       case 'listener':
-        this.membership = replica.reconfiguration.afterListener(value.change, this);
+        this.setMembership(replica.reconfiguration.afterListener(value.change, this), slot, replica);
         break;
       case 'tick':
       case 'due':
@@ -196,6 +196,11 @@ export class Learner extends Role {
     }
     this.chosen = slot;
     this.noteWritten(sizeOf(value), replica);
+  }
+
+  private setMembership(membership: Membership, slot: Slot, { leader }: Replica): void {
+    leader.onMembershipChange(this.membership, membership, slot);
+    this.membership = membership;
   }
 
   private advanceTime(slot: Slot, timeMs: number, replica: Replica): void {

@@ -79,6 +79,26 @@ test('while a long command is executed everything else goes on, and a read sees 
   assert.deepEqual(readMeanwhile(Hasty).atFollower, ['first'], 'a follower that does not wait for it is found');
 });
 
+test('a follower that is faster than the leader shows a long command only when the leader does', () => {
+  class SlowWhileLeading extends Learner {
+    protected override setTimer(timer: ReplicaTimer, minMs: number, maxMs?: number): void {
+      super.setTimer(timer, timer === 'execute' && this.self.startsWith(`${leader}/`) ? 10 : minMs, maxMs);
+    }
+  }
+  let leader = '';
+  const group = groupOf(SlowWhileLeading);
+  leader = group.lead();
+  const [follower = ''] = group.others(leader);
+  group.execute(leader, 'first');
+  group.command(leader, 'long');
+  group.run(100);
+  const atFollower = group.outcome(group.query(follower));
+  const atLeader = group.outcome(group.query(leader));
+  assert.ok(atLeader.type === 'answered' && atFollower.type === 'answered');
+  assert.deepEqual(atFollower.reply, ['first', ...long]);
+  assert.deepEqual(atLeader.reply, atFollower.reply);
+});
+
 test('a crash in the middle of a long command executes it once, from the beginning', () => {
   for (const crashAfterMs of [5, 500, 2_500]) {
     const group = groupOf(SlowLearner);

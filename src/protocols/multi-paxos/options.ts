@@ -47,6 +47,11 @@ export const DEFAULT_TIMING: Timing = {
   driftMax: 0.01,
 };
 
+/** The share of a lease that its holder may count on, when its own clock runs slow and the grantor's fast. */
+export function driftFactor({ driftMax }: Pick<Timing, 'driftMax'>): number {
+  return (1 - driftMax) / (1 + driftMax);
+}
+
 export const DEFAULT_LIMITS: Limits = {
   batchBytesMax: 1 << 20,
   pipelineSlotsMax: 16,

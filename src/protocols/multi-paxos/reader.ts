@@ -6,7 +6,7 @@ import type { Replica, ReplicaOptions } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 
 /** A client waits for the answer to a query, or a follower for the index up to which it must execute. */
-type Reading =
+export type Reading =
   | { readonly type: 'query'; readonly client: Address; readonly id: number; readonly query: unknown }
   | Consult
   | { readonly type: 'index'; readonly follower: Address; readonly id: number };
@@ -14,7 +14,12 @@ type Reading =
 const QUESTIONS_PER_LIFE = 2 ** 32;
 const QUESTIONS_MAX = 1_000;
 
-/** Answers linearizable reads: by the leader's lease, by a round of heartbeats, or by a follower that asks for the index. */
+/**
+ * Answers linearizable reads: by the leader's lease, by a round of heartbeats, or by a follower that asks for the read index.
+ *
+ * Invariant: no follower executes a slot before the leader has finished it. The leader answers reads from its own state while
+ * it executes a long command in several steps, so a follower that finished first would show a write that the leader then hides.
+ */
 export class Reader extends Role {
   /** A leader's reads wait until what phase 1 found is executed, and a heartbeat from `beat` on acknowledged by a quorum. */
   unconfirmed: { readonly index: Slot; readonly beat: number; readonly reading: Reading }[] = [];
@@ -56,14 +61,25 @@ export class Reader extends Role {
     if (term === null) return this.refuseRead(reading);
     const { begun } = replica.learner;
     const index = Math.max(begun, term.foundThrough) as Slot;
-    if (this.isKnown(reading, term, replica) && replica.holdsLease(this.now()))
+    if (this.canAnswer(reading, index, term, replica) && replica.holdsLease(this.now()))
       return this.answer(reading, index, replica);
     if (this.unconfirmed.length === 0) this.setTimer('heartbeat', 0);
     this.unconfirmed.push({ index, beat: term.beat + 1, reading });
   }
 
-  private isKnown({ type }: Reading, { foundThrough }: Term, replica: Replica): boolean {
-    return type === 'consult' ? replica.leader.settleDue(replica) : replica.learner.chosen >= foundThrough;
+  /** Tells whether the leader has executed enough to answer. A read index is given out only once it is fully executed here. */
+  protected canAnswer(reading: Reading, index: Slot, { foundThrough }: Term, replica: Replica): boolean {
+    const { chosen, machine } = replica.learner;
+    switch (reading.type) {
+      case 'query':
+        return chosen >= foundThrough;
+      case 'index':
+        return chosen >= index;
+      case 'consult':
+        return replica.leader.settleDue(replica) && machine.canConsult?.(reading.question) !== false;
+      default:
+        return reading satisfies never;
+    }
   }
 
   /** Answers the reads that no longer have to wait, when more is chosen or a heartbeat is acknowledged. */
@@ -74,7 +90,7 @@ export class Reader extends Role {
     const holdsLease = replica.holdsLease(this.now());
     this.unconfirmed = this.unconfirmed.filter(({ index, beat, reading }) => {
       const isConfirmed = holdsLease || replica.leader.isAcknowledged(membership, (progress) => progress.beat >= beat);
-      if (!isConfirmed || !this.isKnown(reading, term, replica)) return true;
+      if (!isConfirmed || !this.canAnswer(reading, index, term, replica)) return true;
       this.answer(reading, index, replica);
       return false;
     });
@@ -136,8 +152,15 @@ export class Reader extends Role {
     this.awaiting.push({ index, readings });
   }
 
+  /** Refuses the reads that wait for their index to be executed, so that their clients try another replica. */
+  private refuseAwaiting(): void {
+    for (const { readings } of this.awaiting.splice(0)) for (const reading of readings) this.refuseRead(reading);
+  }
+
   /** Answers the reads up to whose index this follower has executed. */
   answerExecuted(replica: Replica): void {
+    // While a snapshot is being received, the storage holds a mix of two states.
+    if (replica.catchUp.receiving !== null) return this.refuseAwaiting();
     const { chosen } = replica.learner;
     if (!this.awaiting.some(({ index }) => index <= chosen)) return;
     const ready = this.awaiting.filter(({ index }) => index <= chosen);

@@ -117,7 +117,9 @@ export class Reconfiguration extends Role {
     const chosen = term.progress.get(change.node)?.chosen ?? NO_SLOT;
     const behind = learner.chosen - chosen;
     // However short the log is, one who has nothing of it does not know whom to ask for the rest.
-    if (chosen > NO_SLOT && behind <= 10 * limits.pipelineSlotsMax) return null;
+    // An acknowledgement from before the slot that added the learner may be that of a removed member with the same name.
+    const slotMin = term.addedAt.get(change.node) ?? slotAfter(NO_SLOT);
+    if (chosen >= slotMin && behind <= 10 * limits.pipelineSlotsMax) return null;
     return `${change.node} is ${behind} slots behind: promote it when it has caught up`;
   }
 

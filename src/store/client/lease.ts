@@ -1,3 +1,4 @@
+import { DEFAULT_TIMING, driftFactor } from '../../protocols/multi-paxos/options.ts';
 import type { Clock } from './clock.ts';
 import { LeaseLostError } from './errors.ts';
 import type { CallOptions } from './store.ts';
@@ -9,7 +10,7 @@ export interface Lease extends AsyncDisposable {
   readonly ttlSeconds: number;
   /**
    * Aborts when the lease is over, or may be, as the store was not reached for its whole time: before its keys are gone, if
-   * this process gets to run. The reason is a `LeaseLostError`.
+   * this process gets to run. It allows for clock drift by counting 98% of the TTL. The reason is a `LeaseLostError`.
    */
   readonly signal: AbortSignal;
   /** Revokes the lease: its keys are deleted. If the store can't be reached, it ends by itself. */
@@ -98,7 +99,7 @@ export class KeptLease implements Lease {
   }
 
   #endAfter(seconds: number, fromMs: number): () => void {
-    const leftMs = fromMs + seconds * 1000 - this.#clock.now();
+    const leftMs = fromMs + Math.floor(seconds * 1000 * driftFactor(DEFAULT_TIMING)) - this.#clock.now();
     return this.#clock.after(leftMs, () => this.#lose('the store was not reached in its time'));
   }
 

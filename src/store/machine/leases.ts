@@ -1,8 +1,6 @@
 import { SortedMap } from '../../kernel/data/sorted-map.ts';
 import { afterPrefix, type Storage } from '../../kernel/storage.ts';
-import type { StoreRefusal } from '../api/command_pb.ts';
 import { GrantedLease, type LeaseRevokeRequest } from '../api/lease_pb.ts';
-import { refuse } from './refusal.ts';
 
 /** A lease ends at `endsAtMs` by the leader's clock; that is null until the leader has looked at it. */
 interface Lease extends GrantedLease {
@@ -48,14 +46,18 @@ export class Leases {
     this.looks.set(lease.look, id);
   }
 
-  /** Forgets a lease, unless it is another than the one that is meant. */
-  revoke({ id, grantedAt }: LeaseRevokeRequest, storage: Storage): StoreRefusal | null {
+  /** Tells whether the lease to revoke exists. An expiry names one grant, as the id may have been granted again since. */
+  isRevocable({ id, grantedAt }: LeaseRevokeRequest): boolean {
     const lease = this.granted.get(id);
-    if (lease === undefined || (grantedAt !== 0 && grantedAt !== lease.grantedAt)) return refuse('leaseNotFound');
+    return lease !== undefined && (grantedAt === 0 || grantedAt === lease.grantedAt);
+  }
+
+  remove(id: bigint, storage: Storage): void {
+    const lease = this.granted.get(id);
+    if (lease === undefined) return;
     this.granted.delete(id);
     this.looks.delete(lease.look);
     storage.delete(leaseKey(id));
-    return null;
   }
 
   reload(storage: Storage): void {
@@ -75,6 +77,11 @@ export class Leases {
       lease.endsAtMs = null;
       this.lookAt(lease, id, 0);
     }
+  }
+
+  /** Tells whether this leader has found a lease expired, and its revocation is still to be executed. */
+  isExpired(id: bigint): boolean {
+    return this.granted.get(id)?.endsAtMs === ENDING;
   }
 
   /** Has a lease go on for its full time, in seconds; 0 if it is gone, or about to go. */

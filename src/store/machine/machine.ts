@@ -200,6 +200,13 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
     this.leases.lead();
   }
 
+  /** A client must not hear that a lease, or one of its keys, is gone while a later read still finds the key. */
+  canConsult(question: Uint8Array): boolean {
+    const request = decoded(question);
+    if (request?.type === 'leaseKeepAlive') return !this.leases.isExpired(request.id);
+    return !(request?.type === 'leaseTimeToLive' && request.keys && this.transaction?.hasChangedKeysOf(request.id));
+  }
+
   /** Answers questions about leases. */
   consult(question: Uint8Array, nowMs: number): StoreResponse | More {
     const request = decoded(question);
@@ -410,7 +417,11 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
 
   protected executeOn(transaction: Transaction, changes: Change[]): Outcome | StoreRefusal | null {
     this.transaction = transaction;
-    return transaction.execute(this.versions, this.rules, changes, this.keysAtOnceMax);
+    const outcome = transaction.execute(this.versions, this.rules, changes, this.keysAtOnceMax);
+    // A lease is removed in the last part of its revocation, when readers stop seeing its keys.
+    const { revokedLease } = transaction;
+    if (outcome !== null && revokedLease !== null) this.leases.remove(revokedLease, this.versions.storage);
+    return outcome;
   }
 
   private grant(request: LeaseGrantRequest, slot: number): Outcome | StoreRefusal {
@@ -421,8 +432,8 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
   }
 
   private revoke(request: LeaseRevokeRequest, changes: Change[]): Outcome | StoreRefusal | null {
-    const refusal = this.leases.revoke(request, this.versions.storage);
-    return refusal ?? this.executeOn(new Transaction(new LeasedKeys(request.id)), changes);
+    if (!this.leases.isRevocable(request)) return refuse('leaseNotFound');
+    return this.executeOn(new Transaction(new LeasedKeys(request.id)), changes);
   }
 
   private increment({ key, by }: IncrementRequest, changes: Change[]): Outcome | StoreRefusal | null {

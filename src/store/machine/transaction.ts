@@ -62,11 +62,22 @@ export class Transaction {
    */
   private readonly outcome: number[] = [0, 0];
   private writes = 0;
+  /** Leases that gained or lost a key in the parts executed so far; null while there are none. */
+  private changedLeases: Set<bigint> | null = null;
 
   /** @param steps  they are given if several groups have chosen and checked them together */
   constructor(operation: Operation | LeasedKeys, steps: readonly Step[] | null = null) {
     this.steps = steps;
     this.operation = operation;
+  }
+
+  /** The lease that this transaction revokes, or null. */
+  get revokedLease(): bigint | null {
+    return this.operation.type === 'leasedKeys' ? this.operation.lease : null;
+  }
+
+  hasChangedKeysOf(lease: bigint): boolean {
+    return this.changedLeases?.has(lease) ?? false;
   }
 
   /**
@@ -120,9 +131,20 @@ export class Transaction {
       value: request.ignoreValue && before !== undefined ? versions.read(before).value : request.value,
       lease: request.ignoreLease && before !== undefined ? before.lease : request.lease,
     };
-    versions.append(key, kv, this.writes, before);
-    changes.push({ type: 'put', kv });
+    this.write(key, { type: 'put', kv }, before, versions, changes);
+  }
+
+  private write(key: string, change: Change, before: Version | undefined, versions: Versions, changes: Change[]): void {
+    versions.append(key, change.kv, this.writes, before);
+    changes.push(change);
     this.writes += 1;
+    if (change.kv.lease !== 0n) this.noteLease(change.kv.lease);
+    if (before !== undefined && before.lease !== 0n) this.noteLease(before.lease);
+  }
+
+  private noteLease(lease: bigint): void {
+    this.changedLeases ??= new Set();
+    this.changedLeases.add(lease);
   }
 
   /** Returns how many keys it deleted; if there are more, `from` says where. */
@@ -140,9 +162,7 @@ export class Transaction {
     this.from = next;
     for (const before of found) {
       const kv = KeyValue.of({ key: fromByteString(before.key), modRevision: versions.revision + 1 });
-      versions.append(before.key, kv, this.writes, before);
-      changes.push({ type: 'delete', kv });
-      this.writes += 1;
+      this.write(before.key, { type: 'delete', kv }, before, versions, changes);
     }
     this.outcome.push((this.outcome.pop() ?? 0) + found.length);
     return found.length;
@@ -158,7 +178,7 @@ export class Transaction {
 /** Finds the keys that live by a lease, in parts, and deletes them in their order. */
 export class LeasedKeys {
   readonly type = 'leasedKeys';
-  private readonly lease: bigint;
+  readonly lease: bigint;
   private readonly keys: SortedMap<true> = new SortedMap();
   private through = '';
 

@@ -379,9 +379,14 @@ class RunningMember implements Member {
         this.#peers.set(node, known === undefined ? [peer] : [peer, known]);
     }
     this.#host.setPeers(this.#peers, new Set(removed));
-    if (removed.includes(this.name) && !this.#replica().isLeader) {
-      setTimeout(FAREWELL_MS, undefined, { ref: false }).then(() => this.#fail(new RemovedError(this.name)));
-    }
+    if (removed.includes(this.name) && !this.#replica().isLeader) void this.#stopIfStillRemoved();
+  }
+
+  /** A member that is added again meanwhile may already have been promoted, so it keeps running. */
+  async #stopIfStillRemoved(): Promise<void> {
+    const { learner } = this.#replica();
+    await setTimeout(FAREWELL_MS, undefined, { ref: false });
+    if (learner.membership.removed.includes(this.name)) this.#fail(new RemovedError(this.name));
   }
 
   async changeMembers(

@@ -87,7 +87,7 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
     }
     if (order.type !== 'purge') return;
     compaction.begin(state.grownAt + 1, versions); // whoever still reads the past here must not miss the rows that go
-    for (const id of leases.all.keys()) leases.revoke({ type: 'leaseRevoke', id, grantedAt: 0 }, versions.storage);
+    for (const id of leases.all.keys()) leases.remove(id, versions.storage);
   }
 
   /** The answer to what the core executed before it grew is read from the groups. */
@@ -104,6 +104,10 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
 
   override read(query: unknown): Told | Unfinished {
     return this.isGrown ? refuse('moved') : super.read(query);
+  }
+
+  override canConsult(question: Uint8Array): boolean {
+    return this.isGrown || super.canConsult(question);
   }
 
   override consult(bytes: Uint8Array, nowMs: number): Verdict | Answers[keyof Answers] {

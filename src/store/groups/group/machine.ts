@@ -364,7 +364,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
 
   /** Returns the leases that are not there. A loan to an attempt that fails costs a participant too many, and nothing else. */
   private lendFor(request: StoreRequest, participants: readonly Shard[]): bigint[] {
-    if (request.type === 'leaseRevoke') return this.isMeant(request) ? [] : [request.id];
+    if (request.type === 'leaseRevoke') return this.leases.isRevocable(request) ? [] : [request.id];
     const { leases } = footprintOf(request);
     for (const lease of leases) if (this.leases.has(lease)) lend(this.versions.storage, lease, participants);
     return leases.filter((lease) => !this.leases.has(lease));
@@ -377,8 +377,9 @@ export class GroupMachine extends StoreMachine<Verdict> {
     );
   }
 
-  private isMeant({ id, grantedAt }: LeaseRevokeRequest): boolean {
-    return this.leases.has(id) && (grantedAt === 0 || grantedAt === this.leases.all.get(id)?.grantedAt);
+  /** Tells whether a lease can no longer be renewed, and waits for its revocation. */
+  isExpired(lease: bigint): boolean {
+    return this.state.expired.has(lease) || this.leases.isExpired(lease);
   }
 
   /** A leader renews no lease before its first order is executed, so their time begins only then. */
@@ -388,7 +389,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
 
   /** The leader has found that a lease's time is over. That is logged first, as no later leader may renew it while its keys go. */
   private expire(request: StoreRequest | null, { timeMs }: Moment): Executed {
-    if (request?.type !== 'leaseRevoke' || !this.isMeant(request)) return NOTHING;
+    if (request?.type !== 'leaseRevoke' || !this.leases.isRevocable(request)) return NOTHING;
     this.state.expired.set(request.id, request.grantedAt);
     this.state.reviewAtMs = Math.min(this.state.reviewAtMs, timeMs + PATIENCE_MS);
     return {
@@ -398,7 +399,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
   }
 
   private endLease(request: LeaseRevokeRequest): void {
-    this.leases.revoke(request, this.versions.storage);
+    this.leases.remove(request.id, this.versions.storage);
     this.state.expired.delete(request.id);
     endLoans(this.versions.storage, request.id);
   }

@@ -45,6 +45,8 @@ export function isHeldUp(question: GroupQuestion, machine: GroupMachine): boolea
     case 'lease': {
       if (machine.holding.phase === 'loading') return true;
       const request = requestIn(question.body);
+      // A keep-alive for an expired lease is answered when the lease's keys are gone.
+      if (request.type === 'leaseKeepAlive' && machine.isExpired(request.id)) return true;
       if ('id' in request)
         return participant.mayChange([{ span: leaseSpan(request.id), isExclusive: false }], Number.POSITIVE_INFINITY);
       return participant.mayChange([{ span: ALL_LEASES, isExclusive: false }], question.through);
@@ -79,12 +81,8 @@ export function answerTo(question: GroupQuestion, machine: GroupMachine, nowMs: 
         receipts: clone(machine.receipts.accounts),
         leases: [],
       };
-    case 'lease': {
-      const request = requestIn(question.body);
-      if (request.type === 'leaseKeepAlive' && machine.state.expired.has(request.id))
-        return { ...request, revision: 0, ttlSeconds: 0 };
-      return machine.askOfLease(request, nowMs);
-    }
+    case 'lease':
+      return machine.askOfLease(requestIn(question.body), nowMs);
     case 'loans':
       return loansOf(machine.versions.storage, question.lease);
     case 'released':

@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { address } from '../../src/kernel/index.ts';
+import { membershipOf, type Replica } from '../../src/protocols/index.ts';
+import { Simulation } from '../../src/runtimes/sim/index.ts';
+import type { StoreRequest, StoreResponse } from '../../src/store/api/command_pb.ts';
+import { fromByteString } from '../../src/store/machine/byte-string.ts';
+import { GATEWAY, messageOf, REPLICA, storeNode } from '../../src/store/machine/node.ts';
+import { EVERYTHING, put, range, remove, txn } from '../../src/store/machine/requests.ts';
+
+const LEASE = 7n;
+const KEYS = 5_500;
+const KEYS_PER_TXN = 100;
+
+/** Starts a store whose steps take time, with more keys on one lease than a step deletes. */
+function storeWithLease(ttlSeconds: number) {
+  const replies = new Map<number, StoreResponse>();
+  const simulation = new Simulation({
+    seed: 1,
+    nodes: new Map([['a', storeNode({ initial: membershipOf(['a']) })]]),
+    onOutput: (output) => {
+      const { type, id, reply } = output as { type: string; id: number; reply: StoreResponse };
+      if (type === 'answered') replies.set(id, reply);
+    },
+  });
+  let lastId = 0;
+  const send = (request: StoreRequest): number => {
+    lastId += 1;
+    const message = { ...messageOf(request), id: lastId, timeoutMs: 10_000 };
+    simulation.deliver('a', GATEWAY, message);
+    return lastId;
+  };
+  const call = <Type extends StoreRequest['type']>(request: StoreRequest & { type: Type }) => {
+    const id = send(request);
+    simulation.run({ untilMs: simulation.nowMs + 10_000, until: () => replies.has(id) });
+    const reply = replies.get(id);
+    assert.equal(reply?.type, request.type);
+    return reply as Extract<StoreResponse, { type: Type }>;
+  };
+  call({ type: 'leaseGrant', id: LEASE, ttlSeconds });
+  for (let first = 0; first < KEYS; first += KEYS_PER_TXN) {
+    const keys = Array.from({ length: KEYS_PER_TXN }, (_, index) => fromByteString(`key ${first + index}`));
+    call(
+      txn(
+        [],
+        keys.map((key) => put(key, new Uint8Array(), { lease: LEASE })),
+      ),
+    );
+  }
+  simulation.slow('a', { stepMs: 1 });
+  const countKeys = () => call(range(EVERYTHING.key, { ...EVERYTHING, countOnly: true })).count;
+  return { simulation, send, call, countKeys };
+}
+
+type Store = ReturnType<typeof storeWithLease>;
+
+test('a lease that is being revoked is reported as gone only when its keys are', () => {
+  const isGone = {
+    leaseTimeToLive: ({ call }: Store) => call({ type: 'leaseTimeToLive', id: LEASE, keys: false }).ttlSeconds < 0,
+    leaseKeepAlive: ({ call }: Store) => call({ type: 'leaseKeepAlive', id: LEASE }).ttlSeconds === 0,
+    leases: ({ call }: Store) => call({ type: 'leases' }).leases.length === 0,
+  };
+  for (const [name, reportsGone] of Object.entries(isGone)) {
+    const store = storeWithLease(60);
+    store.send({ type: 'leaseRevoke', id: LEASE, grantedAt: 0 });
+    while (!reportsGone(store));
+    assert.equal(store.countKeys(), 0, name);
+  }
+});
+
+test('a keep-alive that comes too late is answered when the keys are gone', () => {
+  const store = storeWithLease(2);
+  while (store.call({ type: 'leaseTimeToLive', id: LEASE, keys: false }).ttlSeconds > 0);
+  const { simulation } = store;
+  const { term } = (simulation.process(address('a', REPLICA)) as Replica).leader;
+  simulation.run({ untilMs: simulation.nowMs + 2_000, until: () => term?.proposals.size === 1 });
+  assert.equal(store.call({ type: 'leaseKeepAlive', id: LEASE }).ttlSeconds, 0);
+  assert.equal(store.countKeys(), 0);
+});
+
+test('the keys of a lease are listed as before or after a large deletion, never in between', () => {
+  for (const deletion of [
+    remove(EVERYTHING.key, EVERYTHING),
+    { type: 'leaseRevoke', id: LEASE, grantedAt: 0 } as const,
+  ]) {
+    const store = storeWithLease(60);
+    store.send(deletion);
+    let listed = KEYS;
+    while (listed === KEYS) listed = store.call({ type: 'leaseTimeToLive', id: LEASE, keys: true }).keys.length;
+    assert.equal(listed, 0, deletion.type);
+    assert.equal(store.countKeys(), 0, deletion.type);
+  }
+});
