@@ -1,4 +1,7 @@
-/** Runs test files in one pool, so that some compute while others wait: all of them, or those of `unit` or of `e2e`. */
+/**
+ * Runs test files in one pool, so that some compute while others wait. `all` is `unit` and `e2e` together;
+ * `long` is the files named `*.long.test.ts`, which the other three leave out.
+ */
 import { spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,18 +12,20 @@ import { spec } from 'node:test/reporters';
 const FILES_AT_ONCE = 4;
 const TIMEOUT_MS = 300_000;
 const END_TO_END = /^test\/(e2e|clients)\//;
-/** Long files begin first, so that none runs alone at the end. `node --test` would go by the alphabet. */
+const LONG = /\.long\.test\.ts$/;
+/** Slow files begin first, so that none runs alone at the end. `node --test` would go by the alphabet. */
 const ORDER = [/e2e\/(coordination|tour|instances)\./, END_TO_END, /^test\//, /^src\/store\//, /./];
 
 const [part = 'all', ...more] = process.argv.slice(2);
-if (!['all', 'unit', 'e2e'].includes(part) || more.length > 0) {
-  console.log('node scripts/test.ts [all|unit|e2e]\nFor single files, and for flags: node --test FILE');
+if (!['all', 'unit', 'e2e', 'long'].includes(part) || more.length > 0) {
+  console.log('node scripts/test.ts [all|unit|e2e|long]\nFor single files, and for flags: node --test FILE');
   process.exit(process.argv.includes('--help') ? 0 : 2);
 }
 
+const partOf = (file: string): string => (LONG.test(file) ? 'long' : END_TO_END.test(file) ? 'e2e' : 'unit');
 const rank = (file: string): number => ORDER.findIndex((pattern) => pattern.test(file));
 const files = globSync('**/*.test.ts', { exclude: ['**/node_modules', 'dist'] })
-  .filter((file) => part === 'all' || END_TO_END.test(file) === (part === 'e2e'))
+  .filter((file) => (part === 'all' ? partOf(file) !== 'long' : partOf(file) === part))
   .sort((a, b) => rank(a) - rank(b) || a.localeCompare(b));
 
 process.env['NODE_COMPILE_CACHE'] ??= join(tmpdir(), 'node-compile-cache');
