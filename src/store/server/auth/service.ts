@@ -1,6 +1,7 @@
+import { encode } from '../../../kernel/index.ts';
 import { authService, type ChangePasswordRequest, Permission } from '../../api/auth_pb.ts';
 import type { Method } from '../../api/codec.ts';
-import { AuthRequest } from '../../api/command_pb.ts';
+import { type AuthAction, AuthRequest } from '../../api/command_pb.ts';
 import type { Done } from '../../api/header_pb.ts';
 import { status } from '../../api/status-codes.ts';
 import { userOf } from '../../machine/principal.ts';
@@ -19,6 +20,14 @@ const TOO_LONG = new Failure(
   `coterie: a password has ${PASSWORD_LENGTH_MAX} characters at most`,
 );
 
+/** All users and roles are one row, which must fit into one message of 64 MiB to reach a member that lags or joins. */
+const USERS_MIB_MAX = 32;
+const TOO_MANY = new Failure(
+  status.FAILED_PRECONDITION,
+  `coterie: all users and roles must take at most ${USERS_MIB_MAX} MiB: delete some, or use shorter names and keys`,
+);
+const ADDING_ACTIONS: ReadonlySet<AuthAction> = new Set(['addUser', 'addRole', 'grantRole', 'grantPermission']);
+
 type Asked = Partial<AuthRequest> | Failure;
 
 /** Serves etcd's Auth service. */
@@ -32,17 +41,24 @@ export function serveAuth(door: FrontDoor, guard: Guard): void {
 }
 
 function serveChanges(door: FrontDoor): void {
+  let inFlightBytes = 0;
   const serve = <Q>(method: Method<Q, Done>, ask: (request: Q, caller: Caller) => Asked | Promise<Asked>): void => {
     registerUnary(door, method, async (request, caller) => {
       const asked = await ask(request, caller);
       if (asked instanceof Failure) return asked;
-      const done = await door.member.call(AuthRequest.of(asked), {
-        principal: caller.principal,
-        signal: caller.signal,
-      });
-      if (isRefused(done)) return refusalFailure(done);
-      await door.member.catchUp(); // so that it holds for stale reads here, too
-      return headerOf(door.member);
+      const command = AuthRequest.of(asked);
+      const bytes = ADDING_ACTIONS.has(command.action) ? caller.encoded.length : 0;
+      if (bytes > 0 && encode(door.member.auth.state).length + inFlightBytes + bytes > USERS_MIB_MAX * 2 ** 20)
+        return TOO_MANY;
+      inFlightBytes += bytes;
+      try {
+        const done = await door.member.call(command, { principal: caller.principal, signal: caller.signal });
+        if (isRefused(done)) return refusalFailure(done);
+        await door.member.catchUp(); // so that it holds for stale reads here, too
+        return headerOf(door.member);
+      } finally {
+        inFlightBytes -= bytes;
+      }
     });
   };
   serve(authService.authEnable, () => ({ action: 'enable' }));
