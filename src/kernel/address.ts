@@ -9,9 +9,14 @@ export type NodeId = string;
 /** A process lives at `node`, or at `node/process` on a node that runs several. */
 export type Address = string & { readonly [addressBrand]: true };
 
+/** Tells whether a node can have this name: addresses use '/' as their separator. */
+export function isNodeId(name: string): boolean {
+  return name !== '' && !name.includes('/');
+}
+
 /** Returns the address of a node's one process, or of one of its named processes. */
 export function address(node: NodeId, process = ''): Address {
-  if (node === '' || node.includes('/')) throw new Error(`a node's name is not empty and has no '/': got '${node}'`);
+  if (!isNodeId(node)) throw new Error(`a node's name is not empty and has no '/': got '${node}'`);
   return (process === '' ? node : `${node}/${process}`) as Address;
 }
 

@@ -5,7 +5,7 @@ import { type Backup, checkBackup } from '../../store/server/backup-file.ts';
 import type { RestoreOptions } from '../../store/server/restore.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Command, UsageError } from '../command.ts';
-import { parseCluster } from '../host-port.ts';
+import { parseCluster, parseMemberName } from '../host-port.ts';
 import { answer } from '../json.ts';
 import { programName } from '../program-name.ts';
 
@@ -72,9 +72,7 @@ function planOf(given: Arguments): Plan {
       throw new UsageError('--nodes names the members: leave out --name and --cluster');
     return planForUp(count, data ?? './coterie-data/up');
   }
-  if (name !== undefined && !/^[\w.-]+$/.test(name)) {
-    throw new UsageError(`--name is made of letters, digits, '.', '_' and '-': got '${name}'`);
-  }
+  if (name !== undefined) parseMemberName(name, '--name');
   const members = cluster === undefined ? new Map([[name ?? 'a', null]]) : parseCluster(cluster);
   const names = [...members.keys()];
   if (name !== undefined && !members.has(name)) {

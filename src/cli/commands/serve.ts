@@ -15,7 +15,7 @@ import { checkPort } from '../check-port.ts';
 import { type Command, CommandFailure, EXIT, settings, UsageError } from '../command.ts';
 import { diagnose } from '../diagnosis.ts';
 import { RECORDING } from '../files.ts';
-import { parseCluster, parseHostPort } from '../host-port.ts';
+import { parseCluster, parseHostPort, parseMemberName } from '../host-port.ts';
 import { journalOf } from '../journal.ts';
 import { toJsonLine } from '../json.ts';
 import { nextSteps } from '../next-steps.ts';
@@ -177,9 +177,7 @@ interface Closeable {
 
 async function optionsOf(given: Arguments, access: ConnectOptions, security: Security): Promise<ServeOptions> {
   const typed = given.text('name');
-  if (typed !== undefined && !/^[\w.-]+$/.test(typed)) {
-    throw new UsageError(`--name is made of letters, digits, '.', '_' and '-': got '${typed}'`);
-  }
+  if (typed !== undefined) parseMemberName(typed, '--name');
   if (given.has('join')) return joiningOptionsOf(given, typed ?? '', access, security);
   if (given.has('replace')) throw new UsageError('--replace goes with --join HOST:PORT, where a member serves clients');
   const data = given.text('data');

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import type { NodeId } from '../../kernel/address.ts';
 import { decode } from '../../kernel/data/decode.ts';
 import { encode } from '../../kernel/data/encode.ts';
@@ -54,7 +55,15 @@ export interface Objection {
 }
 
 export const PROTOCOL = 4;
-export const GREETING_BYTES_MAX = 4096;
+/** Has room for two names of 2 KiB, the cluster's label and a full lineage. */
+export const GREETING_BYTES_MAX: number = 16 * 1024;
+const LABEL_BYTES_MAX = 4 * 1024;
+
+/** Returns what a cluster is called until it has an id: its members' names, or their hash if they would not fit a greeting. */
+export function clusterLabel(names: readonly NodeId[]): string {
+  const label = names.join(',');
+  return Buffer.byteLength(label) <= LABEL_BYTES_MAX ? label : hash('sha256', label);
+}
 
 export function encodeGreeting(greeting: Greeting): Uint8Array {
   return encode(greeting);

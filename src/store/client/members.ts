@@ -7,6 +7,7 @@ import {
   MemberListRequest,
   type MemberListResponse,
 } from '../api/cluster_pb.ts';
+import { checkNewName } from '../machine/member-checks.ts';
 import { type ConnectOptions, connectBackend, credentialsFor } from './connect.ts';
 import { RejectedError, type RemoteBackend } from './remote.ts';
 
@@ -42,6 +43,9 @@ export class Members implements AsyncDisposable {
     name: string,
     replaces: string | null,
   ): Promise<MemberAddResponse & { readonly member: Member }> {
+    // Members of version 0.2 accept any name, and then exit.
+    const problem = name === '' ? null : checkNewName(name);
+    if (problem !== null) throw new RejectedError(problem);
     const place = replaces === null ? 0n : (await this.find(replaces)).id;
     const request = MemberAddRequest.of({ peerUrls: [`${this.#scheme}://${peer}`], name, replaces: place });
     const response = await this.#backend.request(clusterService.memberAdd, request, false);

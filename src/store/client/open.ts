@@ -1,6 +1,7 @@
 import { printable } from '../../kernel/printable.ts';
 import { ownerOf } from '../../runtimes/host/directory.ts';
 import { formatEndpoint } from '../../runtimes/host/endpoint.ts';
+import { checkName, checkNewName } from '../machine/member-checks.ts';
 import { type SecurityOptions, WITHOUT_TLS } from '../server/security.ts';
 import { BackedStore } from './backed-store.ts';
 import { describe } from './bytes.ts';
@@ -17,7 +18,7 @@ export interface OpenOptions
     Omit<ConnectOptions, 'timeoutMs' | 'discover' | 'tls'> {
   /**
    * Names the store's one member, once and for all when the directory is made. Default `a`, as for `coterie serve`.
-   * With a cluster, it says which of the members this instance is.
+   * With a cluster, it says which of the members this instance is. It must not be empty or contain `/`.
    */
   readonly name?: string | undefined;
   /**
@@ -69,6 +70,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   }
   signal?.throwIfAborted();
   if (cluster === undefined) {
+    refuseName(checkName(name));
     return new BackedStore(await EmbeddedBackend.start(directory === MEMORY ? null : directory, name, keepHistory));
   }
   const members = new Map(Object.entries(cluster).map(([member, at]) => [member, toEndpoint(at)]));
@@ -85,8 +87,15 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
     throw new InvalidArgumentError('a member of a cluster keeps what it has promised: give it a directory');
   }
   if (tls && access.cert === undefined) throw new InvalidArgumentError('a member at https:// needs cert, key and ca');
+  // An instance that has data runs under the name in its directory.
+  if ((await ownerOf(directory)) === null) refuseName(checkNewName(name));
+  signal?.throwIfAborted();
   const place = { directory, name, access, cluster: members, listen: listen === undefined ? own : toEndpoint(listen) };
   const backend = await ThreadedBackend.start({ ...place, keepHistory }, signal);
   if (access.cert === undefined) process.emitWarning(printable(`instance "${name}" ${WITHOUT_TLS}`), 'Coterie');
   return new BackedStore(backend);
+}
+
+function refuseName(problem: string | null): void {
+  if (problem !== null) throw new InvalidArgumentError(problem);
 }

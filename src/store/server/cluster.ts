@@ -2,6 +2,7 @@ import type { MembershipChange } from '../../protocols/index.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../runtimes/host/endpoint.ts';
 import { clusterService, type Member as ListedMember, type MemberListResponse } from '../api/cluster_pb.ts';
 import { status } from '../api/status-codes.ts';
+import { checkNewName } from '../machine/member-checks.ts';
 import { range } from '../machine/requests.ts';
 import type { MemberDescription, MemberStatus } from './api.ts';
 import { identity } from './header.ts';
@@ -29,6 +30,8 @@ const REFUSED: { readonly [Type in Change['type']]: string } = {
 export function serveCluster(door: FrontDoor, scheme: 'http' | 'https'): void {
   const { member } = door;
   const find = (id: bigint): MemberDescription | undefined => member.status().members.find((one) => one.id === id);
+  const isTaken = (peer: Endpoint, except: MemberDescription | null): boolean =>
+    member.status().members.some(({ id, peerAddress }) => id !== except?.id && peerAddress === formatEndpoint(peer));
   const change = async (what: Change): Promise<MemberListResponse | Failure> => {
     const refused = await member.changeMembers(what);
     if (refused === null) return listResponse(member.status(), scheme);
@@ -48,11 +51,12 @@ export function serveCluster(door: FrontDoor, scheme: 'http' | 'https'): void {
     if (peer === null) return BAD_URLS;
     const replaced = replaces === 0n ? null : find(replaces);
     if (replaced === undefined) return NOT_FOUND;
-    const others = members.filter(({ name: other }) => other !== replaced?.name);
-    if (others.some(({ peerAddress }) => peerAddress === formatEndpoint(peer))) return URLS_TAKEN;
+    if (isTaken(peer, replaced)) return URLS_TAKEN;
     const used = new Set([...members.map((one) => one.name), ...removed]);
     const wanted = name || placeOf(replaced?.name ?? '');
     const node = wanted === '' ? freeLetter(used) : freeName(wanted, used);
+    const problem = checkNewName(wanted || node) ?? checkNewName(node);
+    if (problem !== null) return new Failure(status.INVALID_ARGUMENT, `coterie: ${problem}`);
     const to = { peer, client: '' };
     const added = learner
       ? ({ type: 'addLearner', node, to } as const)
@@ -75,6 +79,7 @@ export function serveCluster(door: FrontDoor, scheme: 'http' | 'https'): void {
     const peer = peerOf(peerUrls);
     if (found === undefined) return NOT_FOUND;
     if (peer === null) return BAD_URLS;
+    if (isTaken(peer, found)) return URLS_TAKEN;
     return change({ type: 'move', node: found.name, to: { peer, client: found.clientAddress } });
   });
 }

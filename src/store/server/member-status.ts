@@ -2,6 +2,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { hash, type NodeId } from '../../kernel/index.ts';
 import type { Membership } from '../../protocols/index.ts';
+import { formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import type { CoreReplica } from '../groups/core/replica.ts';
 import type { MemberDescription, MemberStatus } from './api.ts';
 import type { Census } from './census.ts';
@@ -51,7 +52,7 @@ export function memberStatus(
 
 function describe(name: NodeId, learner: boolean, { cluster, addresses }: Membership): MemberDescription {
   const { peer = null, client = '' } = addresses.get(name) ?? {};
-  const peerAddress = peer === null ? '' : `${peer.host}:${peer.port}`;
+  const peerAddress = peer === null ? '' : formatEndpoint(peer);
   return { id: idOf(cluster, name), name, peerAddress, clientAddress: client, learner };
 }
 

@@ -29,6 +29,7 @@ import {
   type Timing,
 } from '../../protocols/index.ts';
 import { FORMAT } from '../../runtimes/host/format.ts';
+import { clusterLabel } from '../../runtimes/host/handshake.ts';
 import {
   type ClusterNames,
   describeCluster,
@@ -49,6 +50,7 @@ import type { Numbers } from '../groups/messages.ts';
 import { growingNode } from '../groups/node.ts';
 import type { Job } from '../groups/router/jobs.ts';
 import { type Goal, GrownWatches } from '../groups/watch/watches.ts';
+import { checkPeerAddress } from '../machine/member-checks.ts';
 import { GATEWAY, REPLICA } from '../machine/node.ts';
 import { takesRoom } from '../machine/validate.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
@@ -151,7 +153,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
   const hasBegun = options.joins !== undefined || (owner !== null && owner.clusterId !== '');
   const host = await Host.open({
     node: name,
-    cluster: voters.join(','),
+    cluster: clusterLabel(voters),
     ...(options.joins === undefined ? {} : { clusterId: options.joins }),
     leaves: options.forceNewCluster ?? false,
     directory: options.directory,
@@ -372,7 +374,8 @@ class RunningMember implements Member {
     this.#knowsUsers ||= isMember(membership, this.name) && this.#replica().catchUp.receiving === null;
     if (cluster !== '') this.#host.identify(cluster);
     if (cluster !== '' && isUpgraded(membership)) this.#host.upgrade();
-    for (const [node, { peer }] of addresses) if (peer !== null) this.#peers.set(node, [peer]);
+    for (const [node, { peer }] of addresses)
+      if (peer !== null && checkPeerAddress(peer) === null) this.#peers.set(node, [peer]);
     for (const [node, peer] of this.#options.cluster ?? []) {
       const [known] = this.#peers.get(node) ?? [];
       if (cluster === '' || isMember(membership, node))

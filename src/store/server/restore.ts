@@ -6,6 +6,7 @@ import { foundOn, type Membership, membershipOf } from '../../protocols/index.ts
 import { claimData } from '../../runtimes/host/directory.ts';
 import { makeDirectory } from '../../runtimes/host/disk.ts';
 import { FORMAT } from '../../runtimes/host/format.ts';
+import { clusterLabel } from '../../runtimes/host/handshake.ts';
 import { type DurableStorage, type Endpoint, LmdbEngine } from '../../runtimes/host/index.ts';
 import { REPLICA } from '../machine/node.ts';
 import { beginAgain } from '../machine/portable-state.ts';
@@ -50,7 +51,7 @@ export async function restore(backup: Backup, { members, directories, revision }
       await makeDirectory(directory);
       await withNewStorage(join(directory, 'storage'), (storage) => fill(storage, backup, membership, revision));
       // This comes last: no member starts on what an interrupted restore has left.
-      await claimData(directory, { node, cluster: voters.join(), clusterId: cluster });
+      await claimData(directory, { node, cluster: clusterLabel(voters), clusterId: cluster });
     } catch (error) {
       throw unusable(error, `cannot restore into "${directory}"`, 'Give a directory that this user may write to');
     }

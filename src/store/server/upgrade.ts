@@ -1,3 +1,4 @@
+import { isNodeId } from '../../kernel/index.ts';
 import { everyone, type Membership, type MembershipChange, type Replica } from '../../protocols/index.ts';
 import { FORMAT } from '../../runtimes/host/format.ts';
 import type { Host } from '../../runtimes/host/index.ts';
@@ -51,7 +52,10 @@ export function upgradeWhenAllCan(
       learner: { membership },
     } = replica;
     if (isUpgraded(membership) && membership.cluster !== '') return clearInterval(looks);
-    const canAll = everyone(membership).every((one) => one === node || host.formatOf(one) >= FORMAT);
+    // A member whose name no node can have never runs, so it is not waited for.
+    const canAll = everyone(membership)
+      .filter(isNodeId)
+      .every((one) => one === node || host.formatOf(one) >= FORMAT);
     if (isLeader && canAll) change({ type: 'upgrade', node, format: FORMAT });
   }, LOOK_MS).unref();
   return () => clearInterval(looks);

@@ -6,6 +6,7 @@ import {
   type PaxosMessage,
   Reconfiguration,
 } from '../../../protocols/index.ts';
+import { checkChange } from '../../machine/member-checks.ts';
 import { TRUSTED } from '../../machine/principal.ts';
 import { type MapChange, seal } from '../messages.ts';
 import { objectionToRemoval } from '../placement/wishes.ts';
@@ -13,9 +14,15 @@ import type { CoreReplica } from './replica.ts';
 
 type Asked = Extract<PaxosMessage, { readonly type: 'changeMembership' }>;
 
-/** In a store that has grown, the placer says who votes in the core, and no member goes that a group needs. */
+/**
+ * Every change of the store's members passes through here, at the member that is asked and again at the leader, and is
+ * validated before it is proposed. In a sharded store, the placer says who votes in the core, and no member goes that a
+ * group needs.
+ */
 export class CoreMembers extends Reconfiguration {
   override onChangeMembership(asked: Asked, replica: CoreReplica): void {
+    const problem = checkChange(asked.change);
+    if (problem !== null) return this.answer(asked, problem);
     if (!replica.isLeader || replica.machine.state.map.version === 0) return super.onChangeMembership(asked, replica);
     const change = this.vetted(asked.change, replica);
     if (typeof change === 'string') this.answer(asked, change);

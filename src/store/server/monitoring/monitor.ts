@@ -1,5 +1,5 @@
 import { isCount } from '../../../kernel/data/plain.ts';
-import { address, type Message, type NodeId } from '../../../kernel/index.ts';
+import { address, isNodeId, type Message, type NodeId } from '../../../kernel/index.ts';
 import type { Replica, ReplicaOutput } from '../../../protocols/index.ts';
 import { FORMAT_BEFORE } from '../../../runtimes/host/format.ts';
 import { Histogram } from '../../../runtimes/host/histogram.ts';
@@ -195,7 +195,7 @@ export class Monitor {
   }
 
   #send(node: NodeId, message: MonitorMessage): void {
-    this.of.host.sendAsGuest(MONITOR, address(node, MONITOR), message);
+    if (isNodeId(node)) this.of.host.sendAsGuest(MONITOR, address(node, MONITOR), message);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { isCount } from '../../../kernel/data/plain.ts';
-import { type Address, CodecError, decode, nodeOf } from '../../../kernel/index.ts';
+import { type Address, CodecError, decode, isNodeId, nodeOf } from '../../../kernel/index.ts';
 import { NO_SESSION, type Outcome, type PaxosMessage, SECRET_SESSION_MIN } from '../../../protocols/index.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { OperationResponse } from '../../api/kv_pb.ts';
@@ -227,7 +227,8 @@ function viewOf(member: Member): View {
     leader,
     round,
     isGrown: member.isGrown,
-    members: new Map(members.map((one) => [one.name, one.clientAddress])),
+    // Clients make an address of each name.
+    members: new Map(members.filter((one) => isNodeId(one.name)).map((one) => [one.name, one.clientAddress])),
   };
 }
 

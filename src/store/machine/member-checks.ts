@@ -1,0 +1,71 @@
+/** Validates the names and addresses of members. Each function returns what is wrong, or null. */
+
+import { isNodeId } from '../../kernel/index.ts';
+import type { MembershipChange, NodeAddresses } from '../../protocols/index.ts';
+
+/** Two names and the cluster's label must fit into the greeting with which members connect. */
+const NAME_BYTES_MAX = 2_048;
+/** Longer than any DNS name or IPv6 address with a zone and a port. */
+const ADDRESS_LENGTH_MAX = 512;
+const PORT_MAX = 65_535;
+const QUOTED_LENGTH_MAX = 64;
+
+/** Checks the name of any member, including the only member of an embedded store. */
+export function checkName(name: unknown): string | null {
+  if (typeof name !== 'string') return `a member's name must be a string (got ${typeof name})`;
+  if (isNodeId(name)) return null;
+  if (name === '') return "a member's name must not be empty";
+  return `a member's name must not contain "/" (got ${quote(name)}): use "-" or "." instead`;
+}
+
+/** Checks the name of a member that is new to a cluster. */
+export function checkNewName(name: string): string | null {
+  const bytes = utf8Length(name);
+  if (bytes <= NAME_BYTES_MAX) return checkName(name);
+  return `a member's name must be at most ${NAME_BYTES_MAX} bytes (got ${bytes}): choose a shorter one`;
+}
+
+/** Checks what Node would throw for when a member dials the address. */
+export function checkPeerAddress({ host, port }: NonNullable<NodeAddresses['peer']>): string | null {
+  if (!Number.isInteger(port) || port < 0 || port > PORT_MAX)
+    return `a member's port must be an integer from 0 to ${PORT_MAX} (got ${port})`;
+  if (host.length <= ADDRESS_LENGTH_MAX && !host.includes('\0')) return null;
+  return `a member's host must be an IP address or a host name (got ${quote(host)})`;
+}
+
+/** Checks only what a change adds, so that a member which an earlier version let in can still be removed. */
+export function checkChange(change: MembershipChange): string | null {
+  switch (change.type) {
+    case 'addLearner':
+    case 'join':
+      return checkNewName(change.node) ?? (change.to === undefined ? null : checkAddresses(change.to));
+    case 'move':
+      return checkAddresses(change.to);
+    case 'promote':
+    case 'demote':
+    case 'remove':
+    case 'upgrade':
+      return null;
+    default:
+      return change satisfies never;
+  }
+}
+
+function checkAddresses({ peer, client }: NodeAddresses): string | null {
+  if (client.length > ADDRESS_LENGTH_MAX) return `a member's client address must be host:port (got ${quote(client)})`;
+  return peer === null ? null : checkPeerAddress(peer);
+}
+
+function utf8Length(text: string): number {
+  let bytes = 0;
+  for (const character of text) {
+    if (character.length === 2) bytes += 4;
+    else if (character >= '\u0800') bytes += 3;
+    else bytes += character >= '\u0080' ? 2 : 1;
+  }
+  return bytes;
+}
+
+function quote(text: string): string {
+  return JSON.stringify(text.length > QUOTED_LENGTH_MAX ? `${text.slice(0, QUOTED_LENGTH_MAX)}…` : text);
+}
