@@ -1,10 +1,10 @@
 /** A setting is a flag that may also come from the environment or from a file, under the same name. */
 
-import { readFile } from 'node:fs/promises';
 import { isObject, pathOf } from '../lab/located-json/parts.ts';
 import type { Arguments } from './arguments.ts';
 import { type Command, type Flag, UsageError } from './command.ts';
 import { allCommands, commandsOf } from './commands/index.ts';
+import { readLimited, SCRIPT_BYTES_MAX } from './files.ts';
 import { nearest } from './nearest.ts';
 import type { Terminal } from './terminal.ts';
 
@@ -63,7 +63,7 @@ async function readEnvironment(command: Command, { env, warn }: Terminal): Promi
 
 async function readConfig(command: Command, file: string): Promise<Map<string, Setting>> {
   const { readJson } = await import('../lab/located-json/read-json.ts');
-  const text = await readFile(file, 'utf8').catch((cause: Error) => {
+  const text = await readLimited(file, SCRIPT_BYTES_MAX).then(String, (cause: Error) => {
     throw new UsageError(`cannot read the settings in "${file}": ${cause.message}`, { cause });
   });
   const form = 'settings are a JSON object, as in { "data": "./data", "record": true }';

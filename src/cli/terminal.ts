@@ -1,4 +1,4 @@
-import { buffer } from 'node:stream/consumers';
+import { collectLimited, TEXT_BYTES_MAX } from './files.ts';
 import { utf8Text } from './utf8-text.ts';
 
 /** Tests give a command another terminal. */
@@ -17,8 +17,8 @@ export interface Terminal {
   warn(line: string): void;
   /** Shows how far a command is, if there is a terminal: in a line that the next one replaces, and null removes. */
   progress(line: string | null): void;
-  /** Reads all of stdin, which is text. */
-  input(): Promise<string>;
+  /** Reads all of stdin, which is text. Refuses more than `bytesMax`, by default `TEXT_BYTES_MAX`. */
+  input(bytesMax?: number): Promise<string>;
   /** Resolves when the command is asked to end: by a signal, or by the end of the process that forked it. */
   interrupted(): Promise<void>;
   /** Tells the process that forked this one, if one did. */
@@ -35,9 +35,9 @@ export const processTerminal: Terminal = {
     // A terminal that does not know its size says 0.
     if (isTTY) process.stderr.write(`\r\x1b[K${line?.slice(0, (columns || 80) - 1) ?? ''}`);
   },
-  input: async () => {
+  input: async (bytesMax = TEXT_BYTES_MAX) => {
     if (process.stdin.isTTY) process.stderr.write('reading from the terminal; Ctrl-D ends the input\n');
-    return utf8Text(await buffer(process.stdin), 'stdin');
+    return utf8Text(await collectLimited(process.stdin, 'stdin', bytesMax), 'stdin');
   },
   interrupted: () =>
     new Promise((resolve) => {

@@ -1,4 +1,4 @@
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { basename, dirname, extname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { TraceHeader } from '../kernel/index.ts';
@@ -16,7 +16,7 @@ import { asksSomething } from '../runtimes/check/index.ts';
 import type { FaultKind } from '../runtimes/sim/index.ts';
 import { tracedProtocol as ofTrace } from '../studio/loader.ts';
 import { UsageError } from './command.ts';
-import { readBytes } from './files.ts';
+import { readBytes, readLimited, SCRIPT_BYTES_MAX } from './files.ts';
 import { importModule, locate } from './import-module.ts';
 import { nearest } from './nearest.ts';
 import { isModule, protocolNamed } from './protocol-named.ts';
@@ -37,7 +37,10 @@ export async function loadTrial(given: string, without: readonly FaultKind[]): P
     return protocolTrial(protocol, protocol.scenario === null ? null : settingOf(protocol.scenario, given));
   }
   const file = isShipped(given) ? await shipped(given) : locate(given);
-  const scenario = parseScenario(String(await readBytes(file, `the scenario ${given}`)), given);
+  const scenario = parseScenario(
+    String(await readBytes(file, `the scenario ${given}`, UsageError, SCRIPT_BYTES_MAX)),
+    given,
+  );
   switch (scenario.system) {
     case 'store':
       return storeTrial(scenario, { without });
@@ -55,7 +58,10 @@ export async function tracedProtocol(header: TraceHeader): Promise<Protocol> {
   if (subject !== STORE && !isModule(subject)) {
     throw new UsageError(`the trace is of '${subject}', which is no module: it cannot be run again without its nodes`);
   }
-  const protocol = await ofTrace(header, { module: importModule, text: (name) => readFile(name, 'utf8') });
+  const protocol = await ofTrace(header, {
+    module: importModule,
+    text: (name) => readLimited(name, SCRIPT_BYTES_MAX).then(String),
+  });
   return protocol();
 }
 

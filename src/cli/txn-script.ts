@@ -89,7 +89,7 @@ class Line {
 
   /** Reads a word, bare or written as a JSON string. */
   word(name: string): string {
-    const match = /^("(?:[^"\\]|\\.)*"|\S+)\s*/.exec(this.#rest);
+    const match = /^("[^"\\]*(?:\\.[^"\\]*)*"|\S+)\s*/.exec(this.#rest);
     const [matched, word] = match ?? [];
     if (matched === undefined || word === undefined) throw this.#wrong(`${name} is missing`);
     this.#rest = this.#rest.slice(matched.length);

@@ -9,6 +9,7 @@ import {
   type YearScenario,
   type YearSummary,
 } from '../lab/scenarios/index.ts';
+import { MACHINES_MAX } from '../lab/scenarios/limits.ts';
 import { grouped } from '../runtimes/check/index.ts';
 import type { Arguments } from './arguments.ts';
 import { Breath } from './breath.ts';
@@ -28,7 +29,7 @@ export async function simulateYear(scenario: YearScenario, given: Arguments, ter
   }
   const days = given.number('days', { min: 1, max: 365 }) ?? scenario.days;
   const seed = given.number('seed', { min: 0, max: Number.MAX_SAFE_INTEGER }) ?? 1;
-  const machines = given.number('machines', { min: 2 * scenario.replicas, max: 10_000 }) ?? scenario.machines;
+  const machines = given.number('machines', { min: 2 * scenario.replicas, max: MACHINES_MAX }) ?? scenario.machines;
   const year = new Year({ ...resized(scenario, machines), days }, seed);
   const breath = new Breath(terminal);
   const summary = await breath.finish(year.run());

@@ -1,6 +1,9 @@
 import { hash } from './data/hash.ts';
 import { logarithm } from './logarithm.ts';
 
+/** Maximum expected length of the list that `times` returns. */
+const TIMES_MAX = 10_000_000;
+
 const TWO_32 = 2 ** 32;
 
 /**
@@ -82,8 +85,14 @@ export class Random {
     return -mean * logarithm((this.next() + 1) / TWO_32);
   }
 
-  /** Draws the times of independent events, so far apart on average. */
+  /** Draws the times of independent events, `meanGap` apart on average. Refuses to draw more than `TIMES_MAX`. */
   times(meanGap: number, until: number): number[] {
+    if (until / meanGap > TIMES_MAX) {
+      const asked = `one every ${meanGap} until ${until}`;
+      throw new RangeError(
+        `at most ${TIMES_MAX} times can be drawn at once, got ${asked}: use a longer gap or an earlier end`,
+      );
+    }
     const times: number[] = [];
     for (let at = this.exponential(meanGap); at < until; at += this.exponential(meanGap)) times.push(at);
     return times;

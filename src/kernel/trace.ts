@@ -1,5 +1,6 @@
 import type { Address, NodeId } from './address.ts';
 import { fromJson, type Json, toJson } from './data/json.ts';
+import { isNestedTooDeeply, NESTED_TOO_DEEPLY } from './data/nesting.ts';
 import type { FoundRow, StorageState } from './observed-storage.ts';
 import type { Birth } from './offspring.ts';
 import type { Effect, Event, Message } from './process.ts';
@@ -140,6 +141,7 @@ export function parseTrace(text: string): Trace {
 type Fields = Readonly<Record<string, unknown>>;
 
 function parseLine(line: string, number: number, code: 'badHeader' | 'badStep'): Fields {
+  if (isNestedTooDeeply(line)) throw new TraceError(code, number, NESTED_TOO_DEEPLY);
   let value: unknown;
   try {
     value = fromJson(JSON.parse(line) as Json);

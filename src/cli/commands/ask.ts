@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer';
-import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { type LocatedJson, readJson } from '../../lab/located-json/read-json.ts';
 import { grouped } from '../../runtimes/check/index.ts';
 import { type Command, EXIT, UsageError } from '../command.ts';
+import { readLimited, SCRIPT_BYTES_MAX } from '../files.ts';
 import { importModule, locate } from '../import-module.ts';
 import { toJsonLine } from '../json.ts';
 
@@ -58,7 +58,7 @@ const UNREADABLE: Readonly<Record<string, string>> = {
 };
 
 async function readQuestion(file: string): Promise<LocatedJson> {
-  const bytes = await readFile(locate(file)).catch((error) => {
+  const bytes = await readLimited(locate(file), SCRIPT_BYTES_MAX).catch((error) => {
     const why = UNREADABLE[error.code] ?? error.message;
     throw new UsageError(`cannot read the question '${file}': ${why}`, { cause: error });
   });

@@ -55,6 +55,9 @@ All at one revision. Example:
   },
 };
 
+/** A timer that is set for 2^31 ms or more fires at once. */
+const KEEP_ALIVE_INTERVAL_MS_MAX = 86_400_000;
+
 const keepAlive: Command = {
   name: 'lease keep-alive',
   summary: 'Keep a lease alive until Ctrl-C',
@@ -74,7 +77,8 @@ Prints a line each time that it is prolonged, and fails when the lease is gone. 
       if (ttlSeconds <= 0) throw gone(given.at(0));
       await answer(given, terminal, { ttlSeconds }, `${ttlSeconds} s from now\n`);
       if (given.has('once')) break;
-      await setTimeout((ttlSeconds * 1_000) / 3, undefined, { signal: interrupted.signal }).catch(() => {});
+      const waitMs = Math.min((ttlSeconds * 1_000) / 3, KEEP_ALIVE_INTERVAL_MS_MAX);
+      await setTimeout(waitMs, undefined, { signal: interrupted.signal }).catch(() => {});
     }
     return EXIT.ok;
   },

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { isNestedTooDeeply, NESTED_TOO_DEEPLY } from '../../kernel/data/nesting.ts';
 import { printable } from '../../kernel/printable.ts';
 import type { Job, Queue, QueueOptions } from '../../store/client/index.ts';
 import { JobState } from '../../store/client/recipes/job-keys.ts';
@@ -178,6 +179,7 @@ function withQueue<R>(
 }
 
 function parseValue(typed: string): unknown {
+  if (isNestedTooDeeply(typed)) throw new UsageError(NESTED_TOO_DEEPLY);
   try {
     return JSON.parse(typed);
   } catch {

@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -26,6 +26,7 @@ import type { Endpoint } from '../../runtimes/host/index.ts';
 import { MISTAKE_FLAG, subjectOf } from '../catalogue.ts';
 import { freePorts } from '../check-port.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../command.ts';
+import { readBytes } from '../files.ts';
 import { importModule } from '../import-module.ts';
 import { toJsonLine } from '../json.ts';
 import type { Order, Report } from '../node-process.ts';
@@ -120,9 +121,7 @@ async function withFiles(protocol: Protocol<Spec>, paths: readonly string[]): Pr
   if (fromFiles === undefined) throw new UsageError(`${protocol.name} takes no files: leave out ${paths.join(' ')}`);
   const files = await Promise.all(
     paths.map(async (path) => {
-      const text = await readFile(path, 'utf8').catch(({ message }) => {
-        throw new CommandFailure(`cannot read the file: ${message}`);
-      });
+      const text = String(await readBytes(path, 'the file', CommandFailure));
       return { name: path, text };
     }),
   );

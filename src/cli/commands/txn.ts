@@ -1,7 +1,7 @@
 import type { OperationResult } from '../../store/client/index.ts';
 import { type Command, CommandFailure, EXIT } from '../command.ts';
 import { dataLine } from '../escaped-output.ts';
-import { readBytes } from '../files.ts';
+import { readBytes, SCRIPT_BYTES_MAX } from '../files.ts';
 import { toJsonLine, txnToJson } from '../json.ts';
 import { ENDPOINT_FLAGS, withStore } from '../store-access.ts';
 import { parseTxn, TXN_SCRIPT_HELP } from '../txn-script.ts';
@@ -23,8 +23,8 @@ Prints which side was executed, and what each of its operations gave. Example:
     const file = given.text('file');
     const script = parseTxn(
       file === undefined
-        ? await terminal.input()
-        : utf8Text(await readBytes(file, 'the transaction', CommandFailure), `'${file}'`),
+        ? await terminal.input(SCRIPT_BYTES_MAX)
+        : utf8Text(await readBytes(file, 'the transaction', CommandFailure, SCRIPT_BYTES_MAX), `'${file}'`),
     );
     const result = await withStore(given, terminal, (store) => store.commit(script));
     if (given.has('json')) {

@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { printable } from '../../kernel/printable.ts';
 import {
@@ -16,6 +16,7 @@ import {
 import { grouped } from '../../runtimes/check/index.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Command, EXIT, type ExitCode, UsageError } from '../command.ts';
+import { readLimited, TEXT_BYTES_MAX } from '../files.ts';
 import { locate } from '../import-module.ts';
 import { toJsonLine } from '../json.ts';
 import { nearest } from '../nearest.ts';
@@ -130,7 +131,7 @@ function unknownModel(name: string): UsageError {
 }
 
 async function readCalls(file: string, terminal: Terminal): Promise<Call[]> {
-  const read = file === '-' ? terminal.input() : readFile(locate(file), 'utf8');
+  const read = file === '-' ? terminal.input() : readLimited(locate(file), TEXT_BYTES_MAX).then(String);
   const text = await read.catch((cause: Error) => {
     throw new UsageError(`cannot read the history: ${cause.message}`, { cause });
   });

@@ -10,10 +10,12 @@ export type Refuse = (at: number, what: string, path?: string) => never;
 
 /** No file that a person writes is as deep, and the parser's recursion bears far more. */
 const DEPTH_MAX = 20;
+/** The parser keeps a syntax tree, which takes hundreds of bytes for each token. */
+const TOKENS_MAX = 1_000_000;
 
 /** Matches comments; strings, as in section 7 of RFC 8259; either of these without its end; marks; and words. */
 const TOKEN =
-  /\/\/[^\n\r]*|\/\*.*?\*\/|"(?:[ !#-[\]-\u{10ffff}]|\\(?:["\\/bfnrt]|u[\da-fA-F]{4}))*"|\/\*|[/"{}[\]:,]|[^ \t\n\r/"{}[\]:,]+/gsu;
+  /\/\/[^\n\r]*|\/\*.*?\*\/|"[ !#-[\]-\uffff]*(?:\\(?:["\\/bfnrt]|u[\da-fA-F]{4})[ !#-[\]-\uffff]*)*"|\/\*|[/"{}[\]:,]|[^ \t\n\r/"{}[\]:,]+/gs;
 
 /** Returns the tokens of a text, and an empty one at its end. Refuses what the parser lets pass or would fall over. */
 export function tokensOf(text: string, refuse: Refuse): Token[] {
@@ -23,6 +25,7 @@ export function tokensOf(text: string, refuse: Refuse): Token[] {
     if (token === '/*') refuse(at, 'a comment is left open: end it with */');
     if (token === '"') refuse(at, `a string is left open, or has a control or a wrong escape: ${show(text.slice(at))}`);
     if (/^\/[/*]/.test(token)) continue;
+    if (tokens.length === TOKENS_MAX) refuse(at, `expected at most ${TOKENS_MAX} tokens in a file: shorten it`);
     tokens.push({ text: token, at, open });
     if (token === '{' || token === '[') open += token;
     if (token === '}' || token === ']') open = open.slice(0, -1);

@@ -74,6 +74,10 @@ export function number({ min = 0, max = Number.MAX_VALUE, whole = false }: Range
   );
 }
 
+/** Smaller intervals vanish when they are added to the simulated time, which then stands still. */
+const POSITIVE_MIN = 0.001;
+const POSITIVE = number({ min: POSITIVE_MIN });
+
 /** Reads one number, or several of which each seed draws one. */
 export function choices(range: Range = {}): Read<number[]> {
   const each = number(range);
@@ -155,8 +159,12 @@ export function otherwise<T>(read: Read<T>, value: T): Read<T> {
   return Object.assign((part: Part) => read(part), { absent: { value } });
 }
 
-/** Reads any of the numbers that a set of options has. */
-export function someNumbers<T extends { readonly [Name in keyof T]: number }>(known: T): Read<Partial<T>> {
-  const shape = Object.fromEntries(Object.keys(known).map((name) => [name, optional(number())]));
+/** Reads any of the numbers that a set of options has. Those named in `positive` are at least `POSITIVE_MIN`. */
+export function someNumbers<T extends { readonly [Name in keyof T]: number }>(
+  known: T,
+  positive: readonly (keyof T)[] = [],
+): Read<Partial<T>> {
+  const readerOf = (name: string): Read<number> => (positive.some((each) => each === name) ? POSITIVE : number());
+  const shape = Object.fromEntries(Object.keys(known).map((name) => [name, optional(readerOf(name))]));
   return object(shape) as Read<Partial<T>>;
 }

@@ -1,6 +1,6 @@
 import { type Fault, readJson } from '../located-json/read-json.ts';
 import { field, object, ScenarioError, text, where } from './fields.ts';
-import { SETTING, type Setting } from './setting.ts';
+import { checkFaultCount, SETTING, type Setting } from './setting.ts';
 import { parseStore, type StoreScenario } from './store/scenario.ts';
 import { parseYear, type YearScenario } from './year/scenario.ts';
 
@@ -19,6 +19,7 @@ export function parseScenario(file: string, name: string): Scenario {
   if (system === 'store') return parseStore(part, name);
   if (system === 'year') return parseYear(part, name);
   const setting = object({ system: text, ...SETTING })(part);
+  checkFaultCount(setting);
   if (/\.[cm]?[jt]s$/.test(system)) return { ...setting, system: 'module', module: system, name };
   const place = where({ ...part, path: 'system' });
   throw new ScenarioError(`${place}: expected "store", "year", or a module such as "./lock.ts", found "${system}"`);

@@ -28,6 +28,7 @@ import {
   text,
   texts,
 } from './fields.ts';
+import { FAULTS_MAX, requireAtMost } from './limits.ts';
 
 /** Every scenario says this, whatever system it is about: in which world the system lives, and for how long. */
 export interface Setting {
@@ -113,15 +114,25 @@ export const SETTING: FieldsOf<Omit<Setting, 'name'>> = {
   disk: otherwise(object(DISK), {}),
   clocks: otherwise(someNumbers<ClockOptions>({ epochMs: 0, skewMs: 0, driftPpm: 0 }), {}),
   faults: otherwise(list(FAULT), []),
-  swarm: otherwise(someNumbers(SWARM_FIELDS), null),
+  swarm: otherwise(someNumbers(SWARM_FIELDS, ['longestMs']), null),
   without: otherwise(manyOf(FAULT_KINDS), []),
   durationMs: otherwise(AT_LEAST_ONE, 20_000),
   healsWithinMs: otherwise(AT_LEAST_ONE, 20_000),
 };
 
+/** Refuses repeated faults that would not fit in memory. */
+export function checkFaultCount({ faults, durationMs }: Pick<Setting, 'faults' | 'durationMs'>): void {
+  let count = 0;
+  for (const { fault, everyMs } of faults)
+    count += everyMs === null ? 1 : Math.max(0, durationMs - fault.atMs) / everyMs;
+  requireAtMost(count, FAULTS_MAX, 'faults for each seed', 'raise everyMs, or lower durationMs');
+}
+
 /** Reads the export `scenario` of a module. */
 export function settingOf(value: unknown, name: string): Setting {
-  return { name, ...object(SETTING)({ value, path: 'scenario', lines: new Map() }) };
+  const setting = object(SETTING)({ value, path: 'scenario', lines: new Map() });
+  checkFaultCount(setting);
+  return { name, ...setting };
 }
 
 /** A fault or link that names nobody would only be noticed when it begins, if ever. */

@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { isIP } from 'node:net';
 
 /** Each is the path of a PEM file, which is read again when it changes, or the PEM itself. */
@@ -110,10 +110,32 @@ function allows({ keyUsage }: X509Certificate, usage: string): boolean {
   return keyUsage === undefined || keyUsage.includes(usage);
 }
 
+/** Maximum size of a PEM file. The largest are revocation lists. */
+const PEM_BYTES_MAX = 64 * 2 ** 20;
+const READ_BYTES = 64 * 2 ** 10;
+
+/** Reads in chunks, since a pipe or a device has no size to check first. */
+function readPemFile(path: string): Buffer {
+  const descriptor = openSync(path, 'r');
+  try {
+    const chunks: Buffer[] = [];
+    for (let total = 0; total <= PEM_BYTES_MAX; ) {
+      const chunk = Buffer.allocUnsafe(READ_BYTES);
+      const bytes = readSync(descriptor, chunk);
+      if (bytes === 0) return Buffer.concat(chunks);
+      chunks.push(chunk.subarray(0, bytes));
+      total += bytes;
+    }
+    throw new RangeError(`it is larger than the limit of ${PEM_BYTES_MAX} bytes`);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
 function readBlocks(options: TlsOptions, which: keyof TlsOptions): string[] {
   const given = options[which];
   if (given === undefined) return [];
-  const text = parsing(options, which, () => (isPath(given) ? readFileSync(given) : Buffer.from(given)).toString());
+  const text = parsing(options, which, () => (isPath(given) ? readPemFile(given) : Buffer.from(given)).toString());
   // OpenSSL would take the first half of a bundle for all of it.
   if (blocksOf(text, '').length < text.split('-----BEGIN').length - 1) throw unusable(options, which, 'is cut short');
   const blocks = blocksOf(text, LABELS[which]);

@@ -9,7 +9,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { type FileHandle, open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { decode, encode } from '../../kernel/index.ts';
+import { CodecError, decode, encode } from '../../kernel/index.ts';
 import { syncDirectory } from '../../runtimes/host/disk.ts';
 import { FORMAT } from '../../runtimes/host/format.ts';
 import type { Page } from '../machine/portable-state.ts';
@@ -43,6 +43,8 @@ export class BackupError extends Error {
 
 const MAGIC = Buffer.from('coterie backup\n');
 const LENGTH_BYTES = 4;
+/** Maximum length of the head or a page: the most that Node reads in one call. */
+const FRAME_BYTES_MAX = 2 ** 31 - 1;
 const BLOCK_BYTES = 512;
 export const CHECKSUM_BYTES = 32;
 /** etcd's own snapshots are files of bbolt, which begin with this after a page's header. */
@@ -95,8 +97,13 @@ export async function checkBackup(file: string, what = `"${file}"`): Promise<Bac
     await checkKind(handle, what);
     const { size: bytes } = await handle.stat();
     const sha256 = await checksumOf(handle, bytes, what);
-    const head = decode(await frameAt(handle, MAGIC.length)) as Head;
-    if (head.format <= FORMAT) return { ...head, file, bytes, sha256 };
+    const source = { handle, what, end: bytes - CHECKSUM_BYTES };
+    const head = await decodeAt(source, MAGIC.length, await lengthAt(source, MAGIC.length));
+    if (!isHead(head)) throw damaged(what, 'its head lacks the format, the revision or the time');
+    if (head.format <= FORMAT) {
+      await checkLengths(source);
+      return { ...head, file, bytes, sha256 };
+    }
     const found = `a later version of coterie wrote ${what} (format ${head.format}, expected ${FORMAT})`;
     throw new BackupError('backupFormat', `${found}: use that version`);
   } catch (error) {
@@ -121,21 +128,61 @@ async function checksumOf(handle: FileHandle, bytes: number, what: string): Prom
   const expected = (await bytesAt(handle, end, CHECKSUM_BYTES)).toString('hex');
   if (found === expected) return found;
   const sums = `its checksum is ${found.slice(0, 8)}…, expected ${expected.slice(0, 8)}…`;
-  throw new BackupError('backupDamaged', `${what} is damaged or cut off: ${sums}. Use another copy, or another backup`);
+  throw damaged(what, sums);
 }
 
-export async function* pagesIn({ file }: Backup): AsyncGenerator<Page> {
+function damaged(what: string, why: string): BackupError {
+  return new BackupError('backupDamaged', `${what} is damaged or cut off: ${why}. Use another copy, or another backup`);
+}
+
+function isHead(value: unknown): value is Head {
+  if (typeof value !== 'object' || value === null) return false;
+  const { format, revision, timeMs, takenAt }: Partial<Record<keyof Head, unknown>> = value;
+  return [format, revision].every(Number.isSafeInteger) && Number.isFinite(timeMs) && typeof takenAt === 'string';
+}
+
+export async function* pagesIn({ file, bytes }: Backup): AsyncGenerator<Page> {
   await using handle = await open(file);
+  const source = { handle, what: `"${file}"`, end: bytes - CHECKSUM_BYTES };
   for (let at = MAGIC.length; ; ) {
-    const frame = await frameAt(handle, at);
-    if (frame.length === 0) return;
-    if (at > MAGIC.length) yield decode(frame) as Page;
-    at += LENGTH_BYTES + frame.length;
+    const length = await lengthAt(source, at);
+    if (length === 0) return;
+    if (at > MAGIC.length) yield (await decodeAt(source, at, length)) as Page;
+    at += LENGTH_BYTES + length;
   }
 }
 
-async function frameAt(handle: FileHandle, at: number): Promise<Buffer> {
-  return bytesAt(handle, at + LENGTH_BYTES, (await bytesAt(handle, at, LENGTH_BYTES)).readUInt32BE());
+/** An open backup file. */
+interface Source {
+  readonly handle: FileHandle;
+  /** Name of the file in messages. */
+  readonly what: string;
+  /** Offset of the checksum. Every frame ends before it. */
+  readonly end: number;
+}
+
+/** A matching checksum does not prove that the lengths are possible: any program can compute one. */
+async function checkLengths(source: Source): Promise<void> {
+  for (let at = MAGIC.length, length = -1; length !== 0; at += LENGTH_BYTES + length)
+    length = await lengthAt(source, at);
+}
+
+async function lengthAt({ handle, what, end }: Source, at: number): Promise<number> {
+  const limit = Math.min(end - at - LENGTH_BYTES, FRAME_BYTES_MAX);
+  if (limit < 0) throw damaged(what, `its pages do not end before byte ${at}`);
+  const length = (await bytesAt(handle, at, LENGTH_BYTES)).readUInt32BE();
+  if (length <= limit) return length;
+  throw damaged(what, `the length field at byte ${at} says ${length} bytes, and at most ${limit} can follow`);
+}
+
+async function decodeAt({ handle, what }: Source, at: number, length: number): Promise<unknown> {
+  try {
+    return decode(await bytesAt(handle, at + LENGTH_BYTES, length));
+  } catch (error) {
+    throw error instanceof CodecError
+      ? damaged(what, `the data at byte ${at} cannot be decoded (${error.message})`)
+      : error;
+  }
 }
 
 async function bytesAt(handle: FileHandle, at: number, length: number): Promise<Buffer> {

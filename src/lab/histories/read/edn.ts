@@ -1,3 +1,4 @@
+import { NESTED_TOO_DEEPLY, NESTING_MAX } from '../../../kernel/data/nesting.ts';
 import type { HistoryError } from '../history.ts';
 import { type Form, malformed } from './form.ts';
 
@@ -12,8 +13,8 @@ export function readEdn(text: string): Form[] {
   return new EdnReader(text).readAll();
 }
 
-/** Matches space and comments, or a token: something to be ignored, a bracket, a string, a character, or an atom. */
-const TOKEN = /[\s,]+|;[^\n]*|(#_|#?\{|[[\]()}]|"(?:[^"\\]+|\\.)*"|\\.[^\s,()[\]{}";]*|[^\s,()[\]{}";]+)/sy;
+/** Matches space and comments, or a token: something to be ignored, a bracket, a character, or an atom. */
+const TOKEN = /[\s,]+|;[^\n]*|(#_|#?\{|[[\]()}]|\\.[^\s,()[\]{}";]*|[^\s,()[\]{}";]+)/sy;
 const CLOSERS: Readonly<Record<string, string>> = { '[': ']', '(': ')', '{': '}', '#{': '}' };
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', b: '\b', f: '\f' };
 const CHARACTERS: Readonly<Record<string, string>> = {
@@ -33,6 +34,8 @@ class EdnReader {
   /** Holds the token that comes next, and the line in which it begins; empty at the end of the file. */
   #next = '';
   #nextLine = 1;
+  /** Number of collections, tags and discards that enclose the value being read. */
+  #depth = 0;
 
   constructor(text: string) {
     this.#text = text;
@@ -64,12 +67,21 @@ class EdnReader {
   }
 
   #read(): unknown {
+    const nests = this.#next.startsWith('#') || Object.hasOwn(CLOSERS, this.#next);
+    if (nests && this.#depth === NESTING_MAX) throw this.#error(NESTED_TOO_DEEPLY);
+    this.#depth += 1;
+    const value = this.#readValue();
+    this.#depth -= 1;
+    return value;
+  }
+
+  #readValue(): unknown {
     const line = this.#nextLine;
     if (this.#next === '' || Object.values(CLOSERS).includes(this.#next)) {
       throw this.#error(`unexpected '${this.#next || 'end of file'}'`);
     }
     const token = this.#take();
-    if (token in CLOSERS) {
+    if (Object.hasOwn(CLOSERS, token)) {
       const items = this.#formsIn(token, line).map(({ value }) => value);
       if (token === '#{') return new Set(items);
       return token === '{' ? mapOf(items, line) : items;
@@ -86,7 +98,7 @@ class EdnReader {
     for (this.#next = ''; this.#next === '' && this.#at < this.#text.length; ) {
       this.#nextLine = this.#line;
       TOKEN.lastIndex = this.#at;
-      const match = TOKEN.exec(this.#text);
+      const match = this.#text[this.#at] === '"' ? stringAt(this.#text, this.#at) : TOKEN.exec(this.#text);
       if (match === null) throw this.#error(`the file ends before the string of line ${this.#line} does`);
       const [passed, token = ''] = match;
       this.#at += passed.length;
@@ -100,6 +112,16 @@ class EdnReader {
   #error(what: string): HistoryError {
     return malformed(this.#nextLine, what);
   }
+}
+
+/** Matches a string as `TOKEN` matches other tokens; null if it is not closed. A regular expression overflows on a long one. */
+function stringAt(text: string, start: number): [string, string] | null {
+  for (let at = start + 1; at < text.length; at += text[at] === '\\' ? 2 : 1) {
+    if (text[at] !== '"') continue;
+    const token = text.slice(start, at + 1);
+    return [token, token];
+  }
+  return null;
 }
 
 function mapOf(items: readonly unknown[], line: number): unknown {

@@ -1,3 +1,4 @@
+import { isNestedTooDeeply, NESTED_TOO_DEEPLY } from '../../../kernel/data/nesting.ts';
 import { toJson } from '../../../kernel/index.ts';
 import { HistoryError, type Operation } from '../history.ts';
 import type { Call } from './call.ts';
@@ -40,6 +41,7 @@ export function readJsonLines(text: string): Form[] {
 const TIMES = new Set(['time', 'invokeAt', 'completeAt']);
 
 function parse(source: string, line: number): unknown {
+  if (isNestedTooDeeply(source)) throw malformed(line, NESTED_TOO_DEEPLY);
   try {
     return JSON.parse(source, (name, value: unknown, { source: written = '' }: { readonly source?: string } = {}) => {
       const isLong = typeof value === 'number' && /^-?\d{16,}$/.test(written) && !Number.isSafeInteger(value);

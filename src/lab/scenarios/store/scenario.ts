@@ -17,7 +17,9 @@ import {
   texts,
   where,
 } from '../fields.ts';
+import { ACCOUNTS_MAX, CLIENTS_MAX, VALUE_BYTES_MAX } from '../limits.ts';
 import { checkNames, SETTING, type Setting } from '../setting.ts';
+import { checkSize } from './size.ts';
 
 /** These must hold of the store in a scenario, each by its name. */
 export const PROPERTIES = [
@@ -143,12 +145,12 @@ const MIX: Read<WorkloadField['mix']> = (part) => {
 const WHOLE = { min: 1, whole: true };
 const ANY_WHOLE = { min: 0, whole: true };
 const WORKLOAD: Read<WorkloadField> = object({
-  clients: otherwise(choices(ANY_WHOLE), [4]),
+  clients: otherwise(choices({ ...ANY_WHOLE, max: CLIENTS_MAX }), [4]),
   keys: otherwise(choices(WHOLE), [3]),
-  accounts: otherwise(number({ min: 2, whole: true }), 4),
+  accounts: otherwise(number({ min: 2, max: ACCOUNTS_MAX, whole: true }), 4),
   thinkMs: otherwise(choices({ min: 1 }), [100]),
   timeoutMs: otherwise(number({ min: 1 }), 3_000),
-  valueBytes: otherwise(choices(ANY_WHOLE), [0]),
+  valueBytes: otherwise(choices({ ...ANY_WHOLE, max: VALUE_BYTES_MAX }), [0]),
   through: otherwise(oneOf(['gateways', 'native'] as const), 'gateways'),
   mix: otherwise(MIX, DEFAULT_MIX),
 });
@@ -160,7 +162,7 @@ const SHARDS: Read<ShardsField> = object({
     {},
   ),
   wishGapMs: otherwise(number({ min: 1 }), 1_000),
-  clients: otherwise(choices(WHOLE), [6]),
+  clients: otherwise(choices({ ...WHOLE, max: CLIENTS_MAX }), [6]),
   thinkMs: otherwise(choices({ min: 1 }), [200]),
 });
 
@@ -168,8 +170,8 @@ const SCENARIO = object({
   system: text,
   ...SETTING,
   nodes: NODES,
-  timing: otherwise(someNumbers<Timing>(DEFAULT_TIMING), {}),
-  limits: otherwise(someNumbers<Limits>(DEFAULT_LIMITS), {}),
+  timing: otherwise(someNumbers<Timing>(DEFAULT_TIMING, ['electionMs']), {}),
+  limits: otherwise(someNumbers<Limits>(DEFAULT_LIMITS, ['pageBytesMax']), {}),
   membership: otherwise<MembershipField | null>(object(MEMBERSHIP), null),
   shards: otherwise<ShardsField | null>(SHARDS, null),
   workload: otherwise(WORKLOAD, WORKLOAD({ value: {}, path: 'workload', lines: new Map() })),
@@ -180,6 +182,7 @@ const SCENARIO = object({
 /** Reads what is written of the store in a scenario. Throws `ScenarioError`. */
 export function parseStore(part: Part, name: string): StoreScenario {
   const scenario: StoreScenario = { ...SCENARIO(part), system: 'store', name };
+  checkSize(scenario);
   const most = scenario.nodes.reduce((a, b) => (b.length > a.length ? b : a), []);
   checkNames(scenario, [...most, ...(scenario.membership?.spares ?? []), 'leader', 'followers']);
   if (scenario.shards !== null && scenario.workload.through === 'native')

@@ -12,6 +12,7 @@ import {
   text,
   where,
 } from '../fields.ts';
+import { FAULTS_MAX, GROUPS_MAX, MACHINES_MAX, requireAtMost, STORE_TIME_MS_MAX } from '../limits.ts';
 
 /** The operators of large clusters publish these kinds of failures for a first year; reports call them so. */
 export const FAILURES = {
@@ -88,23 +89,24 @@ const FAILURE = otherwise<FailureField>(object({ count: number(), minutes: MINUT
 
 const AT_LEAST_ONE = number({ min: 1 });
 const WHOLE = number({ min: 1, whole: true });
+const MACHINES = number({ min: 1, max: MACHINES_MAX, whole: true });
 const SCENARIO = object({
   system: text,
   about: otherwise(text, ''),
   days: number({ min: 1, max: 365 }),
-  machines: WHOLE,
-  racks: WHOLE,
+  machines: MACHINES,
+  racks: MACHINES,
   powerUnits: WHOLE,
-  groups: number({ min: 1, max: 4_096, whole: true }),
+  groups: number({ min: 1, max: GROUPS_MAX, whole: true }),
   replicas: number({ min: 1, max: 9, whole: true }),
   // Every kind of failure has a field.
   failures: object(Object.fromEntries(FAILURE_KINDS.map((kind) => [kind, FAILURE]))) as Read<YearScenario['failures']>,
   clients: object({ gates: WHOLE, sample: WHOLE, timeoutMs: AT_LEAST_ONE, slowMs: AT_LEAST_ONE }),
   placement: object({ reportMs: number({ min: 10, whole: true }), deadMs: WHOLE, movesMax: WHOLE }),
-  settleSeconds: AT_LEAST_ONE,
-  timing: otherwise(someNumbers<Timing>(DEFAULT_TIMING), {}),
-  pulse: otherwise(someNumbers<Timing>(DEFAULT_TIMING), {}),
-  limits: otherwise(someNumbers<Limits>(DEFAULT_LIMITS), {}),
+  settleSeconds: number({ min: 1, max: STORE_TIME_MS_MAX / 1_000 }),
+  timing: otherwise(someNumbers<Timing>(DEFAULT_TIMING, ['electionMs']), {}),
+  pulse: otherwise(someNumbers<Timing>(DEFAULT_TIMING, ['electionMs']), {}),
+  limits: otherwise(someNumbers<Limits>(DEFAULT_LIMITS, ['pageBytesMax']), {}),
 });
 
 /** Reads what is written of a year of a cluster. Throws `ScenarioError`. */
@@ -112,6 +114,21 @@ export function parseYear(part: Part, name: string): YearScenario {
   const scenario = SCENARIO(part);
   if (scenario.replicas <= scenario.racks) return { ...scenario, system: 'year', name };
   throw new ScenarioError(`${where(part)}: there are fewer racks than replicas: give it more`);
+}
+
+/** Refuses a year that would exceed a limit. It is checked with its final number of machines and days. */
+export function checkYearSize({ failures, machines, racks, groups, days }: YearScenario): void {
+  requireAtMost(groups, GROUPS_MAX, 'groups', 'lower groups, or --machines, with which they grow');
+  // These kinds are drawn as several faults each.
+  const faultsOfOne: Partial<Record<FailureKind, number>> = {
+    overheating: failures.overheating.share * racks,
+    rewiring: failures.rewiring.share * machines,
+    connectivityLoss: failures.connectivityLoss.minutes[1],
+  };
+  let faults = 0;
+  for (const kind of FAILURE_KINDS)
+    faults += Math.ceil((failures[kind].count * days) / 365) * Math.max(1, faultsOfOne[kind] ?? 1);
+  requireAtMost(faults, FAULTS_MAX, 'faults', 'lower the count or the minutes of its failures');
 }
 
 /** Makes a cluster of another size, in which each machine carries as much and fails as often. */

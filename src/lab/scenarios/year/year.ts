@@ -7,7 +7,7 @@ import { failureOf } from '../trial.ts';
 import { Clients, prefixOf } from './clients.ts';
 import { Cluster } from './cluster.ts';
 import { DAY_MS, drawIncidents, type Incident } from './failures.ts';
-import type { YearScenario } from './scenario.ts';
+import { checkYearSize, type YearScenario } from './scenario.ts';
 import { type Edge, type Stretch, stretchesOf } from './stretches.ts';
 import { type Outage, summarise, type YearSummary } from './summary.ts';
 
@@ -41,6 +41,7 @@ export class Year {
 
   /** @param node  makes the nodes: the store's own, or in tests of these tests, broken ones */
   constructor(scenario: YearScenario, seed: number, node: typeof growingNode = growingNode) {
+    checkYearSize(scenario);
     this.scenario = scenario;
     this.seed = seed;
     this.endMs = scenario.days * DAY_MS;

@@ -1,0 +1,29 @@
+import { NODES_MAX, OPERATIONS_MAX, requireAtMost, STORE_TIME_MS_MAX } from '../limits.ts';
+import { checkFaultCount } from '../setting.ts';
+import type { StoreScenario } from './scenario.ts';
+
+/** Refuses a scenario of the store whose largest seed would exceed a limit. */
+export function checkSize(scenario: StoreScenario): void {
+  const { nodes, membership, workload, shards, faults, durationMs } = scenario;
+  const nodeCount = largest(nodes.map((names) => names.length)) + (membership?.spares.length ?? 0);
+  requireAtMost(nodeCount, NODES_MAX, 'nodes', 'name fewer nodes or spares');
+
+  const faultsEndMs = largest(faults.map(({ fault }) => fault.atMs + ('forMs' in fault ? fault.forMs : 0)));
+  const endMs = Math.max(durationMs, faultsEndMs);
+  requireAtMost(endMs, STORE_TIME_MS_MAX, 'ms of simulated time', "lower durationMs, or a fault's atMs or forMs");
+
+  let operationsPerMs = largest(workload.clients) / smallest(workload.thinkMs);
+  if (shards !== null) operationsPerMs += largest(shards.clients) / smallest(shards.thinkMs) + 1 / shards.wishGapMs;
+  if (membership !== null) operationsPerMs += 1 / membership.meanGapMs;
+  const remedy = 'lower clients or durationMs, or raise thinkMs';
+  requireAtMost(operationsPerMs * durationMs, OPERATIONS_MAX, 'operations for each seed', remedy);
+  checkFaultCount(scenario);
+}
+
+function largest(values: readonly number[]): number {
+  return values.reduce((a, b) => Math.max(a, b), 0);
+}
+
+function smallest(values: readonly number[]): number {
+  return values.reduce((a, b) => Math.min(a, b));
+}
