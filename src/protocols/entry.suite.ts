@@ -13,7 +13,7 @@ export interface Shown {
   readonly states: number;
   /** The mistake violates this property, and a shortest run to it has so many steps. */
   readonly mistake: { readonly violates: string; readonly steps: number };
-  /** A kind of fault that it does not claim to bear violates this property; null if it bears them all. */
+  /** A kind of fault that it does not claim to bear violates this property; null if there is none that seeds find. */
   readonly breaksUnder: { readonly fault: FaultKind; readonly violates: string } | null;
 }
 

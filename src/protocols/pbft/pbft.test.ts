@@ -3,5 +3,5 @@ import { showsItself } from '../entry.suite.ts';
 showsItself('pbft', {
   states: 215_889,
   mistake: { violates: 'onePrepared', steps: 8 },
-  breaksUnder: { fault: 'crashes', violates: 'onePrepared' },
+  breaksUnder: null, // random crashes break it too rarely: view-change.test.ts has a schedule that does
 });

@@ -36,6 +36,7 @@ const AGAIN_MS = 100;
 
 /** This request fills a place of which nobody can know anything any more. */
 const NOTHING: Request = { client: address('nobody'), number: 0, text: 'nothing' };
+const isNothing = (request: Request): boolean => textOf(request) === textOf(NOTHING);
 
 /**
  * "Practical Byzantine Fault Tolerance" (Castro and Liskov, 1999): of 3f + 1 replicas, f may lie. The primary gives each request a
@@ -48,7 +49,7 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
   isChanging = false;
   /** These orders are of views that it has not entered yet. */
   early: Order[] = [];
-  /** Holds what the primary said, by place. */
+  /** The accepted pre-prepares of the current view, by place. Empty during a view change. */
   orders: Map<number, Order> = new Map();
   /** Remembers who says what: `prepare 0 1 ann 1 tea`. */
   said: Map<string, Set<Address>> = new Map();
@@ -68,9 +69,14 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
     this.replicas = replicas;
   }
 
-  /** Returns 2f + 1 of 3f + 1: any two such quorums share an honest replica. */
+  /** The paper's f: the number of faulty replicas that are tolerated. */
+  private get faultyMax(): number {
+    return Math.floor((this.replicas.length - 1) / 3);
+  }
+
+  /** Any two quorums share f + 1 replicas, and so an honest one. Of 3f + 1 replicas, a quorum is 2f + 1. */
   protected get quorum(): number {
-    return 2 * Math.floor((this.replicas.length - 1) / 3) + 1;
+    return Math.floor((this.replicas.length + this.faultyMax) / 2) + 1;
   }
 
   override onMessage(from: Address, message: Message): void {
@@ -86,7 +92,7 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
         this.note(from, message.type, message);
         break;
       case 'view-change':
-        this.onViewChange(message);
+        if (from === message.from) this.onViewChange(message);
         break;
       case 'new-view':
         if (from === this.primaryOf(message.view)) this.enter(message.view, message.changes);
@@ -97,23 +103,33 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
   }
 
   override onTimer(timer: 'again' | 'impatient'): void {
-    if (this.waiting.size === 0) return;
+    if (this.waiting.size === 0 && !this.isChanging) return;
     if (timer === 'again') this.repeat();
+    else if (this.isChangingAlone) this.setTimer('impatient', PATIENCE_MS);
     else this.changeTo(this.view + 1); // the primary is slow or lies: whoever comes next shall lead
   }
 
-  /** Any message may be lost: says again what it has said of this view, and of places that are not executed. */
+  /**
+   * A replica that ran ahead through the views could never be caught up with (section 4.5.2). The paper waits for 2f + 1
+   * view-change messages. This waits for f + 1, because replicas that have entered the view do not retransmit theirs.
+   */
+  private get isChangingAlone(): boolean {
+    return (
+      this.isChanging && [...this.changes.values()].filter(({ view }) => view >= this.view).length <= this.faultyMax
+    );
+  }
+
+  /** Any message may be lost. Retransmits all of this view, also for executed places: another replica may still need it. */
   private repeat(): void {
     const { view } = this;
+    this.setTimer('again', AGAIN_MS);
     if (this.isChanging) this.sendToAll(this.ownChange());
     else if (this.isPrimary && this.proof.length > 0) this.sendToAll({ type: 'new-view', view, changes: this.proof });
     for (const order of this.orders.values()) {
-      if (order.place <= this.executed.length) continue;
       if (this.isPrimary) this.sendToAll({ type: 'pre-prepare', ...order });
       this.sendToAll({ type: 'prepare', ...order });
       if (this.prepared.get(order.place)?.view === view) this.sendToAll({ type: 'commit', ...order });
     }
-    this.setTimer('again', AGAIN_MS);
   }
 
   private ownChange(): Message {
@@ -124,9 +140,15 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
     return !this.isChanging && this.primaryOf(this.view) === this.self;
   }
 
+  /**
+   * Leaves the current view (section 4.4). The view-change message promises that the replica prepares nothing more in earlier
+   * views, so it drops their pre-prepares: without one it neither votes nor counts votes.
+   */
   private changeTo(view: number): void {
     this.isChanging = true;
     this.view = view;
+    this.orders.clear();
+    this.setTimer('again', AGAIN_MS);
     this.sendToAll(this.ownChange());
     this.setTimer('impatient', PATIENCE_MS * 2 ** Math.min(view, 3));
   }
@@ -143,6 +165,7 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
     const text = textOf(request);
     if (this.executed.includes(text)) {
       this.send(request.client, { type: 'reply', number: request.number, result: this.resultOf(text) });
+      this.repeat(); // the client lacks replies, so other replicas may lack this one's votes
       return;
     }
     this.expect(request);
@@ -171,25 +194,32 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
     if (view > this.view || (view === this.view && this.isChanging)) this.early.push(order);
     if (view !== this.view || this.isChanging || this.orders.has(place)) return;
     this.orders.set(place, order);
-    if (request !== NOTHING) this.expect(request);
+    if (!isNothing(request)) this.expect(request);
     this.sendToAll({ type: 'prepare', ...order });
+    this.advance(place);
   }
 
-  /** Counts who has said the same, and goes on when there are enough. */
+  /** Logs a vote. One for a later view is kept until that view begins. */
   private note(from: Address, type: 'prepare' | 'commit', { view, place, request }: Order): void {
-    if (this.isDecided(type, { view, place, request })) return;
+    if (view < this.view || this.isDecided(type, { view, place, request })) return;
     const what = `${type} ${view} ${place} ${textOf(request)}`;
     const sayers = this.said.get(what) ?? new Set();
     if (sayers.has(from)) return;
     this.said.set(what, new Set([...sayers, from]));
-    if (sayers.size + 1 !== this.quorum) return;
-    if (type === 'prepare') {
-      this.prepared.set(place, { view, place, request });
-      this.sendToAll({ type: 'commit', view, place, request });
-    } else {
-      this.committed.set(place, request);
-      this.execute();
+    this.advance(place);
+  }
+
+  /** Applies the paper's predicates `prepared` and `committed-local` to the pre-prepare that was accepted in this view. */
+  private advance(place: number): void {
+    const order = this.orders.get(place);
+    if (order === undefined || !this.isDecided('prepare', order)) return;
+    if (this.prepared.get(place)?.view !== order.view) {
+      this.prepared.set(place, order);
+      this.sendToAll({ type: 'commit', ...order });
     }
+    if (this.committed.has(place) || !this.isDecided('commit', order)) return;
+    this.committed.set(place, order.request);
+    this.execute();
   }
 
   /** Tells whether enough replicas have said this, so that it does not matter who else does. */
@@ -200,6 +230,11 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
   private execute(): void {
     for (let next = this.next(); next !== undefined; next = this.next()) {
       const text = textOf(next);
+      // Two views may have given one request different places. Only the first takes effect.
+      if (isNothing(next) || this.executed.includes(text)) {
+        this.executed.push(textOf(NOTHING));
+        continue;
+      }
       this.executed.push(text);
       this.waiting.delete(text);
       this.send(next.client, { type: 'reply', number: next.number, result: this.resultOf(text) });
@@ -223,16 +258,18 @@ export class Replica extends Process<Message, 'again' | 'impatient'> {
     this.changes.set(from, { view, from, prepared });
     // One of f + 1 is honest: the view that they all want, or a later one, is not a liar's.
     const later = [...this.changes.values()].map((change) => change.view).filter((wanted) => wanted > this.view);
-    if (later.length > (this.replicas.length - 1) / 3) this.changeTo(Math.min(...later));
-    const same = [...this.changes.values()].filter((change) => change.view === view);
-    if (this.primaryOf(view) !== this.self || same.length !== this.quorum || view < this.view) return;
+    if (later.length > this.faultyMax) this.changeTo(Math.min(...later));
+    const same = [...this.changes.values()].filter((change) => change.view === this.view);
+    if (!this.isChanging || this.primaryOf(this.view) !== this.self || same.length < this.quorum) return;
     this.proof = same;
-    this.sendToAll({ type: 'new-view', view, changes: same });
+    this.sendToAll({ type: 'new-view', view: this.view, changes: same });
+    this.enter(this.view, same); // at once, so that it never announces this view with a second proof
   }
 
   /** Any request that may be committed is prepared by one of these, and keeps its place. */
   private enter(view: number, changes: readonly ViewChange[]): void {
-    const isProven = new Set(changes.map(({ from }) => from)).size >= this.quorum;
+    const senders = new Set(changes.map(({ from }) => from));
+    const isProven = senders.size >= this.quorum && changes.every((change) => change.view === view);
     if (view < this.view || (view === this.view && !this.isChanging) || !isProven) return;
     this.view = view;
     this.isChanging = false;
