@@ -1,6 +1,7 @@
 import { flagWords, shellWord } from '../kernel/shell.ts';
 import type { TlsOptions } from '../runtimes/host/certificates.ts';
 import { type Security, securityOf } from '../store/server/security.ts';
+import { ALLOWED_HOSTS_FLAG, allowedHostsOf } from './allowed-hosts-flag.ts';
 import type { Arguments } from './arguments.ts';
 import { type Flag, UsageError } from './command.ts';
 
@@ -16,6 +17,7 @@ export const SECURITY_FLAGS: Readonly<Record<string, Flag>> = {
   ...TLS_FLAGS,
   'client-cert-auth': { help: 'refuse clients without a certificate of --ca; members always need one' },
   insecure: { help: 'listen beyond loopback without TLS' },
+  ...ALLOWED_HOSTS_FLAG,
 };
 
 export function tlsOptionsOf(given: Arguments): TlsOptions {
@@ -32,6 +34,7 @@ export function readSecurity(given: Arguments): Security {
     ...tlsOptionsOf(given),
     clientCertAuth: given.has('client-cert-auth'),
     insecure: given.has('insecure'),
+    allowedHosts: allowedHostsOf(given),
   });
 }
 

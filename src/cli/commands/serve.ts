@@ -97,7 +97,7 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
     const tokenTtlMs = tokenTtlMsOf(given);
     const upkeep = upkeepOf(given);
     const security = readSecurity(given);
-    const { tls } = security;
+    const { tls, allowedHosts } = security;
     const access = { ...connectOptionsOf(given, terminal.env), tls: tls !== undefined };
     const { options, client, requestReply } = await optionsOf(given, access, security);
     await checkExposure(security, client);
@@ -126,7 +126,7 @@ A secret is a file of at least 16 bytes, made as by 'head -c 32 /dev/urandom > F
     });
     const open: Closeable[] = [member];
     try {
-      open.unshift(await serveEtcd({ member, tls, ...client }));
+      open.unshift(await serveEtcd({ member, tls, allowedHosts, advertised: options.clientAddress, ...client }));
       if (metrics !== null) open.unshift(await serveMetrics(member, metrics));
       if (requestReply !== null) {
         const { serveRequestReply } = await import('../../store/server/request-reply.ts');

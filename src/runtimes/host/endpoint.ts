@@ -33,6 +33,11 @@ export function isWildcard(host: string): boolean {
   return isIPv4(host) ? host === '0.0.0.0' : isIPv6(host) && /^[0:]+(:0\.0\.0\.0)?$|^::ffff:0\.0\.0\.0$/i.test(host);
 }
 
+/** Tells whether a host is an IP address of the loopback interface. */
+export function isLoopback(host: string): boolean {
+  return isIP(host) !== 0 && /^(::ffff:)?127\.|^[0:]+:0*1$/i.test(host);
+}
+
 /** Tells whether a host is of use to clients elsewhere; a wildcard or an address with a zone (fe80::1%eth0) is not. */
 export function isForOthers(host: string): boolean {
   return isIP(host) === 0 ? isHostName(host) : !isWildcard(host) && !host.includes('%');

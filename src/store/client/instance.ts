@@ -3,7 +3,7 @@ import { type Endpoint, formatEndpoint, ownerOf } from '../../runtimes/host/inde
 import type { Member } from '../server/api.ts';
 import { type EtcdDoor, etcdDoor, serveNobody } from '../server/etcd.ts';
 import { type MemberOptions, startMember } from '../server/member.ts';
-import { checkPeerPort, type Security, type SecurityOptions, securityOf } from '../server/security.ts';
+import { checkPeerPort, hostCheckFor, type Security, type SecurityOptions, securityOf } from '../server/security.ts';
 import { localClock } from './clock.ts';
 import type { ConnectOptions } from './connect.ts';
 import { MemberError, RefusedError } from './errors.ts';
@@ -57,6 +57,7 @@ export async function startInstance(options: InstanceOptions): Promise<Instance>
     security.tls.credentials.onUnusable = (line) =>
       process.emitWarning(printable(`instance "${name}" ${line}`), 'Coterie');
   await checkPeerPort(security, listen, here);
+  const checkHost = await hostCheckFor(security, listen.host, formatEndpoint(here));
   const owner = await ownerOf(directory);
   await using others = new Others(options);
   const place = owner === null ? await findPlace(options, here, others, security) : placeOf(owner, here);
@@ -74,7 +75,7 @@ export async function startInstance(options: InstanceOptions): Promise<Instance>
     ...security,
     onClient: (socket) => (door === null ? socket.destroy() : door.take(socket)),
   });
-  const served = etcdDoor(member, security.tls);
+  const served = etcdDoor(member, security.tls, checkHost);
   door = served;
   const close = async (): Promise<void> => {
     await member.handOver();

@@ -2,6 +2,7 @@ import { printable } from '../../kernel/printable.ts';
 import { ownerOf } from '../../runtimes/host/directory.ts';
 import { formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import { checkName, checkNewName } from '../machine/member-checks.ts';
+import { allowedHostsProblem } from '../server/host-check.ts';
 import { type SecurityOptions, WITHOUT_TLS } from '../server/security.ts';
 import { BackedStore } from './backed-store.ts';
 import { describe } from './bytes.ts';
@@ -68,6 +69,8 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
     const { revisions, seconds = 0 }: { revisions?: number; seconds?: number } = { ...keepHistory };
     positive(revisions ?? seconds, 'keepHistory.revisions or keepHistory.seconds');
   }
+  const hostsProblem = allowedHostsProblem(access.allowedHosts ?? []);
+  if (hostsProblem !== null) throw new InvalidArgumentError(`allowedHosts ${hostsProblem}`);
   signal?.throwIfAborted();
   if (cluster === undefined) {
     refuseName(checkName(name));

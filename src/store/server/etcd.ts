@@ -18,6 +18,7 @@ import { serveCluster } from './cluster.ts';
 import { serveCoordination } from './coordination.ts';
 import { GrpcServer } from './grpc.ts';
 import { HealthService } from './health.ts';
+import { type HostCheck, hostCheck } from './host-check.ts';
 import { HttpServer, isHttp1, type Site } from './http.ts';
 import { serveKeepAlive } from './keep-alive.ts';
 import { serveKv } from './kv.ts';
@@ -25,6 +26,7 @@ import { serveMaintenance } from './maintenance.ts';
 import { clientSite, publicSite } from './monitoring/site.ts';
 import { NativeDoor } from './native/door.ts';
 import { serveRangeStream } from './range-stream.ts';
+import { ALLOWED_HOSTS_SETTING, hostCheckFor } from './security.ts';
 import { serveShards } from './shards.ts';
 import { Failure, refusalFailure } from './status.ts';
 import { type FrontDoor, receiveOne } from './unary.ts';
@@ -35,6 +37,10 @@ export interface EtcdServerOptions {
   readonly member: Member;
   readonly host: string;
   readonly tls?: ServerTls | undefined;
+  /** Further host names for the web page, on loopback without TLS. */
+  readonly allowedHosts?: readonly string[] | undefined;
+  /** The `host:port` that clients are given. The web page is served under that name too. */
+  readonly advertised?: string | undefined;
   /** 0 takes a free one. */
   readonly port: number;
 }
@@ -61,7 +67,11 @@ export interface EtcdDoor {
   close(): Promise<void>;
 }
 
-export function etcdDoor(member: Member, tls?: ServerTls): EtcdDoor {
+export function etcdDoor(
+  member: Member,
+  tls?: ServerTls,
+  checkHost: HostCheck = hostCheck([], ALLOWED_HOSTS_SETTING),
+): EtcdDoor {
   const guard = new Guard(member);
   const door: FrontDoor = { server: new GrpcServer({}, guard), member, open: new Set() };
   serveKv(door);
@@ -76,7 +86,7 @@ export function etcdDoor(member: Member, tls?: ServerTls): EtcdDoor {
   refuseOthers(door);
   const health = new HealthService(door);
   const native = new NativeDoor(door, guard);
-  const serveHttp = withSite(door.server, clientSite(member));
+  const serveHttp = withSite(door.server, clientSite(member, checkHost));
   door.server.counts = member.monitor?.calls ?? null;
   const serve = (socket: Socket, first: Buffer): void =>
     first[0] === PREFACE[0] ? native.serve(socket) : serveHttp(socket, first);
@@ -159,8 +169,15 @@ function peek(socket: Socket, then: (first: Buffer) => void): void {
  * Serves etcd's gRPC API for a member, on a port of its own.
  * @throws ListenError
  */
-export function serveEtcd({ member, tls, ...at }: EtcdServerOptions): Promise<EtcdServer> {
-  return listen(etcdDoor(member, tls), at, tls);
+export async function serveEtcd({
+  member,
+  tls,
+  allowedHosts,
+  advertised,
+  ...at
+}: EtcdServerOptions): Promise<EtcdServer> {
+  const checkHost = await hostCheckFor({ tls, allowedHosts }, at.host, advertised);
+  return listen(etcdDoor(member, tls, checkHost), at, tls);
 }
 
 /**

@@ -14,6 +14,8 @@ import type { Stream } from './http2/stream.ts';
 
 export interface HttpRequest {
   readonly url: URL;
+  /** The `Host` header, or `:authority` in HTTP/2. */
+  readonly host: string | undefined;
   readonly authorization: string | undefined;
   readonly socket: Duplex;
 }
@@ -60,7 +62,8 @@ export class HttpServer {
     stream.listener = { onData() {}, onEnd() {}, onTaken() {}, onClosed: () => account.hold(-held) };
     account.hold(held);
     account.connection.work(FRAMES_PER_TURN);
-    const caller = { authorization: asked.get('authorization'), socket };
+    const host = asked.get(':authority') ?? asked.get('host');
+    const caller = { host, authorization: asked.get('authorization'), socket };
     const { status, body, headers } = complete(await this.#answer(asked.get(':method'), asked.get(':path'), caller));
     if (stream.isClosed) return;
     held += body.length;
@@ -82,10 +85,10 @@ export class HttpServer {
   }
 
   async #respond(
-    { method, url, headers: { authorization }, socket }: IncomingMessage,
+    { method, url, headers: { host, authorization }, socket }: IncomingMessage,
     response: ServerResponse,
   ): Promise<void> {
-    const { status, body, headers } = complete(await this.#answer(method, url, { authorization, socket }));
+    const { status, body, headers } = complete(await this.#answer(method, url, { host, authorization, socket }));
     response.writeHead(status, { ...headers, connection: 'close' }).end(body);
   }
 

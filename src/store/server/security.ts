@@ -1,24 +1,34 @@
 import { lookup } from 'node:dns/promises';
 import { CertificateError, type TlsOptions } from '../../runtimes/host/certificates.ts';
 import { Credentials } from '../../runtimes/host/credentials.ts';
-import { type Endpoint, formatEndpoint } from '../../runtimes/host/endpoint.ts';
+import { type Endpoint, formatEndpoint, isLoopback } from '../../runtimes/host/endpoint.ts';
 import type { ServerTls } from '../../runtimes/host/tls.ts';
+import { acceptAnyHost, type HostCheck, hostCheck } from './host-check.ts';
 
 export interface SecurityOptions extends TlsOptions {
   /** Clients, too, must show a certificate that `ca` has signed. Members always must. */
   readonly clientCertAuth?: boolean | undefined;
   /** A member without a certificate may listen beyond loopback. */
   readonly insecure?: boolean | undefined;
+  /**
+   * Host names under which a member on loopback without TLS serves its web page, besides `localhost`, loopback addresses and
+   * its own address. `'*'` allows any. Default: none.
+   */
+  readonly allowedHosts?: readonly string[] | undefined;
 }
 
 /** Says how a member guards its ports. With neither option, it keeps to loopback. */
 export interface Security {
   readonly tls?: ServerTls | undefined;
   readonly insecure?: boolean | undefined;
+  readonly allowedHosts?: readonly string[] | undefined;
 }
 
 export const WITHOUT_TLS =
   "runs without TLS: nothing is encrypted, and its ports are open to whoever reaches them (see 'coterie certs --help')";
+
+export const ALLOWED_HOSTS_SETTING =
+  '--allowed-hosts NAME (COTERIE_ALLOWED_HOSTS, "allowed-hosts" in the config file, or allowedHosts for open())';
 
 class InsecureError extends Error {
   readonly code = 'insecure';
@@ -26,8 +36,8 @@ class InsecureError extends Error {
 
 /** @throws CertificateError */
 export function securityOf(options: SecurityOptions): Security {
-  const { cert, key, ca, crl, clientCertAuth = false, insecure } = options;
-  if ((cert ?? key ?? ca ?? crl) === undefined && !clientCertAuth) return { insecure };
+  const { cert, key, ca, crl, clientCertAuth = false, insecure, allowedHosts } = options;
+  if ((cert ?? key ?? ca ?? crl) === undefined && !clientCertAuth) return { insecure, allowedHosts };
   if (cert === undefined) throw new CertificateError('a member with TLS needs a certificate: give cert and key');
   if (clientCertAuth && ca === undefined)
     throw new CertificateError("clients' certificates are judged by their authority: give ca, too");
@@ -36,13 +46,30 @@ export function securityOf(options: SecurityOptions): Security {
 
 /** Throws if a member may not listen there. */
 export async function checkExposure({ tls, insecure }: Security, at: Endpoint): Promise<void> {
-  if (tls !== undefined || insecure === true) return;
-  const found = await lookup(at.host, { all: true }).catch(() => []); // listening fails then, and says why
-  if (found.every(({ address }) => /^(::ffff:)?127\.|^[0:]+:0*1$/i.test(address))) return;
+  if (tls !== undefined || insecure === true || (await isOnlyLoopback(at.host))) return;
   throw new InsecureError(
     `a member without TLS listens only on loopback, not at ${formatEndpoint(at)}: give it --cert, --key and --ca ` +
       "('coterie certs' makes them), or --insecure on a network that you trust; open() has options of the same names",
   );
+}
+
+async function isOnlyLoopback(host: string): Promise<boolean> {
+  const found = await lookup(host, { all: true }).catch(() => []); // listening fails then, and says why
+  return found.every(({ address }) => isLoopback(address));
+}
+
+/**
+ * Returns the `Host` check for a member that listens for clients at `listenHost`. Only loopback without TLS is checked: with
+ * TLS the browser verifies the name, and on a network the member cannot know its names.
+ * @param advertised  the `host:port` that clients are given, if known
+ */
+export async function hostCheckFor(
+  { tls, allowedHosts = [] }: Security,
+  listenHost: string,
+  advertised: string = listenHost,
+): Promise<HostCheck> {
+  if (tls !== undefined || !(await isOnlyLoopback(listenHost))) return acceptAnyHost;
+  return hostCheck([listenHost, advertised, ...allowedHosts], ALLOWED_HOSTS_SETTING);
 }
 
 /** Throws if a member may not listen there for the others, or they would refuse it at the address where they find it. */

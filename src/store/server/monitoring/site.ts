@@ -1,6 +1,7 @@
 import { countRefusal } from '../../../runtimes/host/refusals.ts';
 import type { Member } from '../api.ts';
 import { maySee } from '../auth/guard.ts';
+import type { HostCheck } from '../host-check.ts';
 import type { Site } from '../http.ts';
 import { probe } from './probes.ts';
 
@@ -23,10 +24,12 @@ export function publicSite(member: Member | null): Site {
 }
 
 /** The port for clients has the page of the cluster too. */
-export function clientSite(member: Member): Site {
+export function clientSite(member: Member, checkHost: HostCheck): Site {
   const others = publicSite(member);
   return async (request) => {
     if (request.url.pathname !== '/' || member.monitor === null) return others(request);
+    const refusal = checkHost(request.host);
+    if (refusal !== null) return { status: 403, body: refusal };
     if (!member.knowsUsers) return NO_USERS_YET;
     if (!(await maySee(member, request))) {
       countRefusal('http', 'unauthenticated');

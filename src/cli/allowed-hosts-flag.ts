@@ -1,0 +1,18 @@
+import { allowedHostsProblem } from '../store/server/host-check.ts';
+import type { Arguments } from './arguments.ts';
+import { type Flag, UsageError } from './command.ts';
+
+export const ALLOWED_HOSTS_FLAG: Readonly<Record<string, Flag>> = {
+  'allowed-hosts': {
+    value: 'NAME,…',
+    help: "on loopback without TLS: host names for the web page besides localhost; '*' for any",
+  },
+};
+
+export function allowedHostsOf(given: Arguments): string[] {
+  const listed = given.text('allowed-hosts')?.split(',') ?? [];
+  const hosts = listed.map((host) => host.trim()).filter((host) => host !== '');
+  const problem = allowedHostsProblem(hosts);
+  if (problem !== null) throw new UsageError(`--allowed-hosts ${problem}`);
+  return hosts;
+}
