@@ -1,5 +1,4 @@
 import { formatTrace, parseTrace } from '../kernel/index.ts';
-import { argumentWords, shellLine } from '../kernel/shell.ts';
 import {
   type Action,
   type ProcessModel,
@@ -16,6 +15,7 @@ import { refused } from './checkable.ts';
 import { UsageError } from './command.ts';
 import { readBytes, saveText } from './files.ts';
 import { programName } from './program-name.ts';
+import { traceArguments } from './project.ts';
 import type { Terminal } from './terminal.ts';
 
 /** Returns the run that the search is to go on from; null if it begins at the start. */
@@ -61,7 +61,7 @@ export async function saveTrace<H>(
   await saveText(out, 'the trace', formatTrace(trace));
   if (!given.has('json'))
     await terminal.write(
-      `\nsaved for 'replay' and the studio: ${programName()} studio ${shellLine(argumentWords([out]))}\n`,
+      `\nsaved for 'replay' and the studio: ${programName()} studio ${traceArguments(out, subjectOf(given))}\n`,
     );
 }
 

@@ -54,16 +54,18 @@ export function recordingAt(path: string): string | null {
 /**
  * Repeats all that a member has recorded, and keeps some of the steps: by default the last ones.
  * @param asked  numbers of steps, counted from 1; or so many of the last
+ * @param module  the value of `--module`
  */
 export async function repeatRecording(
   directory: string,
   asked: { readonly from?: number | undefined; readonly to?: number | undefined; readonly last?: number },
+  module?: string,
 ): Promise<RecordedRun> {
   const head = await readRecordingHead(directory);
   if (head === null) throw new UsageError(`"${directory}" holds no recording that can be read`);
   const { node, subject, boot } = head;
   const header = { format: 'coterie-trace', version: 1, origin: 'host', subject, options: { node } } as const;
-  const replay = new RecordingReplay(nodesInTrace(await tracedProtocol(header)));
+  const replay = new RecordingReplay(nodesInTrace(await tracedProtocol(header, module)));
   const count = await countSteps(directory);
   const to = Math.min(asked.to ?? count, count);
   const from = Math.min(asked.from ?? Math.max(1, to - (asked.last ?? LAST_STEPS) + 1), to);

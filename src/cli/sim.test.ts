@@ -182,7 +182,8 @@ export const spec = { invariants: {
     assert.deepEqual([failing.frames[0].file, failing.frames[0].line], [file, line]);
     assert.equal(failing.frames[1]?.function, frames[2]);
     if (property !== 'noProcessThrows') continue;
-    const replayed = await runRecorded(['replay', trace]);
+    assert.ok(stdout.includes(`replay ${trace} --module ${file} runs it again`));
+    const replayed = await runRecorded(['replay', trace, '--module', file]);
     assert.match(replayed.stdout, new RegExp(`throws: .*\\n +at ${name} \\(.*${index}\\.js:${line}:\\d+\\)\\n`));
   }
 });

@@ -5,6 +5,7 @@ import { COLOURS } from '../lab/colours.ts';
 import { COURSE } from '../protocols/course.ts';
 import { entries } from './commands/protocols.ts';
 import { withoutTypes } from './import-module.ts';
+import type { OwnModules } from './own-modules.ts';
 
 const PACKAGE = fileURLToPath(new URL('../../', import.meta.url));
 
@@ -37,7 +38,8 @@ const ENTRIES: Readonly<Record<string, string>> = {
   'coterie/sim': 'src/runtimes/sim/index.js',
   'coterie/check': 'src/lab/check.js',
 };
-const SERVED = new RegExp(`^(?:examples|src/(?:${FOLDERS.join('|')}))/.*\\.(?:m?js|css)$`);
+const SERVED = new RegExp(`^(?:examples/questions|src/(?:${FOLDERS.join('|')}))/.*\\.(?:m?js|css)$`);
+const NOT_FOR_BROWSERS = /\.(?:test|suite|fixture|thread)\.[jt]s$/;
 /** Matches the `ts` at the end of a relative import, which becomes `js` for a browser. */
 const TYPED_IMPORT = /(?<=(['"])\.\.?\/[^'"\n]*\.m?)ts(?=\1)/g;
 const NAMED_IMPORT = /(?<=\b(?:from|import)\s*\(?\s*(['"]))[@\w][^'"\n]*(?=\1)/g;
@@ -45,21 +47,18 @@ const NAMED_IMPORT = /(?<=\b(?:from|import)\s*\(?\s*(['"]))[@\w][^'"\n]*(?=\1)/g
 /**
  * Returns the text of a file of the studio's site.
  *
- * @param address  below the page's, as a browser asks for it: `index.html`, `src/…`, or `own/…`
- * @param own  the folder of the user's protocol
+ * @param path  the decoded address below the page's: `index.html`, `src/…`, or `own/…`
+ * @param own  the user's protocol and its imports
  * @returns null if the site has no such file; nothing else of this machine is read
  */
-export async function siteFile(address: string, own: string | null): Promise<string | null> {
-  const path = decodeURI(address);
+export async function siteFile(path: string, own: OwnModules | null): Promise<string | null> {
   if (path === 'index.html') return page('page');
   if (path === 'questions.html') return page('questions');
   if (path === 'colours.css') return COLOURS;
   if (/^scenarios\/[a-z-]+\.jsonc$/.test(path)) return readFile(PACKAGE + path, 'utf8').catch(() => null);
   if (path === 'course.json') return JSON.stringify(await course());
   if (path === 'questions.json') return questions();
-  if (path.includes('..')) return null;
-  const file = fileOf(path, own);
-  const text = file === null ? null : await (path.startsWith('own/') ? read(file) : source(file));
+  const text = path.startsWith('own/') ? (own?.code(path) ?? null) : await packagedFile(path);
   return text && withAddresses(text, path);
 }
 
@@ -85,11 +84,10 @@ async function questions(): Promise<string> {
   return `[${texts.join()}]`;
 }
 
-function fileOf(path: string, own: string | null): string | null {
+async function packagedFile(path: string): Promise<string | null> {
   const named = /^packages\/(.*)\.js$/.exec(path)?.[1];
-  if (named !== undefined) return PACKAGES.includes(named) ? fileURLToPath(import.meta.resolve(named)) : null;
-  if (own !== null && /^own\/.*\.m?js$/.test(path)) return join(own, path.slice('own/'.length));
-  return SERVED.test(path) ? PACKAGE + path : null;
+  if (named !== undefined) return PACKAGES.includes(named) ? source(fileURLToPath(import.meta.resolve(named))) : null;
+  return SERVED.test(path) && !path.includes('..') && !NOT_FOR_BROWSERS.test(path) ? source(PACKAGE + path) : null;
 }
 
 /** Gives what is imported by a name its address: a worker has no import map. */
@@ -102,11 +100,11 @@ function withAddresses(text: string, path: string): string {
 }
 
 /** The page's own sources do not change while it is served, and it takes a while to read them all; a user's may. */
-const known = new Map<string, Promise<string | null>>();
+const known = new Map<string, string>();
 
-function source(file: string): Promise<string | null> {
-  const text = known.get(file) ?? read(file);
-  known.set(file, text);
+async function source(file: string): Promise<string | null> {
+  const text = known.get(file) ?? (await read(file));
+  if (text !== null) known.set(file, text);
   return text;
 }
 
@@ -130,7 +128,6 @@ export async function writeSite(directory: string): Promise<void> {
   for (const name of await readdir(`${PACKAGE}scenarios`)) paths.push(`scenarios/${name}`);
   for (const folder of [...FOLDERS.map((name) => `src/${name}`), 'examples/questions']) {
     for (const name of await readdir(PACKAGE + folder, { recursive: true })) {
-      if (/\.(?:test|suite|fixture|thread)\.ts$/.test(name)) continue;
       paths.push(`${folder}/${name.replaceAll('\\', '/').replace(/ts$/, 'js')}`);
     }
   }

@@ -14,11 +14,12 @@ import {
 } from '../lab/scenarios/index.ts';
 import { asksSomething } from '../runtimes/check/index.ts';
 import type { FaultKind } from '../runtimes/sim/index.ts';
-import { tracedProtocol as ofTrace } from '../studio/loader.ts';
+import { type Exports, tracedProtocol as ofTrace } from '../studio/loader.ts';
 import { UsageError } from './command.ts';
 import { readBytes, readLimited, SCRIPT_BYTES_MAX } from './files.ts';
 import { importModule, locate } from './import-module.ts';
 import { nearest } from './nearest.ts';
+import { chooseModule, refuseModuleFlag } from './project.ts';
 import { isModule, protocolNamed } from './protocol-named.ts';
 
 const SHIPPED = fileURLToPath(new URL('../../scenarios/', import.meta.url));
@@ -26,13 +27,19 @@ const SHIPPED = fileURLToPath(new URL('../../scenarios/', import.meta.url));
 /**
  * Loads what SCENARIO names: a scenario file, a module with a protocol, or a scenario that is shipped.
  * @param without  kinds of fault that do not happen in it
+ * @param module  the value of `--module`
  */
-export async function loadTrial(given: string, without: readonly FaultKind[]): Promise<Trial | YearScenario> {
+export async function loadTrial(
+  given: string,
+  without: readonly FaultKind[],
+  module?: string,
+): Promise<Trial | YearScenario> {
   const load = async (path: string): Promise<Protocol> => {
     const protocol = asking(await protocolNamed(path));
     return { ...protocol, without: [...protocol.without, ...without] };
   };
   if (isModule(given)) {
+    refuseModuleFlag(module, given);
     const protocol = await load(given);
     return protocolTrial(protocol, protocol.scenario === null ? null : settingOf(protocol.scenario, given));
   }
@@ -41,28 +48,44 @@ export async function loadTrial(given: string, without: readonly FaultKind[]): P
     String(await readBytes(file, `the scenario ${given}`, UsageError, SCRIPT_BYTES_MAX)),
     given,
   );
+  if (scenario.system !== 'module') refuseModuleFlag(module, given);
   switch (scenario.system) {
     case 'store':
       return storeTrial(scenario, { without });
     case 'year':
       return scenario;
     case 'module':
-      return protocolTrial(await load(resolve(dirname(file), scenario.module)), scenario);
+      return protocolTrial(await load(chooseModule(resolve(dirname(file), scenario.module), module)), scenario);
     default:
       return scenario satisfies never;
   }
 }
 
-export async function tracedProtocol(header: TraceHeader): Promise<Protocol> {
-  const { subject } = header;
-  if (subject !== STORE && !isModule(subject)) {
-    throw new UsageError(`the trace is of '${subject}', which is no module: it cannot be run again without its nodes`);
-  }
-  const protocol = await ofTrace(header, {
-    module: importModule,
-    text: (name) => readLimited(name, SCRIPT_BYTES_MAX).then(String),
-  });
+/**
+ * Loads the protocol of a trace or recording.
+ * @param module  the value of `--module`
+ */
+export async function tracedProtocol(header: TraceHeader, module: string | undefined): Promise<Protocol> {
+  const subject = tracedSubject(header, module);
+  const protocol = await ofTrace(
+    { ...header, subject },
+    { module: importTraced, text: (name) => readLimited(name, SCRIPT_BYTES_MAX).then(String) },
+  );
   return protocol();
+}
+
+/** Returns what to run for a trace: the store, or a module that the trace may choose or the user has named. */
+export function tracedSubject({ subject }: TraceHeader, module: string | undefined): string {
+  if (subject !== STORE) return chooseModule(subject, module);
+  refuseModuleFlag(module, 'a trace of the store');
+  return STORE;
+}
+
+/** A trace of the store that lacks its options must not load a file called `store`. */
+function importTraced(subject: string): Promise<Exports> {
+  if (subject === STORE)
+    throw new UsageError('the trace is of the store, but its header does not describe a run of it');
+  return importModule(subject);
 }
 
 /** A bare name that is no protocol's means a scenario that comes with this program. */

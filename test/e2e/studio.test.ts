@@ -1,39 +1,20 @@
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
 import type { Loader } from '../../src/studio/loader.ts';
 import { openLink } from '../../src/studio/open.ts';
 import { parseLink } from '../../src/studio/run-link.ts';
 import { MAIN } from './cluster.ts';
+import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from './until.ts';
-
-const CHROMIUM = '/usr/bin/chromium';
-const skip =
-  !existsSync(CHROMIUM) && process.env['CI'] !== 'true' ? 'there is no chromium here: install it to run this' : false;
-
-async function serve(t: TestContext, ...typed: readonly string[]): Promise<string> {
-  const child = spawn(process.execPath, [MAIN, 'studio', ...typed], { stdio: ['ignore', 'pipe', 'inherit'] });
-  const exited = once(child, 'exit');
-  t.after(async () => {
-    child.kill('SIGINT');
-    await exited;
-  });
-  for await (const line of createInterface({ input: child.stdout })) {
-    const [address] = /http:\S+/.exec(line) ?? [];
-    if (address !== undefined) return address;
-  }
-  throw new Error('the studio ended');
-}
 
 test('the site is written for any server of files, and opens a protocol from its list', { skip }, async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-studio-'));
@@ -58,7 +39,7 @@ test('the site is written for any server of files, and opens a protocol from its
 });
 
 test('a failing seed is served as the run that it is made smaller to, and opens where it breaks something', async (t) => {
-  const address = new URL(await serve(t, 'ricart-agrawala', '--mistake', '--seed', '1'));
+  const address = new URL(await startStudio(t, ['ricart-agrawala', '--mistake', '--seed', '1']));
   const loader: Loader = {
     module: (name) => import(`../../src/protocols/${name.includes('/') ? name : `${name}/index`}.ts`),
     text: async (name) => (await fetch(new URL(name, address))).text(),
@@ -72,14 +53,14 @@ test('a saved run is served, also if its name has a space', async (t) => {
   t.after(() => rm(directory, { recursive: true }));
   const file = join(directory, 'a run.trace');
   await promisify(execFile)(process.execPath, [MAIN, 'sim', 'ricart-agrawala', '--seed', '1', '--trace', file]);
-  const { status } = await fetch(new URL('a run.trace', await serve(t, file)));
+  const { status } = await fetch(new URL('a run.trace', await startStudio(t, [file])));
   assert.equal(status, 200);
 });
 
 test('a mistake is shown, another way is tried, searched on from, and opened again by its link', {
   skip,
 }, async (t) => {
-  const address = await serve(t, 'transport', '--mistake');
+  const address = await startStudio(t, ['transport', '--mistake']);
   const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
   t.after(() => browser.close());
   const context = await browser.newContext({ permissions: ['clipboard-read', 'clipboard-write'] });
@@ -117,7 +98,7 @@ test('a mistake is shown, another way is tried, searched on from, and opened aga
 test('a lesson asks what comes next, one brings it about, and the checker agrees; a question shows what a promise is worth', {
   skip,
 }, async (t) => {
-  const address = await serve(t);
+  const address = await startStudio(t, []);
   const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
   t.after(() => browser.close());
   const page = await browser.newPage();

@@ -7,7 +7,7 @@ import {
   type TraceStep,
 } from '../../kernel/index.ts';
 import { printable } from '../../kernel/printable.ts';
-import { argumentWords, shellLine } from '../../kernel/shell.ts';
+import { argumentWords, flagWords, shellLine } from '../../kernel/shell.ts';
 import {
   type DescribedStep,
   describeStep,
@@ -21,6 +21,7 @@ import type { Arguments } from '../arguments.ts';
 import { type Command, CommandFailure, EXIT, type ExitCode, UsageError } from '../command.ts';
 import { readBytes, saveText } from '../files.ts';
 import { toJsonLine } from '../json.ts';
+import { MODULE_FLAG } from '../project.ts';
 import { type RecordedRun, recordingAt, repeatRecording } from '../recorded-run.ts';
 import { readableStep, withoutValues } from '../store-trace.ts';
 import { describeStudio } from '../studio-line.ts';
@@ -39,6 +40,7 @@ export const replay: Command = {
     save: { value: 'FILE', help: "of a member's recording: save the steps that are told as a trace" },
     'without-values': { help: 'with --save: dashes in place of the values of keys, for a file that others may see' },
     all: { help: 'tell every step of a run that violates something; of a recording also what each step changed' },
+    ...MODULE_FLAG,
   },
   notes: `
 A trace is what 'sim --trace' saves, and the checker; or the directory in which 'serve --record' records a member. Every step is run
@@ -58,12 +60,16 @@ who led, what was executed, and the last steps. Exit codes: 0 the same, 1 it is 
       return printRecording(
         given,
         terminal,
-        await repeatRecording(recording, { from: given.number('from', number), to: given.number('to', number) }),
+        await repeatRecording(
+          recording,
+          { from: given.number('from', number), to: given.number('to', number) },
+          given.text('module'),
+        ),
       );
     if (given.has('save') || given.has('without-values'))
       throw new UsageError("--save is for a member's recording: this is a trace already");
     const trace = await readTrace(given.at(0));
-    const protocol = await tracedProtocol(trace.header);
+    const protocol = await tracedProtocol(trace.header, given.text('module'));
     const { origin, reason = '' } = trace.header;
     const isChosen = ['from', 'to', 'node', 'all', 'json'].some((flag) => given.has(flag));
     const excerpt =
@@ -82,7 +88,7 @@ async function printRecording(given: Arguments, terminal: Terminal, run: Recorde
   if (file !== undefined)
     await saveText(file, 'the trace', formatTrace(given.has('without-values') ? withoutValues(trace) : trace));
   const described = given.has('all')
-    ? describeTrace(trace, nodesInTrace(await tracedProtocol(header)), () => true).steps
+    ? describeTrace(trace, nodesInTrace(await tracedProtocol(header, given.text('module'))), () => true).steps
     : trace.steps.map((step, index) => describeStep(readableStep(step), index + 1));
   const isAsked = ({ number }: DescribedStep): boolean =>
     isAt(trace.steps[number - 1] as TraceStep, given.text('node'));
@@ -103,7 +109,7 @@ async function printRecording(given: Arguments, terminal: Terminal, run: Recorde
     await terminal.write(formatStep({ number: step, atMs, what, details: [] }));
   await terminal.write('\n');
   for (const step of steps) await terminal.write(formatStep(step, fromHere));
-  await terminal.write(`\n${verdict(result, false)}\n${describeStudio(shellLine(argumentWords([given.at(0)])))}`);
+  await terminal.write(`\n${verdict(result, false)}\n${studioLine(given)}`);
   return exitCode(result);
 }
 
@@ -128,8 +134,14 @@ async function report(
   if (reason !== undefined) await terminal.write(`kept because of ${printable(String(reason))}\n`);
   await terminal.write('\n');
   for (const step of steps) await terminal.write(formatStep(step, fromHere));
-  await terminal.write(`${rest}\n${verdict(result)}\n${describeStudio(shellLine(argumentWords([given.at(0)])))}`);
+  await terminal.write(`${rest}\n${verdict(result)}\n${studioLine(given)}`);
   return exitCode(result);
+}
+
+function studioLine(given: Arguments): string {
+  const module = given.text('module');
+  const flag = module === undefined ? [] : flagWords('module', module);
+  return describeStudio(shellLine(argumentWords([given.at(0)], flag)));
 }
 
 /** A run is kept because of `property: what is wrong`. */

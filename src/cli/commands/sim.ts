@@ -1,6 +1,5 @@
 import { formatTrace, type Trace } from '../../kernel/index.ts';
 import { printable } from '../../kernel/printable.ts';
-import { argumentWords, shellLine } from '../../kernel/shell.ts';
 import {
   describeFaults,
   describeSmaller,
@@ -27,6 +26,7 @@ import { type Command, CommandFailure, EXIT, type ExitCode } from '../command.ts
 import { saveText } from '../files.ts';
 import { toJsonLine } from '../json.ts';
 import { programName } from '../program-name.ts';
+import { MODULE_FLAG, traceArguments } from '../project.ts';
 import { describeStudio } from '../studio-line.ts';
 import type { Terminal } from '../terminal.ts';
 import { describeFrames } from '../thrown.ts';
@@ -48,6 +48,7 @@ export const sim: Command = {
     days: { value: 'N', help: 'of a year of a cluster: as many days' },
     report: { value: 'OUT', help: 'of a year of a cluster: save the picture, a page of HTML' },
     ...MISTAKE_FLAG,
+    ...MODULE_FLAG,
     'as-is': { help: 'show a failing run as it is, instead of making it smaller first' },
     all: { help: 'show every step of a failing run, not only those that led to its end' },
   },
@@ -61,7 +62,7 @@ smaller (fewer faults, fewer operations, fewer steps) and told step by step, wit
   $0 sim examples/lock-service.ts --seeds 20
 `,
   async run(given, terminal) {
-    const trial = await loadTrial(subjectOf(given), given.manyOf('without', FAULT_KINDS));
+    const trial = await loadTrial(subjectOf(given), given.manyOf('without', FAULT_KINDS), given.text('module'));
     if ('system' in trial) return simulateYear(trial, given, terminal);
     const bounds = { min: 0, max: Number.MAX_SAFE_INTEGER };
     const seed = given.number('seed', bounds);
@@ -135,7 +136,7 @@ class Report {
     const hint =
       saved === undefined
         ? 'add --trace FILE to save it'
-        : `${programName()} replay ${shellLine(argumentWords([saved]))} runs it again`;
+        : `${programName()} replay ${traceArguments(saved, trace.header.subject)} runs it again`;
     await this.#write(
       `violated, by the ${grouped(seeds)}${nth(seeds)} seed\n`,
       `seed ${plan.seed} violates ${printable(property)} after ${atMs} ms: ${printable(what)}\n${describeFrames(frames)}`,

@@ -1,33 +1,31 @@
-import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { basename, dirname, extname, isAbsolute, relative, resolve } from 'node:path';
-import { formatTrace, parseTrace, type Trace } from '../../kernel/index.ts';
+import { basename, extname, resolve } from 'node:path';
+import { parseTrace, type Trace } from '../../kernel/index.ts';
 import { STORE } from '../../lab/scenarios/index.ts';
 import { ListenError } from '../../runtimes/host/listen-error.ts';
 import { FAULT_KINDS } from '../../runtimes/sim/index.ts';
+import { hostCheck } from '../../store/server/host-check.ts';
 import { formatLink, NO_LINK, parseEdits, type RunLink } from '../../studio/run-link.ts';
 import { tracedSeed } from '../../studio/simulate.ts';
+import { ALLOWED_HOSTS_FLAG, allowedHostsOf } from '../allowed-hosts-flag.ts';
 import type { Arguments } from '../arguments.ts';
 import { Breath } from '../breath.ts';
 import { entryFile, MISTAKE_FLAG, subjectOf } from '../catalogue.ts';
 import { loadCheckable, refused } from '../checkable.ts';
-import { type Command, EXIT, UsageError } from '../command.ts';
+import { type Command, EXIT, settings, UsageError } from '../command.ts';
 import { readBytes } from '../files.ts';
 import { locate } from '../import-module.ts';
+import { OwnModules } from '../own-modules.ts';
 import { programName } from '../program-name.ts';
+import { MODULE_FLAG, refuseModuleFlag } from '../project.ts';
 import { isModule } from '../protocol-named.ts';
 import { recordingAt, repeatRecording } from '../recorded-run.ts';
-import { siteFile, writeSite } from '../site.ts';
+import { writeSite } from '../site.ts';
+import { type StudioFiles, studioServer } from '../studio-server.ts';
 import type { Terminal } from '../terminal.ts';
-import { isShipped, loadTrial } from '../trials.ts';
+import { isShipped, loadTrial, tracedSubject } from '../trials.ts';
 
-const TYPES: Readonly<Record<string, string>> = {
-  html: 'text/html',
-  css: 'text/css',
-  js: 'text/javascript',
-  mjs: 'text/javascript',
-  json: 'application/json',
-};
+const ALLOWED_HOSTS_SETTING = '--allowed-hosts NAME (COTERIE_ALLOWED_HOSTS, or "allowed-hosts" in the config file)';
 
 export const studio: Command = {
   name: 'studio',
@@ -43,6 +41,8 @@ export const studio: Command = {
     port: { value: 'PORT', help: 'where the page is served, on this machine only (default: any that is free)' },
     out: { value: 'DIR', help: 'write the site there instead, for any server of files: without WHAT' },
     ...MISTAKE_FLAG,
+    ...MODULE_FLAG,
+    ...settings(ALLOWED_HOSTS_FLAG),
   },
   notes: `
 WHAT is a protocol of the catalogue (see '$0 protocols') or a module (.ts, .js) as for 'check'; a run that 'check' or 'sim' saved with
@@ -56,6 +56,7 @@ forgotten, and the page's address is the run. Examples:
   async run(given, terminal) {
     const [asked, second] = given.from(0);
     if (second !== undefined) throw new UsageError(`the studio shows one thing at a time: '${second}' is one too many`);
+    if (asked === undefined) refuseModuleFlag(given.text('module'), 'the catalogue');
     const out = given.text('out');
     if (out !== undefined) {
       if (asked !== undefined) throw new UsageError('--out writes the whole catalogue, and takes nothing else');
@@ -64,11 +65,9 @@ forgotten, and the page's address is the run. Examples:
       return EXIT.ok;
     }
     const port = given.number('port', { min: 0, max: 65_535 }) ?? 0;
+    const checkHost = hostCheck(allowedHostsOf(given), ALLOWED_HOSTS_SETTING);
     const shown = asked === undefined ? NOTHING : await opened(given, terminal);
-    const server = createServer((request, response) => {
-      const { pathname } = new URL(request.url ?? '/', 'http://localhost');
-      void serve(pathname === '/' ? 'index.html' : pathname.slice(1), shown, response);
-    });
+    const server = studioServer(shown, checkHost);
     const interrupted = terminal.interrupted();
     await new Promise<void>((listening, fail) => {
       const refuse = (error: Error): void => fail(new ListenError(`on 127.0.0.1:${port}`, error));
@@ -88,15 +87,11 @@ forgotten, and the page's address is the run. Examples:
 };
 
 /** Says what the page shows, and which files it gets besides its own. */
-interface Shown {
-  readonly run: string | null;
+interface Shown extends StudioFiles {
   readonly seed?: number;
-  /** Holds the user's protocol, and what that imports. */
-  readonly folder: string | null;
-  readonly trace: Trace | null;
 }
 
-const NOTHING: Shown = { run: null, folder: null, trace: null };
+const NOTHING: Shown = { run: null, modules: null, trace: null };
 
 /** So much of a member's recording is shown at once, the last of it. */
 const RECORDED_STEPS = 50_000;
@@ -107,82 +102,63 @@ async function opened(given: Arguments, terminal: Terminal): Promise<Shown> {
   if (seed !== undefined) return ofSeed(given, terminal, seed);
   const other = ['without', 'as-is'].find((flag) => given.has(flag));
   if (other !== undefined) throw new UsageError(`--${other} goes with --seed`);
-  if (isModule(subject)) return ofModule(subject);
+  const module = given.text('module');
+  if (isModule(subject)) {
+    refuseModuleFlag(module, subject);
+    return ofModule(subject);
+  }
   const recording = recordingAt(subject);
   if (recording !== null) {
-    return ofTrace((await repeatRecording(recording, { last: RECORDED_STEPS })).trace, 'recording');
+    const { trace } = await repeatRecording(recording, { last: RECORDED_STEPS }, module);
+    return ofTrace(trace, tracedSubject(trace.header, module), 'recording');
   }
   const text = await readBytes(
     subject,
     `'${subject}': it is no module (.ts, .js), and none of '${programName()} protocols'`,
   );
-  return ofTrace(
-    refused(() => parseTrace(String(text))),
-    stemOf(subject),
-  );
+  const trace = refused(() => parseTrace(String(text)));
+  return ofTrace(trace, tracedSubject(trace.header, module), stemOf(subject));
 }
 
 /** Says here what is wrong with a protocol, and not in the page. */
 async function ofModule(subject: string): Promise<Shown> {
   const { type } = await loadCheckable(subject);
   if (type === 'model') throw new UsageError(`${subject} exports a model: the studio shows nodes that run processes`);
-  return { run: addressOf(subject), folder: folderOf(subject), trace: null };
+  const modules = modulesOf(subject);
+  return { run: modules?.address ?? subject, modules, trace: null };
 }
 
 function stemOf(subject: string): string {
   return entryFile(subject) === null ? basename(subject, extname(subject)) : subject.replaceAll('/', '-');
 }
 
-/** @param name  stands in the page, and in its address */
-function ofTrace({ header, steps }: Trace, name: string): Shown {
-  const { subject } = header;
-  return {
-    run: `${name}.trace`,
-    folder: folderOf(subject),
-    trace: { header: { ...header, subject: addressOf(subject) }, steps },
-  };
+/**
+ * @param subject  the protocol to serve, which replaces the one in the trace's header
+ * @param name  stands in the page, and in its address
+ */
+function ofTrace({ header, steps }: Trace, subject: string, name: string): Shown {
+  const modules = modulesOf(subject);
+  const trace = { header: { ...header, subject: modules?.address ?? subject }, steps };
+  return { run: `${name.replaceAll(/[#?%:\\]/g, '-')}.trace`, modules, trace };
 }
 
 async function ofSeed(given: Arguments, terminal: Terminal, seed: number): Promise<Shown> {
   const subject = subjectOf(given);
-  const trial = await loadTrial(subject, given.manyOf('without', FAULT_KINDS));
+  const trial = await loadTrial(subject, given.manyOf('without', FAULT_KINDS), given.text('module'));
   if ('system' in trial) throw new UsageError('a year of a cluster is no single run: its picture is `sim --report`');
   const isAsIs = given.has('as-is');
   // A trace of the store fits into no link, but every site has the shipped scenarios, and can run the seed itself.
   if (isShipped(subject) && !isAsIs && !given.has('without')) return { ...NOTHING, run: `${subject}.jsonc`, seed };
   const trace = await new Breath(terminal).finish(tracedSeed(trial, seed, { isAsIs }));
-  return ofTrace(trace, `${stemOf(subject)}-${seed}`);
+  return ofTrace(trace, trace.header.subject, `${stemOf(subject)}-${seed}`);
 }
 
-function isOwn(subject: string): boolean {
-  return subject !== STORE && entryFile(subject) === null;
-}
-
-/** Returns the address of a protocol in the site. A module of the user's is served below `own/`. */
-function addressOf(subject: string): string {
-  const folder = folderOf(subject);
-  if (folder === null) return subject;
-  return `own/${relative(folder, resolve(locate(subject)))
-    .replaceAll('\\', '/')
-    .replace(/ts$/, 'js')}`;
-}
-
-function folderOf(subject: string): string | null {
-  if (!isOwn(subject)) return null;
-  const file = resolve(locate(subject));
-  const isBelow = !relative('.', file).startsWith('..') && !isAbsolute(relative('.', file));
-  return isBelow ? resolve('.') : dirname(file);
+/** Returns null for the store and the catalogue, which are part of the site. */
+function modulesOf(subject: string): OwnModules | null {
+  return subject === STORE || entryFile(subject) !== null ? null : new OwnModules(resolve(locate(subject)));
 }
 
 function placeIn(given: Arguments): Pick<RunLink, 'edits' | 'at'> {
   const at = given.number('at', { min: 0, max: Number.MAX_SAFE_INTEGER }) ?? null;
   return { edits: parseEdits(given.text('edits') ?? ''), at };
-}
-
-async function serve(path: string, { run, folder, trace }: Shown, response: ServerResponse): Promise<void> {
-  const isRun = run !== null && path === new URL(run, 'http://localhost').pathname.slice(1);
-  const text = isRun && trace !== null ? formatTrace(trace) : await siteFile(path, folder).catch(() => null);
-  const [extension = ''] = /\w+$/.exec(path) ?? [];
-  if (text === null) response.writeHead(404).end();
-  else response.setHeader('content-type', `${TYPES[extension] ?? 'text/plain'}; charset=utf-8`).end(text);
 }

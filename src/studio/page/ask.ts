@@ -2,7 +2,8 @@ import type { Trace } from '../../kernel/index.ts';
 import type { OddsAt } from '../likely.ts';
 import type { Run } from '../run.ts';
 import type { Searched } from '../search.ts';
-import type { Answer, Question } from './work.ts';
+import { allowedModules } from './consent.ts';
+import type { Answer, Question, WorkRequest } from './work.ts';
 
 /** A worker does this beside the page, which stays quick. */
 export interface Work<T> {
@@ -62,7 +63,7 @@ function ask<T>(question: Question, read: (answer: Answer) => T | null): Work<T>
       worker.terminate();
     };
   });
-  worker.postMessage(question);
+  worker.postMessage({ question, allowedModules: allowedModules() } satisfies WorkRequest);
   return { answer, stop: () => worker.terminate() };
 }
 

@@ -1,25 +1,37 @@
+/**
+ * The one place where the studio imports a module by a name from a link or a file. The catalogue, and the protocol that the
+ * user gave to `coterie studio`, load freely. Any other code needs the user's consent.
+ */
 import { SUBJECT, variantOf } from '../../protocols/entry.ts';
 import type { Exports, Loader } from '../loader.ts';
 import { addressOfCarried, isCarried } from '../run-link.ts';
 
 /**
  * Loads what a link names from the site of the page at `base`.
- * @param trusts  is asked before code runs that came in a link
+ * @param hasConsent  tells whether the user agrees to run the module of this name
  */
-export function loaderAt(base: string, trusts: (run: string) => boolean = () => true): Loader {
-  /** Code and texts come from this site, or in the link itself. */
+export function loaderAt(base: string, hasConsent: (name: string) => boolean): Loader {
+  const site = new URL('.', base).href;
   const placeOf = (address: string): string => {
     const place = new URL(address, base);
-    if (place.origin === new URL(base).origin) return place.href;
-    throw new Error(`${place.origin} is another site: nothing of it is opened here`);
+    if (place.origin === new URL(base).origin && place.protocol === new URL(base).protocol) return place.href;
+    throw new Error(`${address} is not on this site, so the studio does not open it`);
+  };
+  /** A server that decodes an encoded slash might leave `own/`. */
+  const isOwn = (place: string): boolean => place.startsWith(`${site}own/`) && !/%2f|%5c/i.test(place);
+  const requireConsent = (name: string): void => {
+    if (!hasConsent(name))
+      throw new Error('The code was not run, because you did not allow it. Reload to be asked again.');
   };
   return {
     module: async (name): Promise<Exports> => {
-      if (isCarried(name) && !trusts(name))
-        throw new Error('the protocol of this link was not trusted, and does not run');
-      if (isCarried(name)) return import(await addressOfCarried(name, new URL('.', base).href));
+      if (isCarried(name)) {
+        requireConsent(name);
+        return import(await addressOfCarried(name, site));
+      }
       const [, entry, file = 'index'] = SUBJECT.exec(name) ?? [];
       const place = placeOf(entry === undefined ? name : `src/protocols/${entry}/${file}.js`);
+      if (entry === undefined && !isOwn(place)) requireConsent(name);
       try {
         return variantOf(await import(place), name);
       } catch (error) {

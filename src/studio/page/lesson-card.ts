@@ -7,7 +7,7 @@ import type { Lesson } from '../../protocols/entry.ts';
 import { heldBack, momentOf, successAt } from '../lesson.ts';
 import { formatLink, NO_LINK } from '../run-link.ts';
 import { findMistake, searchProtocol } from './ask.ts';
-import { loaderAt } from './files.ts';
+import { loader } from './consent.ts';
 import { isDone, markDone, type Stage } from './progress.ts';
 import type { Session } from './session.ts';
 
@@ -82,14 +82,15 @@ function Mark({ name, stage }: Pick<LessonProps, 'name'> & { readonly stage: Sta
 
 /** Opens a lesson at its question. What comes then is not in the run yet. */
 export async function openLesson(name: string): Promise<void> {
-  const [trace, lesson] = await Promise.all([runOf(name), lessonOf(name)]);
+  const lesson = await lessonOf(name); // asks for consent, which the worker cannot do
+  const trace = await runOf(name);
   const held = formatTrace(heldBack(trace, lesson.stepsLeft));
   history.replaceState(null, '', await formatLink({ ...NO_LINK, trace: held }));
   dispatchEvent(new HashChangeEvent('hashchange'));
 }
 
 async function lessonOf(name: string): Promise<Lesson> {
-  const { lesson } = await loaderAt(document.baseURI).module(`${name}/mistake`);
+  const { lesson } = await loader.module(`${name}/mistake`);
   return lesson as Lesson; // a test checks that every mistake has one
 }
 

@@ -2,30 +2,14 @@ import { effect } from '@preact/signals';
 import { html, render } from 'htm/preact';
 import type { Trace } from '../../kernel/index.ts';
 import { openLink } from '../open.ts';
-import {
-  carried,
-  formatEdits,
-  formatLink,
-  isCarried,
-  linkTo,
-  NO_LINK,
-  parseLink,
-  type RunLink,
-  titleOf,
-} from '../run-link.ts';
+import { carried, formatEdits, formatLink, linkTo, NO_LINK, parseLink, type RunLink, titleOf } from '../run-link.ts';
 import type { ProtocolModule } from '../system.ts';
 import { simulateSeed } from './ask.ts';
 import { commandsOf, onKey } from './commands.ts';
-import { loaderAt } from './files.ts';
+import { loader } from './consent.ts';
 import { Session } from './session.ts';
 import { Studio, type Subject } from './studio.ts';
 import { check, findCause } from './tasks.ts';
-
-const trusted = new Set<string>();
-const loader = loaderAt(document.baseURI, (run) => {
-  if (!trusted.has(run) && confirm(ASKED)) trusted.add(run);
-  return trusted.has(run);
-});
 
 interface Shown {
   readonly link: RunLink;
@@ -53,8 +37,7 @@ async function showRun(link: RunLink): Promise<void> {
     isGoingBack = false;
     return;
   }
-  if (link.run !== null && isCarried(link.run)) await loader.module(link.run); // the page asks for trust, as the worker cannot
-  shown?.end();
+  leaveRun();
   const session = new Session(await openLink(link, loader, simulate));
   if (link.node !== null) session.node.value = link.node;
   session.filter.value = link.only ?? '';
@@ -88,16 +71,14 @@ async function showRun(link: RunLink): Promise<void> {
   render(html`<${Studio} session=${session} commands=${commands} subject=${shownSubject} />`, document.body);
 }
 
-const ASKED =
-  'This link brings a protocol of its own. Its code runs in this page: open it if you trust whom it is from.';
-
-/** Somebody has gone back to the first page. */
+/** Closes the run that is shown, if any. */
 export function leaveRun(): void {
   shown?.end();
   shown = null;
 }
 
-function simulate(name: string, seed: number): Promise<Trace> {
+async function simulate(name: string, seed: number): Promise<Trace> {
+  if (!name.endsWith('.jsonc')) await loader.module(name); // asks for consent, which the worker cannot do
   const said = document.getElementById('said');
   const say = (done: string): void => {
     if (said !== null) said.textContent = `Simulating ${name}, seed ${seed}${done} …`;

@@ -2,7 +2,7 @@
 import type { Trace } from '../../kernel/index.ts';
 import { runIntoMistake, searchWhole } from '../lesson.ts';
 import { type OddsAt, oddsUpTo } from '../likely.ts';
-import { checkedModule, trialOf } from '../loader.ts';
+import { checkedModule, type Loader, trialOf } from '../loader.ts';
 import { openTrace } from '../open.ts';
 import { type Searched, searchOn } from '../search.ts';
 import { tracedSeed } from '../simulate.ts';
@@ -15,6 +15,12 @@ export type Question =
   | { readonly type: 'mistake'; readonly name: string }
   | { readonly type: 'whole'; readonly name: string };
 
+export interface WorkRequest {
+  readonly question: Question;
+  /** The modules that the user has agreed to run. */
+  readonly allowedModules: readonly string[];
+}
+
 export type Answer =
   | { readonly type: 'progress'; readonly done: string }
   | { readonly type: 'simulated'; readonly trace: Trace }
@@ -25,10 +31,11 @@ export type Answer =
   | { readonly type: 'failed'; readonly why: string };
 
 /** The page is three folders above this file. */
-const LOADER = loaderAt(new URL('../../../', import.meta.url).href);
+const SITE = new URL('../../../', import.meta.url).href;
 
-addEventListener('message', ({ data }: MessageEvent<Question>) => {
-  work(data).then(post, (error) =>
+addEventListener('message', ({ data: { question, allowedModules } }: MessageEvent<WorkRequest>) => {
+  const loader = loaderAt(SITE, (name) => allowedModules.includes(name));
+  work(question, loader).then(post, (error) =>
     post({ type: 'failed', why: error instanceof Error ? error.message : String(error) }),
   );
 });
@@ -37,21 +44,21 @@ function post(answer: Answer): void {
   postMessage(answer);
 }
 
-async function work(question: Question): Promise<Answer> {
+async function work(question: Question, loader: Loader): Promise<Answer> {
   if (question.type === 'simulate') {
-    const steps = tracedSeed(await trialOf(question.name, LOADER), question.seed);
+    const steps = tracedSeed(await trialOf(question.name, loader), question.seed);
     let next = steps.next();
     for (; !next.done; next = steps.next(true)) post({ type: 'progress', done: next.value });
     return { type: 'simulated', trace: next.value };
   }
   if (question.type === 'mistake') {
     const subject = `${question.name}/mistake`;
-    return { type: 'simulated', trace: runIntoMistake(subject, await checkedModule(subject, LOADER)) };
+    return { type: 'simulated', trace: runIntoMistake(subject, await checkedModule(subject, loader)) };
   }
   if (question.type === 'whole') {
-    return { type: 'searched', result: searchWhole(await checkedModule(question.name, LOADER)) };
+    return { type: 'searched', result: searchWhole(await checkedModule(question.name, loader)) };
   }
-  const run = await openTrace(question.trace, LOADER);
+  const run = await openTrace(question.trace, loader);
   run.goTo(question.at);
   if (question.type === 'odds') {
     for (const odds of oddsUpTo(run, question.at)) post({ type: 'odds', odds });

@@ -1,6 +1,6 @@
 /**
- * Looks at TypeScript without parsing it: tells code from comments and from the text in it, which is all that the
- * architecture's check needs to know.
+ * Looks at TypeScript without parsing it: tells code from comments and from the text in it, which is enough to
+ * find a module's imports.
  */
 
 type Piece = 'comment' | 'text';

@@ -1,0 +1,33 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import type { TestContext } from 'node:test';
+import { MAIN } from './cluster.ts';
+
+export const CHROMIUM = '/usr/bin/chromium';
+export const skip: string | false =
+  !existsSync(CHROMIUM) && process.env['CI'] !== 'true' ? 'there is no chromium here: install it to run this' : false;
+
+/** Runs `coterie studio` until the test ends, and returns the address that it prints. */
+export async function startStudio(
+  t: TestContext,
+  typed: readonly string[],
+  { cwd, env }: { readonly cwd?: string; readonly env?: Readonly<Record<string, string>> } = {},
+): Promise<string> {
+  const child = spawn(process.execPath, [MAIN, 'studio', ...typed], {
+    cwd,
+    env: { ...process.env, ...env },
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const exited = once(child, 'exit');
+  t.after(async () => {
+    child.kill('SIGINT');
+    await exited;
+  });
+  for await (const line of createInterface({ input: child.stdout })) {
+    const [address] = /http:\S+/.exec(line) ?? [];
+    if (address !== undefined) return address;
+  }
+  throw new Error('the studio ended');
+}
