@@ -71,6 +71,10 @@ test('an error is one escaped line', async () => {
   assert.match(await printed(['get', 'k', '--limit', TEXT, '--json']), /^[ -~]*\n$/);
 });
 
+test('the hint to give a password is quoted', async () => {
+  assert.match(await printed(['get', 'k', '--user=-a b']), /write '--user=-a b:PASSWORD'\n$/);
+});
+
 test('a log entry is one escaped line', () => {
   const lines: string[] = [];
   journalOf('a', 'text', (line) => lines.push(line)).note(`user ${TEXT}`);

@@ -1,3 +1,4 @@
+import { flagWords, shellLine } from '../kernel/shell.ts';
 import type { ConnectOptions } from '../store/client/index.ts';
 import type { Arguments } from './arguments.ts';
 import { type Flag, UsageError } from './command.ts';
@@ -23,5 +24,7 @@ export function credentialsOf(given: Arguments, env: Terminal['env']): Pick<Conn
   const [user = '', ...rest] = typed.split(':');
   const password = rest.length > 0 ? rest.join(':') : env.COTERIE_PASSWORD;
   if (password !== undefined) return { user, password };
-  throw new UsageError(`the user '${user}' needs a password: set COTERIE_PASSWORD, or write --user ${user}:PASSWORD`);
+  throw new UsageError(
+    `the user '${user}' needs a password: set COTERIE_PASSWORD, or write ${shellLine(flagWords('user', `${user}:PASSWORD`))}`,
+  );
 }

@@ -146,4 +146,8 @@ export class MemberError extends Error {
 export class InvalidArgumentError extends TypeError {
   override readonly name = 'InvalidArgumentError';
   readonly code = 'invalidArgument';
+
+  constructor(message = '', options?: ErrorOptions) {
+    super(printable(message), options);
+  }
 }
