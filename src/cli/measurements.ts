@@ -6,6 +6,7 @@ import { dirname, join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { DEFAULT_TIMING } from '../protocols/multi-paxos/options.ts';
 import { descriptorsMax } from '../runtimes/host/admission.ts';
+import { spaceOf } from '../runtimes/host/disk.ts';
 import { parseEndpoint } from '../runtimes/host/endpoint.ts';
 import type { ConnectOptions } from '../store/client/index.ts';
 import { Members } from '../store/client/members.ts';
@@ -91,18 +92,20 @@ export async function* measureDisk(data: string): Results {
   const path = join(directory, `.doctor-${process.pid}`);
   let file: number | null = null;
   try {
-    const { type, bavail, bsize } = statfsSync(directory);
+    const disk = statfsSync(directory);
+    const { type } = disk;
+    const { freeBytes } = spaceOf(disk);
     if (UNFIT.has(type))
       yield note(
         'unfitDisk',
         `"${directory}" is ${UNFIT.get(type)}`,
         'Keep data that matter on a local disk or volume.',
       );
-    yield { ...ROOM, value: (bavail * bsize) / 1e6 };
+    yield { ...ROOM, value: freeBytes / 1e6 };
     file = openSync(path, 'wx');
     rmSync(path);
     yield { ...SYNC, ...(await sample(appending(file, 4_096))) };
-    if (bavail * bsize < 8 * FLUSHED_BYTES) return; // a member may need what is left
+    if (freeBytes < 8 * FLUSHED_BYTES) return; // a member may need what is left
     yield { ...STREAM, value: FLUSHED_BYTES / 1e3 / (await timeOf(appending(file, FLUSHED_BYTES))) };
   } catch (error) {
     yield problem(

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { DataDirectory, DirectoryError } from './directory.ts';
+import { DataDirectory, DirectoryError, ownerOf } from './directory.ts';
 import { DirectoryHeldError } from './lock.ts';
 import { TEST_HOST, temporaryDirectory } from './test-host.fixture.ts';
 
@@ -88,6 +88,15 @@ test('the data of another version are refused, and it is said how to carry them 
       "'npx coterie copy OLD:PORT --endpoints NEW:PORT'",
   );
   assert.match(await refused({ format: 99 }), /^a later version .*\(format 99, expected 6\)\. Start that version, or/);
+});
+
+test('a directory that another version is using is reported as in use', async (t) => {
+  const path = await temporaryDirectory(t);
+  const directory = await DataDirectory.open(path, IDENTITY);
+  await writeFile(join(path, 'identity.json'), JSON.stringify({ format: 99 }));
+  await assert.rejects(ownerOf(path), { code: 'directoryHeld' });
+  await directory.close();
+  await assert.rejects(ownerOf(path), { code: 'directoryFormat' });
 });
 
 test('a path that can not be a directory is refused with the reason', async (t) => {

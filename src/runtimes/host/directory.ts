@@ -5,7 +5,7 @@ import { flagWords, shellLine } from '../../kernel/shell.ts';
 import { isMissing, localDisk, makeDirectory, replaceDurably } from './disk.ts';
 import { FORMAT, FORMAT_BEFORE } from './format.ts';
 import { isLineage, type Lineage, NO_LINEAGE, withAnotherLife } from './lineage.ts';
-import { DirectoryLock } from './lock.ts';
+import { DirectoryHeldError, DirectoryLock, findHolder } from './lock.ts';
 
 export type DirectoryErrorCode = 'directoryUnusable' | 'directoryForeign' | 'directoryFormat';
 
@@ -61,7 +61,7 @@ export class DataDirectory {
   static async open(path: string, identity: Asked): Promise<DataDirectory> {
     await ensureWritable(path);
     await useOrMakeReserve(path);
-    const lock = await DirectoryLock.take(path);
+    const lock = await takeLock(path);
     try {
       return new DataDirectory(path, await cardFor(path, identity), lock);
     } catch (error) {
@@ -125,13 +125,13 @@ export class DataDirectory {
 
 /**
  * Tells whose data a directory holds; null if there are none, or if it can't be used: who takes it is told why.
- * @throws DirectoryError if the directory does not say whose they are
+ * @throws DirectoryError if the directory does not say whose they are; DirectoryHeldError if another version is using it
  */
 export async function ownerOf(path: string): Promise<Identity | null> {
   try {
     return await readCard(path);
   } catch (error) {
-    if (error instanceof DirectoryError) throw error;
+    if (error instanceof DirectoryError) throw (await findHolder(path).catch(() => null)) ?? error;
     return null;
   }
 }
@@ -146,10 +146,22 @@ async function ensureWritable(path: string): Promise<void> {
     await makeDirectory(path);
     await access(path, constants.R_OK | constants.W_OK | constants.X_OK);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    const message = `cannot use "${path}" as the data directory: ${reason}. Give a directory that this user may write to`;
-    throw new DirectoryError('directoryUnusable', message, error);
+    throw unusable(path, error);
   }
+}
+
+async function takeLock(path: string): Promise<DirectoryLock> {
+  try {
+    return await DirectoryLock.take(path);
+  } catch (error) {
+    throw error instanceof DirectoryHeldError ? error : unusable(path, error);
+  }
+}
+
+function unusable(path: string, error: unknown): DirectoryError {
+  const reason = error instanceof Error ? error.message : String(error);
+  const message = `cannot use "${path}" as the data directory: ${reason}. Give a directory that this user may write to`;
+  return new DirectoryError('directoryUnusable', message, error);
 }
 
 async function useOrMakeReserve(path: string): Promise<void> {

@@ -3,7 +3,19 @@ import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { makeDirectory } from './disk.ts';
+import { makeDirectory, spaceOf } from './disk.ts';
+
+describe('the space on a file system', () => {
+  it('is counted in fragments, not in the preferred size of a transfer', () => {
+    const space = spaceOf({ blocks: 100, bavail: 10, bsize: 1_048_576, frsize: 4096 });
+    assert.deepEqual(space, { freeBytes: 40_960, totalBytes: 409_600 });
+  });
+
+  it('is counted in blocks where no fragment size is reported', () => {
+    assert.equal(spaceOf({ blocks: 100, bavail: 10, bsize: 512 }).freeBytes, 5120);
+    assert.equal(spaceOf({ blocks: 100, bavail: 10, bsize: 512, frsize: 0 }).freeBytes, 5120);
+  });
+});
 
 describe('making a directory', () => {
   let parent: string;

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { close as closeDescriptor, constants, fdatasync, open, write } from 'node:fs';
+import { close as closeDescriptor, constants, fdatasync, open, write, writeSync } from 'node:fs';
 import {
   type FileHandle,
   mkdir,
@@ -58,16 +58,27 @@ export const localDisk: Disk = {
     await handle.sync();
   },
   lengthOf: async (path) => (await stat(path)).size,
-  roomIn: async (directory) => {
-    const { bavail, bsize } = await statfs(directory);
-    return bavail * bsize;
-  },
+  roomIn: async (directory) => spaceOf(await statfs(directory)).freeBytes,
   create: (path) => openDurable(path, constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC),
   open: (path) => openDurable(path, constants.O_RDWR),
   rename,
   remove: unlink,
   syncDirectory,
 };
+
+/** The fields of `statfs` that give a file system's size. Older versions of Node do not report `frsize`. */
+export interface BlockCounts {
+  readonly blocks: number;
+  readonly bavail: number;
+  readonly bsize: number;
+  readonly frsize?: number;
+}
+
+/** Blocks are counted in units of `frsize`. `bsize` is the preferred size of a transfer, which can be far larger. */
+export function spaceOf({ blocks, bavail, bsize, frsize }: BlockCounts): { freeBytes: number; totalBytes: number } {
+  const blockBytes = frsize || bsize;
+  return { freeBytes: bavail * blockBytes, totalBytes: blocks * blockBytes };
+}
 
 /** Makes a directory, and those above it that are missing, so that they outlive a power failure. */
 export async function makeDirectory(path: string): Promise<void> {
@@ -122,7 +133,7 @@ export function isFullDisk(error: unknown): boolean {
   return isError(error, 'ENOSPC') || isError(error, 'EDQUOT');
 }
 
-function isError(error: unknown, code: string): boolean {
+export function isError(error: unknown, code: string): boolean {
   return error instanceof Error && 'code' in error && error.code === code;
 }
 
@@ -153,7 +164,8 @@ class LocalFile implements DurableFile {
   }
 
   async note(bytes: Uint8Array, at: number): Promise<void> {
-    await this.#cached.write(bytes, 0, bytes.length, at);
+    // A few bytes into the page cache: much cheaper than a round trip through the thread pool.
+    writeSync(this.#cached.fd, bytes, 0, bytes.length, at);
   }
 
   write(bytes: Uint8Array, at: number): Promise<void> {

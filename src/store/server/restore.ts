@@ -8,6 +8,8 @@ import { makeDirectory } from '../../runtimes/host/disk.ts';
 import { FORMAT } from '../../runtimes/host/format.ts';
 import { clusterLabel } from '../../runtimes/host/handshake.ts';
 import { type DurableStorage, type Endpoint, LmdbEngine } from '../../runtimes/host/index.ts';
+import { DirectoryHeldError, DirectoryLock } from '../../runtimes/host/lock.ts';
+import { isLockFile } from '../../runtimes/host/lock-claim.ts';
 import { REPLICA } from '../machine/node.ts';
 import { beginAgain } from '../machine/portable-state.ts';
 import { type Backup, BackupError, pagesIn, unusable } from './backup-file.ts';
@@ -38,8 +40,36 @@ export function unseenRevision({ revision, takenAt }: Pick<Backup, 'revision' | 
  * were restored apart know each other if they hold the same, and refuse each other if not.
  * @throws BackupError
  */
-export async function restore(backup: Backup, { members, directories, revision }: RestoreOptions): Promise<string> {
-  for (const directory of directories.values()) await assertUnused(directory);
+export async function restore(backup: Backup, options: RestoreOptions): Promise<string> {
+  const directories = [...options.directories.values()];
+  for (const directory of directories) await assertUnused(directory); // before anything is created
+  const locks: DirectoryLock[] = [];
+  try {
+    for (const directory of directories) {
+      locks.push(await lockForRestore(directory));
+      await assertUnused(directory); // a member may have run there in the meantime
+    }
+    return await restoreLocked(backup, options);
+  } finally {
+    for (const lock of locks) await lock.release();
+  }
+}
+
+async function lockForRestore(directory: string): Promise<DirectoryLock> {
+  try {
+    await makeDirectory(directory);
+    return await DirectoryLock.take(directory);
+  } catch (error) {
+    if (error instanceof DirectoryHeldError) throw new BackupError('directoryUsed', error.message);
+    throw cannotRestore(directory, error);
+  }
+}
+
+function cannotRestore(directory: string, error: unknown): unknown {
+  return unusable(error, `cannot restore into "${directory}"`, 'Give a directory that this user may write to');
+}
+
+async function restoreLocked(backup: Backup, { members, directories, revision }: RestoreOptions): Promise<string> {
   const voters = [...members.keys()].sort();
   const cluster = hash('sha256', [backup.sha256, revision, ...voters].join())
     .replace(/^0+/, '')
@@ -48,26 +78,26 @@ export async function restore(backup: Backup, { members, directories, revision }
   const membership = { ...membershipOf(voters, null, addresses), cluster, format: FORMAT };
   for (const [node, directory] of directories) {
     try {
-      await makeDirectory(directory);
       await withNewStorage(join(directory, 'storage'), (storage) => fill(storage, backup, membership, revision));
       // This comes last: no member starts on what an interrupted restore has left.
       await claimData(directory, { node, cluster: clusterLabel(voters), clusterId: cluster });
     } catch (error) {
-      throw unusable(error, `cannot restore into "${directory}"`, 'Give a directory that this user may write to');
+      throw cannotRestore(directory, error);
     }
   }
   return cluster;
 }
 
 async function assertUnused(directory: string): Promise<void> {
-  const found = (await readdir(directory).catch(() => [])).filter((name) => name !== 'lost+found');
+  const found = (await readdir(directory).catch(() => [])).filter((name) => name !== 'lost+found' && !isLockFile(name));
   if (found.length === 0) return;
-  const remedy = 'a restore overwrites nothing, so move it aside, or give another directory';
+  const remedy =
+    'a restore overwrites nothing, so stop any member that runs there and move it aside, or give another directory';
   throw new BackupError('directoryUsed', `"${directory}" is not empty (${found.slice(0, 3).join(', ')}): ${remedy}`);
 }
 
 async function withNewStorage(path: string, use: (storage: DurableStorage) => Promise<void>): Promise<void> {
-  await mkdir(path, { mode: 0o700 }); // fails if another restore is at it
+  await mkdir(path, { mode: 0o700 });
   const full = Promise.withResolvers<never>();
   const engine = LmdbEngine.open(path, () =>
     full.reject(new BackupError('backupUnusable', `the disk of "${path}" is full: make room, and restore again`)),

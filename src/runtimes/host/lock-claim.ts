@@ -1,0 +1,94 @@
+/**
+ * A claim is a file that says who holds a directory, or is trying to. All that decides whether its owner is alive is in
+ * the file's name, which appears atomically, survives a power failure, and needs no permission on the file to read.
+ *
+ *     claim-PID-START-TOKEN-FLAGS-BOOT-MACHINE-PIDNAMESPACE-DIRECTORY     this version
+ *     claim-PID-START-UUID, lock-PID-START-UUID                           releases 0.1 and 0.2
+ *
+ * The first form is a special case of the second, so those releases respect it, and judge it by pid and start time.
+ */
+import type { SocketState } from './lock-socket.ts';
+import { isSocketBound, type Location, processState, UNKNOWN } from './lock-system.ts';
+
+export interface Claim extends Location {
+  readonly pid: number;
+  /** See `startOf`. */
+  readonly start: string;
+  /** Random, so that no name is ever used twice. */
+  readonly token: string;
+  readonly hasSocket: boolean;
+  /** A worker thread can end while its process lives on. */
+  readonly isWorker: boolean;
+}
+
+export type Liveness = 'alive' | 'dead' | 'unknown';
+
+const CLAIM_NAME = /^(?:claim|lock)-(\d+)-([\w.]+)-([\w-]+)$/;
+const SOCKET_NAME = /^lock-(\d+)\.\w+\.sock$/;
+const DETAILS = /^(\w+)-v([swn]*)-(\w+)-(\w+)-(\w+)-(\w+)$/;
+
+export function claimName(claim: Claim): string {
+  const { pid, start, token, boot, machine, pidNamespace, directoryId } = claim;
+  const flags = `v${claim.hasSocket ? 's' : ''}${claim.isWorker ? 'w' : ''}${claim.isShared ? 'n' : ''}`;
+  return ['claim', pid, start, token, flags, boot, machine, pidNamespace, directoryId].join('-');
+}
+
+export function socketName({ pid, token }: Pick<Claim, 'pid' | 'token'>): string {
+  return `lock-${pid}.${token}.sock`;
+}
+
+/** Returns the pid in the name of a lock's socket, or null for any other file. */
+export function pidOfSocket(name: string): number | null {
+  const [, pid] = SOCKET_NAME.exec(name) ?? [];
+  return pid === undefined ? null : Number(pid);
+}
+
+export function isLockFile(name: string): boolean {
+  return CLAIM_NAME.test(name) || SOCKET_NAME.test(name);
+}
+
+/** Returns null for a file that is not a claim. An older release is taken to have run `here`, as it assumed itself. */
+export function parseClaim(name: string, here: Location): Claim | null {
+  const [, pid, start, rest] = CLAIM_NAME.exec(name) ?? [];
+  if (pid === undefined || start === undefined || rest === undefined) return null;
+  const owner = { pid: Number(pid), start };
+  const [, token, flags, boot, machine, pidNamespace, directoryId] = DETAILS.exec(rest) ?? [];
+  if (token && flags !== undefined && boot && machine && pidNamespace && directoryId) {
+    const flagged = { hasSocket: flags.includes('s'), isWorker: flags.includes('w'), isShared: flags.includes('n') };
+    return { ...owner, ...flagged, token, boot, machine, pidNamespace, directoryId };
+  }
+  const [, oldBoot = UNKNOWN] = /^(\w+)\./.exec(start) ?? [];
+  return { ...here, ...owner, token: rest, boot: oldBoot, machine: UNKNOWN, hasSocket: false, isWorker: false };
+}
+
+/**
+ * Decides whether the owner of a claim can still write to the directory. `dead` needs proof.
+ * @param socket  null if the claim has no socket
+ */
+export function livenessOf(claim: Claim, here: Location, socket: SocketState | null): Liveness {
+  if (socket === 'listening') return 'alive';
+  const isShared = claim.isShared || here.isShared;
+  const isSameMachine = isKnownAndEqual(claim.machine, here.machine);
+  if (!isKnownAndEqual(claim.boot, here.boot)) {
+    // Neither a socket nor a pid says anything about a process on another machine.
+    if (isShared && !isSameMachine) return 'unknown';
+    if (claim.boot !== UNKNOWN && here.boot !== UNKNOWN) return 'dead'; // a reboot, or the disk was moved
+  }
+  const isSameDirectory = claim.directoryId === here.directoryId;
+  if (!isSameDirectory && !isShared) return 'dead'; // the claim was copied along with the data
+
+  const byPid = isKnownAndEqual(claim.pidNamespace, here.pidNamespace)
+    ? processState(claim.pid, claim.start)
+    : 'unknown';
+  // A second mount of a shared file system does not reach the sockets of the first.
+  if (socket === null || socket === 'unknown' || !isSameDirectory) return byPid;
+  if (byPid !== 'alive') return 'dead';
+  // The socket's file may have been deleted or replaced under its holder.
+  if (process.platform === 'linux') return isSocketBound(claim.pid, socketName(claim)) ? 'alive' : 'dead';
+  // BSD kernels also refuse a connection when the backlog of a stopped holder is full.
+  return socket === 'refused' && !claim.isWorker ? 'alive' : 'dead';
+}
+
+function isKnownAndEqual(one: string, other: string): boolean {
+  return one !== UNKNOWN && one === other;
+}
