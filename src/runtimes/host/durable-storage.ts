@@ -7,6 +7,8 @@ export interface DurableStorage extends Storage {
 
 /** Holds a node's named storages. */
 export interface StorageEngine {
+  /** The database file, for error messages. */
+  readonly file?: string;
   /** Every call with one name gives the same object. */
   storage(name: string): DurableStorage;
   /** Names the storages that hold something; at least the numbered ones, of spawned processes. */

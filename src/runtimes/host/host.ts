@@ -18,7 +18,7 @@ import { EventLoopWatch } from './event-loop-watch.ts';
 import { FlightRecorder, type RecordingOptions } from './flight-recorder.ts';
 import { Histogram } from './histogram.ts';
 import { KnownPeers } from './known-peers.ts';
-import { LmdbEngine } from './lmdb-engine.ts';
+import { assertDataFileKept, LmdbEngine } from './lmdb-engine.ts';
 import {
   MessageTooLargeError,
   type PeerOptions,
@@ -28,6 +28,7 @@ import {
   type TransportMetrics,
 } from './transport.ts';
 import { Wal } from './wal.ts';
+import { describeDiscardedTail } from './wal-errors.ts';
 
 export interface HostOptions extends PeerOptions {
   readonly node: NodeId;
@@ -64,16 +65,17 @@ export interface HostOptions extends PeerOptions {
 
 const START_REMEDY =
   'Put the data directory back as this node left it, all of it. If a member of a cluster has lost it, let a new member ' +
-  "take its place: 'coterie member replace'";
+  "take its place: 'coterie member replace'. Restore a single-member store from a backup: 'coterie restore'";
 
 /** A process found that it can't go on from what its node kept. */
 export class NodeStartError extends Error {
   override readonly name = 'NodeStartError';
   readonly code = 'nodeCannotStart';
 
-  constructor(cause: Error, { node, directory }: HostOptions) {
+  constructor(cause: Error, { node, directory }: HostOptions, databaseFile?: string) {
     const where = directory === null ? '' : ` on what is in "${directory}"`;
-    const remedy = directory === null ? '' : `. ${START_REMEDY}`;
+    const file = databaseFile === undefined ? '' : `. The database file is "${databaseFile}"`;
+    const remedy = directory === null ? '' : `${file}. ${START_REMEDY}`;
     super(`node "${node}" can not start${where}: ${cause.message}${remedy}`, { cause });
   }
 }
@@ -190,6 +192,12 @@ export class Host {
             event: 'diskSlow',
             ms,
           }),
+        onTailDiscarded: (tail) => {
+          const line = describeDiscardedTail(tail);
+          // Possible data loss must be seen even by a program that keeps no log.
+          if (options.onLog === undefined) process.emitWarning(line, { type: 'Coterie', code: 'walTailDiscarded' });
+          else options.onLog(line, { level: 'warn', event: 'walTailDiscarded', file: tail.file, at: tail.at });
+        },
         onDurable: (position) => {
           if (host !== null) host.#onDurable(position);
         },
@@ -200,6 +208,9 @@ export class Host {
         ...(options.disk === undefined ? {} : { disk: options.disk }),
       });
       closing.push(() => wal.close());
+      // Only a crash during the first start leaves a storage without its file. Before that start, a restore has made it.
+      const isStorageWritten = wal.batches > 0 || !directory.hasLived;
+      if (isStorageWritten && options.openStorage === undefined) assertDataFileKept(directory.file('storage'));
       await directory.beginLife(wal.batches);
       host = new Host(options, storage, { directory, knownPeers, wal });
       const transport = host.#transport;
@@ -385,7 +396,7 @@ export class Host {
     this.#schedule();
     await Promise.resolve(); // the processes have started by now
     this.#isOpen = true;
-    if (this.#failure !== null) throw new NodeStartError(this.#failure, this.#options);
+    if (this.#failure !== null) throw new NodeStartError(this.#failure, this.#options, this.#storage.file);
   }
 
   async #connected(): Promise<void> {
@@ -598,6 +609,10 @@ class LazyEngine {
 
   constructor(open: () => StorageEngine) {
     this.#open = open;
+  }
+
+  get file(): string | undefined {
+    return this.#engine?.file;
   }
 
   storage(name: string): DurableStorage {

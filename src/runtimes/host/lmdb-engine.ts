@@ -1,9 +1,10 @@
+import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { Database, RootDatabase } from 'lmdb';
 import { numberedStorage, storageNumber } from '../../kernel/offspring.ts';
 import type { StorageEngine } from './durable-storage.ts';
-import { faultOfDataFile } from './lmdb-check.ts';
+import { checkLockFile, DAMAGE_REMEDY, faultOfDataFile } from './lmdb-check.ts';
 import {
   copyCompacted,
   currentEnvironment,
@@ -11,7 +12,7 @@ import {
   removeEnvironment,
   syncDirectoryNow,
 } from './lmdb-compaction.ts';
-import { openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './lmdb-environment.ts';
+import { dataFileOf, openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './lmdb-environment.ts';
 import { LmdbStorage } from './lmdb-storage.ts';
 import { LmdbWriter } from './lmdb-writer.ts';
 import type { Write } from './lmdb-writes.ts';
@@ -22,12 +23,20 @@ export class StorageOpenError extends Error {
 
   constructor(directory: string, cause: unknown) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    super(
-      `cannot open the storage in "${directory}": ${reason}. If its files are damaged, restore the data directory ` +
-        "of a store of one; in a cluster, let a new member take this one's place: 'coterie member replace'",
-      { cause },
-    );
+    super(`cannot open the storage in "${directory}": ${reason}. ${DAMAGE_REMEDY}`, { cause });
   }
+}
+
+/**
+ * Checks a storage that has been written to, if there is one. LMDB would take a missing or empty file for a new database.
+ * @throws StorageOpenError
+ */
+export function assertDataFileKept(directory: string): void {
+  if (!existsSync(directory)) return;
+  const file = dataFileOf(currentEnvironment(directory));
+  const found = statSync(file, { throwIfNoEntry: false });
+  if (found === undefined) throw new StorageOpenError(directory, `"${file}" is missing`);
+  if (found.size === 0) throw new StorageOpenError(directory, `"${file}" is damaged: the file is empty`);
 }
 
 const LOOK_MS = 5;
@@ -65,9 +74,10 @@ export class LmdbEngine implements StorageEngine {
     this.#onFull = onFull;
     this.#directory = directory;
     this.#environment = currentEnvironment(directory);
-    const fault = faultOfDataFile(join(this.#environment, 'data.mdb'));
-    if (fault !== null) throw new StorageOpenError(directory, fault);
     try {
+      const fault = faultOfDataFile(this.file);
+      if (fault !== null) throw new Error(`"${this.file}" is damaged: ${fault}`);
+      checkLockFile(join(this.#environment, 'lock.mdb'));
       this.#root = openEnvironment(this.#environment);
       for (const made of [directory, dirname(directory)]) syncDirectoryNow(made); // which LMDB leaves to its user
     } catch (error) {
@@ -76,14 +86,18 @@ export class LmdbEngine implements StorageEngine {
     this.#writer = new LmdbWriter(this.#environment, onFull);
   }
 
+  get file(): string {
+    return dataFileOf(this.#environment);
+  }
+
   storage(name: string): LmdbStorage {
     let storage = this.#storages.get(name);
     if (storage === undefined) {
       const number = storageNumber(name);
       storage =
         number === null
-          ? new LmdbStorage(this.#database(name), (writes) => this.#flush(name, writes))
-          : new LmdbStorage(this.#database(name), (writes) => this.#flushShared(writes), prefixOf(number));
+          ? new LmdbStorage(this.#database(name), this.file, (writes) => this.#flush(name, writes))
+          : new LmdbStorage(this.#database(name), this.file, (writes) => this.#flushShared(writes), prefixOf(number));
       this.#storages.set(name, storage);
     }
     return storage;
@@ -170,7 +184,7 @@ export class LmdbEngine implements StorageEngine {
     this.#writer = new LmdbWriter(copy, this.#onFull);
     this.#environment = copy;
     for (const name of this.#databases.keys()) this.#databases.set(name, openDatabase(this.#root, name));
-    for (const [name, storage] of this.#storages) storage.moveTo(this.#database(name));
+    for (const [name, storage] of this.#storages) storage.moveTo(this.#database(name), this.file);
     await writer.close();
     await root.close();
     await removeEnvironment(environment);

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
 
 /** The storages of spawned processes count as one. */
@@ -29,6 +30,10 @@ export function openEnvironment(directory: string): RootDatabase<Buffer, string>
  */
 export const SHARED = '#';
 export const PREFIX_BYTES = 4;
+
+export function dataFileOf(environment: string): string {
+  return join(environment, 'data.mdb');
+}
 
 export function storageDatabaseName(storage: string): string {
   return `storage/${storage}`;

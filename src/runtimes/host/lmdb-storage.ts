@@ -3,6 +3,7 @@ import { type KeyOrder, SortedMap } from '../../kernel/data/sorted-map.ts';
 import { entriesThrough, getThrough, type Layer } from '../../kernel/layers.ts';
 import { afterPrefix, DamagedRowError, MAX_KEY, type View } from '../../kernel/storage.ts';
 import type { DurableStorage } from './durable-storage.ts';
+import { explainDamage } from './lmdb-check.ts';
 import { openValue, type Write } from './lmdb-writes.ts';
 
 /** LMDB has this limit at the page size of 4,096 bytes. The keys of a spawned process have four bytes less. */
@@ -26,6 +27,7 @@ interface Pin {
  */
 export class LmdbStorage implements DurableStorage {
   #database: Database<Buffer, string>;
+  #file: string;
   readonly #writeDurably: (writes: Iterable<Write>) => Promise<void>;
   #flushed: LmdbView;
   readonly #prefix: string;
@@ -35,11 +37,17 @@ export class LmdbStorage implements DurableStorage {
   #lastFlush: Promise<void> = Promise.resolve();
 
   /** `write` makes writes durable, as one. In the database each key has the prefix before it. */
-  constructor(database: Database<Buffer, string>, write: (writes: Iterable<Write>) => Promise<void>, prefix = '') {
+  constructor(
+    database: Database<Buffer, string>,
+    file: string,
+    write: (writes: Iterable<Write>) => Promise<void>,
+    prefix = '',
+  ) {
     this.#prefix = prefix;
     this.#database = database;
+    this.#file = file;
     this.#writeDurably = write;
-    this.#flushed = new LmdbView(database, null, prefix);
+    this.#flushed = new LmdbView(database, file, null, prefix);
   }
 
   get isPinned(): boolean {
@@ -47,9 +55,10 @@ export class LmdbStorage implements DurableStorage {
   }
 
   /** Goes on with another database of the same content. */
-  moveTo(database: Database<Buffer, string>): void {
+  moveTo(database: Database<Buffer, string>, file: string): void {
+    this.#file = file;
     this.#database = database;
-    this.#flushed = new LmdbView(database, null, this.#prefix);
+    this.#flushed = new LmdbView(database, file, null, this.#prefix);
   }
 
   get(key: string): Uint8Array | undefined {
@@ -82,7 +91,7 @@ export class LmdbStorage implements DurableStorage {
     this.unpin(name);
     this.#database.resetReadTxn(); // else it might be an older state, kept for reads of this turn
     const transaction = this.#database.useReadTransaction();
-    this.#pins.set(name, { transaction, view: new LmdbView(this.#database, transaction, this.#prefix) });
+    this.#pins.set(name, { transaction, view: new LmdbView(this.#database, this.#file, transaction, this.#prefix) });
   }
 
   pinned(name: string): View | undefined {
@@ -124,10 +133,12 @@ export class LmdbStorage implements DurableStorage {
 /** Shows what is in LMDB: the latest state, or that of a read transaction. */
 class LmdbView implements View {
   readonly #database: Database<Buffer, string>;
+  readonly #file: string;
   readonly #options: { readonly transaction?: Transaction };
   readonly #prefix: string;
 
-  constructor(database: Database<Buffer, string>, transaction: Transaction | null, prefix: string) {
+  constructor(database: Database<Buffer, string>, file: string, transaction: Transaction | null, prefix: string) {
+    this.#file = file;
     this.#prefix = prefix;
     this.#database = database;
     this.#options = transaction === null ? {} : { transaction };
@@ -136,10 +147,15 @@ class LmdbView implements View {
   get(key: string): Uint8Array | undefined {
     const row = this.#prefix + key;
     if (key === '' || isLong(row)) return undefined;
-    const value = this.#database.get(row, this.#options);
+    let value: Buffer | undefined;
+    try {
+      value = this.#database.get(row, this.#options);
+    } catch (error) {
+      throw explainDamage(error, this.#file);
+    }
     if (value === undefined) return undefined;
     const whole = openValue(row, value);
-    if (whole === null) throw damagedRow(key);
+    if (whole === null) throw damagedRow(key, this.#file);
     return whole;
   }
 
@@ -168,11 +184,15 @@ class LmdbView implements View {
             inclusiveEnd: !isLong(from),
             ...(to < MAX_KEY && { start: cut(to), exclusiveStart: !isLong(to) }),
           };
-    for (const { key: row, value } of this.#database.getRange({ ...this.#options, ...range })) {
-      const key = row.slice(prefix.length);
-      const whole = openValue(row, value);
-      if (whole !== null) yield [key, whole];
-      else if (!isReplaced(key)) throw damagedRow(key);
+    try {
+      for (const { key: row, value } of this.#database.getRange({ ...this.#options, ...range })) {
+        const key = row.slice(prefix.length);
+        const whole = openValue(row, value);
+        if (whole !== null) yield [key, whole];
+        else if (!isReplaced(key)) throw damagedRow(key, this.#file);
+      }
+    } catch (error) {
+      throw explainDamage(error, this.#file);
     }
   }
 }
@@ -192,11 +212,11 @@ function checkKey(key: string, prefix: string): void {
   throw new StorageKeyError(`a storage's key has 1 to ${bytesMax} bytes: got ${key.length}`);
 }
 
-function damagedRow(key: string): DamagedRowError {
+function damagedRow(key: string, file: string): DamagedRowError {
   const name = `${JSON.stringify(key.slice(0, ROW_NAME_MAX))} (${Buffer.from(key, 'latin1').toString('hex')})`;
   return new DamagedRowError(
     key,
-    `the storage is damaged: the checksum of row ${name} in storage/ is wrong. Where no other member has the row, the ` +
+    `the storage is damaged: the checksum of row ${name} in "${file}" is wrong. Where no other member has the row, the ` +
       'whole data directory can be restored from a backup',
   );
 }

@@ -2,6 +2,8 @@ import { once } from 'node:events';
 import { setImmediate as nextTurn, setTimeout as wait } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { FLUSH_ROOM_PER_BYTE, FULL_RETRY_MS, localDisk } from './disk.ts';
+import { explainDamage } from './lmdb-check.ts';
+import { dataFileOf } from './lmdb-environment.ts';
 import { packWrites, type Write, type WriterInput, type WriterOutput } from './lmdb-writes.ts';
 
 /** The thread is this file's neighbour, as source or as compiled. */
@@ -99,7 +101,7 @@ export class LmdbWriter {
     const outcome = this.#waiting.shift();
     if (this.#waiting.length === 0) this.#worker?.unref();
     if (output.type === 'committed') outcome?.resolve();
-    else outcome?.reject(new Error(output.reason));
+    else outcome?.reject(explainDamage(new Error(output.reason), dataFileOf(this.#directory)));
   }
 
   readonly #onExit = (): void => this.#onFailure(new Error('the thread that writes to LMDB has ended'));

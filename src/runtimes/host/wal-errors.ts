@@ -7,6 +7,17 @@ export interface Damage {
   readonly proof: string;
 }
 
+/** Bytes at the end of the log that cannot be read, with no evidence of whether they were acknowledged. */
+export type UnreadableTail = Omit<Damage, 'proof'>;
+
+export function describeDiscardedTail({ file, at, found }: UnreadableTail): string {
+  return (
+    `discarded an unreadable record at the end of the write-ahead log: "${file}" at byte ${at}: ${found}. ` +
+    'If a crash or power failure interrupted that write, it was never acknowledged and nothing is lost. If the file ' +
+    'was damaged afterwards, the last acknowledged writes may be lost: check the disk and the most recent writes'
+  );
+}
+
 /** Tells an operator who has lost a log what to do. An older log is no remedy for a member: it has forgotten promises. */
 const REMEDY =
   'Put the files back as they were. If they are lost: a store of one can be restored, the whole data directory, from a ' +

@@ -8,11 +8,12 @@
  * **Why a reader can tell damage from a torn tail.** A batch is written only when the one before it is on the disk.
  * So a batch that can't be read was never acknowledged *unless* the log shows any sign of a later one: a valid head
  * with a higher sequence anywhere behind it. With such a sign it is damage and refused; without, it is the write that
- * a crash tore, and is cut. To leave that sign behind the last batch too, the log writes a *mark* as soon as no other
- * batch follows: a head without records, with the sequence of the next batch, which overwrites it. (Were a
+ * a crash tore, and is cut. To leave that sign behind the last batch too, the log writes a *mark* behind
+ * each batch: a head without records, with the sequence of the next batch, which overwrites it. (Were a
  * mark to take a place and a sequence of its own, losing it in a power failure would look like damage.) It goes to the
- * operating system at once, which keeps it when the process is killed, and to the disk when the log falls idle. What
- * remains undecidable is damage to the very last batch after a power failure in the tenth of a second before that.
+ * operating system before the batch is acknowledged, so it survives a killed process, and to the disk when the log falls
+ * idle. What remains undecidable is damage to the very last batch after a power failure in the tenth of a second before
+ * that, or damage that takes the mark with it. Recovery then cuts the batch and reports it.
  *
  * The rest of a torn write behind the cut needs no clearing: it holds no valid head but perhaps its own, which is the
  * first thing that the next write replaces. For the same reason the file of a superseded segment can become a new one
@@ -28,6 +29,8 @@ import { crc32 } from 'node:zlib';
 export const SEGMENT_HEADER_BYTES = 4096; // a page of its own: never written again, so never torn
 export const BATCH_HEAD_BYTES = 28;
 export const RECORD_HEAD_BYTES = 8;
+/** Zeros written behind each batch, so that the old content of a reused file is not mistaken for a torn batch. */
+export const TRAILER_BYTES = 64;
 
 const SEGMENT_MAGIC = 0x4c415754; // 'TWAL', little-endian
 const BATCH_MAGIC = 0xc07e41eb;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Disk } from './disk.ts';
 import { findSegments, segmentName } from './segment.ts';
-import { type Damage, WalCorruptError } from './wal-errors.ts';
+import { type Damage, type UnreadableTail, WalCorruptError } from './wal-errors.ts';
 import {
   BATCH_HEAD_BYTES,
   type BatchHead,
@@ -12,6 +12,7 @@ import {
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
   splitRecords,
+  TRAILER_BYTES,
   type WalRecord,
 } from './wal-format.ts';
 
@@ -36,6 +37,8 @@ export interface Recovered {
   readonly tail: Tail | null;
   /** Is an empty segment that was prepared behind the tail, if there is one. */
   readonly spare: SegmentHeader | null;
+  /** What was cut from the end of the log; null if the log ended cleanly. */
+  readonly discarded: UnreadableTail | null;
   readonly nextSequence: number;
   readonly segments: readonly number[];
 }
@@ -99,7 +102,7 @@ class Recovery {
 
   finish(): Omit<Recovered, 'segments'> {
     const last = this.#last;
-    if (last === null) return { live: this.#live, tail: null, spare: null, nextSequence: 1 };
+    if (last === null) return { live: this.#live, tail: null, spare: null, discarded: null, nextSequence: 1 };
     if (last.end.type === 'sealed') {
       const file = last.path.replace(segmentName(last.header.number), segmentName(last.header.number + 1));
       throw new WalCorruptError({ file, at: 0, found: 'the segment is missing', proof: 'the one before it is sealed' });
@@ -111,6 +114,7 @@ class Recovery {
       live: this.#live,
       tail: { segment: last.header, at: last.end.at },
       spare,
+      discarded: unreadableTailOf(last),
       nextSequence: this.#nextSequence ?? 1,
     };
   }
@@ -205,6 +209,12 @@ function readRecords(bytes: Buffer, at: number, head: BatchHead): WalRecord[] | 
     next = decoded.end;
   }
   return next === limit ? records : { at: next, found: 'the batch is longer than its records' };
+}
+
+function unreadableTailOf({ path, bytes, end }: Scanned): UnreadableTail | null {
+  if (end.type !== 'broken') return null;
+  const isUnwritten = bytes.subarray(end.at, end.at + TRAILER_BYTES).every((byte) => byte === 0);
+  return isUnwritten ? null : { file: path, ...end.damage };
 }
 
 function damageOf({ path, end }: Scanned, proof: string): Damage {

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { MemoryDisk } from './memory-disk.fixture.ts';
+import { eraseMark } from './wal.fixture.ts';
 import { Wal } from './wal.ts';
 import { WalCorruptError, type WalWriteError } from './wal-errors.ts';
-import { SEGMENT_HEADER_BYTES } from './wal-format.ts';
+import { BATCH_HEAD_BYTES, SEGMENT_HEADER_BYTES } from './wal-format.ts';
 import { recover } from './wal-recovery.ts';
 
 const OWNER = 'cluster/node';
@@ -202,8 +203,9 @@ test('a torn tail is cut, wherever it is torn, and the log goes on behind the cu
   log.append('a', 'never acknowledged');
   log.append('b', 'never acknowledged');
   await log.durable();
-  const after = new MemoryDisk(whole.files); // before the log marks its end
+  const after = new MemoryDisk(whole.files);
   const [path, full] = [...after.files][0] ?? assert.fail();
+  eraseMark(full);
   const start = before.files.get(path) ?? assert.fail();
   const changed = [...full.keys()].filter((at) => full[at] !== start[at]);
   for (const tornAt of changed) {
@@ -212,13 +214,44 @@ test('a torn tail is cut, wherever it is torn, and the log goes on behind the cu
       const torn = disk.files.get(path) ?? assert.fail();
       if (half === 'first half') start.copy(torn, tornAt, tornAt);
       else start.copy(torn, 0, 0, tornAt + 1);
-      const { log: next, wal, records } = await open(disk);
+      const isUntouched = torn.equals(start);
+      const { log: next, wal, records, discarded } = await open(disk);
       assert.deepEqual(records, { a: ['acknowledged'] });
+      if (isUntouched) assert.deepEqual(discarded, []);
+      else if (half === 'first half' && tornAt > (changed[0] ?? 0) + BATCH_HEAD_BYTES)
+        assert.deepEqual(discarded, [path]);
       next.append('a', 'next');
       await wal.close();
       assert.deepEqual((await open(disk)).records, { a: ['acknowledged', 'next'] });
     }
   }
+});
+
+test('damage to the last record is refused from the moment of its acknowledgement, also under load', async () => {
+  const disk = new MemoryDisk();
+  const { log, wal } = await open(disk);
+  for (let count = 1; count <= 100; count += 1) {
+    log.append('a', `record ${count}.`);
+    await log.durable();
+    const killed = new MemoryDisk(disk.files);
+    const segment = [...killed.files.values()].findLast((bytes) => bytes.includes(`record ${count}.`)) ?? assert.fail();
+    segment.write('X', segment.lastIndexOf(`record ${count}.`));
+    await assert.rejects(open(killed), { code: 'walCorrupt' }, `record ${count}`);
+  }
+  await wal.close();
+});
+
+test('a whole last batch without its mark is no reason to warn, even in a file that was used before', async () => {
+  const disk = new MemoryDisk();
+  const { log, wal } = await open(disk);
+  for (const bytes of disk.files.values()) bytes.fill(0xaa, SEGMENT_HEADER_BYTES);
+  log.append('a', 'whole');
+  await log.durable();
+  const killed = new MemoryDisk(disk.files);
+  for (const bytes of killed.files.values()) eraseMark(bytes);
+  const again = await open(killed);
+  assert.deepEqual([again.records, again.discarded], [{ a: ['whole'] }, []]);
+  await Promise.all([wal.close(), again.wal.close()]);
 });
 
 for (const ending of ['closed', 'killed'] as const) {
@@ -371,7 +404,8 @@ class TextLog {
 async function open(
   disk: MemoryDisk,
   { owner = OWNER, segmentBytes = SEGMENT_BYTES } = {},
-): Promise<{ log: TextLog; wal: Wal; records: Record<string, string[]> }> {
+): Promise<{ log: TextLog; wal: Wal; records: Record<string, string[]>; discarded: string[] }> {
+  const discarded: string[] = [];
   let wal: Wal | null = null;
   const log = new TextLog(() => wal ?? assert.fail());
   const opened = await Wal.open({
@@ -381,10 +415,11 @@ async function open(
     segmentBytes,
     onDurable: (position) => log.onDurable(position),
     onFull: () => log.onFull(),
+    onTailDiscarded: ({ file }) => discarded.push(file),
     onFailed: (error) => log.onFailed(error),
   });
   wal = opened.wal;
-  return { log, wal, records: textsOf(opened.records) };
+  return { log, wal, records: textsOf(opened.records), discarded };
 }
 
 function textsOf(records: Iterable<readonly [string, readonly Uint8Array[]]>): Record<string, string[]> {

@@ -3,7 +3,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import { type Disk, FULL_RETRY_MS, isFullDisk, localDisk } from './disk.ts';
 import { createSegment, type RetiredPath, retireSegment, type Segment, segmentName } from './segment.ts';
-import { WalCorruptError, WalMissingError, WalWriteError } from './wal-errors.ts';
+import { type UnreadableTail, WalCorruptError, WalMissingError, WalWriteError } from './wal-errors.ts';
 import {
   BATCH_HEAD_BYTES,
   type BatchKind,
@@ -15,6 +15,7 @@ import {
   recordBytes,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
+  TRAILER_BYTES,
 } from './wal-format.ts';
 import { type Recovered, recover } from './wal-recovery.ts';
 
@@ -32,6 +33,8 @@ export interface WalOptions {
   readonly onWritten?: (ms: number) => void;
   /** The disk took long for a write. */
   readonly onSlow?: (ms: number) => void;
+  /** Recovery discarded the end of the log, which is either a torn write or a damaged one. */
+  readonly onTailDiscarded?: (tail: UnreadableTail) => void;
   /** Nothing more will become durable. */
   readonly onFailed: (error: WalWriteError) => void;
   readonly segmentBytes?: number;
@@ -52,9 +55,6 @@ const LARGE_BATCH_BYTES = 64 * 1024;
 const PLENTY_BYTES = 1024 ** 3;
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
 const SLOW_MS = 500;
-const IDLE_BEFORE_NOTE_MS = 10;
-/** After a pause so many batches are noted at once; with more, the log is under load. */
-const NOTED_AT_ONCE_MAX = 64;
 const IDLE_BEFORE_MARK_MS = 100;
 /** Records of a process with no more than this are copied ahead, so that they don't keep an old segment alive. */
 const CARRIED_BYTES_MAX = 64 * 1024;
@@ -92,13 +92,12 @@ export class Wal {
   #appended = 0; // positions: how many records were appended, and how many of them are durable
   #durable = 0;
   /** Each batch but one of a single huge record is written from here: what no batch has touched takes no memory. */
-  readonly #buffer: Buffer = Buffer.allocUnsafeSlow(BATCH_HEAD_BYTES + BATCH_BYTES_MAX);
+  readonly #buffer: Buffer = Buffer.allocUnsafeSlow(BATCH_HEAD_BYTES + BATCH_BYTES_MAX + TRAILER_BYTES);
   #running: Promise<void> | null = null;
   readonly #recyclable: RetiredPath[] = []; // files of superseded segments, to become new ones without writing zeros
   #marked = 0; // the sequence of the last mark
-  #noted = 0; // the sequence of the last mark that the operating system was given, and perhaps not the disk
   #removing: Promise<void> = Promise.resolve();
-  #idleTimers: readonly NodeJS.Timeout[] = [];
+  #idleTimer: NodeJS.Timeout | undefined;
   #state: 'open' | 'closing' | 'failed' = 'open';
 
   /**
@@ -112,6 +111,7 @@ export class Wal {
       await disk.makeDirectory(options.directory);
       const recovered = await recover(disk, options.directory, owner);
       if (options.mustExist && recovered.tail === null) throw new WalMissingError(options.directory);
+      if (recovered.discarded !== null) options.onTailDiscarded?.(recovered.discarded);
       const segment = await openTail(options, disk, owner, recovered);
       const next = recovered.spare === null ? null : await openSegment(options, disk, recovered.spare);
       const wal = new Wal(options, { disk, owner, recovered, segment, next });
@@ -170,7 +170,7 @@ export class Wal {
 
   /** Writes what is pending and a mark that all of it was written. */
   async close(): Promise<void> {
-    for (const timer of this.#idleTimers) clearTimeout(timer);
+    clearTimeout(this.#idleTimer);
     if (this.#state === 'open') this.#state = 'closing';
     while (this.#running !== null) await this.#running;
     await this.#mark();
@@ -215,10 +215,7 @@ export class Wal {
   async #run(write: () => Promise<void>): Promise<void> {
     try {
       await write();
-      do {
-        await this.#writePending(); // appended since, while nobody looked
-        if (this.#sequence - this.#marked <= NOTED_AT_ONCE_MAX) await this.#note();
-      } while (this.#pending.length > 0);
+      while (this.#pending.length > 0) await this.#writePending(); // appended since, while nobody looked
       if (this.#state === 'open') this.#awaitIdle();
     } catch (error) {
       this.#state = 'failed';
@@ -236,6 +233,7 @@ export class Wal {
       await this.#writeBatch('records', batch, bytes);
       this.#at += BATCH_HEAD_BYTES + bytes;
       this.#sequence += 1;
+      await this.#note();
       this.#durable += batch.length;
       this.#options.onDurable(this.#durable);
       if (this.#next === null && this.#at > this.#segment.header.bytes / 2) this.#prepareNext();
@@ -271,7 +269,8 @@ export class Wal {
 
   #encodeBatch(kind: BatchKind, batch: readonly NewRecord[], bytes: number): Buffer {
     const { header } = this.#segment;
-    const length = BATCH_HEAD_BYTES + bytes;
+    const trailerBytes = kind === 'records' ? TRAILER_BYTES : 0;
+    const length = Math.min(BATCH_HEAD_BYTES + bytes + trailerBytes, header.bytes - this.#at);
     const buffer = length <= this.#buffer.length ? this.#buffer : Buffer.allocUnsafeSlow(length);
     encodeBatchHead(buffer, { kind, sequence: this.#sequence, bytes, records: batch.length }, header.salt);
     let at = BATCH_HEAD_BYTES;
@@ -279,7 +278,7 @@ export class Wal {
       at = encodeRecord(buffer, at, record);
       this.#place(record, header.number);
     }
-    return buffer.subarray(0, at);
+    return buffer.fill(0, at, length).subarray(0, length);
   }
 
   /** Notes in which segment a process's first record in force is. */
@@ -400,34 +399,19 @@ export class Wal {
   }
 
   #awaitIdle(): void {
-    for (const timer of this.#idleTimers) timer.refresh();
-    if (this.#idleTimers.length > 0) return;
-    this.#idleTimers = [
-      setTimeout(() => this.#notePause(), IDLE_BEFORE_NOTE_MS).unref(),
-      setTimeout(() => this.#mark(), IDLE_BEFORE_MARK_MS).unref(),
-    ];
+    this.#idleTimer ??= setTimeout(() => this.#mark(), IDLE_BEFORE_MARK_MS).unref();
+    this.#idleTimer.refresh();
   }
 
   /**
-   * Leaves the sign that the last batch was durable, in case that this process is killed before it is marked. Under load
-   * the next batch is that sign, and only a pause is noted: a note after each would cost as much as the log itself.
+   * Writes a mark behind the last batch, without a sync, before that batch is acknowledged. The mark outlives this
+   * process, so recovery can tell damage to an acknowledged batch from a torn write.
    */
-  async #note(): Promise<void> {
-    if (this.#isNoted) return;
-    this.#noted = this.#sequence;
-    await this.#segment.file.note(this.#encodeBatch('mark', [], 0), this.#at);
+  #note(): Promise<void> {
+    return this.#whenThereIsRoom(() => this.#segment.file.note(this.#encodeBatch('mark', [], 0), this.#at));
   }
 
-  #notePause(): void {
-    if (this.#state === 'open' && this.#running === null && !this.#isNoted)
-      this.#running = this.#run(() => this.#note());
-  }
-
-  get #isNoted(): boolean {
-    return this.#noted === this.#sequence || this.#marked === this.#sequence;
-  }
-
-  /** Puts that sign on the disk, where it outlives a power failure, too; the next batch overwrites it. */
+  /** Puts the mark on the disk, where it outlives a power failure, too; the next batch overwrites it. */
   async #mark(): Promise<void> {
     if (this.#state === 'failed' || this.#running !== null || this.#marked === this.#sequence) return;
     this.#running = this.#run(async () => {

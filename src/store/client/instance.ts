@@ -23,6 +23,8 @@ export interface InstanceOptions {
   readonly keepHistory?: MemberOptions['keepHistory'];
   /** Is told why it takes long. */
   readonly onWaiting: (why: string) => void;
+  /** Is told of possible data loss. */
+  readonly onWarning: (message: string, code: string) => void;
   readonly onFailed: (error: Error) => void;
 }
 
@@ -73,6 +75,9 @@ export async function startInstance(options: InstanceOptions): Promise<Instance>
     ...{ ...place, directory, listen, peerAddress: here, clientAddress: formatEndpoint(here), onFailed: fail },
     keepHistory: options.keepHistory,
     ...security,
+    onLog: (line, fields) => {
+      if (fields?.event === 'walTailDiscarded') options.onWarning(line, fields.event);
+    },
     onClient: (socket) => (door === null ? socket.destroy() : door.take(socket)),
   });
   const served = etcdDoor(member, security.tls, checkHost);

@@ -18,10 +18,11 @@ interface Watching {
 const watches = new Map<number, Watching>();
 
 const post = (answer: Answer): void => parentPort?.postMessage(answer);
-const options: Omit<InstanceOptions, 'onWaiting' | 'onFailed'> = workerData;
+const options: Omit<InstanceOptions, 'onWaiting' | 'onWarning' | 'onFailed'> = workerData;
 const instance = startInstance({
   ...options,
   onWaiting: (why) => post({ type: 'waiting', why }),
+  onWarning: (message, code) => post({ type: 'warning', message, code }),
   onFailed: (error) => post({ type: 'stopped', failure: toFailure(error) }),
 });
 instance.catch(() => {}); // 'start', which may not have come yet, is answered with the reason

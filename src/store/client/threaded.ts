@@ -25,6 +25,7 @@ export type Answer =
   | { readonly type: 'answer'; readonly id: number; readonly value: unknown }
   | { readonly type: 'failure'; readonly id: number; readonly failure: Failure }
   | { readonly type: 'waiting'; readonly why: string }
+  | { readonly type: 'warning'; readonly message: string; readonly code: string }
   | { readonly type: 'stopped'; readonly failure: Failure };
 
 /** An error would lose all but its message on its way between threads, so it goes as this. */
@@ -64,7 +65,7 @@ interface Waiting {
 }
 
 /** Describes the member and where it is; the thread is given nothing else. */
-type Place = Omit<InstanceOptions, 'onWaiting' | 'onFailed'>;
+type Place = Omit<InstanceOptions, 'onWaiting' | 'onWarning' | 'onFailed'>;
 
 /** Runs a member of a cluster in this process, in a thread of its own. */
 export class ThreadedBackend implements Backend {
@@ -155,6 +156,9 @@ export class ThreadedBackend implements Backend {
 
   #onAnswer(answer: Answer, name: string): void {
     switch (answer.type) {
+      case 'warning':
+        process.emitWarning(answer.message, { type: 'Coterie', code: answer.code });
+        break;
       case 'waiting':
         process.emitWarning(
           printable(`instance "${name}" waits for its place in the cluster: ${answer.why}`),

@@ -1,0 +1,255 @@
+/**
+ * Checks the B-trees of an LMDB file with ordinary reads. LMDB has no page checksums, and follows page numbers and
+ * offsets in its memory map without checking them, so a damaged page ends the process with a signal or hides rows.
+ *
+ * Every branch and leaf page is read once. Values are not checked here: each has a checksum that is verified on access.
+ * The layout is that of mdb.c in lmdb-js (MDB_page, MDB_node, MDB_db) on a 64-bit little-endian machine.
+ */
+import { readSync } from 'node:fs';
+
+export class DataFileFault extends Error {}
+
+const PAGE = { numberAt: 0, transactionAt: 8, flagsAt: 18, lowerAt: 20, upperAt: 22, countAt: 20, headerBytes: 24 };
+const PAGE_FLAGS = { branch: 0x01, leaf: 0x02, overflow: 0x04 };
+const NODE = { flagsAt: 4, keyBytesAt: 6, headerBytes: 8 };
+const NODE_FLAGS = { overflow: 0x01, tree: 0x02 };
+const TREE = { flagsAt: 4, depthAt: 6, entriesAt: 32, rootAt: 40, bytes: 48 };
+/** MDB_ovpage: first page, transaction, number of pages. */
+const OVERFLOW_REFERENCE = { countAt: 16, bytes: 24 };
+const WORD_BYTES = 8;
+const META_PAGES = 2;
+const NO_PAGE = -1;
+const DEPTH_MAX = 32;
+
+/** The state that a meta page describes. */
+export interface Snapshot {
+  readonly pageBytes: number;
+  readonly lastPage: number;
+  readonly transaction: number;
+  /** The MDB_db records of the free list and of the main tree, which lists the named databases. */
+  readonly freeTree: Buffer;
+  readonly mainTree: Buffer;
+}
+
+type TreeKind = 'free' | 'main' | 'named';
+
+/** A page to visit, whose keys k must satisfy low <= k < high. Null is unbounded. */
+interface Visit {
+  readonly page: number;
+  readonly low: Buffer | null;
+  readonly high: Buffer | null;
+}
+
+/** @throws DataFileFault */
+export function checkTrees(file: number, snapshot: Snapshot): void {
+  new TreeCheck(file, snapshot).run();
+}
+
+/** Reads a signed 64-bit integer. It is inexact beyond 2^53, where every value is out of range anyway. */
+export function wordAt(bytes: Buffer, at: number): number {
+  return bytes.readUInt32LE(at) + bytes.readInt32LE(at + 4) * 2 ** 32;
+}
+
+class TreeCheck {
+  readonly #file: number;
+  readonly #snapshot: Snapshot;
+  readonly #isUsed: Uint8Array;
+  readonly #page: Buffer;
+  readonly #namedTrees: Buffer[] = [];
+  readonly #freeLists: Buffer[] = [];
+
+  constructor(file: number, snapshot: Snapshot) {
+    this.#file = file;
+    this.#snapshot = snapshot;
+    this.#isUsed = new Uint8Array(snapshot.lastPage + 1);
+    this.#page = Buffer.alloc(snapshot.pageBytes);
+  }
+
+  run(): void {
+    this.#checkTree(this.#snapshot.mainTree, 'main');
+    for (const tree of this.#namedTrees) this.#checkTree(tree, 'named');
+    this.#checkTree(this.#snapshot.freeTree, 'free');
+    for (const list of this.#freeLists) this.#checkFreeList(list);
+  }
+
+  #checkTree(tree: Buffer, kind: TreeKind): void {
+    const root = wordAt(tree, TREE.rootAt);
+    const depth = tree.readUInt16LE(TREE.depthAt);
+    const flags = tree.readUInt16LE(TREE.flagsAt);
+    if (kind !== 'free' && flags !== 0) throw new DataFileFault(`a tree has the flags ${flags}, expected 0`);
+    if (depth > DEPTH_MAX || (depth === 0) !== (root === NO_PAGE)) {
+      throw new DataFileFault(`the tree at page ${root} has the impossible depth ${depth}`);
+    }
+    let entries = 0;
+    let level: Visit[] = root === NO_PAGE ? [] : [{ page: root, low: null, high: null }];
+    for (let height = depth; height > 0; height -= 1) {
+      const children: Visit[] = [];
+      // In file order, which read-ahead makes much faster than key order.
+      for (const visit of level.sort((a, b) => a.page - b.page)) {
+        const nodes = this.#readNodes(visit.page, height === 1 ? 'leaf' : 'branch');
+        // A branch's first key is unused. The free list has integer keys, which are not in byte order.
+        if (kind !== 'free') this.#checkOrder(visit, height === 1 ? nodes : nodes.slice(1));
+        if (height > 1) children.push(...this.#childrenOf(visit, nodes));
+        else for (const node of nodes) this.#checkRow(visit.page, node, kind);
+        if (height === 1) entries += nodes.length;
+      }
+      level = children;
+    }
+    const expected = wordAt(tree, TREE.entriesAt);
+    if (entries !== expected)
+      throw new DataFileFault(`the tree at page ${root} has ${entries} rows, expected ${expected}`);
+  }
+
+  /** Reads a page into `#page`, and returns the offsets of its nodes. */
+  #readNodes(number: number, type: 'branch' | 'leaf'): number[] {
+    const page = this.#page;
+    this.#use(number, 1);
+    this.#readPage(number, type, page);
+    // LMDB would take such a page for one of its own transaction, and write to the read-only map.
+    const transaction = wordAt(page, PAGE.transactionAt);
+    if (transaction < 0 || transaction > this.#snapshot.transaction)
+      throw pageFault(number, 'is newer than the last commit');
+    const lower = PAGE.headerBytes + page.readUInt16LE(PAGE.lowerAt);
+    const upper = PAGE.headerBytes + page.readUInt16LE(PAGE.upperAt);
+    if (lower === PAGE.headerBytes || lower % 2 !== 0 || lower > upper || upper > page.length) {
+      throw pageFault(number, 'has an invalid header');
+    }
+    const nodes: number[] = [];
+    let usedBytes = 0;
+    for (let at = PAGE.headerBytes; at < lower; at += 2) {
+      const node = PAGE.headerBytes + page.readUInt16LE(at);
+      if (node < upper || node + NODE.headerBytes > page.length) throw pageFault(number, 'has a row outside of it');
+      const end = keyEnd(page, node) + (type === 'leaf' ? inlineValueBytes(page, node) : 0);
+      if (end > page.length) throw pageFault(number, 'has a row outside of it');
+      usedBytes += end - node + ((end - node) % 2);
+      nodes.push(node);
+    }
+    if (usedBytes > page.length - upper) throw pageFault(number, 'has rows that overlap');
+    return nodes;
+  }
+
+  #checkOrder({ page: number, low, high }: Visit, nodes: readonly number[]): void {
+    const page = this.#page;
+    let previous: number | null = null;
+    for (const node of nodes) {
+      const isInOrder =
+        previous === null ? low === null || low.compare(keyOf(page, node)) <= 0 : isKeyBelow(page, previous, node);
+      if (!isInOrder) throw pageFault(number, 'has keys out of order');
+      previous = node;
+    }
+    if (previous !== null && high !== null && high.compare(keyOf(page, previous)) <= 0) {
+      throw pageFault(number, 'has keys out of order');
+    }
+  }
+
+  #childrenOf({ low, high }: Visit, nodes: readonly number[]): Visit[] {
+    const page = Buffer.from(this.#page); // the bounds outlive the next read
+    return nodes.map((node, index) => {
+      const next = nodes[index + 1];
+      return {
+        page: page.readUIntLE(node, 6),
+        low: index === 0 ? low : keyOf(page, node),
+        high: next === undefined ? high : keyOf(page, next),
+      };
+    });
+  }
+
+  #checkRow(number: number, node: number, kind: TreeKind): void {
+    const page = this.#page;
+    const flags = page.readUInt16LE(node + NODE.flagsAt);
+    const valueBytes = page.readUInt32LE(node);
+    const valueAt = keyEnd(page, node);
+    if (kind === 'free' && keyOf(page, node).length !== WORD_BYTES) throw pageFault(number, 'has an invalid key');
+    if (flags === 0) {
+      if (kind === 'free') this.#freeLists.push(Buffer.from(page.subarray(valueAt, valueAt + valueBytes)));
+    } else if (flags === NODE_FLAGS.overflow) {
+      const first = wordAt(page, valueAt);
+      this.#checkOverflow(first, wordAt(page, valueAt + OVERFLOW_REFERENCE.countAt), valueBytes);
+      if (kind === 'free') this.#freeLists.push(this.#read(first, PAGE.headerBytes, Buffer.alloc(valueBytes)));
+    } else if (flags === NODE_FLAGS.tree && kind === 'main' && valueBytes === TREE.bytes) {
+      this.#namedTrees.push(Buffer.from(page.subarray(valueAt, valueAt + valueBytes)));
+    } else {
+      throw pageFault(number, `has a row with the flags ${flags}`);
+    }
+  }
+
+  #checkOverflow(first: number, count: number, valueBytes: number): void {
+    const { pageBytes } = this.#snapshot;
+    if (PAGE.headerBytes + valueBytes > count * pageBytes) throw pageFault(first, 'is too short for its value');
+    this.#use(first, count);
+    const header = this.#readPage(first, 'overflow', Buffer.allocUnsafe(PAGE.headerBytes));
+    if (header.readUInt32LE(PAGE.countAt) !== count) throw pageFault(first, 'has an invalid header');
+    this.#read(first, PAGE.headerBytes + valueBytes - 1, Buffer.allocUnsafe(1)); // the file must not end within the value
+  }
+
+  /** A list is its length, and then page numbers. Zero is padding, and -n means that n pages begin at the next number. */
+  #checkFreeList(list: Buffer): void {
+    const words = Math.floor(list.length / WORD_BYTES);
+    const length = words === 0 ? -1 : wordAt(list, 0);
+    if (length < 0 || length >= words) throw new DataFileFault('the list of free pages has an invalid length');
+    for (let index = 1; index <= length; index += 1) {
+      let first = wordAt(list, index * WORD_BYTES);
+      if (first === 0) continue;
+      const count = Math.max(1, -first);
+      if (first < 0) {
+        index += 1;
+        first = index < words ? wordAt(list, index * WORD_BYTES) : NO_PAGE;
+      }
+      this.#checkRange(first, count);
+      const used = this.#isUsed.subarray(first, first + count).indexOf(1);
+      if (used !== -1) throw pageFault(first + used, 'is in use, and also listed as free');
+    }
+  }
+
+  #use(first: number, count: number): void {
+    this.#checkRange(first, count);
+    for (let page = first; page < first + count; page += 1) {
+      if (this.#isUsed[page] === 1) throw pageFault(page, 'is used twice');
+      this.#isUsed[page] = 1;
+    }
+  }
+
+  #checkRange(first: number, count: number): void {
+    const { lastPage } = this.#snapshot;
+    if (first < META_PAGES || first + count - 1 > lastPage) {
+      throw pageFault(first, `is referred to, but the data pages are ${META_PAGES} to ${lastPage}`);
+    }
+  }
+
+  #readPage(number: number, type: keyof typeof PAGE_FLAGS, into: Buffer): Buffer {
+    this.#read(number, 0, into);
+    if (wordAt(into, PAGE.numberAt) !== number || into.readUInt16LE(PAGE.flagsAt) !== PAGE_FLAGS[type]) {
+      throw pageFault(number, `is not the ${type} page that belongs there`);
+    }
+    return into;
+  }
+
+  #read(page: number, offset: number, into: Buffer): Buffer {
+    const read = readSync(this.#file, into, 0, into.length, page * this.#snapshot.pageBytes + offset);
+    if (read < into.length) throw pageFault(page, 'is missing: the file is truncated');
+    return into;
+  }
+}
+
+function keyEnd(page: Buffer, node: number): number {
+  return node + NODE.headerBytes + page.readUInt16LE(node + NODE.keyBytesAt);
+}
+
+function keyOf(page: Buffer, node: number): Buffer {
+  return page.subarray(node + NODE.headerBytes, keyEnd(page, node));
+}
+
+function inlineValueBytes(page: Buffer, node: number): number {
+  const isOverflow = (page.readUInt16LE(node + NODE.flagsAt) & NODE_FLAGS.overflow) !== 0;
+  return isOverflow ? OVERFLOW_REFERENCE.bytes : page.readUInt32LE(node);
+}
+
+function isKeyBelow(page: Buffer, one: number, other: number): boolean {
+  return (
+    page.compare(page, other + NODE.headerBytes, keyEnd(page, other), one + NODE.headerBytes, keyEnd(page, one)) < 0
+  );
+}
+
+function pageFault(page: number, what: string): DataFileFault {
+  return new DataFileFault(`page ${page} ${what}`);
+}
