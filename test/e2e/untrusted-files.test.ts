@@ -133,8 +133,10 @@ test('no link or dropped file runs code without consent', { skip }, async (t) =>
     seen.push('asked');
     return agrees ? dialog.accept() : dialog.dismiss();
   });
+  // Only the fragment changes, so the page's modules load once. The first page removes the previous refusal.
   const visit = async (link: string): Promise<void> => {
-    await page.goto('about:blank');
+    await page.goto(`${site}#`);
+    await page.getByRole('searchbox', { name: 'Find a protocol' }).waitFor();
     seen = [];
     await page.goto(link);
   };
@@ -153,7 +155,7 @@ test('no link or dropped file runs code without consent', { skip }, async (t) =>
     assert.deepEqual([seen, await refusal.count()], [['asked'], 1], hash.slice(0, 20));
   }
 
-  await visit(site);
+  await visit(`${site}#drop`);
   await page.evaluate(`{
     const dataTransfer = new DataTransfer();
     dataTransfer.items.add(new File([${JSON.stringify(traceOf(code))}], 'dropped.trace'));

@@ -21,7 +21,7 @@ export function loaderAt(base: string, hasConsent: (name: string) => boolean): L
   const isOwn = (place: string): boolean => place.startsWith(`${site}own/`) && !/%2f|%5c/i.test(place);
   const requireConsent = (name: string): void => {
     if (!hasConsent(name))
-      throw new Error('The code was not run, because you did not allow it. Reload to be asked again.');
+      throw new Error('The code was not run, because you did not allow it. To run it, open the link or file again.');
   };
   return {
     module: async (name): Promise<Exports> => {
