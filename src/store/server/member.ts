@@ -143,7 +143,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
   const fail = (error: Error): void => {
     if (failure.error !== null) return;
     failure.error = error;
-    running?.requests.calls.failAll(`member ${name} has stopped`);
+    running?.requests.calls.failAll(`member ${name} has stopped: ${error.message}`);
     running?.wakeWatches();
     options.onFailed?.(error);
   };
