@@ -49,3 +49,11 @@ export function afterPrefix(prefix: string): string {
 
 /** Lies above every key, as keys hold characters below U+0100. */
 export const MAX_KEY: string = '\u0100';
+
+/** Reports that a row which must exist is absent, as it is when its key was damaged on the disk. */
+export function lostRowError(what: string): Error {
+  return new Error(
+    `the storage has lost ${what}: its database file (data.mdb under storage/) is damaged. Restore a single-member ` +
+      "store from a backup ('coterie restore'); in a cluster, replace this member ('coterie member replace')",
+  );
+}

@@ -86,7 +86,7 @@ export function processState(pid: number, start: string): 'alive' | 'dead' | 'un
   return found === start ? 'alive' : 'dead';
 }
 
-/** Tells whether a Unix socket of this name is open in a Linux process's network namespace, even if its file is gone. */
+/** Checks whether a Unix socket of this name is open in a Linux process's network namespace, even if its file is gone. */
 export function isSocketBound(pid: number, name: string): boolean {
   return orUnknown(() => readFileSync(`/proc/${pid}/net/unix`, 'utf8')).includes(name);
 }

@@ -23,7 +23,7 @@ export interface InstanceOptions {
   readonly keepHistory?: MemberOptions['keepHistory'];
   /** Is told why it takes long. */
   readonly onWaiting: (why: string) => void;
-  /** Is told of possible data loss. */
+  /** Receives warnings of possible data loss. */
   readonly onWarning: (message: string, code: string) => void;
   readonly onFailed: (error: Error) => void;
 }

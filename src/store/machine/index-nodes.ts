@@ -1,4 +1,4 @@
-import { afterPrefix, DamagedRowError, type Storage } from '../../kernel/storage.ts';
+import { afterPrefix, DamagedRowError, lostRowError, type Storage } from '../../kernel/storage.ts';
 import * as wire from '../api/wire.ts';
 import { toByteString } from './byte-string.ts';
 import { commonBytes, NodeKeys } from './node-keys.ts';
@@ -151,7 +151,7 @@ export class IndexNodes {
   private read(child: Child): Node {
     const row = this.storage.get(nodeKey(child.id));
     if (row === undefined) {
-      throw new Error(`the storage has lost node ${child.id} of the key index: restore this node's data`);
+      throw lostRowError(`node ${child.id} of the key index`);
     }
     child.node = decodeNode(row);
     return child.node;

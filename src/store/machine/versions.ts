@@ -1,6 +1,6 @@
 import { decode } from '../../kernel/data/decode.ts';
 import { encode } from '../../kernel/data/encode.ts';
-import { afterPrefix, DamagedRowError, type Storage, type View } from '../../kernel/storage.ts';
+import { afterPrefix, DamagedRowError, lostRowError, type Storage, type View } from '../../kernel/storage.ts';
 import { KeyValue } from '../api/kv_pb.ts';
 import { NO_BYTES } from '../api/wire.ts';
 import { fromByteString, toByteString } from './byte-string.ts';
@@ -221,9 +221,7 @@ export class Versions {
     const row = this.storage.get(at);
     if (row !== undefined) return row;
     const { revision, sub } = rowPosition(at);
-    throw new Error(
-      `the storage has lost the row of revision ${revision}.${sub}, which is in the index: restore this node's data`,
-    );
+    throw lostRowError(`the row of revision ${revision}.${sub}, which is in the index`);
   }
 }
 
