@@ -23,8 +23,8 @@ export interface PeerOptions {
   readonly peersOnly?: boolean;
   /** Tells whether a peer may send such a message to this name on this node; others are dropped and counted. Default: any. */
   readonly accepts?: (message: Message, to: string) => boolean;
-  /** A peer refuses this node, or is refused, as it belongs to another cluster. */
-  readonly onForeign?: (peer: NodeId, names: ClusterNames) => void;
+  /** A peer refuses this node, or is refused, as it belongs to another cluster. It was dialled at this endpoint. */
+  readonly onForeign?: (peer: NodeId, names: ClusterNames, at: Endpoint) => void;
   /** This node serves clients here: peers that are refused are told so. */
   readonly door?: string;
   /** A peer refuses this node for good. */
@@ -286,7 +286,7 @@ export class Transport {
     return this.#lastFrame;
   }
 
-  #connectionOptions(dialled: NodeId | null): ConstructorParameters<typeof Connection>[1] {
+  #connectionOptions(dialled: NodeId | null, at?: Endpoint): ConstructorParameters<typeof Connection>[1] {
     const { onClient } = this.#options;
     const onOther = (connection: Connection, socket: Socket): void => {
       this.#accepted.delete(connection);
@@ -306,7 +306,7 @@ export class Transport {
       echo: this.#peers.get(dialled ?? '')?.echo ?? '',
       frameBytesMax: this.#frameBytesMax,
       onReady: (connection, node) => this.#onReady(connection, node),
-      onForeign: (peer, names) => this.#options.onForeign?.(peer, names),
+      onForeign: (peer, names) => at && this.#options.onForeign?.(peer, names, at),
       door: this.#options.door ?? '',
       onRefused: (refusal) => this.#options.onRefused?.(refusal),
       onPayload: (node, payload) => this.#onPayload(node, payload),
@@ -341,7 +341,7 @@ export class Transport {
     const before = peer.dialling ?? peer.connection;
     peer.dialling = new Connection(
       dial(endpoint, this.#options.tls?.credentials ?? null),
-      this.#connectionOptions(peer.node),
+      this.#connectionOptions(peer.node, endpoint),
     );
     before?.close(null);
   }

@@ -7,13 +7,14 @@ import { type TestContext, test } from 'node:test';
 import { until } from '../../../test/e2e/until.ts';
 import { DurableCluster } from '../../../test/fuzz/admin/cluster.ts';
 import { type MembershipChange, Reconfiguration } from '../../protocols/index.ts';
-import { formatEndpoint } from '../../runtimes/host/index.ts';
+import { formatEndpoint, parseEndpoint } from '../../runtimes/host/endpoint.ts';
 import { authService } from '../api/auth_pb.ts';
 import { clusterService, MemberAddRequest } from '../api/cluster_pb.ts';
 import { connect, InvalidArgumentError, open } from '../client/index.ts';
 import { Members } from '../client/members.ts';
 import { CoreMembers } from '../groups/core/members.ts';
-import { grow, PATIENT, serveMember } from './served.fixture.ts';
+import { put } from '../machine/requests.ts';
+import { grow, PATIENT, serveMember, serveMembers } from './served.fixture.ts';
 import { TestClient } from './test-client.fixture.ts';
 
 function startCluster(names: readonly string[] = ['a', 'b', 'c']): Promise<DurableCluster> {
@@ -82,6 +83,53 @@ test('an IPv6 peer address is listed in brackets, and cannot be added twice', as
   const at = `[::ffff:127.0.0.1]:${(await cluster.reserve()).port}`;
   assert.deepEqual((await members.add(at, 'b', null)).member.peerUrls, [`http://${at}`]);
   await assert.rejects(members.add(at, 'c', null), /Peer URLs already exists/);
+});
+
+test("a member does not stop because the others' addresses were updated to those of another cluster", async (t) => {
+  const failures: Error[] = [];
+  const lines: string[] = [];
+  const own = await serveMembers(['a', 'b', 'c'], {
+    onFailed: (error) => failures.push(error),
+    onLog: (line) => lines.push(line),
+  });
+  const other = await serveMembers(['x', 'y']);
+  t.after(() => Promise.all([...own, ...other].map((served) => served[Symbol.asyncDispose]())));
+  const [a, ...moved] = own;
+  assert(a !== undefined);
+  await until(
+    () => a.member.status().members.every(({ clientAddress }) => clientAddress !== '') || undefined,
+    () => 'the members do not announce their addresses',
+  );
+  for (const [index, node] of ['b', 'c'].entries()) {
+    const peer = parseEndpoint(other[0]?.member.status().members[index]?.peerAddress ?? '');
+    assert.equal(await a.member.changeMembers({ type: 'move', node, to: { peer, client: '' } }, PATIENT), null);
+  }
+  await a.member.catchUp(PATIENT.timeoutMs);
+  await Promise.all(moved.map((served) => served[Symbol.asyncDispose]()));
+  for (const node of ['b', 'c']) {
+    await until(
+      () => lines.find((line) => line.startsWith(`no connection to node "${node}": it refused`)),
+      () => `a does not dial the other cluster for ${node}`,
+    );
+  }
+  assert.deepEqual(failures, []);
+});
+
+test('a member that cannot listen at its stored address says how to start it', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'coterie-moved-'));
+  t.after(() => rm(directory, { recursive: true }));
+  await using occupant = await serveMember();
+  const taken = { peer: { host: '127.0.0.1', port: occupant.port }, client: '' };
+  {
+    await using served = await serveMember({ directory });
+    await served.member.changeMembers({ type: 'move', node: 'a', to: taken }, PATIENT);
+    await served.member.changeMembers({ type: 'addLearner', node: 'b', to: { peer: null, client: '' } }, PATIENT);
+    await served.member.call(put(Buffer.from('key'), Buffer.from('value')), PATIENT); // records the changes as chosen
+  }
+  const restarted = serveMember({ directory }).then((served) => served[Symbol.asyncDispose]());
+  await assert.rejects(restarted, { code: 'portInUse', message: /start it with --peer HOST:PORT/ });
+  await using served = await serveMember({ directory, listen: { host: '127.0.0.1', port: 0 } });
+  assert.equal(served.member.status().members.length, 2);
 });
 
 test('users and roles cannot grow beyond what can be sent to a member that lags', async () => {

@@ -151,7 +151,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
   const operator = new EventEmitter().setMaxListeners(0);
   const owner = options.directory === null ? null : await ownerOf(options.directory);
   const hasBegun = options.joins !== undefined || (owner !== null && owner.clusterId !== '');
-  const host = await Host.open({
+  const host: Host = await Host.open({
     node: name,
     cluster: clusterLabel(voters),
     ...(options.joins === undefined ? {} : { clusterId: options.joins }),
@@ -179,9 +179,12 @@ export async function startMember(options: MemberOptions): Promise<Member> {
     onRefused: (refusal) =>
       fail(refusal.verdict === 'removed' ? new RemovedError(name) : new LostDataError(name, refusal)),
     // Clients are given all members of --cluster: they must not find two clusters there.
-    onForeign: (peer, names) => {
+    onForeign: (peer, names, at) => {
       if (running === null || names.clusterId === '') return; // the peer comes again
       if (!running.counts(peer)) return;
+      // An address that an update has put into the membership says nothing about the one in --cluster.
+      if (formatEndpoint(cluster?.get(peer) ?? at) !== formatEndpoint(at)) return;
+      for (const node of foreign) if (host.isConnected(node)) foreign.delete(node);
       foreign.add(peer);
       if (!running.hasBegun || running.isMajority(foreign)) fail(new ForeignClusterError(name, peer, names));
     },
@@ -356,8 +359,14 @@ class RunningMember implements Member {
     const { addresses } = this.#replica().learner.membership;
     const at = addresses.get(this.name)?.peer ?? null;
     if (this.#host.endpoint !== null || at === null || addresses.size === 1) return;
-    await checkPeerPort(this.#options, at);
-    await this.#host.listen(at);
+    try {
+      await checkPeerPort(this.#options, at);
+      await this.#host.listen(at);
+    } catch (error) {
+      if (error instanceof Error)
+        error.message += ". That is this member's address in its cluster: to change it, start it with --peer HOST:PORT";
+      throw error;
+    }
     this.#options.onLog?.(`listens for the other members at ${formatEndpoint(at)}, where they look for it`, {
       level: 'info',
       event: 'listening',
