@@ -22,7 +22,7 @@ function blank(data: unknown): unknown {
   if (Array.isArray(data) && data[0] === PARTS && data[1] instanceof Uint8Array)
     return [PARTS, encode(blank(decode(data[1])))];
   if (Array.isArray(data)) return isRow(data) ? [data[0], blankRow(data[1])] : data.map(blank);
-  if (isPacked(data)) return batchOf(blank(commandsOf(data)) as ReturnType<typeof commandsOf>, data.timeMs);
+  if (isPacked(data)) return batchOf(blank(commandsOf(data)) as ReturnType<typeof commandsOf>, data.timeMs, 0);
   if ('storage' in data && 'key' in data && 'value' in data) {
     const [, value] = blank([data.key, data.value]) as readonly unknown[]; // it was found in a storage
     return { ...data, value };

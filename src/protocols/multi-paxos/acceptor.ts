@@ -106,11 +106,11 @@ export class Acceptor extends Role {
    * Begins the write-ahead log anew: the promise, and the votes above the low-water mark. These are written once more, so
    * it waits for a later flush while they are much beside what goes.
    */
-  writeBase({ learner }: Replica, { isForced = false }: { readonly isForced?: boolean } = {}): void {
+  writeBase({ learner, limits }: Replica, { isForced = false }: { readonly isForced?: boolean } = {}): void {
     const { lowWater, chosen, membership } = learner;
     const { votes } = this.log.from(slotAfter(lowWater), Number.POSITIVE_INFINITY);
     const bytes = votes.reduce((sum, { value }) => sum + sizeOf(value), 0);
-    if (!isForced && bytes > REWRITTEN_BYTES_FREE && bytes > this.bytesRecorded * REWRITTEN_SHARE_MAX) return;
+    if (!isForced && bytes > limits.checkpointBytesFree && bytes > this.bytesRecorded * REWRITTEN_SHARE_MAX) return;
     this.bytesRecorded = bytes;
     this.checkpoint([
       { type: 'base', ballot: this.promised, base: lowWater, chosen, membership },
@@ -146,4 +146,3 @@ export class Acceptor extends Role {
 }
 
 const REWRITTEN_SHARE_MAX = 1 / 8;
-const REWRITTEN_BYTES_FREE = 64 << 10;

@@ -2,8 +2,7 @@ import { type Address, CodecError, decode, encode } from '../../kernel/index.ts'
 import type { Command, Execute, Value } from './messages.ts';
 import { NO_SESSION, SECRET_SESSION_MIN } from './sessions.ts';
 
-/** Fewer commands gain nothing by being packed, and larger ones would be copied for it. */
-const PACKED_COMMANDS_MIN = 8;
+/** Larger commands are not packed, as that would copy them. */
 const PACKED_BODY_BYTES_MAX = 4_096;
 
 /** Commands of one client that follow one another say once what they share; then each has three items. */
@@ -14,8 +13,8 @@ type Run = [client: Address, session: number, principal: string, ...each: (numbe
  * each disk, and be walked by the garbage collector for as long as the log has them. Only batches with a native client's
  * or a router's commands are packed, as members that know of no such clients can't read them.
  */
-export function batchOf(commands: readonly Command[], timeMs: number): Value {
-  const isPacked = commands.length >= PACKED_COMMANDS_MIN && commands.every(isSmall);
+export function batchOf(commands: readonly Command[], timeMs: number, packedCommandsMin: number): Value {
+  const isPacked = commands.length >= packedCommandsMin && commands.every(isSmall);
   if (!isPacked || commands.every(({ session }) => session !== NO_SESSION && session < SECRET_SESSION_MIN))
     return { type: 'commands', timeMs, commands };
   const runs: Run[] = [];

@@ -201,6 +201,23 @@ describe('a member that comes back behind the log', () => {
     });
   }
 
+  test('a row that is found damaged during the repair of another is received too, wherever it lies', () => {
+    for (const second of ['j000002', 'j000040', 'j000100']) {
+      const group = new Group('abc', { limits: { ...SMALL, comparedRowsMax: 10 }, simulation: SPARING });
+      const leader = group.lead();
+      write(group, leader, 100);
+      group.run(2_000);
+      const [damaged = ''] = group.others(leader);
+      const { catchUp } = group.replica(damaged);
+      group.toReplica(damaged, { type: 'damaged', row: 'j000050' });
+      group.run(2_000, () => (catchUp.position?.next ?? '') > 'j000030');
+      group.toReplica(damaged, { type: 'damaged', row: second });
+      group.run(10_000);
+      assert.equal(catchUp.receiving, null);
+      assert.equal(group.journal(damaged).length, 100, second);
+    }
+  });
+
   /** Rows go that the member has, among them some that it got while it was catching up. */
   function forgetMeanwhile(catchUp: typeof CatchUp): readonly [string[], unknown[], unknown[]] {
     const received: string[] = [];

@@ -16,6 +16,8 @@ interface Offer {
 /** All rows below `next` of the snapshot of `slot` are here, and with the `END` all the rest. */
 interface Position extends Omit<Snapshot, 'type'> {
   readonly next: string;
+  /** Lowest row that was removed as damaged during this pass, which may have skipped it. Another pass starts there. */
+  readonly recheckFrom?: string;
 }
 
 const OFFER = 'snapshot';
@@ -25,11 +27,8 @@ const END = MAX_KEY;
 const RECEIVING_ROW = 'r';
 /** Beside it this row says that others may be missing anywhere, as damaged ones were taken out: all are compared. */
 const DAMAGED_ROW = 'rd';
-/** One message compares so many rows at most, and so many pages of them. */
-const ROWS_COMPARED_MAX = 4_096;
+/** One message compares the rows of this many pages at most. */
 const PAGES_COMPARED_MAX = 8;
-/** So many pages are sent for one question: between busy machines the way there and back takes longer than a page. */
-const PAGES_PER_ANSWER = 4;
 const TIMEOUTS_MAX = 5;
 
 /**
@@ -159,11 +158,11 @@ export class CatchUp extends Role {
     }
     const surplus = new Set(held);
     let next = from;
-    for (let page = 1; next < to && page <= PAGES_PER_ANSWER; page += 1) {
+    for (let page = 1; next < to && page <= limits.pagesPerFetch; page += 1) {
       const { end, entries } = lackingRows(view, next, to, surplus, limits.pageBytesMax);
       const removed = [...surplus].filter((key) => key < end);
       for (const key of removed) surplus.delete(key);
-      const more = end < to && page < PAGES_PER_ANSWER;
+      const more = end < to && page < limits.pagesPerFetch;
       this.send(asker, { type: 'snapshotRows', slot, from: next, to: end, entries, removed, more }, EARLY);
       next = end;
     }
@@ -201,7 +200,12 @@ export class CatchUp extends Role {
   replaceRow(row: string, { learner }: Replica): void {
     const { storage } = learner;
     storage.delete(row);
-    if (storage.get(DAMAGED_ROW) === undefined) this.position = null;
+    const { position } = this;
+    if (position === null || storage.get(DAMAGED_ROW) === undefined) this.position = null;
+    else if (row.startsWith(learner.machine.rows)) {
+      const { recheckFrom = row } = position;
+      this.moveTo(position.next, { ...position, recheckFrom: row < recheckFrom ? row : recheckFrom }, learner);
+    }
     storage.set(DAMAGED_ROW, encode(true));
     learner.executed = null;
     learner.waiting = null;
@@ -210,6 +214,12 @@ export class CatchUp extends Role {
     this.withdrawOffer(learner);
     this.finishFetch(); // the next heartbeat of a leader begins it
     this.output({ type: 'damaged', row }, EARLY);
+  }
+
+  private moveTo(next: string, position: Position, { machine }: Learner): void {
+    const { recheckFrom, ...rest } = position;
+    const startsOver = recheckFrom !== undefined && next === afterPrefix(machine.rows);
+    this.position = startsOver ? { ...rest, next: recheckFrom } : { ...position, next };
   }
 
   /** Up to `next` nothing is lacking. From `removedBelow` on, whoever has a row has all before it. */
@@ -233,7 +243,7 @@ export class CatchUp extends Role {
     for (const entry of next < removedBelow ? learner.storage.entries(next, endOfRows) : []) {
       held.push(entry[0]);
       bytes += sizeOfEntry(entry);
-      if (held.length < ROWS_COMPARED_MAX && bytes < PAGES_COMPARED_MAX * limits.pageBytesMax) continue;
+      if (held.length < limits.comparedRowsMax && bytes < PAGES_COMPARED_MAX * limits.pageBytesMax) continue;
       to = keyBehind(entry[0]);
       break;
     }
@@ -252,7 +262,7 @@ export class CatchUp extends Role {
     }
     for (const key of removed) learner.storage.delete(key);
     for (const [key, row] of entries) learner.storage.set(key, row);
-    this.position = { ...position, next: this.firstLacking(to, position.removedBelow, learner) };
+    this.moveTo(this.firstLacking(to, position.removedBelow, learner), position, learner);
     if (this.timeouts > 0) this.timeouts -= 1; // it was a loss then, or the link is not that slow
     learner.noteWritten(
       entries.reduce((bytes, entry) => bytes + sizeOfEntry(entry), 0),

@@ -31,6 +31,19 @@ export interface Limits {
   /** There are so many sessions at most, and what they remember of commands takes so much: the most silent go first. */
   readonly sessionsMax: number;
   readonly outcomeBytesMax: number;
+
+  /** Smallest batch that is packed into bytes. Fewer commands gain nothing by it. */
+  readonly packedCommandsMin?: number;
+  /** Read index requests that a follower keeps waiting for. It forgets older ones, whose clients have retried by then. */
+  readonly pendingReadIndexesMax?: number;
+  /** Row keys that one request for a part of a snapshot lists for comparison. */
+  readonly comparedRowsMax?: number;
+  /** Snapshot pages sent for one request: between busy machines a round trip takes longer than a page. */
+  readonly pagesPerFetch?: number;
+  /** Bytes of votes that a checkpoint of the write-ahead log may always rewrite, however little it frees. */
+  readonly checkpointBytesFree?: number;
+  /** Bytes of log that a replica of a quiescent group keeps in memory. */
+  readonly quiescentLogBytes?: number;
 }
 
 /**
@@ -52,7 +65,7 @@ export function driftFactor({ driftMax }: Pick<Timing, 'driftMax'>): number {
   return (1 - driftMax) / (1 + driftMax);
 }
 
-export const DEFAULT_LIMITS: Limits = {
+export const DEFAULT_LIMITS: Required<Limits> = {
   batchBytesMax: 1 << 20,
   pipelineSlotsMax: 16,
   pipelineBytesMax: 4 << 20,
@@ -64,4 +77,10 @@ export const DEFAULT_LIMITS: Limits = {
   sessionTtlMs: 60_000,
   sessionsMax: 10_000,
   outcomeBytesMax: 16 << 20,
+  packedCommandsMin: 8,
+  pendingReadIndexesMax: 1_000,
+  comparedRowsMax: 4_096,
+  pagesPerFetch: 4,
+  checkpointBytesFree: 64 << 10,
+  quiescentLogBytes: 16 << 10,
 };

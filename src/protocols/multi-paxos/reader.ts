@@ -12,7 +12,6 @@ export type Reading =
   | { readonly type: 'index'; readonly follower: Address; readonly id: number };
 
 const QUESTIONS_PER_LIFE = 2 ** 32;
-const QUESTIONS_MAX = 1_000;
 
 /**
  * Answers linearizable reads: by the leader's lease, by a round of heartbeats, or by a follower that asks for the read index.
@@ -136,7 +135,7 @@ export class Reader extends Role {
       this.gathered = [];
       // Clients ask again when no answer comes, so what they asked long ago is not waited for.
       const [oldest = id] = this.asked.keys();
-      if (this.asked.size > QUESTIONS_MAX) this.asked.delete(oldest);
+      if (this.asked.size > replica.limits.pendingReadIndexesMax) this.asked.delete(oldest);
       this.send(this.peer(leader), { type: 'readIndex', id }, EARLY);
     }
   }

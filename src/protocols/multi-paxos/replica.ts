@@ -38,7 +38,7 @@ import type {
   Room,
   TakeOver,
 } from './messages.ts';
-import { LEASE_MS_MAX, type Limits, type Timing } from './options.ts';
+import { DEFAULT_LIMITS, LEASE_MS_MAX, type Limits, type Timing } from './options.ts';
 import { Reader } from './reader.ts';
 import { Reconfiguration } from './reconfiguration.ts';
 import { Rest } from './rest.ts';
@@ -69,7 +69,7 @@ export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
 export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, ReplicaOutput> {
   readonly node: NodeId;
   readonly timing: Timing;
-  readonly limits: Limits;
+  readonly limits: Required<Limits>;
 
   readonly acceptor: Acceptor = new Acceptor();
   readonly learner: Learner;
@@ -92,7 +92,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     super();
     this.node = options.node;
     this.timing = options.timing;
-    this.limits = options.limits;
+    this.limits = { ...DEFAULT_LIMITS, ...options.limits };
     this.forcesNewCluster = options.forceNewCluster ?? false;
     this.learner = new Learner(options);
     this.reader = new Reader(options);

@@ -20,8 +20,6 @@ const QUIET: ReadonlySet<PaxosMessage['type']> = new Set([
   'silent',
   'disconnected',
 ]);
-/** A replica keeps so much of the old log in memory; and the write-ahead log carries so much ahead by itself. */
-const KEPT_BYTES = 16 << 10;
 
 /**
  * A group with nothing to do sends nothing and has no timers; its nodes' pulses (`pulse.ts`) listen for it.
@@ -148,9 +146,9 @@ export class Rest extends Role {
     if (learner.flushing || learner.executed !== null || catchUp.receiving !== null || catchUp.offer !== null) return;
     const isFlushed = learner.chosen === learner.lowWater;
     // Large votes that nobody decides are written again in each period, or they would keep all later segments of the log.
-    const isLast = this.isResting && isFlushed && acceptor.log.bytesAbove(learner.chosen) <= KEPT_BYTES;
+    const isLast = this.isResting && isFlushed && acceptor.log.bytesAbove(learner.chosen) <= limits.quiescentLogBytes;
     if (!isLast && this.now() - this.shedAtMs < limits.flushMs) return;
-    acceptor.log.shrink(isLast ? learner.lowWater : this.shedThrough, KEPT_BYTES);
+    acceptor.log.shrink(isLast ? learner.lowWater : this.shedThrough, limits.quiescentLogBytes);
     learner.machine.trim();
     const isStill = isLast || learner.chosen === this.shedThrough;
     if (isStill && (acceptor.bytesRecorded > 0 || !isSameBallot(this.basedAt, acceptor.promised))) {

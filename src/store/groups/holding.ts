@@ -7,12 +7,12 @@ import type { StoreMachine } from '../machine/machine.ts';
 import { pageOf } from '../machine/portable-state.ts';
 import { ROWS, rowAfter, rowKey } from '../machine/row.ts';
 import { includes, type Span } from '../machine/span.ts';
+import type { ShardingLimits } from './limits.ts';
 import { owns, type Shard } from './map.ts';
 import type { Answers, SplitOrder } from './messages.ts';
 
-/** A page takes a few milliseconds to read, and to load. */
-const COPIED_BYTES = 1024 * 1024;
-const PURGE_PAUSE_MS = 10;
+/** What a split needs of the machine of a shard, or of the core. */
+type Splittable = Pick<StoreMachine<unknown>, 'versions' | 'compaction'> & { readonly shardingLimits: ShardingLimits };
 
 /** Says which keys a group holds, and how far it is in giving some away. The core gives all of its own away so. */
 export class Holding {
@@ -48,27 +48,28 @@ export class Holding {
   }
 
   /** Removes some rows of keys that were given away. They are met oldest first, as the index wants them. */
-  wake({ versions, pageRowsMax }: StoreMachine<unknown>, { slot, timeMs }: Moment): void {
+  wake({ versions, shardingLimits }: Splittable, { slot, timeMs }: Moment): void {
     if (timeMs < this.wakeAtMs) return;
-    const page = pageOf(versions.storage.entries(this.cursor, afterPrefix(ROWS)), pageRowsMax, COPIED_BYTES);
+    const { pageRowsMax, historyPageBytesMax, purgePauseMs } = shardingLimits;
+    const page = pageOf(versions.storage.entries(this.cursor, afterPrefix(ROWS)), pageRowsMax, historyPageBytesMax);
     for (const [at, row] of page) {
       const key = keyIn(row);
       if (!owns(this.shard, key)) versions.disown(key);
       this.cursor = rowAfter(at);
     }
     noteDisorder(versions, slot);
-    this.purgeAtMs = timeMs + PURGE_PAUSE_MS;
+    this.purgeAtMs = timeMs + purgePauseMs;
     if (isEmpty(versions.storage, this.cursor, afterPrefix(ROWS))) this.phase = 'settled';
   }
 }
 
 /** Reads a page of history: the rows of a span, from a row on and up to a revision. */
 export function rowsOf(
-  { versions: { storage }, compaction, pageRowsMax }: StoreMachine<unknown>,
+  { versions: { storage }, compaction, shardingLimits }: Splittable,
   { span, from, revision }: { readonly span: Span; readonly from: string; readonly revision: number },
 ): Exclude<Answers['rows'], 'outdated'> {
   const end = rowKey(revision + 1, 0);
-  const page = pageOf(storage.entries(from, end), pageRowsMax, COPIED_BYTES);
+  const page = pageOf(storage.entries(from, end), shardingLimits.pageRowsMax, shardingLimits.historyPageBytesMax);
   const [last] = page.at(-1) ?? [];
   const to = last === undefined || isEmpty(storage, rowAfter(last), end) ? end : rowAfter(last);
   return { rows: page.filter(([, row]) => includes(span, keyIn(row))), to, compacted: compaction.revision };

@@ -9,6 +9,7 @@ import { ByHand } from './by-hand.fixture.ts';
 import { SimulatedCluster } from './cluster.fixture.ts';
 import { only } from './footprint.ts';
 import { CLIENTS_MAX, RECEIPT_MS, Receipts } from './group/receipts.ts';
+import { DEFAULT_SHARDING_LIMITS as LIMITS } from './limits.ts';
 import { boundsOf } from './placement/cuts.ts';
 import type { Reply } from './router/read.ts';
 import { type Cover, covers, widened } from './watch/cover.ts';
@@ -32,11 +33,11 @@ test("a client that acknowledges nothing loses its own oldest receipts and nobod
   const ticket = (client: string, sequence: number) => ({ client, sequence, acknowledged: 0 });
   const long = Array(1_000).fill(1);
   const [source, heir] = [new Receipts(), new Receipts()];
-  source.note(ticket('modest', 1), [7], 0);
-  for (let sequence = 1; sequence <= 1_500; sequence += 1) source.note(ticket('greedy', sequence), long, 0);
+  source.note(ticket('modest', 1), [7], 0, LIMITS);
+  for (let sequence = 1; sequence <= 1_500; sequence += 1) source.note(ticket('greedy', sequence), long, 0, LIMITS);
   heir.inherit({ receipts: source.accounts, through: 0, compacted: -1, reprieves: [], leases: [] }, 0);
   assert.equal(heir.find(ticket('greedy', 1)), long);
-  for (let sequence = 1_501; sequence <= 3_000; sequence += 1) heir.note(ticket('greedy', sequence), long, 0);
+  for (let sequence = 1_501; sequence <= 3_000; sequence += 1) heir.note(ticket('greedy', sequence), long, 0, LIMITS);
   assert(heir.find(ticket('greedy', 1)) === 'acknowledged');
   assert.equal(heir.find(ticket('greedy', 3_000)), long);
   assert.deepEqual(heir.find(ticket('modest', 1)), [7]);
@@ -79,7 +80,7 @@ test('many long reads at once are left for when there is room, and their values 
 test('no number of other clients makes a group forget a receipt early', () => {
   const receipts = new Receipts();
   const ticketOf = (client: number | string) => ({ client: String(client), sequence: 1, acknowledged: 0 });
-  for (let client = 0; client <= CLIENTS_MAX; client += 1) receipts.note(ticketOf(client), [7], 0);
+  for (let client = 0; client <= CLIENTS_MAX; client += 1) receipts.note(ticketOf(client), [7], 0, LIMITS);
   receipts.expire(RECEIPT_MS - 1);
   assert.deepEqual(receipts.find(ticketOf(0)), [7]);
   assert.deepEqual(

@@ -5,6 +5,7 @@ import { CoreMachine } from './core/machine.ts';
 import { CoreReplica } from './core/replica.ts';
 import { GroupMachine } from './group/machine.ts';
 import { GroupReplica } from './group/replica.ts';
+import type { ShardingLimits } from './limits.ts';
 import { ROUTER, STEWARD } from './map.ts';
 import { Router } from './router/router.ts';
 import { type Seed, Steward } from './steward.ts';
@@ -13,6 +14,7 @@ import { type Seed, Steward } from './steward.ts';
 const GROUP_LIMITS = { flushBytes: 8 << 20, retainedBytes: 16 << 20 };
 
 export interface GrowingNodeOptions extends StoreNodeOptions {
+  readonly limits?: StoreNodeOptions['limits'] & Partial<ShardingLimits>;
   /** Nodes of one failure domain, such as a rack or a zone, may fail together. By default each node is its own. */
   readonly domain?: string | undefined;
   /** A slower pulse costs less, and groups that nobody asks take longer to miss their leader. */
@@ -38,7 +40,7 @@ export function growingNode(options: GrowingNodeOptions): NodeDefinition {
   const spawn = ({ node, life, storage: own }: Boot, _name: string, seed: unknown): AnyProcess => {
     const { group, initial, predecessor } = seed as Seed;
     const storage = own();
-    const machine = new (options.groupMachine ?? GroupMachine)(storage, group, address(node, ROUTER));
+    const machine = new (options.groupMachine ?? GroupMachine)(storage, group, address(node, ROUTER), options);
     return new (options.groupReplica ?? GroupReplica)({
       node,
       life,

@@ -16,9 +16,10 @@ import { CoreMachine } from './core/machine.ts';
 import { CoreReplica } from './core/replica.ts';
 import { locksOf } from './group/findings.ts';
 import { GroupMachine, requestIn } from './group/machine.ts';
-import { type Claim, PATIENCE_MS, Participant } from './group/participant.ts';
+import { type Claim, Participant } from './group/participant.ts';
 import { Receipts } from './group/receipts.ts';
 import { GroupReplica } from './group/replica.ts';
+import { DEFAULT_SHARDING_LIMITS } from './limits.ts';
 import { CORE, LEASES, ROUTER } from './map.ts';
 import {
   type Attempt,
@@ -293,13 +294,15 @@ describe('locks', () => {
       const inquiries = store.hold(LOW, 'inquire');
       for (const node of 'ab') store.ask(BOTH, node);
       for (const prepare of prepares) prepare.release();
-      store.wait(2 * PATIENCE_MS);
+      store.wait(2 * DEFAULT_SHARDING_LIMITS.recoveryTimeoutMs);
       return inquiries.held.length === 0 && store.keys() === 'bx';
     },
     withParts({
       participant: class extends Participant {
         override rivalsOf(claim: Claim) {
-          return super.rivalsOf(claim).map((rival) => ({ ...rival, age: Number.POSITIVE_INFINITY }));
+          return super
+            .rivalsOf(claim, DEFAULT_SHARDING_LIMITS)
+            .map((rival) => ({ ...rival, age: Number.POSITIVE_INFINITY }));
         }
       },
     }),

@@ -1,6 +1,7 @@
 import { afterPrefix, DamagedRowError, lostRowError, type Storage } from '../../kernel/storage.ts';
 import * as wire from '../api/wire.ts';
 import { toByteString } from './byte-string.ts';
+import type { StoreLimits } from './limits.ts';
 import { commonBytes, NodeKeys } from './node-keys.ts';
 
 /** A reader at this revision sees the latest state, and also what the transaction under way has written. */
@@ -72,6 +73,7 @@ export interface SavedIndex {
  */
 export class IndexNodes {
   readonly storage: Storage;
+  readonly limits: StoreLimits;
   root: Child;
   /** The next node gets this number. */
   private next: number;
@@ -79,8 +81,9 @@ export class IndexNodes {
   private period = 1;
   private usedInPeriod = 0;
 
-  constructor(storage: Storage, saved: SavedIndex | null) {
+  constructor(storage: Storage, saved: SavedIndex | null, limits: StoreLimits) {
     this.storage = storage;
+    this.limits = limits;
     this.next = saved?.nextNode ?? 1;
     this.root =
       saved === null ? this.add(leafOf([]), 0) : { ...BEGINNING, id: saved.root, live: saved.size, node: null };
@@ -106,7 +109,7 @@ export class IndexNodes {
   /** Writes some of the nodes that changed; null as long as there are more. */
   save(): SavedIndex | null {
     const { root } = this;
-    return this.saveBelow(root, SAVED_AT_ONCE_MAX) === 0
+    return this.saveBelow(root, this.limits.indexSaveNodesPerStep) === 0
       ? null
       : { root: root.id, nextNode: this.next, size: root.live };
   }
@@ -137,7 +140,7 @@ export class IndexNodes {
   private noteUse(node: Node): void {
     node.usedIn = this.period;
     this.usedInPeriod += 1;
-    if (this.usedInPeriod < RECENT_MAX) return;
+    if (this.usedInPeriod < this.limits.indexCacheNodes) return;
     this.forgetBelow(this.root);
     this.beginPeriod();
   }
@@ -162,12 +165,12 @@ export class IndexNodes {
 const BEGINNING: Position = { key: '', modRevision: -1 };
 
 /** Deletes some rows of the index from a key on, damaged ones too. Returns where to go on; null when none is left. */
-export function clearNodes(storage: Storage, from: string): string | null {
+export function clearNodes(storage: Storage, from: string, nodesMax: number): string | null {
   const keys: string[] = [];
   try {
     for (const [key] of storage.entries(from, afterPrefix(INDEX))) {
       keys.push(key);
-      if (keys.length === CLEARED_AT_ONCE_MAX) break;
+      if (keys.length === nodesMax) break;
     }
   } catch (error) {
     if (!(error instanceof DamagedRowError)) throw error;
@@ -183,15 +186,6 @@ export function clearNodes(storage: Storage, from: string): string | null {
  * flushes, and makes it again from the rows where it has none.
  */
 export const INDEX = 'n';
-
-const CLEARED_AT_ONCE_MAX = 1_000;
-/** So many take about two milliseconds. */
-const SAVED_AT_ONCE_MAX = 256;
-/**
- * A period ends after so many nodes were used. Up to twice as many are held, of some forty versions each: about 100 MB
- * when all are leaves.
- */
-const RECENT_MAX = 8_192;
 
 function nodeKey(id: number): string {
   return `${INDEX}${id.toString(16).padStart(12, '0')}`;

@@ -12,6 +12,7 @@ import {
   type SavedIndex,
   type Version,
 } from './index-nodes.ts';
+import { DEFAULT_STORE_LIMITS, type StoreLimits } from './limits.ts';
 import { NodeKeys } from './node-keys.ts';
 import { justAfter, type Span } from './span.ts';
 
@@ -33,12 +34,16 @@ export class KeyIndex {
   private wayTo: string | null = null;
 
   /** Begins an empty index, or takes up the one that the storage holds. */
-  constructor(storage: Storage, saved: SavedIndex | null) {
-    this.nodes = new IndexNodes(storage, saved);
+  constructor(storage: Storage, saved: SavedIndex | null, limits: StoreLimits = DEFAULT_STORE_LIMITS) {
+    this.nodes = new IndexNodes(storage, saved, limits);
   }
 
   get storage(): Storage {
     return this.nodes.storage;
+  }
+
+  get limits(): StoreLimits {
+    return this.nodes.limits;
   }
 
   /** Counts the keys that are there now. */
@@ -130,7 +135,8 @@ export class KeyIndex {
     const node = nodes.get(root);
     const size = root.live + this.insert(node, 0, version);
     root.live = size;
-    if (isFull(node, version)) nodes.root = nodes.add(innerOf([root, this.split(root, node, version)]), size);
+    if (isFull(node, version, this.limits))
+      nodes.root = nodes.add(innerOf([root, this.split(root, node, version)]), size);
   }
 
   /** Removes the oldest version of a key. */
@@ -220,7 +226,7 @@ export class KeyIndex {
       const below = this.nodes.get(child);
       const grown = this.insert(below, depth + 1, version);
       child.live += grown;
-      if (isFull(below, version)) {
+      if (isFull(below, version, this.limits)) {
         const right = this.split(child, below, version);
         node.keys.insert(at + 1, right, node.items);
       }
@@ -261,7 +267,7 @@ export class KeyIndex {
     const below = this.nodes.get(child);
     const fewer = this.remove(below, version);
     child.live -= fewer;
-    if (below.items.length < ITEMS_MAX / 4 && !this.mergeAt(node, at)) this.mergeAt(node, at - 1);
+    if (below.items.length < this.limits.indexNodeEntriesMax / 4 && !this.mergeAt(node, at)) this.mergeAt(node, at - 1);
     return fewer;
   }
 
@@ -271,8 +277,9 @@ export class KeyIndex {
     if (left === undefined || right === undefined) return false;
     const into = this.nodes.get(left);
     const from = this.nodes.get(right);
-    if (into.items.length + from.items.length > MERGED_MAX) return false; // to weigh them is to read every key
-    if (weigh(into.items) + weigh(from.items) > MERGED_MAX) return false;
+    const mergedMax = (this.limits.indexNodeEntriesMax * 3) / 4;
+    if (into.items.length + from.items.length > mergedMax) return false; // to weigh them is to read every key
+    if (weigh(into.items) + weigh(from.items) > mergedMax) return false;
     into.isChanged = true;
     (into.items as Position[]).push(...from.items);
     into.keys = new NodeKeys(into.items);
@@ -291,9 +298,7 @@ interface Place {
   readonly end: Position | null;
 }
 
-/** A node has no more items than this; a long key counts as several. */
-const ITEMS_MAX = 64;
-const MERGED_MAX = (ITEMS_MAX * 3) / 4;
+/** A key counts as one more entry of its node for each 256 bytes. */
 const LONG_KEY_BITS = 8;
 /** However long the keys are, a node has some, so that the tree stays low. */
 const ITEMS_MIN = 8;
@@ -323,9 +328,9 @@ function childFor(node: Inner, key: string, revision: number): number {
 }
 
 /** Short keys are not weighed: those that follow long ones are few before the node is full by their number. */
-function isFull({ items }: Node, { key }: Position): boolean {
+function isFull({ items }: Node, { key }: Position, { indexNodeEntriesMax }: StoreLimits): boolean {
   const weight = key.length >>> LONG_KEY_BITS === 0 ? items.length : weigh(items);
-  return weight > ITEMS_MAX && items.length > ITEMS_MIN && middleOf(items) > 0;
+  return weight > indexNodeEntriesMax && items.length > ITEMS_MIN && middleOf(items) > 0;
 }
 
 function weigh(items: readonly Position[]): number {

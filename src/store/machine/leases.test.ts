@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import { Random } from '../../kernel/random.ts';
 import { Leases } from './leases.ts';
+import { DEFAULT_STORE_LIMITS } from './limits.ts';
 
 const COUNT = 3_000;
 
@@ -20,7 +21,7 @@ test('a leader finds each lease once, soon after its time has passed, however of
     renew(id, 0);
   }
   for (let nowMs = 100; ends.size > 0; nowMs += 100) {
-    for (const { id } of leases.ending(nowMs)) {
+    for (const { id } of leases.ending(nowMs, DEFAULT_STORE_LIMITS)) {
       const lateMs = nowMs - (ends.get(id) ?? Number.NaN);
       assert.ok(lateMs >= 0 && lateMs < 1_000, `lease ${id} is ${lateMs} ms late`);
       ends.delete(id);

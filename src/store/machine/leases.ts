@@ -1,6 +1,7 @@
 import { SortedMap } from '../../kernel/data/sorted-map.ts';
 import { afterPrefix, type Storage } from '../../kernel/storage.ts';
 import { GrantedLease, type LeaseRevokeRequest } from '../api/lease_pb.ts';
+import type { StoreLimits } from './limits.ts';
 
 /** A lease ends at `endsAtMs` by the leader's clock; that is null until the leader has looked at it. */
 interface Lease extends GrantedLease {
@@ -109,9 +110,9 @@ export class Leases {
    * Finds the leases whose time has passed, each once. Only so many at a time, or those that got their full time together
    * when a leader was elected would hold up everybody else when they end together.
    */
-  ending(nowMs: number): LeaseRevokeRequest[] {
+  ending(nowMs: number, { leaseChecksPerStep, leaseExpiriesPerStep }: StoreLimits): LeaseRevokeRequest[] {
     const ending: LeaseRevokeRequest[] = [];
-    for (let looks = 0; looks < LOOKS_AT_ONCE_MAX && ending.length < ENDING_AT_ONCE_MAX; looks += 1) {
+    for (let looks = 0; looks < leaseChecksPerStep && ending.length < leaseExpiriesPerStep; looks += 1) {
       const [look, id] = this.looks.first() ?? ['', 0n];
       const lease = this.granted.get(id);
       if (lease === undefined || look > lookKey(nowMs)) break;
@@ -148,9 +149,6 @@ export function leaseDigits(id: bigint): string {
 export const LEASE_PREFIX = 'mlease';
 /** The revocation of such a lease is under way, and nothing brings it back. */
 const ENDING = Number.NEGATIVE_INFINITY;
-const ENDING_AT_ONCE_MAX = 100;
-/** A millisecond is enough for about so many. A new leader looks at each lease once, and after that when one may have ended. */
-const LOOKS_AT_ONCE_MAX = 1_000;
 
 /** Sorts as the time does, in whole milliseconds: a lease may go on for some hundred years. */
 function lookKey(ms: number): string {

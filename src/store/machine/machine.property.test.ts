@@ -73,7 +73,9 @@ class RottingStorage extends MemoryStorage {
 
 /** Deletes a key at a time, and compares as many. */
 class PartlyMachine extends StoreMachine {
-  protected override readonly keysAtOnceMax: number = 1;
+  constructor(storage: MemoryStorage) {
+    super(storage, { limits: { keysPerStep: 1 } });
+  }
 }
 
 test('the machine answers as its specification does, whatever happens to its memory', () => {

@@ -25,6 +25,7 @@ import { Compaction, sweptBelow } from './compaction.ts';
 import { decimalIn, isInt64, toDecimal } from './decimal.ts';
 import { INDEX, LATEST } from './index-nodes.ts';
 import { LEASES_MAX, Leases, TTL_SECONDS_MIN } from './leases.ts';
+import { DEFAULT_STORE_LIMITS, type StoreLimits } from './limits.ts';
 import { NodeKeys } from './node-keys.ts';
 import { CompactedError, finish, Past, type Slices } from './past.ts';
 import { TRUSTED } from './principal.ts';
@@ -39,6 +40,7 @@ import { type Watch, Watches, type WatchPart } from './watches.ts';
 
 export interface StoreMachineOptions {
   readonly leavesLongAnswers?: boolean;
+  readonly limits?: Partial<StoreLimits> | undefined;
 }
 
 /** An answer of more than one slice is left to the member that was asked: `tell` tells it from this. */
@@ -94,10 +96,6 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
   readonly auth: Auth = new Auth();
   readonly compaction: Compaction = new Compaction();
   private readonly watches: Watches = new Watches();
-  /** Each part of a command deletes or compares so many keys, in about two milliseconds. All replicas need the same number. */
-  protected readonly keysAtOnceMax: number = 500;
-  /** One of many groups reads, copies or purges so many rows at once. */
-  readonly pageRowsMax: number = 1_000;
   /** This transaction is executed in part. */
   private transaction: Transaction | null = null;
   /** This row of the index was found damaged, and nobody has been told. */
@@ -107,9 +105,13 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
   private readonly leavesLongAnswers: boolean;
 
   /** The machine knows what the storage holds only after `reload`. */
-  constructor(storage: Storage, { leavesLongAnswers = false }: StoreMachineOptions = {}) {
-    this.versions = new Versions(storage);
+  constructor(storage: Storage, { leavesLongAnswers = false, limits }: StoreMachineOptions = {}) {
+    this.versions = new Versions(storage, { ...DEFAULT_STORE_LIMITS, ...limits });
     this.leavesLongAnswers = leavesLongAnswers;
+  }
+
+  get limits(): StoreLimits {
+    return this.versions.limits;
   }
 
   apply(command: Uint8Array, at: Moment): Executed | null {
@@ -122,8 +124,8 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
     }
     if (outcome !== null) this.transaction = null;
     this.auth.onChanges(changes, at.principal);
-    this.watches.onChanges(changes, outcome !== null);
-    this.sweep(SWEEP_ROWS_MIN + SWEEP_ROWS_PER_WRITE * changes.length, at, command.length);
+    this.watches.onChanges(changes, outcome !== null, this.limits);
+    this.sweep(this.limits.sweepRowsPerCommand + SWEEP_ROWS_PER_WRITE * changes.length, at, command.length);
     if (outcome === null) return null;
     const told = 'type' in outcome ? refusedOutcome(outcome.code) : outcome;
     // To copy the consequences costs as much as to look for the key.
@@ -154,8 +156,8 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
 
   wake(at: Moment): Consequences {
     this.auth.tokens.expire(at.timeMs, this.versions.storage);
-    this.compaction.wakeAtMs = at.timeMs + SWEEP_PAUSE_MS;
-    this.sweep(SWEEP_ROWS_PER_WAKE, at);
+    this.compaction.wakeAtMs = at.timeMs + this.limits.sweepPauseMs;
+    this.sweep(this.limits.sweepRowsPerStep, at);
     return this.consequences();
   }
 
@@ -168,7 +170,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
   /** It gets no further than a row that is damaged for good. */
   private sweep(rows: number, at: Moment, writtenBytes = 0): void {
     if (!this.compaction.isSweeping) return;
-    const share = { rows, bytes: SWEEP_BYTES_PER_ROW * rows + SWEEP_BYTES_PER_BYTE * writtenBytes };
+    const share = { rows, bytes: this.limits.sweepBytesPerRow * rows + SWEEP_BYTES_PER_BYTE * writtenBytes };
     try {
       this.compaction.sweep(this.versions, share);
     } catch (error) {
@@ -192,7 +194,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
   isLongToRead(operation: StoreRequest): boolean {
     if (operation.type !== 'txn') return false;
     const { compares, success, failure } = operation;
-    if (compares.some((compare) => this.versions.index.count(spanOf(compare)) > this.keysAtOnceMax)) return true;
+    if (compares.some((compare) => this.versions.index.count(spanOf(compare)) > this.limits.keysPerStep)) return true;
     return [...success, ...failure].some((nested) => this.isLongToRead(nested));
   }
 
@@ -244,7 +246,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
 
   /** Leases end when nobody has kept them alive. */
   due(nowMs: number): Uint8Array[] {
-    return this.leases.ending(nowMs).map((revocation) => StoreRequest.encode(revocation));
+    return this.leases.ending(nowMs, this.limits).map((revocation) => StoreRequest.encode(revocation));
   }
 
   mayRest(): boolean {
@@ -417,7 +419,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
 
   protected executeOn(transaction: Transaction, changes: Change[]): Outcome | StoreRefusal | null {
     this.transaction = transaction;
-    const outcome = transaction.execute(this.versions, this.rules, changes, this.keysAtOnceMax);
+    const outcome = transaction.execute(this.versions, this.rules, changes, this.limits.keysPerStep);
     // A lease is removed in the last part of its revocation, when readers stop seeing its keys.
     const { revokedLease } = transaction;
     if (outcome !== null && revokedLease !== null) this.leases.remove(revokedLease, this.versions.storage);
@@ -543,11 +545,6 @@ const REFUSED = -1;
 const HIGH_UNIT = 2n ** 32n;
 
 /** More rows are swept than a command writes, so the sweep catches up under any load. */
-const SWEEP_ROWS_MIN = 4;
 const SWEEP_ROWS_PER_WRITE = 2;
 /** The same holds for bytes, each of which counts twice: when the sweep passes its row, and when it removes it. */
 const SWEEP_BYTES_PER_BYTE = 4;
-const SWEEP_BYTES_PER_ROW = 8 * 1024;
-/** The sweep works for about one millisecond in ten, so that writers wait little. */
-const SWEEP_ROWS_PER_WAKE = 250;
-const SWEEP_PAUSE_MS = 10;

@@ -13,6 +13,7 @@ import {
   type Timing,
 } from '../../protocols/index.ts';
 import { Asker, type StoreRefusal, StoreRequest } from '../api/command_pb.ts';
+import type { StoreLimits } from './limits.ts';
 import { type AskedBy, StoreMachine, type StoreMachineOptions } from './machine.ts';
 import { TRUSTED } from './principal.ts';
 import { isLeaseQuestion, isReadOnly, isStale, toCommand, validate } from './validate.ts';
@@ -27,7 +28,7 @@ export interface StoreNodeOptions extends StoreMachineOptions {
   /** The others are lost for good: the node begins a new cluster with what it has. */
   readonly forceNewCluster?: boolean;
   readonly timing?: Partial<Timing>;
-  readonly limits?: Partial<Limits>;
+  readonly limits?: Partial<Limits & StoreLimits>;
   /** A store that can grow has classes of its own, and tests break them on purpose. */
   readonly replica?: typeof Replica;
   readonly machine?: typeof StoreMachine<unknown>;
@@ -47,7 +48,7 @@ export function storeNode({
   const limit = { ...DEFAULT_LIMITS, ...limits };
   return ({ node, life, storage: storageOf }: Boot): ReadonlyMap<string, AnyProcess> => {
     const storage = storageOf(REPLICA);
-    const machine = new Machine(storage, options);
+    const machine = new Machine(storage, { ...options, limits });
     const common = { node, life, timing: time, limits: limit };
     const replica = new ReplicaClass({ ...common, initial, forceNewCluster, storage, machine });
     const gateway = new SessionClient({

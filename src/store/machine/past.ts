@@ -20,8 +20,6 @@ export function finish<T>(slices: Slices<T>): T {
   }
 }
 
-const SLICE_ROWS = 250;
-const SLICE_BYTES = 64 * 1024;
 /** A leaf of the index costs as much as so many rows. */
 const LEAF_ROWS = 4;
 
@@ -99,9 +97,9 @@ export class Past {
         written.set(key, { ...version, key, sub: rowPosition(at).sub, replacedAt: 0 });
         from = rowAfter(at);
         rows += 1;
-        if (rows === SLICE_ROWS) break;
+        if (rows === this.versions.limits.readRowsPerStep) break;
       }
-      if (rows < SLICE_ROWS) return written;
+      if (rows < this.versions.limits.readRowsPerStep) return written;
     }
   }
 
@@ -116,10 +114,11 @@ export class Past {
 
   /** Sorts as `Array.sort` does, by merging runs (Knuth, volume 3, 5.2.4). */
   *sort<T>(items: T[], compare: (a: T, b: T) => number): Slices<T[]> {
+    const { readRowsPerStep } = this.versions.limits;
     let runs: T[][] = [];
-    for (let from = 0; from < items.length; from += SLICE_ROWS) {
-      runs.push(items.slice(from, from + SLICE_ROWS).sort(compare));
-      if (items.length > SLICE_ROWS) yield* this.pause();
+    for (let from = 0; from < items.length; from += readRowsPerStep) {
+      runs.push(items.slice(from, from + readRowsPerStep).sort(compare));
+      if (items.length > readRowsPerStep) yield* this.pause();
     }
     while (runs.length > 1) {
       const merged: T[][] = [];
@@ -136,7 +135,7 @@ export class Past {
     while (l < left.length || r < right.length) {
       const takesLeft = r === right.length || (l < left.length && compare(left[l] as T, right[r] as T) <= 0);
       merged.push((takesLeft ? left[l++] : right[r++]) as T);
-      if (merged.length % SLICE_BYTES === 0) yield* this.pause();
+      if (merged.length % this.versions.limits.readBytesPerStep === 0) yield* this.pause();
     }
     return merged;
   }
@@ -144,7 +143,7 @@ export class Past {
   private isSliceOver(bytes: number, rows = 1): boolean {
     this.rows += rows;
     this.bytes += bytes;
-    return this.rows > SLICE_ROWS || this.bytes > SLICE_BYTES;
+    return this.rows > this.versions.limits.readRowsPerStep || this.bytes > this.versions.limits.readBytesPerStep;
   }
 
   /** Lets others go on, who may compact. */

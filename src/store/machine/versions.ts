@@ -8,6 +8,7 @@ import { sweptBelow } from './compaction.ts';
 import { clearNodes, INDEX, LATEST, type SavedIndex, type Version } from './index-nodes.ts';
 import { KeyIndex } from './key-index.ts';
 import { leaseDigits } from './leases.ts';
+import { DEFAULT_STORE_LIMITS, type StoreLimits } from './limits.ts';
 import { ROW_KEY_BYTES, ROWS, rowKey, rowPosition } from './row.ts';
 import { includes, type Span } from './span.ts';
 
@@ -28,12 +29,16 @@ export class Versions {
   /** The index is being made; null when it is whole. */
   private indexing: Indexing | null = null;
 
-  constructor(storage: Storage) {
-    this.index = new KeyIndex(storage, null);
+  constructor(storage: Storage, limits: StoreLimits = DEFAULT_STORE_LIMITS) {
+    this.index = new KeyIndex(storage, null, limits);
   }
 
   get storage(): Storage {
     return this.index.storage;
+  }
+
+  get limits(): StoreLimits {
+    return this.index.limits;
   }
 
   /** Reads what a version wrote; it is no deletion. */
@@ -96,7 +101,7 @@ export class Versions {
   private takeUp(): Indexing {
     const saved = this.readSaved();
     if (saved === null || saved.sweptBelow !== sweptBelow(this.storage)) return this.beginIndex();
-    this.index = new KeyIndex(this.storage, saved.index);
+    this.index = new KeyIndex(this.storage, saved.index, this.limits);
     this.rows = saved.rows;
     this.bytes = saved.bytes;
     this.isSaved = true;
@@ -120,7 +125,7 @@ export class Versions {
   }
 
   private beginIndex(): Indexing {
-    this.index = new KeyIndex(this.storage, null);
+    this.index = new KeyIndex(this.storage, null, this.limits);
     this.rows = 0;
     this.bytes = 0;
     this.isSaved = false;
@@ -129,8 +134,10 @@ export class Versions {
 
   /** Returns what is left to do; null when the index is whole. */
   private indexOn({ clearedBelow, behind }: Indexing): Indexing | null {
-    if (clearedBelow !== null) return { clearedBelow: clearNodes(this.storage, clearedBelow), behind };
-    const page = firstOf(this.storage.entries(`${behind}\0`, afterPrefix(ROWS)), PAGE_ROWS);
+    const { indexClearNodesPerStep, indexBuildRowsPerStep, indexUnsavedRowsMax } = this.limits;
+    if (clearedBelow !== null)
+      return { clearedBelow: clearNodes(this.storage, clearedBelow, indexClearNodesPerStep), behind };
+    const page = firstOf(this.storage.entries(`${behind}\0`, afterPrefix(ROWS)), indexBuildRowsPerStep);
     for (const [at, row] of page) {
       const kv = KeyValue.decode(row);
       const key = toByteString(kv.key);
@@ -138,8 +145,12 @@ export class Versions {
       this.note(before?.key ?? key, kv, rowPosition(at).sub, row, before);
     }
     const last = page.at(-1);
-    if (last === undefined || page.length < PAGE_ROWS) return null;
-    if (this.rows > ROWS_UNSAVED_MAX && this.rows % ROWS_BETWEEN_SAVES < PAGE_ROWS) this.index.save();
+    if (last === undefined || page.length < indexBuildRowsPerStep) return null;
+    if (
+      this.rows > indexUnsavedRowsMax &&
+      this.rows % (STEPS_BETWEEN_SAVES * indexBuildRowsPerStep) < indexBuildRowsPerStep
+    )
+      this.index.save();
     return { clearedBelow: null, behind: last[0] };
   }
 
@@ -269,11 +280,8 @@ function leasedKey(lease: bigint, version?: Pick<Version, 'modRevision' | 'sub'>
  */
 const LEASED = `${INDEX}l`;
 
-/** So many are indexed in about two milliseconds. */
-const PAGE_ROWS = 500;
-/** The index holds about so many in memory anyway. Beyond them it is saved while it is made, so that it can forget. */
-const ROWS_UNSAVED_MAX = 600_000;
-const ROWS_BETWEEN_SAVES = 10_000;
+/** A large rebuild saves the index once in this many steps. */
+const STEPS_BETWEEN_SAVES = 20;
 
 function firstOf<X>(source: Iterable<X>, count: number): X[] {
   const first: X[] = [];

@@ -3,6 +3,7 @@ import { type Event, type WatchCreate, WatchResponse } from '../api/watch_pb.ts'
 import { toByteString } from './byte-string.ts';
 import type { Compaction } from './compaction.ts';
 import { Intervals } from './intervals.ts';
+import type { StoreLimits } from './limits.ts';
 import type { Slices } from './past.ts';
 import { rowAfter, rowKey, rowPosition } from './row.ts';
 import { includes, type Span, spanOf } from './span.ts';
@@ -89,7 +90,7 @@ export class Watches {
   }
 
   /** Hands on what one revision changed, once that is whole. */
-  onChanges(changes: readonly Change[], isWhole = true): void {
+  onChanges(changes: readonly Change[], isWhole: boolean, limits: StoreLimits): void {
     this.isPartly = !isWhole;
     if (this.all.size === 0) return;
     for (const change of changes) {
@@ -97,12 +98,12 @@ export class Watches {
       const note = (watch: Watch): void => {
         if (watch.arrived === null || !isWanted(watch, change)) return;
         this.touched.add(watch);
-        if (watch.coming?.push(change) === BUFFER_EVENTS) watch.coming = null;
+        if (watch.coming?.push(change) === limits.watchEventsMax) watch.coming = null;
       };
       this.bySpan.visit(key, note);
     }
     if (!isWhole) return;
-    for (const watch of this.touched) handOver(watch);
+    for (const watch of this.touched) handOver(watch, limits);
     this.touched.clear();
   }
 
@@ -131,6 +132,7 @@ export class Watches {
       watch.arrivedBytes = 0;
       return advance(watch, versions.revision, eventsOf(arrived, watch, versions, compaction));
     }
+    const { watchEventsMax, watchBytesMax, readRowsPerStep, readBytesPerStep } = versions.limits;
     const found: Change[] = [];
     let from = rowKey(watch.next, 0);
     let bytes = 0;
@@ -142,10 +144,10 @@ export class Watches {
       for (const [at, row] of versions.storage.entries(from, rowKey(versions.revision + 1, 0))) {
         const { revision, sub } = rowPosition(at);
         // A revision is never split.
-        if (sub === 0 && (bytes > PART_BYTES || found.length > PART_EVENTS || slice > PART_SLICES)) {
+        if (sub === 0 && (bytes > watchBytesMax || found.length > watchEventsMax || slice > PART_SLICES)) {
           return advance(watch, revision - 1, eventsOf(found, watch, versions, compaction));
         }
-        if (rows === SLICE_ROWS || sliceBytes > SLICE_BYTES) {
+        if (rows === readRowsPerStep || sliceBytes > readBytesPerStep) {
           hasMore = true;
           break;
         }
@@ -166,7 +168,7 @@ export class Watches {
   }
 }
 
-function handOver(watch: Watch): void {
+function handOver(watch: Watch, { watchEventsMax, watchBytesMax }: StoreLimits): void {
   const { arrived, coming } = watch;
   watch.coming = [];
   if (arrived === null) return;
@@ -176,7 +178,7 @@ function handOver(watch: Watch): void {
     watch.arrivedBytes += change.kv.value.length;
   }
   // If there is too much to hand on, or the reader is slow, the watch reads the rows instead.
-  if (coming === null || arrived.length > BUFFER_EVENTS || watch.arrivedBytes > BUFFER_BYTES) {
+  if (coming === null || arrived.length > watchEventsMax || watch.arrivedBytes > watchBytesMax) {
     watch.arrived = null;
     watch.arrivedBytes = 0;
   }
@@ -211,13 +213,5 @@ export function previousOf(
   return version === undefined ? null : versions.read(version);
 }
 
-/** A watch that is not read keeps so much; then it forgets it, and will read rows. */
-const BUFFER_EVENTS = 1_000;
-const BUFFER_BYTES = 1024 * 1024;
-/** A part ends with the revision that reaches one of these. */
-const PART_EVENTS = 1_000;
-const PART_BYTES = 1024 * 1024;
+/** A response from history ends after this many steps, even if it has found few events. */
 const PART_SLICES = 100;
-/** A slice takes about a millisecond. */
-const SLICE_ROWS = 250;
-const SLICE_BYTES = 64 * 1024;

@@ -5,7 +5,6 @@ import type { Replica } from '../../protocols/index.ts';
 import type { Host } from '../../runtimes/host/index.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import type { CoreMachine } from '../groups/core/machine.ts';
-import { GRACE_MS } from '../groups/group/reprieves.ts';
 import { settingsOf } from '../groups/map.ts';
 import { REPLICA } from '../machine/node.ts';
 import { corePages, type Page, revisionIn, statePages } from '../machine/portable-state.ts';
@@ -110,7 +109,7 @@ export class Upkeep {
 
   async #raise(): Promise<void> {
     const { member, machine, census } = this.#parts;
-    const graceMs = machine.state.compacted < 0 ? 0 : GRACE_MS;
+    const graceMs = machine.state.compacted < 0 ? 0 : machine.shardingLimits.compactionGraceMs;
     if (machine.isGrown) await this.#until(() => !this.needsAlarm, graceMs + REPORTED_MS);
     else await this.#until(() => !machine.stats().sweeping || !this.needsAlarm, ALARM_MS_MAX);
     if (!this.needsAlarm) return;
@@ -129,7 +128,8 @@ export class Upkeep {
   /** Gives the disk back what is free, with all that the last compaction frees. */
   async reclaim(): Promise<void> {
     const { host, replicas } = this.#parts;
-    if (this.#parts.machine.isGrown) await setTimeout(GRACE_MS + 10 * LOOK_MS); // only then do groups begin to sweep
+    if (this.#parts.machine.isGrown)
+      await setTimeout(this.#parts.machine.shardingLimits.compactionGraceMs + 10 * LOOK_MS); // only then do groups begin to sweep
     await this.#until(() => !replicas.isSweeping, SWEEP_MS_MAX);
     await this.#flush();
     await replicas.settle(0);

@@ -1,11 +1,20 @@
-import { MAX_KEY } from '../../../kernel/index.ts';
+import { MAX_KEY, type Storage } from '../../../kernel/index.ts';
 import type { Consequences, Moment, Outcome } from '../../../protocols/index.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
-import { decoded, readsKeys, refusalIn, StoreMachine, type Told, type Unfinished } from '../../machine/machine.ts';
+import {
+  decoded,
+  readsKeys,
+  refusalIn,
+  StoreMachine,
+  type StoreMachineOptions,
+  type Told,
+  type Unfinished,
+} from '../../machine/machine.ts';
 import { TRUSTED } from '../../machine/principal.ts';
 import { refuse } from '../../machine/refusal.ts';
 import type { Change } from '../../machine/transaction.ts';
 import { Holding, reloadParts, rowsOf, saveParts } from '../holding.ts';
+import { type ShardingLimits, type ShardingOptions, shardingLimitsOf } from '../limits.ts';
 import { CORE, NO_MAP, type StoreMap } from '../map.ts';
 import {
   type Answers,
@@ -40,6 +49,12 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
   readonly holding: Holding = new Holding({ group: CORE, epoch: 0, from: '', to: MAX_KEY, partition: null }, 'settled');
   sequencer: Sequencer = new Sequencer();
   placer: Placer = new Placer();
+  readonly shardingLimits: ShardingLimits;
+
+  constructor(storage: Storage, options: StoreMachineOptions & ShardingOptions = {}) {
+    super(storage, options);
+    this.shardingLimits = shardingLimitsOf(options);
+  }
 
   get isGrown(): boolean {
     return this.state.grownAt > 0;
@@ -144,7 +159,7 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
   }
 
   override due(nowMs: number): Uint8Array[] {
-    const limit = this.sequencer.nextLimit(this.state.limit);
+    const limit = this.sequencer.nextLimit(this.state.limit, this.shardingLimits.revisionBlockMin);
     const ending = this.isGrown ? [] : super.due(nowMs);
     const orders: CoreOrder[] = this.placer.due(this.state.map, this.versions, nowMs);
     if (limit !== null) orders.push({ type: 'reserve', limit });

@@ -5,9 +5,6 @@ import { Neighbour } from '../neighbour.ts';
 import { CoreMachine } from './machine.ts';
 import { CoreMembers } from './members.ts';
 
-/** From so many learners on, those of a store that has grown only listen. */
-const AUDIENCE_MIN = 8;
-
 /**
  * The core's replica keeps its node's router and steward up to date from the moment that the store is asked to grow.
  */
@@ -46,7 +43,7 @@ export class CoreReplica extends Replica {
     const { state, auth, alarms } = this.machine;
     const { map, edition } = state;
     if (map.version === 0) return;
-    this.audience?.beginFrom(AUDIENCE_MIN, this);
+    this.audience?.beginFrom(this.machine.shardingLimits.passiveLearnersMin, this);
     const { voters } = this.learner.membership;
     const { leader } = this.election;
     const told = `${map.version} ${edition} ${leader} ${voters}`;

@@ -1,4 +1,3 @@
-const BLOCK_MIN = 10_000;
 const BLOCK_MAX = 4_000_000;
 
 /**
@@ -25,9 +24,9 @@ export class Sequencer {
   }
 
   /** Returns a higher limit when half of a block is used. */
-  nextLimit(limit: number): number | null {
+  nextLimit(limit: number, blockMin: number): number | null {
     if (this.position === null) return null;
-    const block = Math.min(BLOCK_MAX, Math.max(BLOCK_MIN, this.wanted));
+    const block = Math.min(BLOCK_MAX, Math.max(blockMin, this.wanted));
     return limit - this.position < block / 2 ? this.position + block : null;
   }
 }

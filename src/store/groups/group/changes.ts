@@ -8,11 +8,7 @@ import { previousOf } from '../../machine/watches.ts';
 import type { Answers, Changes, ChangesQuestion, PlacedEvent } from '../messages.ts';
 import { covers } from '../watch/cover.ts';
 import type { GroupMachine } from './machine.ts';
-import { PATIENCE_MS } from './participant.ts';
 
-/** A page takes a few milliseconds, however few of its rows are wanted. */
-const PAGE_ROWS = 1_000;
-const PAGE_BYTES = 1024 * 1024;
 /** A feed hears so often how far a group has come that writes other keys. */
 const PROGRESS_MS = 200;
 /** A router that still polls has asked again by then. */
@@ -23,14 +19,14 @@ const POLL_MS_MAX = 10_000;
  * that is stuck, as one is whose other group has no quorum, and is told which keys that concerns.
  */
 export function unfinishedIn(
-  { participant, state }: GroupMachine,
+  { participant, state, shardingLimits }: GroupMachine,
   { spans, until }: ChangesQuestion,
 ): { readonly lowest: number; readonly stuck: Span[] } {
   const stuck: Span[] = [];
   for (const { locks, vote, sinceMs } of participant.prepared.values()) {
     const written = locks.filter(({ span, isExclusive }) => isExclusive && spans.some((one) => overlap(one, span)));
     if (written.length === 0) continue;
-    const hasOutlastedReview = state.reviewAtMs > sinceMs + PATIENCE_MS;
+    const hasOutlastedReview = state.reviewAtMs > sinceMs + shardingLimits.recoveryTimeoutMs;
     if (until !== null || !hasOutlastedReview) return { lowest: vote.number, stuck };
     stuck.push(...written.map(({ span }) => span));
   }
@@ -45,9 +41,10 @@ export function changesIn(machine: GroupMachine, question: ChangesQuestion): Cha
   const events: PlacedEvent[] = [];
   const page = { events, to: from, isLast: true, stuck, compacted: compaction.revision, edition: state.edition };
   if (end <= from || rowPosition(from).revision < compaction.revision) return page;
+  const { pageRowsMax, historyPageBytesMax } = machine.shardingLimits;
   let [rows, readBytes, foundBytes] = [0, 0, 0];
   for (const [at, row] of versions.storage.entries(from, end)) {
-    if (rows === PAGE_ROWS || readBytes >= PAGE_BYTES || foundBytes >= question.bytesMax)
+    if (rows === pageRowsMax || readBytes >= historyPageBytesMax || foundBytes >= question.bytesMax)
       return { ...page, to: at, isLast: false };
     rows += 1;
     readBytes += row.length;

@@ -7,28 +7,27 @@ import { includes, spanOf } from '../../machine/span.ts';
 import type { Versions } from '../../machine/versions.ts';
 import { piecesOf } from '../decision.ts';
 import { footprintOf, type Lock, leaseSpan, only } from '../footprint.ts';
+import type { ShardingLimits } from '../limits.ts';
 import { ALL_KEYS, clip, owns, type Shard } from '../map.ts';
 import type { Vote } from '../messages.ts';
-
-/** The revocation of a lease with more keys here locks them all at once, and the others with them. */
-const KEYS_LOCKED_MAX = 64;
 
 export interface OwnKeys {
   readonly versions: Versions;
   readonly shard: Shard;
 }
 
-export function locksOf(request: StoreRequest, own: OwnKeys): Lock[] {
+export function locksOf(request: StoreRequest, own: OwnKeys & { readonly shardingLimits: ShardingLimits }): Lock[] {
+  const { leaseKeyLocksMax } = own.shardingLimits;
   const { keys, leases } = footprintOf(request);
   const isExclusive = request.type === 'leaseRevoke' || request.type === 'leaseGrant';
   const leased =
     request.type === 'leaseRevoke'
       ? leasedIn(own, request.id)
-          .take(KEYS_LOCKED_MAX + 1)
+          .take(leaseKeyLocksMax + 1)
           .map(([, key]) => only(key))
           .toArray()
       : [];
-  const spans = [...leases.map(leaseSpan), ...(leased.length > KEYS_LOCKED_MAX ? [ALL_KEYS] : leased)];
+  const spans = [...leases.map(leaseSpan), ...(leased.length > leaseKeyLocksMax ? [ALL_KEYS] : leased)];
   return [
     ...keys.filter(({ span }) => clip(span, own.shard) !== null),
     ...spans.map((span) => ({ span, isExclusive })),

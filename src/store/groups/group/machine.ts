@@ -14,7 +14,14 @@ import type { LeaseRevokeRequest } from '../../api/lease_pb.ts';
 import { fromByteString, toByteString } from '../../machine/byte-string.ts';
 import { noteDisorder } from '../../machine/compaction.ts';
 import { LATEST } from '../../machine/index-nodes.ts';
-import { decoded, readsKeys, refusalIn, refusedOutcome, StoreMachine } from '../../machine/machine.ts';
+import {
+  decoded,
+  readsKeys,
+  refusalIn,
+  refusedOutcome,
+  StoreMachine,
+  type StoreMachineOptions,
+} from '../../machine/machine.ts';
 import { txn } from '../../machine/requests.ts';
 import { rowAfter, rowPosition } from '../../machine/row.ts';
 import { type Change, LeasedKeys, type Rules, type Step, Transaction } from '../../machine/transaction.ts';
@@ -22,6 +29,7 @@ import { takesRoom } from '../../machine/validate.ts';
 import { type Decision, type Divisible, decide } from '../decision.ts';
 import { footprintOf, keysOf } from '../footprint.ts';
 import { Holding, reloadParts, saveParts } from '../holding.ts';
+import { type ShardingLimits, type ShardingOptions, shardingLimitsOf } from '../limits.ts';
 import { clip, type GroupId, LEASES, type Shard } from '../map.ts';
 import {
   type GroupOrder,
@@ -35,7 +43,7 @@ import {
 } from '../messages.ts';
 import { breaking, findingsOn, leasedIn, locksOf } from './findings.ts';
 import { ANYWHERE, endLoans, lend, loansOf } from './loans.ts';
-import { type Claim, holderOf, isOlder, PATIENCE_MS, Participant } from './participant.ts';
+import { type Claim, holderOf, isOlder, Participant } from './participant.ts';
 import { Receipts } from './receipts.ts';
 import { Reprieves } from './reprieves.ts';
 
@@ -99,6 +107,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
   readonly reprieves: Reprieves = new Reprieves();
   /** The replica last began to lead at this ballot. It is no part of the replicated state. */
   ledAt: Ballot = NO_BALLOT;
+  readonly shardingLimits: ShardingLimits;
   private readonly router: Address;
   private work: Work | null = null;
   /** An order has no session, so it is answered right after it was executed, and never again. */
@@ -106,8 +115,9 @@ export class GroupMachine extends StoreMachine<Verdict> {
   /** The verdict is on this write, which was executed just now. */
   private written: Uint8Array | null = null;
 
-  constructor(storage: Storage, group: GroupId, router: Address) {
-    super(storage, { leavesLongAnswers: true });
+  constructor(storage: Storage, group: GroupId, router: Address, options: StoreMachineOptions & ShardingOptions = {}) {
+    super(storage, { leavesLongAnswers: true, limits: options.limits });
+    this.shardingLimits = shardingLimitsOf(options);
     this.holding = new Holding({ ...LEASES, group, epoch: 0 }, 'loading');
     this.router = router;
   }
@@ -180,14 +190,16 @@ export class GroupMachine extends StoreMachine<Verdict> {
     this.receipts.expire(timeMs);
     state.number = number;
     this.versions.revision = number;
-    if (!this.participant.isIdle) state.reviewAtMs = Math.min(state.reviewAtMs, timeMs + PATIENCE_MS);
+    if (!this.participant.isIdle)
+      state.reviewAtMs = Math.min(state.reviewAtMs, timeMs + this.shardingLimits.recoveryTimeoutMs);
     this.followCompaction(timeMs);
   }
 
   private followCompaction(timeMs: number): void {
     const { state, compaction, holding, reprieves } = this;
     compaction.isPaused = holding.keepsRows;
-    if (!holding.keepsRows && state.compacted <= this.watermark) reprieves.onCompaction(state.compacted, timeMs);
+    if (!holding.keepsRows && state.compacted <= this.watermark)
+      reprieves.onCompaction(state.compacted, timeMs, this.shardingLimits);
     const limit = reprieves.review(timeMs);
     if (compaction.revision < limit) compaction.begin(limit, this.versions);
   }
@@ -252,7 +264,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
   }
 
   private receipt({ ticket }: Intent, outcome: Outcome, { timeMs }: Moment): Verdict {
-    this.receipts.note(ticket, outcome, timeMs);
+    this.receipts.note(ticket, outcome, timeMs, this.shardingLimits);
     return { type: 'executed', outcome, response: null };
   }
 
@@ -296,7 +308,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
     const objection = this.objectionTo(prepare, epoch, number);
     if (objection !== null) return objection;
     const claim = this.claimOf(prepare, at);
-    const rivals = this.participant.rivalsOf(claim);
+    const rivals = this.participant.rivalsOf(claim, this.shardingLimits);
     const older = rivals.find((rival) => !isOlder(claim, rival));
     if (older !== undefined || this.overlooksLoan(prepare))
       return { type: 'refused', number, behind: older?.holder ?? null };
@@ -391,7 +403,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
   private expire(request: StoreRequest | null, { timeMs }: Moment): Executed {
     if (request?.type !== 'leaseRevoke' || !this.leases.isRevocable(request)) return NOTHING;
     this.state.expired.set(request.id, request.grantedAt);
-    this.state.reviewAtMs = Math.min(this.state.reviewAtMs, timeMs + PATIENCE_MS);
+    this.state.reviewAtMs = Math.min(this.state.reviewAtMs, timeMs + this.shardingLimits.recoveryTimeoutMs);
     return {
       outcome: [],
       messages: this.toRouter([{ type: 'expired', lease: request.id, grantedAt: request.grantedAt }]),
@@ -447,10 +459,15 @@ export class GroupMachine extends StoreMachine<Verdict> {
   }
 
   private review({ timeMs }: Moment): GroupRequest[] {
-    const { state, participant } = this;
-    const attempts = participant.review(timeMs).map((attempt) => ({ type: 'recover', attempt }) as const);
+    const { state, participant, shardingLimits } = this;
+    const attempts = participant
+      .review(timeMs, shardingLimits)
+      .map((attempt) => ({ type: 'recover', attempt }) as const);
     const leases = [...state.expired].map(([lease, grantedAt]) => ({ type: 'expired', lease, grantedAt }) as const);
-    state.reviewAtMs = Math.max(timeMs + PATIENCE_MS / 2, leases.length === 0 ? participant.dueAtMs : 0);
+    state.reviewAtMs = Math.max(
+      timeMs + this.shardingLimits.recoveryTimeoutMs / 2,
+      leases.length === 0 ? participant.dueAtMs(shardingLimits) : 0,
+    );
     return [...attempts, ...leases];
   }
 

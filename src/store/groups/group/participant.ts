@@ -1,12 +1,9 @@
 import { conflict, type Lock } from '../footprint.ts';
+import type { ShardingLimits } from '../limits.ts';
 import type { Attempt, Intent, Prepare, Vote } from '../messages.ts';
 
-/** An attempt that is not finished after so long has probably lost its coordinator. */
-export const PATIENCE_MS = 1_000;
-/** One over very many groups takes longer, and must not be refused for that again and again. */
-const PATIENCE_MS_PER_GROUP = 20;
-/** All that is prepared travels in one message to a replica that lags. */
-const PREPARED_BYTES_MAX = 8 * 1024 * 1024;
+/** A transaction over very many groups takes longer than the recovery timeout, and must not be refused for that again and again. */
+const RECOVERY_MS_PER_GROUP = 20;
 /** Stands in `taken` for a lock on any range. It clashes with no key, as no key is empty. */
 const ANY_RANGE = '';
 
@@ -106,8 +103,8 @@ export class Participant {
   }
 
   /** Finds those behind whom an attempt has to go. */
-  rivalsOf(claim: Claim): Claim[] {
-    const holders = this.bytes > PREPARED_BYTES_MAX ? [...this.prepared.values()] : this.holdersAgainst(claim);
+  rivalsOf(claim: Claim, { preparedBytesMax }: ShardingLimits): Claim[] {
+    const holders = this.bytes > preparedBytesMax ? [...this.prepared.values()] : this.holdersAgainst(claim);
     return [
       ...holders,
       ...[...this.waiting.values()].filter((other) => isOlder(other, claim) && conflict(claim.locks, other.locks)),
@@ -129,27 +126,29 @@ export class Participant {
   }
 
   /** Forgets old claims and refusals, and returns the attempts that somebody should finish. */
-  review(timeMs: number): Attempt[] {
-    const isOld = ({ sinceMs }: { readonly sinceMs: number }) => timeMs - sinceMs >= PATIENCE_MS;
+  review(timeMs: number, limits: ShardingLimits): Attempt[] {
+    const isOld = ({ sinceMs }: { readonly sinceMs: number }) => timeMs - sinceMs >= limits.recoveryTimeoutMs;
     for (const [holder, claim] of this.waiting) if (isOld(claim)) this.waiting.delete(holder);
     for (const [id, refusal] of this.refused) {
       if (!isOld(refusal)) continue;
       this.horizon = Math.max(this.horizon, refusal.begun + 1);
       this.refused.delete(id);
     }
-    return this.unfinished.filter(({ dueAtMs }) => dueAtMs <= timeMs).map(({ attempt }) => attempt);
+    return this.unfinished(limits)
+      .filter(({ dueAtMs }) => dueAtMs <= timeMs)
+      .map(({ attempt }) => attempt);
   }
 
   /** No review has anything to do before this time. */
-  get dueAtMs(): number {
+  dueAtMs(limits: ShardingLimits): number {
     if (this.waiting.size + this.refused.size > 0) return 0;
-    return this.unfinished.reduce((first, { dueAtMs }) => Math.min(first, dueAtMs), Number.POSITIVE_INFINITY);
+    return this.unfinished(limits).reduce((first, { dueAtMs }) => Math.min(first, dueAtMs), Number.POSITIVE_INFINITY);
   }
 
-  private get unfinished(): { readonly attempt: Attempt; readonly dueAtMs: number }[] {
+  private unfinished({ recoveryTimeoutMs }: ShardingLimits): { readonly attempt: Attempt; readonly dueAtMs: number }[] {
     return [...this.prepared.values(), ...this.committed.values()].map((one) => {
       const { attempt } = 'prepare' in one ? one.prepare : one;
-      return { attempt, dueAtMs: one.sinceMs + Math.max(PATIENCE_MS, attempt.size * PATIENCE_MS_PER_GROUP) };
+      return { attempt, dueAtMs: one.sinceMs + Math.max(recoveryTimeoutMs, attempt.size * RECOVERY_MS_PER_GROUP) };
     });
   }
 }

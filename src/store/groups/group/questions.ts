@@ -14,8 +14,6 @@ import { breaking, findingsOn } from './findings.ts';
 import { loansOf } from './loans.ts';
 import { type GroupMachine, requestIn } from './machine.ts';
 
-/** One answer takes a few milliseconds at most. */
-const PAGE_BYTES = 512 * 1024;
 const ALL_LEASES = { single: false, from: MAX_KEY, to: MAX_KEY + MAX_KEY };
 
 /** All orders up to this number have to be executed before the question is answered. */
@@ -131,7 +129,7 @@ function readPast(
 function pageOfKeys(
   { span, range, keysMax, bytesMax }: GroupQuestion & { type: 'keys' },
   past: Past,
-  { versions, pageRowsMax }: GroupMachine,
+  { versions, shardingLimits: { pageRowsMax, rangePageBytesMax } }: GroupMachine,
 ): Answers['keys'] {
   const request = RangeRequest.decode(range);
   const visitsMax = isFiltered(request) ? pageRowsMax : Math.min(keysMax, pageRowsMax);
@@ -145,7 +143,7 @@ function pageOfKeys(
       kvs.push(kv);
       bytes += kv.key.length + kv.value.length;
     }
-    if (span.single || (at + 1 < visitsMax && kvs.length < keysMax && bytes < PAGE_BYTES)) continue;
+    if (span.single || (at + 1 < visitsMax && kvs.length < keysMax && bytes < rangePageBytesMax)) continue;
     rest = isBackward(request) ? { ...span, to: version.key } : { ...span, from: justAfter(version.key) };
     break;
   }

@@ -1,4 +1,5 @@
-import { DEFAULT_LIMITS, type Outcome, outcomeBytes } from '../../../protocols/index.ts';
+import { type Outcome, outcomeBytes } from '../../../protocols/index.ts';
+import type { ShardingLimits } from '../limits.ts';
 import { ROUTER } from '../map.ts';
 import type { Bequest, Ticket } from '../messages.ts';
 
@@ -43,12 +44,12 @@ export class Receipts {
     }
   }
 
-  note({ client, sequence, acknowledged }: Ticket, outcome: Outcome, timeMs: number): void {
+  note({ client, sequence, acknowledged }: Ticket, outcome: Outcome, timeMs: number, limits: ShardingLimits): void {
     const account = this.use(client, timeMs);
     account.acknowledged = Math.max(account.acknowledged, acknowledged);
     this.forget(account, account.bytes);
     this.keep(account, sequence, outcome);
-    while (this.bytes > DEFAULT_LIMITS.outcomeBytesMax) {
+    while (this.bytes > limits.deduplicationBytesMax) {
       const largest = this.accounts.values().reduce((a, b) => (b.bytes > a.bytes ? b : a));
       this.forget(largest, largest.bytes / 2);
     }

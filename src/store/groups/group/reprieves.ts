@@ -1,7 +1,5 @@
+import type { ShardingLimits } from '../limits.ts';
 import type { Reprieve } from '../messages.ts';
-
-/** A feed that keeps up has passed a compaction by then, also if it had to turn to another replica. */
-export const GRACE_MS = 2_000;
 
 /**
  * A compaction counts for clients as soon as the core has logged it. A group keeps the history a little longer for the feeds
@@ -17,9 +15,9 @@ export class Reprieves {
     this.granted.set(name, { name, revision, forMs, untilMs: timeMs + forMs });
   }
 
-  onCompaction(revision: number, timeMs: number): void {
+  onCompaction(revision: number, timeMs: number, { compactionGraceMs }: ShardingLimits): void {
     if (revision <= this.due) return;
-    this.grant({ name: String(revision), revision: this.due, forMs: GRACE_MS }, timeMs);
+    this.grant({ name: String(revision), revision: this.due, forMs: compactionGraceMs }, timeMs);
     this.due = revision;
   }
 

@@ -7,8 +7,6 @@ import type { Answers, Point } from '../messages.ts';
 import { bytesOf, shortlist, sorted } from '../pages.ts';
 import { ask, done, type Next, type Outlook, PAUSE, Task } from './task.ts';
 
-const PAGES_AT_ONCE_MAX = 16;
-
 /** This part of the range is still to be counted or read, and has given so many keys. */
 interface Piece {
   readonly shard: Shard;
@@ -41,15 +39,15 @@ export class RangeReading extends Task<Result> {
     this.current = current;
   }
 
-  begin({ map }: Outlook): Next<Result> {
+  begin(outlook: Outlook): Next<Result> {
     const span = spanOf(this.request);
-    const pieces = this.cut(span, shardsOf(map, span));
+    const pieces = this.cut(span, shardsOf(outlook.map, span));
     if (isCounted(this.request)) this.uncounted = pieces;
     if (!this.request.countOnly) this.unread = pieces;
-    return this.goOn();
+    return this.goOn(outlook);
   }
 
-  private goOn(): Next<Result> {
+  private goOn({ limits }: Outlook): Next<Result> {
     const { request, point, uncounted, unread } = this;
     if (uncounted.length > 0) {
       const questions = uncounted.map(({ shard: { group, epoch }, span }) =>
@@ -62,7 +60,7 @@ export class RangeReading extends Task<Result> {
     const isInTurn = Number.isFinite(wanted) && unread[0]?.shard.partition === null;
     if (unread.length === 0 || (isInTurn && this.found >= wanted)) return done(this.response());
     const range = RangeRequest.encode(request);
-    const asked = unread.slice(0, isInTurn ? 1 : PAGES_AT_ONCE_MAX);
+    const asked = unread.slice(0, isInTurn ? 1 : limits.parallelPagesMax);
     const bytesMax = this.bytesMax / asked.length;
     const questions = asked.map(({ shard: { group, epoch }, span, found }) =>
       ask(
@@ -74,13 +72,13 @@ export class RangeReading extends Task<Result> {
     return this.afterAll(questions, 'onPages');
   }
 
-  onCounts(_outlook: Outlook, counts: Answers['count'][]): Next<Result> {
+  onCounts(outlook: Outlook, counts: Answers['count'][]): Next<Result> {
     for (const count of counts) if (typeof count === 'number') this.count += count;
     this.uncounted = this.uncounted.filter((_, at) => counts[at] === 'outdated');
-    return this.afterMisses(counts);
+    return this.afterMisses(outlook, counts);
   }
 
-  onPages(_outlook: Outlook, pages: Answers['keys'][]): Next<Result> {
+  onPages(outlook: Outlook, pages: Answers['keys'][]): Next<Result> {
     this.unread = this.unread.flatMap((piece, at) => {
       const page = pages[at];
       if (page === undefined || typeof page === 'string') return [piece];
@@ -93,18 +91,18 @@ export class RangeReading extends Task<Result> {
     const { length } = this.kvs;
     this.kvs = shortlist(this.kvs, this.request);
     if (this.kvs.length < length) this.bytes = bytesOf(this.kvs);
-    return this.bytes > this.bytesMax || pages.includes('long') ? done('long') : this.afterMisses(pages);
+    return this.bytes > this.bytesMax || pages.includes('long') ? done('long') : this.afterMisses(outlook, pages);
   }
 
-  private afterMisses(answers: readonly unknown[]): Next<Result> {
+  private afterMisses(outlook: Outlook, answers: readonly unknown[]): Next<Result> {
     if (answers.includes('compacted')) return done('compacted');
-    return answers.includes('outdated') ? this.after(PAUSE, 'onNewMap') : this.goOn();
+    return answers.includes('outdated') ? this.after(PAUSE, 'onNewMap') : this.goOn(outlook);
   }
 
-  onNewMap({ map }: Outlook): Next<Result> {
-    this.uncounted = this.cutAgain(this.uncounted, map);
-    this.unread = this.cutAgain(this.unread, map);
-    return this.goOn();
+  onNewMap(outlook: Outlook): Next<Result> {
+    this.uncounted = this.cutAgain(this.uncounted, outlook.map);
+    this.unread = this.cutAgain(this.unread, outlook.map);
+    return this.goOn(outlook);
   }
 
   private cutAgain(pieces: readonly Piece[], map: StoreMap): Piece[] {

@@ -3,6 +3,7 @@ import type { CallOutcome, Cancel, PaxosMessage, Timing } from '../../../protoco
 import { Auth } from '../../machine/auth.ts';
 import type { StoreMachineOptions } from '../../machine/machine.ts';
 import { TRUSTED } from '../../machine/principal.ts';
+import { type ShardingLimits, type ShardingOptions, shardingLimitsOf } from '../limits.ts';
 import { CORE, type GroupId, NO_MAP, replicaOf, type StoreMap } from '../map.ts';
 import {
   type CoreNews,
@@ -30,11 +31,6 @@ const IDS_PER_LIFE = 2 ** 36;
 const CHORE_MS = 30_000;
 /** The jobs under way share the room for brief answers. While they are few, the largest value fits into one. */
 const BRIEF_BYTES = { least: 64 << 10, most: 2 << 20, shared: 64 << 20 };
-/**
- * A task has so many orders under way, and one more for each tick, as some groups may be down. A thousand groups that woke at
- * once would keep their nodes too busy with heartbeats to answer, and so stay awake.
- */
-const ORDERS_AT_ONCE = 16;
 const PAUSE_MS = { least: 2, most: 10 };
 
 /** A task waits for the needs with the ids from `first` on. */
@@ -90,17 +86,20 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
 
   readonly node: NodeId;
   readonly timing: Timing;
+  readonly limits: ShardingLimits;
   readonly leavesLongAnswers: boolean;
 
   constructor({
     node,
     life,
     timing,
+    limits,
     leavesLongAnswers = false,
-  }: Pick<Boot, 'node' | 'life'> & StoreMachineOptions & { readonly timing: Timing }) {
+  }: Pick<Boot, 'node' | 'life'> & StoreMachineOptions & ShardingOptions & { readonly timing: Timing }) {
     super();
     this.node = node;
     this.timing = timing;
+    this.limits = shardingLimitsOf({ limits });
     this.leavesLongAnswers = leavesLongAnswers;
     this.lastId = life * IDS_PER_LIFE;
   }
@@ -219,7 +218,7 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
     if (needs.length === 0) return this.goOn(id, frame);
     for (const [at, need] of needs.entries()) {
       this.waiters.set(frame.first + at, id);
-      if (need.type === 'order' && at >= ORDERS_AT_ONCE) frame.queued.push([frame.first + at, need]);
+      if (need.type === 'order' && at >= this.limits.parallelCommandsMax) frame.queued.push([frame.first + at, need]);
       else this.meet(frame.first + at, root, need);
     }
   }
@@ -262,7 +261,7 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
     frame.results[need - frame.first] = result;
     frame.missing -= 1;
     if (frame.missing === 0) this.goOn(id, frame);
-    else if (frame.missing - frame.queued.length < ORDERS_AT_ONCE) this.orderNext(frame);
+    else if (frame.missing - frame.queued.length < this.limits.parallelCommandsMax) this.orderNext(frame);
   }
 
   private goOn(id: number, { task, root, handler, isOne, results }: Frame): void {

@@ -6,9 +6,6 @@ import { CORE, LEASES, owns, type Split } from '../map.ts';
 import { type Answers, type Bequest, numberIn, type Verdict } from '../messages.ts';
 import { ask, type Next, type Outlook, order, Task } from './task.ts';
 
-/** Each pass copies what was written during the one before. If that does not get less, writers have to wait for the rest. */
-const PASSES_MAX = 8;
-
 /**
  * Hands keys, with their history, from a group to new ones, which may be on any nodes. Every step can be repeated, so whoever
  * takes over from a dead router begins at the top, and the heirs say how far they are.
@@ -67,13 +64,14 @@ export class Splitting extends Task<unknown> {
     return this.afterAll(loads, 'onLoaded');
   }
 
-  onLoaded(_outlook: Outlook, verdicts: Verdict[]): Next<unknown> {
+  onLoaded({ limits }: Outlook, verdicts: Verdict[]): Next<unknown> {
     [this.cursor = ROWS] = verdicts.map((verdict) => (verdict.type === 'loaded' ? verdict.below : ROWS)).sort();
     if (this.cursor === MAX_KEY) return this.onOpen();
     if (this.cursor < rowKey(this.through + 1, 0)) return this.read();
     if (this.bequest !== null) return this.open(this.bequest);
     const { kept } = this.split;
-    const isNear = (this.pages === 1 && this.passes > 1) || this.passes >= PASSES_MAX;
+    // Each pass copies what was written during the one before. If that does not shrink, writers have to wait for the rest.
+    const isNear = (this.pages === 1 && this.passes > 1) || this.passes >= limits.splitPassesMax;
     return isNear ? this.after(order(kept.group, { type: 'cede', kept }), 'onCeded') : this.begin();
   }
 

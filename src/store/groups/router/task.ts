@@ -1,10 +1,12 @@
 import type { Auth } from '../../machine/auth.ts';
+import type { ShardingLimits } from '../limits.ts';
 import type { GroupId, StoreMap } from '../map.ts';
 import type { Answers, CoreOrder, GroupOrder, Numbers, Question, Verdict } from '../messages.ts';
 
 /** Shows a task what it may see of its router. */
 export interface Outlook {
   readonly map: StoreMap;
+  readonly limits: ShardingLimits;
   readonly auth: Auth;
   readonly hasAlarm: boolean;
   readonly edition: number;
