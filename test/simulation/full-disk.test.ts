@@ -12,6 +12,7 @@ test('while the disks are full writes are refused, and reads and deletions go on
   const scenario = {
     system: 'store',
     nodes: 3,
+    randomize: false, // tiny queues and session tables refuse writes, too
     faults: [{ type: 'fillDisk', atMs: FULL_MS, forMs: ROOM_MS - FULL_MS, nodes: ['*'] }],
     workload: { clients: 4, keys: 3, thinkMs: 20, mix: { get: 1, put: 1, delete: 1 } },
     durationMs: 10_000,

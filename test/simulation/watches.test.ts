@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address, type Boot, Process, processesOf } from '../../src/kernel/index.ts';
+import { storeTrial } from '../../src/lab/scenarios/index.ts';
 import { type Call, Replica } from '../../src/protocols/index.ts';
 import { StoreRequest } from '../../src/store/api/command_pb.ts';
 import { WatchCreate } from '../../src/store/api/watch_pb.ts';
@@ -9,7 +10,7 @@ import { GATEWAY, REPLICA, storeNode } from '../../src/store/machine/node.ts';
 import { compact } from '../../src/store/machine/requests.ts';
 import type { Change } from '../../src/store/machine/transaction.ts';
 import type { Watch } from '../../src/store/machine/watches.ts';
-import { shipped } from './shipped.ts';
+import { scenarioOf } from './shipped.ts';
 import { type Heard, judgeWatch, Truth } from './watch-guarantees.ts';
 
 /** It outlives all members: it has what it heard, and the next revision that it needs. */
@@ -135,7 +136,7 @@ const KEPT = 5;
 
 function run(scenario: string, seed: number, flaw: Flaw = () => {}): Observer {
   const observer = new Observer(flaw);
-  const trial = shipped(scenario, (options) => {
+  const node = (options) => {
     const definition = storeNode(options);
     return (boot: Boot) => {
       const processes = new Map(processesOf(definition, boot));
@@ -159,7 +160,9 @@ function run(scenario: string, seed: number, flaw: Flaw = () => {}): Observer {
       };
       return processes.set('door', new Door(boot.node, replica, machine, observer));
     };
-  });
+  };
+  // These watchers compact the store, which the judge of the scenario's other requests would not know of.
+  const trial = storeTrial({ ...scenarioOf(scenario), requests: null }, { node });
   assert.equal(trial.run(trial.plan(seed)).failure, null, `${scenario}, seed ${seed}`);
   return observer;
 }

@@ -21,6 +21,8 @@ function what(fault: Fault): string {
       return `${all(fault.nodes)} killed if more than ${fault.bytesMax} bytes wait there`;
     case 'partition':
       return `cut ${links(fault.links)}`;
+    case 'hold':
+      return `${Math.round(100 * fault.share)}% of messages held back: ${links(fault.links)}`;
     case 'disconnect':
       return `connections broken ${links(fault.links)}`;
     case 'degrade': {

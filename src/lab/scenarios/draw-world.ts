@@ -21,7 +21,9 @@ export interface DrawnWorld {
 
 export function drawWorld(setting: Setting, protocol: Protocol, random: Random): DrawnWorld {
   const { swarm: bounds, durationMs, network, disk, clocks } = setting;
-  const given = { network, disk, clocks, faults: setting.faults.flatMap((fault) => repeated(fault, durationMs)) };
+  const listed = setting.faults.flatMap((fault) => repeated(fault, durationMs));
+  const faults = [...listed, ...(protocol.drawFaults?.(random.fork('protocol'), durationMs) ?? [])];
+  const given = { network, disk, clocks, faults };
   const without = [...setting.without, ...protocol.without];
   if (bounds === null) return withoutKinds(given, without);
   const nodes = [...protocol.nodes.keys()];

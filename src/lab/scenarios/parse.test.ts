@@ -56,6 +56,7 @@ test('a scenario that cannot be run is refused with the line, what was expected 
 
 test('a scenario means what it says', () => {
   const text = store(`
+    "randomize": false,
     "domains": { "rack": ["a", "b"] },
     "network": { "loss": 0.1, "links": [{ "from": "rack", "to": "c", "fifo": true }] },
     "faults": [

@@ -11,6 +11,7 @@ import {
 import { checkFields, checkProperties } from '../../runtimes/check/known-fields.ts';
 import {
   FAULT_KINDS,
+  type Fault,
   type FaultKind,
   type Roles,
   type SimulatedSpec,
@@ -64,6 +65,8 @@ export interface Protocol<S extends SimulatedSpec = SimulatedSpec> {
   /** Each is given once. */
   readonly inputs: readonly Input[];
   readonly workload: Workload | null;
+  /** Draws faults that only this protocol knows how to arrange. They are added to those of the scenario. */
+  readonly drawFaults?: (random: Random, durationMs: number) => readonly Fault[];
   /** These are given when all faults are over, to see whether the system answers again. */
   readonly whenHealed: readonly Input[];
   /** Holds each judge under the name of the property that it checks. */

@@ -40,6 +40,7 @@ const HAPPENINGS: readonly (readonly [string, string])[] = [
   ['cut', 'cut off by partitions'],
   ['duplicated', 'duplicated'],
   ['reordered', 'reordered'],
+  ['held', 'held back'],
   ['fullDisks', 'full disks'],
   ['memoryKills', 'kills for lack of memory'],
   ['rottenDisks', 'rotten disks'],

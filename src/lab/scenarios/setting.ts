@@ -90,6 +90,7 @@ const FAULT_FIELDS: {
     ...{ ...FOR_A_TIME, ...OF_LINKS },
     ...{ loss: otherwise(SHARE, 0), extraMs: otherwise(number(), 0), bytesPerSecond: optional(AT_LEAST_ONE) },
   },
+  hold: { ...FOR_A_TIME, ...OF_LINKS, share: otherwise(SHARE, 1) },
   disconnect: OF_LINKS,
   slowDisk: { ...FOR_A_TIME, ...OF_NODES, factor: AT_LEAST_ONE },
   stallDisk: { ...FOR_A_TIME, ...OF_NODES },

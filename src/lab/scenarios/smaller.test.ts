@@ -14,6 +14,7 @@ import { finish, type Trial } from './trial.ts';
 const SCENARIO = `{
   "system": "store",
   "nodes": 3,
+  "randomize": false,
   "network": { "loss": 0.3 },
   "faults": [
     { "type": "crash", "atMs": 1000, "everyMs": 1500, "forMs": 800, "nodes": ["leader"] },

@@ -135,6 +135,15 @@ test('a link carries no more bytes a second than it has bandwidth for, and loses
   assert.ok(sim.statistics.overflowed > 200);
 });
 
+test('held messages arrive when the fault ends, and the others overtake them', () => {
+  const sim = correspondence([{ type: 'hold', atMs: 5, forMs: 1_000, links: [['a', 'b']], share: 0.5 }]);
+  sim.run({ untilMs: 2_000 });
+  const arrivals = Array.from({ length: 99 }, (_, index) => at(sim, 'b').got.get(`a ${index + 1}`) ?? 0);
+  const held = arrivals.filter((atMs, index) => Math.round(atMs) !== 10 * (index + 1) + 5);
+  assert.ok(held.length > 25 && held.length < 75, `${held.length} were held`);
+  assert.deepEqual(new Set(held.map(Math.round)), new Set([1_010]));
+});
+
 test('a degraded link may have a lower bandwidth for a while', () => {
   const slow: Fault = {
     type: 'degrade',

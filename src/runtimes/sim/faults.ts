@@ -21,7 +21,9 @@ export type Fault =
   | Of<'pause', Nodes & ForATime>
   | Of<'partition', Links & ForATime>
   /** The links lose more, delay more, and perhaps let less through. */
-  | Of<'degrade', Links & ForATime & Degradation>
+  | Of<'degrade', Links & ForATime & Omit<Degradation, 'hold'>>
+  /** This share of the messages is held back, and delivered when the fault ends. Others overtake them, unless the link is FIFO. */
+  | Of<'hold', Links & ForATime & { readonly share: number }>
   /** Connections break: what is under way on these links is lost, and only that. */
   | Of<'disconnect', Links>
   | Of<'slow', Nodes & ForATime & Slowness>
@@ -93,6 +95,11 @@ function begin(world: Simulation, fault: Fault): void {
     case 'degrade':
       world.after(fault.forMs, world.degrade(fault.links, fault));
       return;
+    case 'hold': {
+      const hold = { share: fault.share, untilMs: world.nowMs + fault.forMs };
+      world.after(fault.forMs, world.degrade(fault.links, { loss: 0, extraMs: 0, hold }));
+      return;
+    }
     case 'disconnect':
       world.disconnect(fault.links);
       return;

@@ -219,9 +219,16 @@ export class Machine implements Runtime<PendingTimer> {
     if (this.#memoryLimits.size > 0) this.#checkMemory();
   }
 
+  /** Measuring a message means encoding it, which is skipped unless its size matters. */
+  get #bytesTakeTime(): boolean {
+    if (this.#slownesses.size === 0) return false;
+    return this.#slownesses.values().some(({ bytesPerSecond }) => bytesPerSecond < Number.POSITIVE_INFINITY);
+  }
+
   /** A slow node is busy for a while after each event: what comes meanwhile waits, as in a pause. */
   #beBusyWith(event: Event): void {
-    const bytes = this.#bytesHandled + (event.type === 'message' ? encode(event.message).length : 0);
+    const isCounted = event.type === 'message' && this.#bytesTakeTime;
+    const bytes = this.#bytesHandled + (isCounted ? encode(event.message).length : 0);
     this.#bytesHandled = 0;
     const lengths = [...this.#slownesses.values()].map(
       ({ stepMs, bytesPerSecond }) => toUs(stepMs) + Math.round((1e6 * bytes) / bytesPerSecond),
@@ -288,7 +295,7 @@ export class Machine implements Runtime<PendingTimer> {
 
   send(resident: Resident<PendingTimer>, to: Address, content: Message): void {
     const message = this.#engine.message(resident.address, to, content);
-    if (this.#slownesses.size > 0) this.#bytesHandled += bytesOf(message);
+    if (this.#bytesTakeTime) this.#bytesHandled += bytesOf(message);
     if (message.endpoint.node === this.id) this.#engine.deliverLocally(message);
     else this.#engine.deliverRemotely(this.id, message);
   }

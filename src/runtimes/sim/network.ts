@@ -10,6 +10,8 @@ export interface Degradation {
   readonly loss: number;
   readonly extraMs: number;
   readonly bytesPerSecond?: number;
+  /** This share of the messages starts to travel only at `untilMs`. */
+  readonly hold?: { readonly share: number; readonly untilMs: number };
 }
 
 /** Says what is wrong right now with one direction between two nodes. */
@@ -107,7 +109,7 @@ export class Network {
     }
     const sent = this.#sent(link, now, message);
     if (sent === null) return 'too many bytes wait for the link already';
-    arrive(message, link, this.#arrival(link, sent + underWayUs), false);
+    arrive(message, link, this.#arrival(link, this.#released(link, sent) + underWayUs), false);
     if (this.#befalls('duplicated', isDuplicated)) {
       this.#statistics.duplicated += 1;
       arrive(message, link, this.#arrival(link, sent + drawUs(latency, this.#random)), true);
@@ -140,6 +142,16 @@ export class Network {
     if (begins > now) this.#statistics.queued += 1;
     link.busyUntil = begins + Math.ceil(bytesOf(message) * usPerByte);
     return link.busyUntil;
+  }
+
+  /** Returns when a message that is on the wire at `sent` starts to travel: later, if a fault holds it back. */
+  #released(link: Link, sent: number): number {
+    for (const { hold } of link.degradations) {
+      if (hold === undefined || !this.#happens(hold.share)) continue;
+      this.#statistics.held += 1;
+      return Math.max(sent, toUs(hold.untilMs));
+    }
+    return sent;
   }
 
   /** Counts the bytes that wait at a node because its links are busy. */

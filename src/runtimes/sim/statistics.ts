@@ -7,6 +7,8 @@ const NONE = {
   duplicated: 0,
   /** Counts messages that were to arrive before one that was sent earlier over the same link. */
   reordered: 0,
+  /** Counts messages that a `hold` fault held back. */
+  held: 0,
   /** Counts messages that a partition stopped. */
   cut: 0,
   /** Counts messages that were under way when their connection broke. */

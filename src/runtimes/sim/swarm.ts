@@ -53,6 +53,7 @@ const KINDS_OF: Readonly<Record<Fault['type'], readonly FaultKind[]>> = {
   limitMemory: ['crashes'],
   partition: ['partitions', 'drops'],
   degrade: ['delays'],
+  hold: ['delays'],
   disconnect: ['drops'],
   slowDisk: ['disks'],
   stallDisk: ['disks'],
@@ -155,8 +156,11 @@ function keepRottenDisks(faults: readonly Fault[], { rottenDisksMax = 0 }: Swarm
   });
 }
 
-function typesWithin({ nodes, driftPpm, jumpMs = 0, rottenDisksMax = 0 }: SwarmBounds): Fault['type'][] {
-  const types: Fault['type'][] = ['crash', 'pause', 'slowDisk', 'stallDisk'];
+/** Holding messages back pays off together with elections, which only a system that has leaders can arrange. */
+type DrawnType = Exclude<Fault['type'], 'hold'>;
+
+function typesWithin({ nodes, driftPpm, jumpMs = 0, rottenDisksMax = 0 }: SwarmBounds): DrawnType[] {
+  const types: DrawnType[] = ['crash', 'pause', 'slowDisk', 'stallDisk'];
   if (nodes.length > 1) types.push('partition', 'degrade');
   if (driftPpm > 0) types.push('driftClock');
   if (jumpMs > 0) types.push('jumpClock');
@@ -167,7 +171,7 @@ function typesWithin({ nodes, driftPpm, jumpMs = 0, rottenDisksMax = 0 }: SwarmB
   return types;
 }
 
-function drawFault(random: Random, type: Fault['type'], atMs: number, bounds: SwarmBounds): Fault {
+function drawFault(random: Random, type: DrawnType, atMs: number, bounds: SwarmBounds): Fault {
   const { faultsUntilMs, longestMs = 5000, jumpMs = 0 } = bounds;
   const size = (min: number, max: number): number => logUniform(random, min, max);
   const nodes = (): NodeId[] => someOf(random, bounds);

@@ -188,7 +188,11 @@ export class StoreClients extends Process<ClientMessage, 'giveUp' | Ask, never, 
     const message: Call | Query = isReadOnly(request)
       ? { type: 'query', id, query: request, consistency: 'linearizable', timeoutMs }
       : { type: 'call', id, body: StoreRequest.encode(request), timeoutMs };
-    this.send(address(this.options.native === undefined ? node : nativeClientOf(node), GATEWAY), message);
+    this.send(this.gatewayOf(node), message);
+  }
+
+  protected gatewayOf(node: NodeId): Address {
+    return address(this.options.native === undefined ? node : nativeClientOf(node), GATEWAY);
   }
 
   protected onOutcome(outcome: CallOutcome): void {

@@ -1,8 +1,9 @@
 import type { NodeId } from '../../../kernel/index.ts';
-import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../../protocols/index.ts';
+import { DEFAULT_TIMING, type Timing } from '../../../protocols/index.ts';
 import { DEFAULT_SETTINGS } from '../../../store/groups/placement/settings.ts';
 import {
   choices,
+  flag,
   isTexts,
   manyOf,
   number,
@@ -19,6 +20,7 @@ import {
 } from '../fields.ts';
 import { ACCOUNTS_MAX, CLIENTS_MAX, VALUE_BYTES_MAX } from '../limits.ts';
 import { checkNames, SETTING, type Setting } from '../setting.ts';
+import { ALL_DEFAULT_LIMITS, type AllLimits, POSITIVE_LIMITS } from './limits.ts';
 import { checkSize } from './size.ts';
 
 /** These must hold of the store in a scenario, each by its name. */
@@ -29,8 +31,8 @@ export const PROPERTIES = [
   'agreement', // no slot of the log is ever chosen to be two things, and the protocol's own invariants hold
   'oneLeaseholder', // never do two replicas hold the lease
   'answersWhenHealed', // when all faults are over, every member answers and has executed the same, within a bound
-  'serializable', // of shards: all that clients saw, of any keys, is what one store shows in the order of revisions
-  'leases', // of shards: each is there from its grant until it is revoked or its time is over
+  'serializable', // with requests or shards: all that clients saw, of any keys, is what one store shows in the order of revisions
+  'leases', // with requests or shards: each is there from its grant until it is revoked or its time is over
   'oneOwner', // of shards: never do two groups answer for one key
   'nothingLost', // of shards: in the end each replica has just what the history has left of its keys
 ] as const;
@@ -46,6 +48,8 @@ export const HAPPENINGS = [
   'crash',
   'lost records',
   'unknown outcome',
+  'command in several steps',
+  'message held back',
 ] as const;
 export type Happening = (typeof HAPPENINGS)[number];
 
@@ -96,15 +100,18 @@ export interface MembershipField {
   readonly meanGapMs: number;
 }
 
+/** Clients that send every kind of request, beside those of the workload. Where there are several numbers, each seed draws one. */
+export interface RequestsField {
+  readonly clients: readonly number[];
+  readonly thinkMs: readonly number[];
+}
+
 /** The store grows into many groups. Where there are several numbers, each seed draws one. */
-export interface ShardsField {
+export interface ShardsField extends RequestsField {
   /** An operator chooses these: `partitions`, `replicas`, `splitBytes` and so on. */
   readonly settings: Readonly<Record<string, readonly number[]>>;
   /** About once in so long the operator asks for a split, a move or a drain. */
   readonly wishGapMs: number;
-  /** So many clients, beside those of the workload, ask for ranges, transactions, leases and compactions. */
-  readonly clients: readonly number[];
-  readonly thinkMs: readonly number[];
 }
 
 export interface StoreScenario extends Setting {
@@ -112,7 +119,11 @@ export interface StoreScenario extends Setting {
   /** These vote at the beginning: each seed draws one of the lists. */
   readonly nodes: readonly (readonly NodeId[])[];
   readonly timing: Partial<Timing>;
-  readonly limits: Partial<Limits>;
+  readonly limits: Partial<AllLimits>;
+  /** Each seed draws the limits and timing that the scenario leaves open, and the speeds of the nodes. */
+  readonly randomize: boolean;
+  /** For a store of one group. A sharded store has such clients in `shards`. */
+  readonly requests: RequestsField | null;
   readonly membership: MembershipField | null;
   readonly shards: ShardsField | null;
   readonly workload: WorkloadField;
@@ -155,6 +166,11 @@ const WORKLOAD: Read<WorkloadField> = object({
   mix: otherwise(MIX, DEFAULT_MIX),
 });
 
+const REQUESTS = {
+  clients: otherwise(choices({ ...WHOLE, max: CLIENTS_MAX }), [6]),
+  thinkMs: otherwise(choices({ min: 1 }), [200]),
+};
+
 const NUMERIC_SETTINGS = Object.entries(DEFAULT_SETTINGS).filter(([, value]) => typeof value === 'number');
 const SHARDS: Read<ShardsField> = object({
   settings: otherwise(
@@ -162,8 +178,7 @@ const SHARDS: Read<ShardsField> = object({
     {},
   ),
   wishGapMs: otherwise(number({ min: 1 }), 1_000),
-  clients: otherwise(choices({ ...WHOLE, max: CLIENTS_MAX }), [6]),
-  thinkMs: otherwise(choices({ min: 1 }), [200]),
+  ...REQUESTS,
 });
 
 const SCENARIO = object({
@@ -171,7 +186,9 @@ const SCENARIO = object({
   ...SETTING,
   nodes: NODES,
   timing: otherwise(someNumbers<Timing>(DEFAULT_TIMING, ['electionMs']), {}),
-  limits: otherwise(someNumbers<Limits>(DEFAULT_LIMITS, ['pageBytesMax']), {}),
+  limits: otherwise(someNumbers<AllLimits>(ALL_DEFAULT_LIMITS, POSITIVE_LIMITS), {}),
+  randomize: otherwise(flag, true),
+  requests: otherwise<RequestsField | null>(object(REQUESTS), null),
   membership: otherwise<MembershipField | null>(object(MEMBERSHIP), null),
   shards: otherwise<ShardsField | null>(SHARDS, null),
   workload: otherwise(WORKLOAD, WORKLOAD({ value: {}, path: 'workload', lines: new Map() })),
@@ -185,6 +202,10 @@ export function parseStore(part: Part, name: string): StoreScenario {
   checkSize(scenario);
   const most = scenario.nodes.reduce((a, b) => (b.length > a.length ? b : a), []);
   checkNames(scenario, [...most, ...(scenario.membership?.spares ?? []), 'leader', 'followers']);
+  if (scenario.shards !== null && scenario.requests !== null)
+    throw new ScenarioError(
+      `${where({ ...part, path: 'requests' })}: a sharded store takes "clients" and "thinkMs" in "shards"; move them there`,
+    );
   if (scenario.shards !== null && scenario.workload.through === 'native')
     throw new ScenarioError(
       `${where({ ...part, path: 'workload.through' })}: the clients of shards bring tickets by themselves: leave it out`,

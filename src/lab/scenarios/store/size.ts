@@ -4,7 +4,7 @@ import type { StoreScenario } from './scenario.ts';
 
 /** Refuses a scenario of the store whose largest seed would exceed a limit. */
 export function checkSize(scenario: StoreScenario): void {
-  const { nodes, membership, workload, shards, faults, durationMs } = scenario;
+  const { nodes, membership, workload, requests, shards, faults, durationMs } = scenario;
   const nodeCount = largest(nodes.map((names) => names.length)) + (membership?.spares.length ?? 0);
   requireAtMost(nodeCount, NODES_MAX, 'nodes', 'name fewer nodes or spares');
 
@@ -13,7 +13,9 @@ export function checkSize(scenario: StoreScenario): void {
   requireAtMost(endMs, STORE_TIME_MS_MAX, 'ms of simulated time', "lower durationMs, or a fault's atMs or forMs");
 
   let operationsPerMs = largest(workload.clients) / smallest(workload.thinkMs);
-  if (shards !== null) operationsPerMs += largest(shards.clients) / smallest(shards.thinkMs) + 1 / shards.wishGapMs;
+  const others = shards ?? requests;
+  if (others !== null) operationsPerMs += largest(others.clients) / smallest(others.thinkMs);
+  if (shards !== null) operationsPerMs += 1 / shards.wishGapMs;
   if (membership !== null) operationsPerMs += 1 / membership.meanGapMs;
   const remedy = 'lower clients or durationMs, or raise thinkMs';
   requireAtMost(operationsPerMs * durationMs, OPERATIONS_MAX, 'operations for each seed', remedy);

@@ -3,7 +3,6 @@ import {
   ChosenValues,
   DEFAULT_LIMITS,
   DEFAULT_TIMING,
-  type Limits,
   membershipOf,
   multiPaxosSpec,
   oneLeaseholder,
@@ -11,7 +10,8 @@ import {
   SessionClient,
   type Timing,
 } from '../../../protocols/index.ts';
-import type { FaultKind, SimulatedWorld } from '../../../runtimes/sim/index.ts';
+import type { Fault, FaultKind, SimulatedWorld } from '../../../runtimes/sim/index.ts';
+import { replicaOf } from '../../../store/groups/map.ts';
 import { GATEWAY, REPLICA, roomOf, type StoreNodeOptions, storeNode } from '../../../store/machine/node.ts';
 import {
   checkLinearizability,
@@ -23,10 +23,13 @@ import {
 import { CLIENTS, type Input, type Judge, type Output, type Protocol } from '../protocol.ts';
 import { type System, Trial } from '../trial.ts';
 import { type Ask, type Attempt, type ClientsOptions, nativeClientOf, StoreClients } from './clients.ts';
+import { type AllLimits, drawLimits, drawTiming } from './limits.ts';
 import type { Happening, Property, StoreScenario } from './scenario.ts';
-import { withShards, witnessedNode } from './shards/protocol.ts';
+import { drawHeldMessages, drawSlowLeaders, drawSpeeds } from './schedules.ts';
+import { withRequests, withShards, witnessedNode } from './shards/protocol.ts';
+import { WitnessedStore } from './shards/witness.ts';
 import { drawHandovers, drawRequests, drawWishes } from './shards/workload.ts';
-import { drawAsks, drawChanges, drawJoins } from './workload.ts';
+import { drawAsks, drawAuthChanges, drawChanges, drawJoins, drawMaintenance } from './workload.ts';
 
 /** Makes the nodes: the store's own, or in tests of these tests, broken ones. */
 export type StoreNodeFactory = (options: StoreNodeOptions) => NodeDefinition;
@@ -40,11 +43,13 @@ export interface StoreGroup {
   readonly nodes: readonly NodeId[];
   readonly spares: readonly NodeId[];
   readonly timing: Partial<Timing>;
-  readonly limits: Partial<Limits>;
+  readonly limits: Partial<AllLimits>;
   readonly clients: ClientsOptions;
   readonly holds: readonly Property[];
   /** It may grow into many groups. */
   readonly grows?: boolean;
+  /** Its clients send every kind of request. Those of a store that grows always do. */
+  readonly hasRequests?: boolean;
 }
 
 interface StoreTrialOptions {
@@ -53,7 +58,7 @@ interface StoreTrialOptions {
 }
 
 export function storeTrial(scenario: StoreScenario, { node, without = [] }: StoreTrialOptions = {}): Trial<StoreGroup> {
-  const { workload, membership, timing, limits, holds, shards } = scenario;
+  const { workload, membership, holds, requests, shards, randomize, swarm } = scenario;
   const system: System<StoreGroup> = {
     reaches: scenario.reaches,
     draw(random: Random): StoreGroup {
@@ -63,17 +68,29 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
       const valueBytes = random.pick(workload.valueBytes);
       const native = workload.through === 'native' ? { native: [...nodes, ...spares] } : {};
       const clients = { nodes, accounts, timeoutMs, valueBytes, backlogMax: Number.MAX_SAFE_INTEGER, ...native };
-      const group = { nodes, spares, timing, limits, clients, holds };
+      const timing = { ...(randomize && drawTiming(random.fork('timing'))), ...scenario.timing };
+      const limits = { ...(randomize && drawLimits(random.fork('limits'), shards !== null)), ...scenario.limits };
+      const group = { nodes, spares, timing, limits, clients, holds, hasRequests: requests !== null };
       return shards === null ? group : { ...group, clients: { ...clients, backlogMax: 2 }, grows: true };
     },
     protocol: (group) => ({
       ...storeProtocol(group, node),
       without,
+      drawFaults: (random: Random, durationMs: number): Fault[] => [
+        ...(randomize ? drawSpeeds(group.nodes, durationMs, random.fork('speeds')) : []),
+        ...(swarm === null ? [] : drawHeldMessages(group.nodes, durationMs, random.fork('holds'))),
+        ...(swarm === null ? [] : drawSlowLeaders(durationMs, random.fork('slow leaders'))),
+      ],
       workload(random: Random, durationMs: number): Input[] {
         const { nodes, spares } = group;
         const asks = drawAsks(workload, [...nodes, ...spares], durationMs, random.fork('asks'));
+        const others = shards ?? requests;
+        if (others !== null)
+          asks.push(...drawRequests(others, [...nodes, ...spares], durationMs, random.fork('requests')));
+        if (others !== null) asks.push(...drawAuthChanges(nodes, durationMs, random.fork('auth')));
+        const replicas = shards === null ? [REPLICA] : [0, 1, 2, 3].map(replicaOf);
+        if (swarm !== null) asks.push(...drawMaintenance(replicas, nodes, durationMs, random.fork('maintenance')));
         if (shards !== null) {
-          asks.push(...drawRequests(shards, [...nodes, ...spares], durationMs, random.fork('requests')));
           asks.push(...drawWishes(shards, [...spares, ...nodes], durationMs, random.fork('wishes')));
           asks.push(...drawHandovers(nodes, durationMs, random.fork('handovers')));
         }
@@ -88,13 +105,19 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
 
 /** Makes the store a protocol like any other: its nodes, its clients, and what must hold of them. */
 export function storeProtocol(group: StoreGroup, node?: StoreNodeFactory): Protocol {
-  const { grows, clients, holds } = group;
-  const protocol = grows
-    ? withShards(oneGroup(group, node ?? witnessedNode), clients)
-    : oneGroup(group, node ?? storeNode);
+  const { holds } = group;
+  const protocol = withAllProperties(group, node);
   const { invariants = {}, eventually = {} } = protocol.spec;
   const spec = { ...protocol.spec, invariants: only(holds, invariants), eventually: only(holds, eventually) };
   return { ...protocol, spec, judges: only(holds, protocol.judges) };
+}
+
+function withAllProperties(group: StoreGroup, node?: StoreNodeFactory): Protocol {
+  const { grows, hasRequests, clients } = group;
+  if (grows) return withShards(withRequests(oneGroup(group, node ?? witnessedNode), clients));
+  if (!hasRequests) return oneGroup(group, node ?? storeNode);
+  const witnessed: StoreNodeFactory = (options) => (node ?? storeNode)({ ...options, machine: WitnessedStore });
+  return withRequests(oneGroup(group, witnessed), clients);
 }
 
 function oneGroup(group: StoreGroup, node: StoreNodeFactory): Protocol {
@@ -217,6 +240,8 @@ function happenings(nodes: readonly NodeId[]): Readonly<Record<Happening, (world
     crash: ({ statistics }) => statistics.crashes > 0,
     'lost records': ({ statistics }) => statistics.lostRecords > 0,
     'unknown outcome': (world) => theClients(world).unknown > 0,
+    'command in several steps': some(({ learner }) => learner.executed !== null),
+    'message held back': ({ statistics }) => statistics.held > 0,
   };
 }
 

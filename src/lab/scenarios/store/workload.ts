@@ -1,6 +1,11 @@
 import { address, type NodeId, type Random } from '../../../kernel/index.ts';
-import type { MembershipChange, PaxosMessage } from '../../../protocols/index.ts';
-import { REPLICA } from '../../../store/machine/node.ts';
+import type { Call, MembershipChange, PaxosMessage } from '../../../protocols/index.ts';
+import { Permission } from '../../../store/api/auth_pb.ts';
+import { AuthRequest, StoreRequest } from '../../../store/api/command_pb.ts';
+import { fromByteString } from '../../../store/machine/byte-string.ts';
+import { INDEX } from '../../../store/machine/index-nodes.ts';
+import { GATEWAY, REPLICA } from '../../../store/machine/node.ts';
+import { rowKey } from '../../../store/machine/row.ts';
 import { CLIENTS, type Input } from '../protocol.ts';
 import type { Ask, Asked } from './clients.ts';
 import { ACTIONS, type Action, type MembershipField, type WorkloadField } from './scenario.ts';
@@ -35,11 +40,14 @@ export function drawJoins(
   untilMs: number,
   random: Random,
 ): Input[] {
-  return random
-    .times(meanGapMs, untilMs)
-    .map((atMs) =>
-      changeAt(atMs, random.pick(nodes), { type: 'join', node: random.pick(spares), to: NOWHERE, replaces: null }),
-    );
+  return random.times(meanGapMs, untilMs).map((atMs) =>
+    changeAt(atMs, random.pick(nodes), {
+      type: 'join',
+      node: random.pick(spares),
+      to: NOWHERE,
+      replaces: random.pick([null, null, nodes.at(-1) ?? null]),
+    }),
+  );
 }
 
 /** Draws changes that mostly make no sense; those that do happen in the middle of everything else. */
@@ -51,8 +59,14 @@ export function drawChanges(
 ): Input[] {
   return random.times(meanGapMs, untilMs).map((atMs) => {
     const node = random.pick([...nodes, ...spares]);
-    const type = random.pick(['addLearner', 'join', 'promote', 'remove'] as const);
+    const type = random.pick(['addLearner', 'join', 'join', 'promote', 'remove', 'remove', 'demote', 'move'] as const);
     const replaces = random.pick([null, ...nodes]);
+    if (type === 'move')
+      return changeAt(atMs, random.pick(nodes), {
+        type,
+        node,
+        to: { peer: null, client: `${node}:${Math.ceil(atMs)}` },
+      });
     const change: MembershipChange = type === 'join' ? { type, node, to: NOWHERE, replaces } : { type, node };
     return changeAt(atMs, random.pick(nodes), change);
   });
@@ -98,4 +112,78 @@ function drawWhat(random: Random, type: Action, { keys, accounts, value }: Bound
     default:
       return type satisfies never;
   }
+}
+
+/**
+ * Draws what a member does to its replicas besides passing on requests: it has them hand over leadership and drop their
+ * caches, and reports damaged rows. Only one node has damage, so that the others can repair it.
+ */
+export function drawMaintenance(
+  replicas: readonly string[],
+  nodes: readonly NodeId[],
+  untilMs: number,
+  random: Random,
+): Input[] {
+  const damaged = random.pick(nodes);
+  const types = (['abdicate', 'trim', 'damaged'] as const).filter(() => random.chance(0.4));
+  return types.flatMap((type) =>
+    random.times(untilMs / random.pick([2, 8]), untilMs).map((atMs): Input => {
+      const replica = random.pick(replicas);
+      if (type !== 'damaged') return { to: address(random.pick(nodes), replica), message: { type }, atMs };
+      const message: PaxosMessage = {
+        type,
+        row: random.pick([INDEX, rowKey(2 + random.integer(DAMAGED_REVISIONS), 0)]),
+      };
+      return { to: address(damaged, replica), message, atMs };
+    }),
+  );
+}
+
+const DAMAGED_REVISIONS = 100;
+
+const AUTH_ACTIONS = [
+  'addUser',
+  'addUser',
+  'addRole',
+  'addRole',
+  'grantRole',
+  'grantRole',
+  'enable',
+  'logIn',
+  'grantPermission',
+  'revokePermission',
+  'setPassword',
+  'revokeRole',
+  'deleteUser',
+  'deleteRole',
+  'disable',
+] as const;
+const AUTH_CHANGE_GAP_MS = 150;
+const AUTH_TIMEOUT_MS = 2_000;
+
+/**
+ * Changes users and roles in some seeds. The clients are trusted, so their answers stay the same, but every change makes a
+ * sharded store refuse and retry the requests in flight.
+ */
+export function drawAuthChanges(nodes: readonly NodeId[], untilMs: number, random: Random): Input[] {
+  if (!random.chance(0.25)) return [];
+  return random.times(AUTH_CHANGE_GAP_MS, untilMs).map((atMs, index) => {
+    const name = (): string => random.pick(['root', 'root', 'alice']);
+    const request = AuthRequest.of({
+      action: random.pick(AUTH_ACTIONS),
+      user: name(),
+      role: name(),
+      permission: Permission.of({ key: fromByteString('item') }),
+      hash: `hash ${index}`,
+      ttlMs: AUTH_TIMEOUT_MS,
+    });
+    // The clients ignore an outcome with a negative id.
+    const message: Call = {
+      type: 'call',
+      id: -1 - index,
+      body: StoreRequest.encode(request),
+      timeoutMs: AUTH_TIMEOUT_MS,
+    };
+    return { to: address(random.pick(nodes), GATEWAY), message, atMs };
+  });
 }

@@ -5,7 +5,7 @@ import { ROUTER } from '../../../../store/groups/map.ts';
 import type { Job } from '../../../../store/groups/router/jobs.ts';
 import type { Route } from '../../../../store/groups/router/router.ts';
 import type { Told, Unfinished } from '../../../../store/machine/machine.ts';
-import { GATEWAY, messageOf } from '../../../../store/machine/node.ts';
+import { messageOf } from '../../../../store/machine/node.ts';
 import { TRUSTED } from '../../../../store/machine/principal.ts';
 import { isLeaseQuestion, isReadOnly } from '../../../../store/machine/validate.ts';
 import { type Ask, type ClientMessage, StoreClients } from '../clients.ts';
@@ -39,6 +39,8 @@ class Caller extends Part<Route | Call | Query | Question, Repeat> {
 export class ShardClients extends StoreClients {
   readonly exchanges: Map<number, Exchange> = new Map();
   readonly written: Map<number, Revision> = new Map();
+  /** Revisions of which some replica has written a last part. A run may end in the middle of a command. */
+  readonly finished: Set<number> = new Set();
   readonly routed: Map<number, Routed> = new Map();
   readonly moved: Set<NodeId> = new Set();
   /** Answers have named these revisions. */
@@ -72,7 +74,7 @@ export class ShardClients extends StoreClients {
     const message = messageOf(request);
     if (message.type === 'refused') throw new Error(`a workload asks what is not valid: ${message.message}`);
     if (this.moved.has(node)) this.askRouter(id, node, request);
-    else this.caller.ask(address(node, GATEWAY), { ...message, id, timeoutMs: this.options.timeoutMs });
+    else this.caller.ask(this.gatewayOf(node), { ...message, id, timeoutMs: this.options.timeoutMs });
   }
 
   private askRouter(id: number, node: NodeId, request: StoreRequest): void {
@@ -141,6 +143,7 @@ export class ShardClients extends StoreClients {
           'revisions',
           `${keyOf(row)} is written at ${row.modRevision}, in a group that was complete up to ${watermark}`,
         );
+      if (!isPart) this.finished.add(row.modRevision);
       this.written.set(row.modRevision, revision);
       revision.rows.set(keyOf(row), row);
     }

@@ -37,12 +37,21 @@ export class History {
   readonly #written: ReadonlyMap<number, Revision>;
   /** The oldest is first. */
   readonly #contents: (readonly [revision: number, content: Content])[] = [];
+  /** Answered exchanges in the order of their answers, each with the highest revision that had been answered by then. */
+  readonly #answers: (readonly [exchange: Exchange, highest: number])[] = [];
+  readonly #compactions: readonly Exchange[];
   /** Finds the revision that a request is taken to have made. */
   readonly #works = new Map<Exchange, number>();
 
   constructor(exchanges: readonly Exchange[], written: ReadonlyMap<number, Revision>) {
     this.#exchanges = exchanges.filter(({ request, told }) => !isLeaseQuestion(request) && codeOf(told) !== 'noSpace');
     this.#written = written;
+    this.#compactions = this.#exchanges.filter(
+      ({ request, told }) => request.type === 'compact' && codeOf(told) === null,
+    );
+    const answered = this.#exchanges.filter(({ told }) => told !== null);
+    for (const exchange of answered.sort((a, b) => a.completeAt - b.completeAt || a.invokeAt - b.invokeAt))
+      this.#answers.push([exchange, Math.max(this.#answers.at(-1)?.[1] ?? 1, revisionOf(exchange) ?? 0)]);
     for (const [revision, { rows }] of [...written].sort(([a], [b]) => a - b)) {
       const all = new Map([...this.contentAt(revision), ...rows]);
       this.#contents.push([revision, new Map([...all].filter(([, { version }]) => version > 0))]);
@@ -50,7 +59,7 @@ export class History {
   }
 
   contentAt(revision: number): Content {
-    return this.#contents.findLast(([at]) => at <= revision)?.[1] ?? NOTHING;
+    return lastWhere(this.#contents, ([at]) => at <= revision)?.[1] ?? NOTHING;
   }
 
   /** Says what is wrong; null if nothing. */
@@ -94,10 +103,8 @@ export class History {
 
   /** Returns the highest revision that a client had been told when the request began. */
   #floorOf(exchange: Exchange): number {
-    let floor = 1;
-    for (const other of mayBeStale(exchange) ? [] : this.#exchanges)
-      if (precedes(other, exchange)) floor = Math.max(floor, revisionOf(other) ?? 0);
-    return floor;
+    if (mayBeStale(exchange)) return 1;
+    return lastWhere(this.#answers, ([other]) => precedes(other, exchange))?.[1] ?? 1;
   }
 
   #reads(exchange: Exchange, revision: number): boolean {
@@ -138,12 +145,10 @@ export class History {
   /** Finds how far history was surely compacted when a request began, or at most when it ended. */
   #compactedFor(exchange: Exchange, isAtMost: boolean): number {
     const counts = (other: Exchange) =>
-      other !== exchange &&
-      codeOf(other.told) === null &&
-      (isAtMost ? !precedes(exchange, other) : precedes(other, exchange));
+      other !== exchange && (isAtMost ? !precedes(exchange, other) : precedes(other, exchange));
     return Math.max(
       -1,
-      ...this.#exchanges.filter(counts).map(({ request }) => (request.type === 'compact' ? request.revision : -1)),
+      ...this.#compactions.filter(counts).map(({ request }) => (request.type === 'compact' ? request.revision : -1)),
     );
   }
 
@@ -168,6 +173,18 @@ export class History {
   #describeRows(revision: number): string {
     return `revision ${revision} wrote ${describe([...(this.#written.get(revision)?.rows.values() ?? [])])}`;
   }
+}
+
+/** Binary search in a list whose items pass the test up to some point, and fail it from there on. */
+function lastWhere<T>(items: readonly T[], passes: (item: T) => boolean): T | undefined {
+  let [low, high] = [0, items.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const item = items[middle];
+    if (item !== undefined && passes(item)) low = middle + 1;
+    else high = middle;
+  }
+  return items[low - 1];
 }
 
 /** A client asks again in the very moment of an answer. */

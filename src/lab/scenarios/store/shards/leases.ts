@@ -57,7 +57,9 @@ function accessesOf({ request, told }: Exchange): Access[] {
   if (request.type === 'leaseGrant') return [[{ type: 'put', key: `lease ${lease}`, value: 'granted' }, undefined]];
   if (request.type === 'leaseRevoke') return [[{ type: 'delete', key: `lease ${lease}` }, true]];
   if (told?.type === 'leaseTimeToLive') return seen(lease, told.ttlSeconds >= 0);
-  if (told?.type === 'put' || (told?.type === 'leaseKeepAlive' && told.ttlSeconds > 0)) return seen(lease, true);
+  if (told?.type === 'leaseKeepAlive') return seen(lease, told.ttlSeconds > 0);
+  if (told?.type === 'leases') return told.leases.flatMap(({ id }) => seen(id, true));
+  if (told?.type === 'put') return seen(lease, true);
   const isCurrent = request.type === 'range' && !request.stale && request.revision === 0;
   return isCurrent && told?.type === 'range' ? told.kvs.flatMap((kv) => seen(kv.lease, true)) : [];
 }

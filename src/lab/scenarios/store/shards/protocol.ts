@@ -18,9 +18,8 @@ export function witnessedNode(options: GrowingNodeOptions): NodeDefinition {
   return growingNode({ machine: WitnessedCore, groupMachine: WitnessedGroup, ...options });
 }
 
-/** Extends the protocol of a store of one group. What that says of its replicas is said of each group, or of the core. */
-export function withShards(store: Protocol, clients: ClientsOptions): Protocol {
-  const { spec, judges, roles } = store;
+/** Gives a store clients that send every kind of request, and the judges of their history. Its machines must be witnessed. */
+export function withRequests(store: Protocol, clients: ClientsOptions): Protocol {
   const exchangesIn = (world: SimulatedWorld) => {
     const asked = [...clientsIn(world).exchanges.values()];
     return [...asked, ...expiriesOf(asked, store.driftPpm / 1e6)];
@@ -28,6 +27,25 @@ export function withShards(store: Protocol, clients: ClientsOptions): Protocol {
   return {
     ...store,
     clients: () => new ShardClients(clients),
+    judges: {
+      serializable: (_, world) => {
+        const { written, finished } = clientsIn(world);
+        return new History(
+          exchangesIn(world),
+          new Map([...written].filter(([revision]) => finished.has(revision))),
+        ).judge();
+      },
+      leases: (_, world) => judgeLeases(exchangesIn(world)),
+      ...store.judges,
+    },
+  };
+}
+
+/** Extends the protocol that `withRequests` returns. What that says of its replicas is said of each group, or of the core. */
+export function withShards(store: Protocol): Protocol {
+  const { spec, judges, roles } = store;
+  return {
+    ...store,
     spec: {
       invariants: {
         ...spec.invariants,
@@ -40,11 +58,9 @@ export function withShards(store: Protocol, clients: ClientsOptions): Protocol {
     },
     whenHealed: [...store.whenHealed, ...store.nodes.keys().map(lastRead)],
     judges: {
-      serializable: (_, world) => new History(exchangesIn(world), clientsIn(world).written).judge(),
-      leases: (_, world) => judgeLeases(exchangesIn(world)),
+      ...judges,
       nothingLost: (_, world) =>
         judgeContent(world, new History([], clientsIn(world).written).contentAt(Number.POSITIVE_INFINITY)),
-      ...judges,
       agreement: (outputs, world) =>
         inEachGroup(world, (group) => judges['agreement']?.(outputs, group) ?? sameParts(group)),
     },

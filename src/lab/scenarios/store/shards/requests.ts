@@ -1,6 +1,7 @@
 import type { Random } from '../../../../kernel/index.ts';
 import type { StoreRequest } from '../../../../store/api/command_pb.ts';
 import { Compare, type Operation, type RangeRequest } from '../../../../store/api/kv_pb.ts';
+import type { LeaseGrantRequest } from '../../../../store/api/lease_pb.ts';
 import { NO_BYTES } from '../../../../store/api/wire.ts';
 import { conflict, footprintOf } from '../../../../store/groups/footprint.ts';
 import { fromByteString } from '../../../../store/machine/byte-string.ts';
@@ -26,6 +27,15 @@ export const KINDS = [
 ] as const;
 export type Kind = (typeof KINDS)[number];
 
+/** A command that takes several steps, the requests that give it enough keys, and reads of what it changes. */
+export interface LongCommand {
+  readonly before: readonly StoreRequest[];
+  readonly command: StoreRequest;
+  readonly reads: readonly StoreRequest[];
+}
+
+const READS_PER_LONG_COMMAND = 8;
+
 /** Draws requests of every kind, over few keys, so that they meet. */
 export class Requests {
   readonly #random: Random;
@@ -42,6 +52,35 @@ export class Requests {
   draw(kind: Kind): StoreRequest {
     const request = this.#request(kind);
     return validate(request) === null && !mayWriteTwice(request) ? request : this.draw(kind);
+  }
+
+  /** Writes all items, and then deletes them, compares them, or revokes their lease. */
+  drawLongCommand(): LongCommand {
+    const random = this.#random;
+    const all = { key: fromByteString('item'), end: fromByteString('item~') };
+    const type = random.pick(['delete', 'compare', 'revoke'] as const);
+    const grant = type === 'revoke' ? this.#grant() : null;
+    const lease = grant?.id ?? 0n;
+    const fill = txn(
+      [],
+      ITEMS.map((item) => put(fromByteString(item), this.#value(), { lease })),
+    );
+    const commands = {
+      delete: remove(all.key, all),
+      compare: txn([Compare.of({ ...all, target: 'version', relation: 'greater' })], [put(this.#key(), this.#value())]),
+      revoke: { type: 'leaseRevoke', id: lease, grantedAt: 0 },
+    } as const;
+    const read = (): StoreRequest =>
+      grant !== null && random.chance(0.3)
+        ? { type: 'leaseTimeToLive', id: lease, keys: random.chance(0.5) }
+        : range(this.#key());
+    const reads = Array.from({ length: READS_PER_LONG_COMMAND }, read);
+    return { before: grant === null ? [fill] : [grant, fill], command: commands[type], reads };
+  }
+
+  #grant(): LeaseGrantRequest {
+    this.#lastLease += 1;
+    return { type: 'leaseGrant', id: BigInt(this.#lastLease), ttlSeconds: TTL_SECONDS_MIN };
   }
 
   #request(kind: Kind): StoreRequest {
@@ -65,15 +104,19 @@ export class Requests {
     }
   }
 
+  #value(): Uint8Array {
+    this.#lastValue += 1000;
+    return fromByteString(`${this.#random.pick([1, 9])}${this.#lastValue}`);
+  }
+
   #operation(type: Operation['type'], lease: bigint, depth: number): Operation {
     const random = this.#random;
     const previous = random.chance(0.3);
     if (type === 'range') return this.#range(depth === 0 && random.chance(0.4) ? EVERYTHING : this.#keys());
     if (type === 'delete') return { ...remove(NO_BYTES, { previous }), ...this.#keys() };
     if (type === 'put') {
-      this.#lastValue += 1000;
       const ignoreValue = random.chance(0.05);
-      return put(this.#key(), ignoreValue ? NO_BYTES : fromByteString(`${random.pick([1, 9])}${this.#lastValue}`), {
+      return put(this.#key(), ignoreValue ? NO_BYTES : this.#value(), {
         lease,
         previous,
         ignoreValue,
@@ -94,9 +137,9 @@ export class Requests {
     const random = this.#random;
     return Compare.of({
       ...this.#keys(),
-      target: random.pick(['value', 'value', 'version']),
+      target: random.pick(['value', 'value', 'value', 'value', 'version', 'version', 'create', 'mod', 'lease']),
       value: fromByteString('5'),
-      relation: random.pick(['less', 'greater']),
+      relation: random.pick(['less', 'less', 'greater', 'greater', 'equal', 'notEqual']),
       version: random.integer(4),
     });
   }
@@ -108,7 +151,7 @@ export class Requests {
       end,
       limit: random.integer(4),
       order: random.pick(['ascend', 'descend']),
-      sortBy: random.pick(['key', 'mod']),
+      sortBy: random.pick(['key', 'key', 'mod', 'create', 'version', 'value']),
       countOnly: random.chance(0.2),
     });
   }
@@ -120,11 +163,10 @@ export class Requests {
       'leaseRevoke',
       'leaseKeepAlive',
       'leaseTimeToLive',
+      'leases',
     ] as const);
-    if (type === 'leaseGrant' || id === 0n) {
-      this.#lastLease += 1;
-      return { type: 'leaseGrant', id: BigInt(this.#lastLease), ttlSeconds: TTL_SECONDS_MIN };
-    }
+    if (type === 'leaseGrant' || id === 0n) return this.#grant();
+    if (type === 'leases') return { type };
     if (type === 'leaseRevoke') return { type, id, grantedAt: 0 };
     return type === 'leaseKeepAlive' ? { type, id } : { type, id, keys: true };
   }

@@ -4,6 +4,7 @@ import type { StoreRefusal } from '../../../../store/api/command_pb.ts';
 import type { KeyValue } from '../../../../store/api/kv_pb.ts';
 import { CoreMachine } from '../../../../store/groups/core/machine.ts';
 import { GroupMachine } from '../../../../store/groups/group/machine.ts';
+import { StoreMachine } from '../../../../store/machine/machine.ts';
 import type { Change, Transaction } from '../../../../store/machine/transaction.ts';
 
 /** A replica has written these rows. It does not say for whom: the judge has to find a request for each. */
@@ -17,35 +18,31 @@ export type Written = {
 };
 
 class Witness extends Part<never, never, never, Written> {
-  tell(changes: readonly Change[], watermark: number, isPart: boolean): void {
+  /** Returns `result` unchanged. It is null if the command goes on in another step. */
+  report<Result>(result: Result | null, changes: readonly Change[], watermark: number): Result | null {
     if (changes.length > 0)
-      this.output({ type: 'written', rows: changes.map(({ kv }) => kv), watermark, isPart }, EARLY);
+      this.output({ type: 'written', rows: changes.map(({ kv }) => kv), watermark, isPart: result === null }, EARLY);
+    return result;
   }
 }
 
 const WITNESS = new Witness();
-const KEYS_AT_ONCE_MAX = 2;
-const PAGE_ROWS_MAX = 12;
 
-/** The simulated machines tell what they write, and take several steps, or pages, for a handful of keys. */
+/** The simulated machines report the rows that they write. */
 export class WitnessedGroup extends GroupMachine {
-  protected override readonly keysAtOnceMax: number = KEYS_AT_ONCE_MAX;
-  override readonly pageRowsMax: number = PAGE_ROWS_MAX;
-
   protected override executeOn(transaction: Transaction, changes: Change[]): Outcome | StoreRefusal | null {
-    const outcome = super.executeOn(transaction, changes);
-    WITNESS.tell(changes, this.watermark, outcome === null);
-    return outcome;
+    return WITNESS.report(super.executeOn(transaction, changes), changes, this.watermark);
   }
 }
 
 export class WitnessedCore extends CoreMachine {
-  protected override readonly keysAtOnceMax: number = KEYS_AT_ONCE_MAX;
-  override readonly pageRowsMax: number = PAGE_ROWS_MAX;
-
   protected override executeOn(transaction: Transaction, changes: Change[]): Outcome | StoreRefusal | null {
-    const outcome = super.executeOn(transaction, changes);
-    WITNESS.tell(changes, 0, outcome === null);
-    return outcome;
+    return WITNESS.report(super.executeOn(transaction, changes), changes, 0);
+  }
+}
+
+export class WitnessedStore extends StoreMachine {
+  protected override executeOn(transaction: Transaction, changes: Change[]): Outcome | StoreRefusal | null {
+    return WITNESS.report(super.executeOn(transaction, changes), changes, 0);
   }
 }

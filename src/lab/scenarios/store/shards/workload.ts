@@ -1,11 +1,12 @@
 import { address, type NodeId, type Random } from '../../../../kernel/index.ts';
 import { PULSE } from '../../../../protocols/index.ts';
+import type { StoreRequest } from '../../../../store/api/command_pb.ts';
 import { ROUTER, replicaOf } from '../../../../store/groups/map.ts';
 import type { Wish } from '../../../../store/groups/placement/messages.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../../../../store/groups/placement/settings.ts';
 import { CLIENTS, type Input } from '../../protocol.ts';
 import type { Ask } from '../clients.ts';
-import type { ShardsField } from '../scenario.ts';
+import type { RequestsField, ShardsField } from '../scenario.ts';
 import { ITEMS, KINDS, Requests } from './requests.ts';
 
 const CUTS = [...ITEMS, 'account2', 'key1'];
@@ -28,19 +29,37 @@ function drawSettings({ settings }: ShardsField, random: Random): Settings {
       };
 }
 
+const LONG_COMMAND_GAP_MS = 1_000;
+/** Time that the requests before a long command usually need. */
+const PREPARATION_MS = 150;
+
 /** Each seed has a mix of its own, from which some kinds are missing. */
-export function drawRequests(field: ShardsField, nodes: readonly NodeId[], untilMs: number, random: Random): Input[] {
+export function drawRequests(field: RequestsField, nodes: readonly NodeId[], untilMs: number, random: Random): Input[] {
   const mix = [...KINDS.flatMap((kind) => Array.from({ length: random.pick([0, 1, 1, 4]) }, () => kind)), ...ALWAYS];
   const requests = new Requests(random.fork('requests'));
   const clients = random.pick(field.clients);
   const burst = random.pick([1, 1, clients]);
-  return random.times((burst * random.pick(field.thinkMs)) / clients, untilMs).flatMap((atMs) =>
-    Array.from({ length: burst }, () => {
-      const what = { type: 'request', request: requests.draw(random.pick(mix)) } as const;
-      const message: Ask = { type: 'ask', client: `caller${random.integer(clients)}`, node: random.pick(nodes), what };
-      return { to: address(CLIENTS), message, atMs };
-    }),
-  );
+  const ask = (client: string, request: StoreRequest, atMs: number): Input => {
+    const message: Ask = { type: 'ask', client, node: random.pick(nodes), what: { type: 'request', request } };
+    return { to: address(CLIENTS), message, atMs };
+  };
+  const inputs: Input[] = [];
+  // In the order of time, as requests refer to the leases of those drawn before them.
+  const longAtMs = random.times(LONG_COMMAND_GAP_MS, untilMs - PREPARATION_MS);
+  const burstAtMs = random.times((burst * random.pick(field.thinkMs)) / clients, untilMs);
+  for (const atMs of [...longAtMs, ...burstAtMs].sort((a, b) => a - b)) {
+    if (longAtMs.includes(atMs)) {
+      const { before, command, reads } = requests.drawLongCommand();
+      inputs.push(...before.map((request) => ask('writer', request, atMs)));
+      inputs.push(ask('writer', command, atMs + PREPARATION_MS));
+      // One client sends the reads back to back, to any nodes, while the command is executed.
+      inputs.push(...reads.map((request) => ask('reader', request, atMs + PREPARATION_MS)));
+      continue;
+    }
+    for (let count = 0; count < burst; count += 1)
+      inputs.push(ask(`caller${random.integer(clients)}`, requests.draw(random.pick(mix)), atMs));
+  }
+  return inputs;
 }
 
 const ALWAYS = ['range', 'range', 'put', 'put', 'txn', 'skew', 'skew'] as const;

@@ -1,0 +1,52 @@
+/** Draws unfair schedules for the store: those that independent random faults are very unlikely to produce. */
+import type { NodeId, Random } from '../../../kernel/index.ts';
+import { type Fault, linksBetween, oneWay } from '../../../runtimes/sim/index.ts';
+
+const UNEVEN_SPEEDS_CHANCE = 0.6;
+/** Time that a node takes for each event. 0 leaves it at full speed. */
+const STEP_MS = [0, 0, 0.02, 0.1, 0.3];
+
+/** Gives nodes different speeds for a whole run, so that a follower can overtake its leader in the middle of a command. */
+export function drawSpeeds(nodes: readonly NodeId[], durationMs: number, random: Random): Fault[] {
+  if (!random.chance(UNEVEN_SPEEDS_CHANCE)) return [];
+  return nodes.flatMap((node): Fault[] => {
+    const stepMs = random.pick(STEP_MS);
+    return stepMs === 0 ? [] : [{ type: 'slow', atMs: 0, forMs: durationMs, nodes: [node], stepMs }];
+  });
+}
+
+const HOLD_CHANCE = 0.4;
+/** A leader that is paused for this long is replaced, and its successor has a lease before the next pause. */
+const PAUSE_MS = 700;
+const PAUSE_EVERY_MS = 1_200;
+
+/** Holds back some messages while several leaders in a row are paused and replaced, and then delivers them. */
+export function drawHeldMessages(nodes: readonly NodeId[], durationMs: number, random: Random): Fault[] {
+  const elections = random.pick([2, 3, 4]);
+  const forMs = elections * PAUSE_EVERY_MS;
+  if (nodes.length < 2 || forMs >= durationMs || !random.chance(HOLD_CHANCE)) return [];
+  const atMs = random.between(0, durationMs - forMs);
+  const one = [random.pick(nodes)];
+  const { links, share } = random.pick([
+    { links: linksBetween(...nodes.map((node) => [node])), share: random.pick([0.02, 0.1]) },
+    { links: oneWay({ from: one, to: nodes }), share: random.pick([0.3, 1]) },
+    { links: oneWay({ from: nodes, to: one }), share: random.pick([0.3, 1]) },
+  ]);
+  const pauses = Array.from({ length: elections }, (_, index): Fault => {
+    const offsetMs = index * PAUSE_EVERY_MS + random.between(0, PAUSE_EVERY_MS - PAUSE_MS);
+    return { type: 'pause', atMs: atMs + offsetMs, forMs: PAUSE_MS, nodes: ['leader'] };
+  });
+  return [{ type: 'hold', atMs, forMs, links, share }, ...pauses];
+}
+
+const SLOW_LEADER_CHANCE = 0.5;
+const SLOW_LEADER_MS = 1_500;
+
+/** Makes the leader much slower than the network, again and again: several round trips then fit into one of its commands. */
+export function drawSlowLeaders(durationMs: number, random: Random): Fault[] {
+  if (!random.chance(SLOW_LEADER_CHANCE)) return [];
+  const stepMs = random.pick([1, 2, 5]);
+  return random
+    .times(2 * SLOW_LEADER_MS, durationMs - SLOW_LEADER_MS)
+    .map((atMs) => ({ type: 'slow', atMs, forMs: SLOW_LEADER_MS, nodes: ['leader'], stepMs }));
+}

@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { test } from 'node:test';
+import { storeTrial } from '../../src/lab/scenarios/index.ts';
+import { ALL_DEFAULT_LIMITS } from '../../src/lab/scenarios/store/limits.ts';
+import { Replica } from '../../src/protocols/index.ts';
+import { storeNode } from '../../src/store/machine/node.ts';
+import { scenarioOf, shipped, storeScenario } from './shipped.ts';
+
+const SEEDS = Array.from({ length: 12 }, (_, index) => index + 1);
+
+test('every shipped scenario of the store draws every limit that it can reach', () => {
+  const names = readdirSync(new URL('../../scenarios/', import.meta.url)).map((file) => file.replace('.jsonc', ''));
+  for (const name of names.filter((each) => each !== 'year-of-a-cluster')) {
+    const trial = storeTrial({ ...scenarioOf(name), durationMs: 1 });
+    const drawn = new Set(SEEDS.flatMap((seed) => Object.keys(trial.plan(seed).system.limits)));
+    const missing = Object.keys(ALL_DEFAULT_LIMITS).filter((limit) => !drawn.has(limit));
+    assert.ok(drawn.has('keysPerStep') && drawn.has('sessionsMax'), name);
+    if (scenarioOf(name).shards !== null) assert.deepEqual(missing, [], name);
+  }
+});
+
+test('a scenario keeps the limits that it names, and all defaults with "randomize": false', () => {
+  const fields = { system: 'store', nodes: 3, limits: { keysPerStep: 77 }, timing: { retryMs: 99 }, durationMs: 100 };
+  const trialOf = (more) => storeTrial(storeScenario(JSON.stringify({ ...fields, ...more }), 'fixed'));
+  for (const seed of SEEDS) {
+    const { limits, timing } = trialOf({}).plan(seed).system;
+    assert.deepEqual([limits.keysPerStep, timing.retryMs], [77, 99]);
+    const { system, faults } = trialOf({ randomize: false }).plan(seed);
+    assert.deepEqual([system.limits, system.timing, faults], [fields.limits, fields.timing, []]);
+  }
+});
+
+test('a message is held back while its receiver follows several other leaders', () => {
+  let electionsMax = 0;
+  class Observed extends Replica {
+    rounds = new Set<number>();
+
+    override onMessage(from, message) {
+      if (message.type === 'heartbeat') {
+        const { round } = message.ballot;
+        this.rounds.add(round);
+        electionsMax = Math.max(electionsMax, [...this.rounds].filter((later) => later > round).length);
+      }
+      super.onMessage(from, message);
+    }
+  }
+  const trial = shipped('everything', (options) => storeNode({ ...options, replica: Observed }));
+  for (let seed = 1; electionsMax < 3 && seed <= 100; seed += 1) {
+    const plan = trial.plan(seed);
+    const faults = plan.faults.filter((fault) => fault.type === 'hold' || fault.nodes?.[0] === 'leader');
+    if (faults.some(({ type }) => type === 'hold')) trial.run({ ...plan, faults, operations: [] });
+  }
+  assert.ok(electionsMax >= 3, `${electionsMax} elections at most`);
+});
