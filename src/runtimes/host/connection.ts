@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { NodeId } from '../../kernel/address.ts';
 import { PREFACE } from './channel.ts';
-import { FORMAT, FORMAT_BEFORE } from './format.ts';
+import { FORMAT, FORMAT_UNNAMED } from './format.ts';
 import { type Frame, FrameReader, frameOf, sealFrame } from './frame.ts';
 import {
   type ClusterNames,
@@ -77,7 +77,7 @@ const PING = sealFrame([frameOf(new Uint8Array(0))]);
 /** Greets a peer over TCP, then carries frames; joins all that is sent within a tick into one write. */
 export class Connection {
   /** The peer reads messages up to this format. */
-  format: number = FORMAT_BEFORE;
+  format: number = FORMAT_UNNAMED;
   readonly #socket: Socket;
   readonly #options: ConnectionOptions;
   readonly #reader = new FrameReader();
@@ -223,7 +223,7 @@ export class Connection {
     if (this.#isDoubted) return this.#options.onDoubted(greeting);
     this.#peer = greeting.from;
     this.#lastReceived = performance.now();
-    this.format = greeting.format ?? FORMAT_BEFORE;
+    this.format = greeting.format ?? FORMAT_UNNAMED;
     knownPeers?.met(greeting.from, greeting.lineage);
     if (dialled === null) this.#greet(greeting.from);
     this.#options.onReady(this, greeting.from);

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import type { NodeId } from '../../kernel/address.ts';
 import { flagWords, shellLine } from '../../kernel/shell.ts';
 import { isMissing, localDisk, makeDirectory, replaceDurably } from './disk.ts';
-import { FORMAT, FORMAT_BEFORE } from './format.ts';
+import { FORMAT, OPENED_FORMATS } from './format.ts';
 import { isLineage, type Lineage, NO_LINEAGE, withAnotherLife } from './lineage.ts';
 import { DirectoryHeldError, DirectoryLock, findHolder } from './lock.ts';
 
@@ -103,9 +103,9 @@ export class DataDirectory {
     await this.#write({ ...this.#card, clusterId });
   }
 
-  /** Marks the data as of this version's format, so that the last release refuses them from now on. */
-  async upgrade(): Promise<void> {
-    if (this.#card.format < FORMAT) await this.#write({ ...this.#card, format: FORMAT });
+  /** Raises the format of the data, so that versions from before that format refuse it from now on. */
+  async upgrade(format: number): Promise<void> {
+    if (this.#card.format < format) await this.#write({ ...this.#card, format });
   }
 
   async #write(card: Card): Promise<void> {
@@ -208,7 +208,7 @@ async function readCard(path: string): Promise<Card | null> {
   }
   const found = parse(text);
   const format = found?.['format'];
-  const isKnown = format === FORMAT || format === FORMAT_BEFORE;
+  const isKnown = typeof format === 'number' && OPENED_FORMATS.includes(format);
   if (found !== null && isKnown) {
     const { node, cluster, clusterId, lineage } = found;
     if (typeof node === 'string' && typeof cluster === 'string' && typeof clusterId === 'string' && isLineage(lineage))

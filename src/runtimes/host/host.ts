@@ -16,6 +16,7 @@ import type { DurableStorage, StorageEngine } from './durable-storage.ts';
 import type { Endpoint } from './endpoint.ts';
 import { EventLoopWatch } from './event-loop-watch.ts';
 import { FlightRecorder, type RecordingOptions } from './flight-recorder.ts';
+import { FORMAT } from './format.ts';
 import { Histogram } from './histogram.ts';
 import { KnownPeers } from './known-peers.ts';
 import { assertDataFileKept, LmdbEngine } from './lmdb-engine.ts';
@@ -338,10 +339,10 @@ export class Host {
     return this.#transport.formatOf(node);
   }
 
-  /** The cluster has taken on this version's format: earlier versions are refused as peers, and refuse these data. */
-  upgrade(): void {
-    this.#transport.upgrade();
-    this.#note('the format of the data', (directory) => directory.upgrade());
+  /** The cluster has moved to this format: earlier versions are refused as peers, and refuse this data. */
+  upgrade(format: number = FORMAT): void {
+    this.#transport.upgrade(format);
+    this.#note('the format of the data', (directory) => directory.upgrade(format));
   }
 
   /** Changes the directory's identity, after the changes before. */

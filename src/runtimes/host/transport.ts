@@ -4,7 +4,6 @@ import type { Message } from '../../kernel/process.ts';
 import { limitConnections } from './admission.ts';
 import { Connection, type Refusal } from './connection.ts';
 import { type Endpoint, formatEndpoint } from './endpoint.ts';
-import { FORMAT } from './format.ts';
 import { CorruptFrameError, type Frame } from './frame.ts';
 import type { ClusterNames, Hello } from './handshake.ts';
 import type { KnownPeers } from './known-peers.ts';
@@ -139,7 +138,8 @@ export class Transport {
   #acceptor: TlsAcceptor | null = null;
   #server: Server | null = null;
   #isClosed = false;
-  #isUpgraded = false;
+  /** Peers that greet with an older format are refused. */
+  #formatMin = 0;
   #lastRefusal = '';
   // A message to several peers is encoded once.
   #lastMessage: Message | null = null;
@@ -215,11 +215,11 @@ export class Transport {
     return this.#peers.get(node)?.connection?.format ?? 0;
   }
 
-  /** Talks to none from now on who could not read all that this version says. */
-  upgrade(): void {
-    this.#isUpgraded = true;
+  /** Disconnects and refuses the peers that cannot read this format. */
+  upgrade(format: number): void {
+    this.#formatMin = Math.max(this.#formatMin, format);
     for (const { node, connection } of this.#peers.values()) {
-      if (connection !== null && connection.format < FORMAT) connection.close(outdated(node));
+      if (connection !== null && connection.format < format) connection.close(outdated(node));
     }
   }
 
@@ -354,7 +354,7 @@ export class Transport {
   }
 
   #onReady(connection: Connection, node: NodeId): void {
-    if (this.#isUpgraded && connection.format < FORMAT) return connection.close(outdated(node));
+    if (connection.format < this.#formatMin) return connection.close(outdated(node));
     this.#accepted.delete(connection);
     const peer = this.#peers.get(node) ?? this.#meet(node);
     const { connection: before, dialling } = peer;

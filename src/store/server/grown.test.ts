@@ -3,7 +3,7 @@ import { connect as dial } from 'node:net';
 import { after, before, describe, it, test } from 'node:test';
 import { until } from '../../../test/e2e/until.ts';
 import { Channel } from '../../runtimes/host/channel.ts';
-import { FORMAT_BEFORE } from '../../runtimes/host/format.ts';
+import { FORMAT_UNNAMED } from '../../runtimes/host/format.ts';
 import { AuthRequest, StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import { connect } from '../client/index.ts';
 import { GroupReplica } from '../groups/group/replica.ts';
@@ -127,7 +127,7 @@ test('a command from before the growth is answered by the core, however late its
 test('a store does not grow while a member may be of the last release', async (t) => {
   await using served = await serveMember();
   const { learner } = served.member.monitor?.of.replica() ?? assert.fail();
-  t.mock.property(learner, 'membership', { ...learner.membership, format: FORMAT_BEFORE });
+  t.mock.property(learner, 'membership', { ...learner.membership, format: FORMAT_UNNAMED });
   await assert.rejects(served.member.run({ type: 'wish', wish: { type: 'grow', settings: {} } }), /upgrade the rest/);
 });
 

@@ -8,7 +8,7 @@ import { REPLICA } from '../machine/node.ts';
 import { takesRoom } from '../machine/validate.ts';
 import { type Guest, type GuestListener, type GuestRequest, OverloadedError, UnavailableError } from './api.ts';
 import type { Requests } from './requests.ts';
-import { isUpgraded } from './upgrade.ts';
+import { acceptsNativeClients } from './upgrade.ts';
 import type { Upkeep } from './upkeep.ts';
 
 interface Parts {
@@ -41,8 +41,8 @@ export class AdmittedGuest implements Guest {
 
   send(message: PaxosMessage): void {
     const { host, core, upkeep } = this.#parts;
-    // A member of the last release may have been the one to begin the cluster since.
-    if (!isUpgraded(core.learner.membership)) return;
+    // A member of format 4 may have been the one to begin the cluster since.
+    if (!acceptsNativeClients(core.learner.membership)) return;
     const command = message.type === 'request' && upkeep.needsAlarm ? message.command : null;
     if (command?.type === 'execute' && core.machine.takesRoom(command.body))
       void upkeep.raiseAlarm().then(() => host.deliver(REPLICA, message, this.address));

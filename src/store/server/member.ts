@@ -77,7 +77,7 @@ import { Requests, TIMEOUT_DEFAULT_MS } from './requests.ts';
 import { checkPeerPort, type Security } from './security.ts';
 import { Thrift } from './thrift.ts';
 import { Turns } from './turns.ts';
-import { isUpgraded, upgradeWhenAllCan } from './upgrade.ts';
+import { acceptsNativeClients, formatOf, upgradeWhenAllCan } from './upgrade.ts';
 import { Upkeep, type UpkeepOptions } from './upkeep.ts';
 
 const CATCH_UP_MS_MAX = 1_000;
@@ -382,7 +382,7 @@ class RunningMember implements Member {
     const { cluster, addresses, removed } = membership;
     this.#knowsUsers ||= isMember(membership, this.name) && this.#replica().catchUp.receiving === null;
     if (cluster !== '') this.#host.identify(cluster);
-    if (cluster !== '' && isUpgraded(membership)) this.#host.upgrade();
+    if (cluster !== '') this.#host.upgrade(formatOf(membership));
     for (const [node, { peer }] of addresses)
       if (peer !== null && checkPeerAddress(peer) === null) this.#peers.set(node, [peer]);
     for (const [node, peer] of this.#options.cluster ?? []) {
@@ -447,7 +447,7 @@ class RunningMember implements Member {
 
   admit(listener: GuestListener): Guest | null {
     const core = this.#replica();
-    if (!this.#knowsUsers || !isUpgraded(core.learner.membership)) return null;
+    if (!this.#knowsUsers || !acceptsNativeClients(core.learner.membership)) return null;
     const parts = { host: this.#host, core, requests: this.requests, upkeep: this.#upkeep, listeners: this.#guests };
     return new AdmittedGuest(parts, listener);
   }

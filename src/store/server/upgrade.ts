@@ -1,14 +1,14 @@
 import { isNodeId } from '../../kernel/index.ts';
 import { everyone, type Membership, type MembershipChange, type Replica } from '../../protocols/index.ts';
-import { FORMAT } from '../../runtimes/host/format.ts';
+import { FORMAT, FORMAT_0_2, FORMAT_UNNAMED } from '../../runtimes/host/format.ts';
 import type { Host } from '../../runtimes/host/index.ts';
 import type { StoreRequest } from '../api/command_pb.ts';
 import { UnavailableError } from './api.ts';
 
 const LOOK_MS = 200;
 
-/** Members of the last release execute these. Any other they would refuse, and so come to differ from the rest. */
-const KNOWN_BEFORE: ReadonlySet<string> = new Set<StoreRequest['type']>([
+/** Members of format 4 execute these commands. They would refuse any other, and their state would diverge. */
+const FORMAT_4_COMMANDS: ReadonlySet<string> = new Set<StoreRequest['type']>([
   'range',
   'put',
   'delete',
@@ -22,21 +22,27 @@ const KNOWN_BEFORE: ReadonlySet<string> = new Set<StoreRequest['type']>([
   'leases',
 ]);
 
-export function isUpgraded({ format = 0 }: Membership): boolean {
-  return format >= FORMAT;
+/** Returns the format that all members of the cluster read. */
+export function formatOf({ format = FORMAT_UNNAMED }: Membership): number {
+  return format;
+}
+
+/** Members of format 4 cannot read the sessions and batches of native clients. */
+export function acceptsNativeClients(membership: Membership): boolean {
+  return formatOf(membership) >= FORMAT_0_2;
 }
 
 /** @throws UnavailableError  if the command must not go into the log yet */
 export function assertKnownToAll({ type }: { readonly type: string }, membership: Membership): void {
-  if (isUpgraded(membership) || KNOWN_BEFORE.has(type)) return;
+  if (formatOf(membership) >= FORMAT_0_2 || FORMAT_4_COMMANDS.has(type)) return;
   throw new UnavailableError(
     `not executed: '${type}' is new, and not all members are known to run this version; upgrade the rest, or remove those that are gone`,
   );
 }
 
 /**
- * Has the cluster take on this version's format, when this member leads and is connected to all others, and all know that
- * format. Until then any of them may go back to the last release.
+ * Raises the cluster's format to the newest one that all members read, when this member leads and is connected to all
+ * others. Until then any of them may go back to its earlier version.
  *
  * @returns what to call when the member stops
  */
@@ -51,12 +57,11 @@ export function upgradeWhenAllCan(
       isLeader,
       learner: { membership },
     } = replica;
-    if (isUpgraded(membership) && membership.cluster !== '') return clearInterval(looks);
+    if (formatOf(membership) >= FORMAT && membership.cluster !== '') return clearInterval(looks);
     // A member whose name no node can have never runs, so it is not waited for.
-    const canAll = everyone(membership)
-      .filter(isNodeId)
-      .every((one) => one === node || host.formatOf(one) >= FORMAT);
-    if (isLeader && canAll) change({ type: 'upgrade', node, format: FORMAT });
+    const others = everyone(membership).filter((member) => isNodeId(member) && member !== node);
+    const format = others.reduce((oldest, member) => Math.min(oldest, host.formatOf(member)), FORMAT);
+    if (isLeader && format > formatOf(membership)) change({ type: 'upgrade', node, format });
   }, LOOK_MS).unref();
   return () => clearInterval(looks);
 }

@@ -1,7 +1,7 @@
 import { isCount } from '../../../kernel/data/plain.ts';
 import { address, isNodeId, type Message, type NodeId } from '../../../kernel/index.ts';
 import type { Replica, ReplicaOutput } from '../../../protocols/index.ts';
-import { FORMAT_BEFORE } from '../../../runtimes/host/format.ts';
+import { FORMAT_UNNAMED } from '../../../runtimes/host/format.ts';
 import { Histogram } from '../../../runtimes/host/histogram.ts';
 import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
@@ -185,7 +185,7 @@ export class Monitor {
     this.heard.set(node, heard);
     heard.unanswered += 1;
     if (heard.unanswered >= SILENT_SAMPLES || !host.isConnected(node)) heard.standing = 'down';
-    if (host.formatOf(node) === FORMAT_BEFORE) heard.standing = 'connected';
+    if (host.formatOf(node) === FORMAT_UNNAMED) heard.standing = 'connected';
     else this.#send(node, { type: 'ping', sentAtMs: performance.now() }); // without a connection it counts as a failure
   }
 
