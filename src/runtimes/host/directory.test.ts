@@ -17,7 +17,7 @@ test('a directory is created, remembers whose it is, and can be opened again', a
     await directory.close();
   }
   assert.deepEqual(JSON.parse(await readFile(join(path, 'identity.json'), 'utf8')), {
-    format: 6,
+    format: 7,
     ...IDENTITY,
     clusterId: '',
     lineage: { starts: 0, lives: [] },
@@ -77,17 +77,17 @@ test('the data of another version are refused, and it is said how to carry them 
   const lineage = { starts: 1, lives: ['c8f4c98ad15c'] };
   assert.equal(
     await refused({ format: 2, node: 'a', cluster: 'a', lineage }),
-    'an earlier version of coterie wrote "DIR" (format 2, expected 6). To carry the keys over, start that ' +
+    'an earlier version of coterie wrote "DIR" (format 2, expected 7). To carry the keys over, start that ' +
       `version with \`npx coterie serve --name a --data DIR --client 127.0.0.1:2399\`, ` +
       "start this one on another directory, and run 'npx coterie copy 127.0.0.1:2399'",
   );
   assert.equal(
     await refused({ format: 2, node: 'a', cluster: 'a,b,c', lineage }),
-    'an earlier version of coterie wrote "DIR" (format 2, expected 6). To carry the keys over, start all members ' +
+    'an earlier version of coterie wrote "DIR" (format 2, expected 7). To carry the keys over, start all members ' +
       'with that version, start this one on another directory and other ports, and run ' +
       "'npx coterie copy OLD:PORT --endpoints NEW:PORT'",
   );
-  assert.match(await refused({ format: 99 }), /^a later version .*\(format 99, expected 6\)\. Start that version, or/);
+  assert.match(await refused({ format: 99 }), /^a later version .*\(format 99, expected 7\)\. Start that version, or/);
 });
 
 test('a directory that another version is using is reported as in use', async (t) => {

@@ -163,7 +163,7 @@ test("data that nothing says whose they are is nobody else's", async (t) => {
 test('a node that was stopped in the middle of its first start starts', async (t) => {
   const directory = await temporaryDirectory(t);
   const text = JSON.stringify({
-    format: 6,
+    format: 7,
     clusterId: '',
     node: 'a',
     cluster: 'test',
