@@ -64,15 +64,14 @@ describe('on a store', () => {
 
   it('sessions are kept, prolonged, listed and ended; one that was ended is not brought back', async () => {
     const sessions = new CoterieSessions(store);
-    const call = <T>(ask: (done: (error: unknown, result?: T) => void) => void): Promise<T | undefined> =>
-      new Promise((resolve, reject) => ask((error, result) => (error ? reject(error) : resolve(result))));
     const get = (id: string) => call<SessionData | null>((done) => sessions.get(id, done));
     const session = (leftMs: number): SessionData => ({
       cookie: { originalMaxAge: DAY_MS, expires: new Date(Date.now() + leftMs) },
     });
     await call((done) => sessions.set('s', session(DAY_MS / 2), done));
-    const written = await store.get('sessions/s');
     await call((done) => sessions.touch('s', session(DAY_MS / 2 + 1_000), done));
+    const written = await store.get('sessions/s');
+    await call((done) => sessions.touch('s', session(DAY_MS / 2 + 60_000), done));
     assert.equal((await store.get('sessions/s'))?.modRevision, written?.modRevision, 'too early to write');
     await call((done) => sessions.touch('s', session(DAY_MS), done));
     assert.notEqual((await store.get('sessions/s'))?.lease, written?.lease);
@@ -86,6 +85,45 @@ describe('on a store', () => {
     assert.equal(await get('late'), null);
   });
 
+  it('a session ends at its deadline, whatever its lease does, and a row without a deadline stays valid', async (t) => {
+    const sessions = new CoterieSessions(store, { prefix: 'timed/' });
+    const startMs = Date.now();
+    let passedMs = 0;
+    t.mock.method(Date, 'now', () => startMs + passedMs);
+    const session = () => ({ cookie: { originalMaxAge: DAY_MS, expires: new Date(Date.now() + DAY_MS) } });
+    const ids = async () => Object.keys(await call((done) => sessions.all(done)));
+    for (const id of ['touched', 'untouched']) await call((done) => sessions.set(id, session(), done));
+    await store.put('timed/endless', JSON.stringify({ session: { cookie: {} } }));
+    for (passedMs of [1_000, 2_000]) await call((done) => sessions.touch('touched', session(), done));
+    passedMs = DAY_MS - 1;
+    assert.deepEqual(await ids(), ['endless', 'touched', 'untouched']);
+    passedMs = DAY_MS + 1_999;
+    await call((done) => sessions.touch('untouched', session(), done));
+    assert.equal(await call((done) => sessions.get('untouched', done)), null);
+    assert.deepEqual(await ids(), ['endless', 'touched']);
+    passedMs = 1.04 * DAY_MS;
+    assert.equal(await call((done) => sessions.length(done)), 1);
+  });
+
+  it('a cache entry ends at its deadline, whatever its lease does, and one without a deadline stays valid', async (t) => {
+    const entries = new KeyvCoterie(store, { prefix: 'cache/' });
+    let nowMs = Date.now();
+    t.mock.method(Date, 'now', () => nowMs);
+    const ofKeyv = JSON.stringify({ value: 1, expires: nowMs + DAY_MS });
+    const timed = { keyv: ofKeyv, otherDeadline: '{"expires":5}', plain: 'text\nmore' };
+    const endless = { likeHeader: '\0expires:5\nx', likeKeyv: '{"expires":5}' };
+    for (const [key, value] of Object.entries(timed)) await entries.set(key, value, DAY_MS);
+    for (const [key, value] of Object.entries(endless)) await entries.set(key, value);
+    await using lease = await store.lease(600);
+    await store.put('cache/old', 'of 0.2', { lease });
+    assert.equal((await store.get('cache/keyv')).valueText, ofKeyv, '0.2 can read it');
+    nowMs += DAY_MS;
+    assert.deepEqual(Object.fromEntries(await listed(entries.iterator())), { ...timed, ...endless, old: 'of 0.2' });
+    nowMs += 1;
+    assert.deepEqual(Object.fromEntries(await listed(entries.iterator())), { ...endless, old: 'of 0.2' });
+    for (const key of Object.keys(timed)) assert.equal(await entries.get(key), undefined);
+  });
+
   it('a batch of a Level database is one transaction, also a long one', async () => {
     await using db = new CoterieLevel<string, number>(store, { valueEncoding: 'json' });
     const entries = Array.from({ length: 1_000 }, (_, value) => ({ type: 'put' as const, key: `k${value}`, value }));
@@ -96,6 +134,10 @@ describe('on a store', () => {
     assert.equal(revisions.size, 1);
   });
 });
+
+function call<T>(ask: (done: (error: unknown, result?: T) => void) => void): Promise<T | undefined> {
+  return new Promise((resolve, reject) => ask((error, result) => (error ? reject(error) : resolve(result))));
+}
 
 async function listed<T>(items: AsyncIterable<T>): Promise<T[]> {
   const list: T[] = [];

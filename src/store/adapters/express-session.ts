@@ -1,5 +1,5 @@
 import { type SessionData, Store as SessionStore } from 'express-session';
-import { compare, op, type Store } from '../client/index.ts';
+import { compare, type KeyValue, op, type Store } from '../client/index.ts';
 import { Expiry } from './expiry.ts';
 
 export interface CoterieSessionsOptions {
@@ -11,15 +11,17 @@ export interface CoterieSessionsOptions {
 
 /** Holds a session as it is stored. */
 interface Row {
-  readonly endMs: number;
+  /** The deadline, in milliseconds since 1970. A row without one is valid for as long as it exists. */
+  readonly endMs?: number;
   readonly session: SessionData;
 }
 
-/** A request prolongs its session when at least so much of its time has passed: others write nothing. */
+/** A touch extends a session by this share more than asked, so that the following touches need not write. */
 const TOUCH_SHARE = 1 / 32;
 
 /**
- * Keeps the sessions of express-session in a store. One ends when its time is over, or up to an eighth of that later.
+ * Keeps the sessions of express-session in a store. A session is no longer returned after its deadline by this machine's
+ * clock. After a `touch` that may be up to 1/32 of its lifetime late.
  *
  * @example
  * ```ts
@@ -41,25 +43,24 @@ export class CoterieSessions extends SessionStore {
   }
 
   get(id: string, done: (error: unknown, session?: SessionData | null) => void): void {
-    const read = async (): Promise<SessionData | null> => {
-      const kv = await this.#store.get(this.#prefix + id);
-      return kv === null ? null : rowOf(kv.valueText).session;
-    };
+    const read = async (): Promise<SessionData | null> =>
+      liveRowOf(await this.#store.get(this.#prefix + id))?.session ?? null;
     callBack(read(), done);
   }
 
   set(id: string, session: SessionData, done?: (error?: unknown) => void): void {
-    callBack(this.#write(id, session, null), done);
+    callBack(this.#write(id, session, this.#endOf(session), null), done);
   }
 
   override touch(id: string, session: SessionData, done?: (error?: unknown) => void): void {
     const prolong = async (): Promise<void> => {
       const kv = await this.#store.get(this.#prefix + id);
-      if (kv === null) return; // it is over, or somebody has logged out
-      const row = rowOf(kv.valueText);
+      const row = liveRowOf(kv);
+      if (kv === null || row === null) return; // it has expired, or the user has logged out
       const endMs = this.#endOf(session);
-      if (endMs - row.endMs < (endMs - Date.now()) * TOUCH_SHARE) return;
-      await this.#write(id, { ...row.session, cookie: session.cookie }, kv.modRevision);
+      if (row.endMs !== undefined && endMs <= row.endMs) return;
+      const marginMs = Math.floor((endMs - Date.now()) * TOUCH_SHARE);
+      await this.#write(id, { ...row.session, cookie: session.cookie }, endMs + marginMs, kv.modRevision);
     };
     callBack(prolong(), done);
   }
@@ -73,14 +74,20 @@ export class CoterieSessions extends SessionStore {
   }
 
   override length(done: (error: unknown, length?: number) => void): void {
-    callBack(this.#store.count({ prefix: this.#prefix }), done);
+    const count = async (): Promise<number> => {
+      let live = 0;
+      for await (const kv of this.#store.range({ prefix: this.#prefix })) if (liveRowOf(kv) !== null) live += 1;
+      return live;
+    };
+    callBack(count(), done);
   }
 
   override all(done: (error: unknown, sessions?: Record<string, SessionData>) => void): void {
     const read = async (): Promise<Record<string, SessionData>> => {
       const sessions: Record<string, SessionData> = {};
-      for await (const { keyText, valueText } of this.#store.range({ prefix: this.#prefix })) {
-        sessions[keyText.slice(this.#prefix.length)] = rowOf(valueText).session;
+      for await (const kv of this.#store.range({ prefix: this.#prefix })) {
+        const row = liveRowOf(kv);
+        if (row !== null) sessions[kv.keyText.slice(this.#prefix.length)] = row.session;
       }
       return sessions;
     };
@@ -88,10 +95,10 @@ export class CoterieSessions extends SessionStore {
   }
 
   /** @param over  writes only if this is still the session's last revision */
-  async #write(id: string, session: SessionData, over: number | null): Promise<void> {
+  async #write(id: string, session: SessionData, endMs: number, over: number | null): Promise<void> {
     const key = this.#prefix + id;
-    const row: Row = { endMs: this.#endOf(session), session };
-    const ttlMs = row.endMs - Date.now();
+    const row: Row = { endMs, session };
+    const ttlMs = endMs - Date.now();
     const isSame = over === null ? [] : [compare.modRevision(key).equals(over)];
     if (ttlMs <= 0) await this.#store.delete(key);
     else
@@ -105,8 +112,10 @@ export class CoterieSessions extends SessionStore {
   }
 }
 
-function rowOf(text: string): Row {
-  return JSON.parse(text);
+/** The lease that deletes a row may expire late, by an outage of the store for example, so the deadline decides. */
+function liveRowOf(kv: KeyValue | null): Row | null {
+  const row: Row | null = kv === null ? null : JSON.parse(kv.valueText);
+  return row?.endMs !== undefined && row.endMs <= Date.now() ? null : row;
 }
 
 function callBack<T>(work: Promise<T>, done?: (error: unknown, result?: T) => void): void {

@@ -1,4 +1,5 @@
 import type { Store } from '../client/index.ts';
+import { decodeEntry, encodeEntry } from './cache-entry.ts';
 import { Expiry } from './expiry.ts';
 
 export interface KeyvCoterieOptions {
@@ -30,14 +31,18 @@ export class KeyvCoterie {
   }
 
   async get(key: string): Promise<string | undefined> {
-    return (await this.#store.get(this.#prefix + key))?.valueText;
+    const kv = await this.#store.get(this.#prefix + key);
+    return kv === null ? undefined : decodeEntry(kv, Date.now());
   }
 
-  /** Keyv itself tells to the millisecond whether an entry has expired: the time is in the value, too. */
+  /** An entry with a TTL is not returned after its deadline by this machine's clock. A lease deletes it some time later. */
   async set(key: string, value: string, ttlMs?: number): Promise<void> {
     const name = this.#prefix + key;
-    if (ttlMs === undefined) await this.#store.put(name, value);
-    else await this.#expiry.write(ttlMs, (lease) => this.#store.put(name, value, { lease }));
+    // Keyv's compression adapters may pass bytes.
+    const deadlineMs = ttlMs === undefined ? null : Date.now() + ttlMs;
+    const stored = typeof value === 'string' ? encodeEntry(value, deadlineMs) : value;
+    if (ttlMs === undefined) await this.#store.put(name, stored);
+    else await this.#expiry.write(ttlMs, (lease) => this.#store.put(name, stored, { lease }));
   }
 
   async delete(key: string): Promise<boolean> {
@@ -49,8 +54,9 @@ export class KeyvCoterie {
   }
 
   async *iterator(namespace?: string): AsyncGenerator<[key: string, value: string]> {
-    for await (const { keyText, valueText } of this.#store.range({ prefix: this.#prefixOf(namespace) })) {
-      yield [keyText.slice(this.#prefix.length), valueText];
+    for await (const kv of this.#store.range({ prefix: this.#prefixOf(namespace) })) {
+      const value = decodeEntry(kv, Date.now());
+      if (value !== undefined) yield [kv.keyText.slice(this.#prefix.length), value];
     }
   }
 
