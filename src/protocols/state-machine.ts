@@ -75,23 +75,27 @@ export interface StateMachine {
   /**
    * This replica begins to lead. Only while it does is it asked `due` and `consult`, by its own clock: what they need beyond
    * the state is in memory, begins anew here, and costs no entry in the log.
+   *
+   * @param clockOffsetMs  add it to the replica's own clock to get the replicated time, for as long as this leadership lasts
    */
-  lead(): void;
+  lead(clockOffsetMs: number): void;
 
   /**
    * Tells commands of the machine's own that are due now. Each is executed in the slot for which this leader proposes it, or
    * never: what a later leader knows may be otherwise.
+   *
+   * @param format  the format in the group's membership, or 0: all members can execute the commands of this format
    */
-  due(nowMs: number): readonly Uint8Array[];
+  due(nowMs: number, format: number): readonly Uint8Array[];
 
   /** Says no while something may become `due`, which a leader that rests does not ask. Yes by default. */
   mayRest?(): boolean;
 
   /**
-   * Says no while the answer to a question depends on a command that is due or executed in part. The leader asks again
-   * after each slot that it executes. Yes by default.
+   * Is called right before `consult`, and returns false if the answer has to wait for a command. The leader then proposes
+   * what is `due`, and asks again after each slot that it executes.
    */
-  canConsult?(question: Uint8Array): boolean;
+  prepareConsult?(question: Uint8Array, nowMs: number): boolean;
 
   /** Answers a question that only a leader can answer, who is certain to be it still. */
   consult(question: Uint8Array, nowMs: number): unknown;

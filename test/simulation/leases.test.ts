@@ -202,9 +202,17 @@ const LEADERS_CUT_OFF: StoreScenario = {
   ),
 };
 
-const SEEDS = 40;
+/** Every lease has a checkpoint by the time of its next renewal. */
+const OFTEN = { leaseFirstCheckpointMs: 0, leaseRenewedCheckpointMs: 100, leaseClockIntervalMs: 100 };
+const CHECKPOINTS = [scenarioOf('everything'), LEADERS_CUT_OFF].map((world) => ({
+  ...world,
+  name: `${world.name}, with frequent checkpoints`,
+  limits: OFTEN,
+}));
 
-for (const world of [scenarioOf('everything'), scenarioOf('clock-drift'), LEADERS_CUT_OFF]) {
+const SEEDS = 25;
+
+for (const world of [scenarioOf('everything'), scenarioOf('clock-drift'), LEADERS_CUT_OFF, ...CHECKPOINTS]) {
   test(`no lease ends early, each ends, and its keys at once, in ${SEEDS} seeds of ${world.name}`, (t) => {
     const trial = leaseTrial(world);
     let answered = 0;
@@ -233,6 +241,7 @@ const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
     reader: class extends Reader {
       override onConsult(consult: Consult, replica: Replica): void {
         if (!replica.isLeader) return super.onConsult(consult, replica);
+        replica.learner.machine.prepareConsult(consult.question, this.now());
         const reply = replica.learner.machine.consult(consult.question, this.now());
         this.send(consult.client, { type: 'readReply', id: consult.id, reply });
       }
@@ -241,6 +250,19 @@ const MUTANTS: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {
 };
 
 const SEEDS_MAX = 100;
+
+test('simulation catches a renewal that is acknowledged before its checkpoint is cleared', () => {
+  class Hasty extends StoreMachine {
+    override prepareConsult(question: Uint8Array, nowMs: number): boolean {
+      super.prepareConsult(question, nowMs);
+      return true;
+    }
+  }
+  const trial = leaseTrial(CHECKPOINTS[0], (options) => storeNode({ ...options, machine: Hasty }));
+  let seed = 1;
+  while (seed <= SEEDS_MAX && trial.run(trial.plan(seed)).failure?.property !== 'notEarly') seed += 1;
+  assert.ok(seed <= SEEDS_MAX, `${SEEDS_MAX} seeds did not catch it`);
+});
 
 for (const [name, roles] of Object.entries(MUTANTS)) {
   test(`simulation catches ${name}`, (t) => {

@@ -64,6 +64,8 @@ export interface Term {
   queueBytes: number;
   /** These commands of the state machine's own wait to be proposed. */
   due: readonly Uint8Array[];
+  /** The state machine is to be asked for due commands with the next proposal, and not only with the next heartbeat. */
+  isDueAwaited: boolean;
   /** These commands are queued or proposed: a client that waits for long sends copies of them. */
   readonly underWay: CommandSet;
   /** Counts the bytes that are proposed and not yet chosen. */
@@ -122,6 +124,7 @@ export class Leader extends Role {
       queue: [],
       queueBytes: 0,
       due: [],
+      isDueAwaited: false,
       underWay: new CommandSet(),
       proposedBytes: 0,
       beat: 0,
@@ -132,7 +135,7 @@ export class Leader extends Role {
       awakeSinceMs: this.now(),
       reachedMs,
     };
-    replica.learner.machine.lead();
+    replica.learner.machine.lead(reachedMs - this.now());
     this.output({ type: 'leading', ballot }, EARLY);
     this.onHeartbeatTimer(replica);
     replica.audience?.lead(replica);
@@ -150,7 +153,7 @@ export class Leader extends Role {
   }
 
   /**
-   * Tells whether the state machine may be consulted, and sees to it that it soon may. What an earlier leader found due, and
+   * Tells whether the state machine may be consulted or asked what is due, and sees to it that it soon may. What an earlier leader found due, and
    * phase 1 did not find, a third could still have chosen: a lease would end that was renewed here. So those slots are filled first.
    */
   settleDue({ learner: { chosen, machine } }: Replica): boolean {
@@ -160,6 +163,20 @@ export class Leader extends Role {
     term.foundThrough = term.proposedThrough;
     this.setTimer('propose', 0);
     return false;
+  }
+
+  /** A client waits for a command of the state machine's own. All that are asked for in this turn share a slot. */
+  proposeDueSoon(): void {
+    if (this.term === null || this.term.isDueAwaited) return;
+    this.term.isDueAwaited = true;
+    this.setTimer('propose', 0);
+  }
+
+  private collectDue(term: Term, replica: Replica): void {
+    if (term.due.length > 0 || !this.settleDue(replica)) return;
+    const { machine, membership } = replica.learner;
+    term.isDueAwaited = false;
+    term.due = machine.due(this.now(), membership.format ?? 0);
   }
 
   /** Commands that were proposed may still be chosen; those that waited will not be, by this node. */
@@ -197,6 +214,7 @@ export class Leader extends Role {
     const { term } = this;
     if (term === null) return;
     const { learner, limits, reconfiguration } = replica;
+    if (term.isDueAwaited && !term.isWaiting) this.collectDue(term, replica);
     const hasRoom = () => term.proposals.size < limits.pipelineSlotsMax && term.proposedBytes < limits.pipelineBytesMax;
     while (hasRoom() && reconfiguration.slot <= learner.chosen) {
       const slot = term.next;
@@ -339,7 +357,7 @@ export class Leader extends Role {
       const silent = learner.membership.voters.filter((voter) => !proposal.votes.has(voter));
       this.sendAccept(silent, slot, proposal.value, term.ballot, learner.chosen);
     }
-    if (term.due.length === 0 && replica.holdsLease(this.now())) term.due = learner.machine.due(this.now());
+    if (replica.holdsLease(this.now())) this.collectDue(term, replica);
     if (term.due.length > 0) this.propose(replica);
     this.setTimer('heartbeat', replica.rest === null ? timing.heartbeatMs : untilBeatMs(this.now(), timing));
   }

@@ -75,7 +75,10 @@ export class Reader extends Role {
       case 'index':
         return chosen >= index;
       case 'consult':
-        return replica.leader.settleDue(replica) && machine.canConsult?.(reading.question) !== false;
+        if (!replica.leader.settleDue(replica)) return false;
+        if (machine.prepareConsult?.(reading.question, this.now()) !== false) return true;
+        replica.leader.proposeDueSoon();
+        return false;
       default:
         return reading satisfies never;
     }

@@ -139,3 +139,30 @@ export const CompactionProgress: Codec<CompactionProgress> = message(() => ({
 }), (m) => {
   write.whole(4, m.owedBytes); write.whole(3, m.wakeAtMs); write.bytes(2, m.cursor); write.whole(1, m.revision);
 });
+
+/** A command that only a leader proposes, from format 7 on. Its field numbers are not those of a StoreRequest. */
+export interface InternalCommand { readonly leaseCheckpoints: LeaseCheckpoints | null }
+export const InternalCommand: Codec<InternalCommand> = message(
+  () => ({ leaseCheckpoints: read.one(100, LeaseCheckpoints) }),
+  (m) => write.one(100, LeaseCheckpoints, m.leaseCheckpoints),
+);
+
+/** An empty list only advances the replicated clock. */
+export interface LeaseCheckpoints { readonly leases: readonly LeaseCheckpoint[] }
+export const LeaseCheckpoints: Codec<LeaseCheckpoints> = message(
+  () => ({ leases: read.list(1, LeaseCheckpoint) }),
+  (m) => write.list(1, LeaseCheckpoint, m.leases),
+);
+
+/** Says when a lease expires unless it is renewed. It is a command, and the row that the command writes. */
+export interface LeaseCheckpoint {
+  readonly id: bigint;
+  /** The slot that granted the lease, as an id may be granted again. */
+  readonly grantedAt: number;
+  /** By the replicated clock. 0 clears the checkpoint. */
+  readonly expiresAtMs: number;
+}
+export const LeaseCheckpoint: Codec<LeaseCheckpoint> = message(
+  () => ({ id: read.int64(1), grantedAt: read.whole(2), expiresAtMs: read.whole(3) }),
+  (m) => { write.whole(3, m.expiresAtMs); write.whole(2, m.grantedAt); write.int64(1, m.id); },
+);

@@ -287,6 +287,8 @@ export interface CoreNews {
   readonly hasAlarm: boolean;
   readonly voters: readonly NodeId[];
   readonly leader: NodeId | null;
+  /** The format in the core's membership, or 0. */
+  readonly format: number;
 }
 
 /** A group's leader says these to the router on its node. */

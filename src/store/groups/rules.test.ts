@@ -205,7 +205,7 @@ describe('numbers', () => {
     {
       machine: class extends CoreMachine {
         override lead() {
-          super.lead();
+          super.lead(0);
           this.sequencer.position = 0;
         }
       },

@@ -2,7 +2,7 @@ import { type Address, address, equal, type NodeId, Process } from '../../kernel
 import { type Membership, membershipOf, type PaxosMessage, type Room, type Timing } from '../../protocols/index.ts';
 import { CORE, type GroupId, NO_MAP, replicaOf, type StoreMap, settingsOf } from './map.ts';
 import { type CoreNews, seal } from './messages.ts';
-import type { Instruction, Report, Status, Tombstone } from './placement/messages.ts';
+import type { ClusterFormat, Instruction, Report, Status, Tombstone } from './placement/messages.ts';
 import type { StewardsWord } from './placement/tenant.ts';
 
 /** A group's replica is made from this. */
@@ -12,7 +12,7 @@ export interface Seed {
   readonly predecessor: Tombstone | null;
 }
 
-type StewardMessage = CoreNews | Status | Tombstone | StewardsWord | PaxosMessage;
+type StewardMessage = ClusterFormat | CoreNews | Status | Tombstone | StewardsWord | PaxosMessage;
 
 interface StewardRecord {
   readonly floor: number;
@@ -30,6 +30,7 @@ export class Steward extends Process<StewardMessage, 'period' | 'report', Stewar
 
   map: StoreMap = NO_MAP;
   leader: NodeId | null = null;
+  format = 0;
   /** Every replica of the node is here from its start on. */
   readonly statuses: Map<GroupId, Status> = new Map();
   readonly unpolled: Set<GroupId> = new Set();
@@ -93,7 +94,9 @@ export class Steward extends Process<StewardMessage, 'period' | 'report', Stewar
     this.setTimer('period', settings.reportMs);
   }
 
-  private onCore({ map, leader }: CoreNews): void {
+  private onCore({ map, leader, format }: CoreNews): void {
+    if (format !== this.format) this.tell(this.statuses.keys(), { type: 'clusterFormat', format });
+    this.format = format;
     if (leader !== this.leader) this.reportSoon();
     this.leader = leader;
     if (map.version < this.floor || map.version <= this.map.version) return;
@@ -129,6 +132,7 @@ export class Steward extends Process<StewardMessage, 'period' | 'report', Stewar
     if (lead !== null) this.unpolled.add(group);
     if (before?.lead?.round !== lead?.round || !equal(before?.stored, stored)) this.reportSoon();
     if (before !== undefined) return;
+    this.tell([group], { type: 'clusterFormat', format: this.format });
     if (this.room !== null) this.tell([group], this.room);
     this.keep(group);
   }

@@ -1,23 +1,25 @@
-import { SortedMap } from '../../kernel/data/sorted-map.ts';
 import { afterPrefix, type Storage } from '../../kernel/storage.ts';
+import { InternalCommand, LeaseCheckpoint, type LeaseCheckpoints, StoreRequest } from '../api/command_pb.ts';
 import { GrantedLease, type LeaseRevokeRequest } from '../api/lease_pb.ts';
+import { WireError } from '../api/wire.ts';
+import { LeaseTimers } from './lease-timers.ts';
 import type { StoreLimits } from './limits.ts';
 
-/** A lease ends at `endsAtMs` by the leader's clock; that is null until the leader has looked at it. */
-interface Lease extends GrantedLease {
-  endsAtMs: number | null;
-  /** The leader looks at it then, or earlier than it ends: to renew a lease does not change that. */
-  look: string;
-}
+/** Members of earlier formats cannot execute lease checkpoints. */
+export const LEASE_CHECKPOINT_FORMAT = 7;
 
 /**
- * Keeps the leases. That they were granted is replicated; how long each still goes on is known to the leader alone, in
- * memory, so that to keep one alive costs no write. A new leader does not know it, and gives each its full time again.
+ * Keeps the leases. Grants and checkpoints are replicated state. The exact deadlines are in the leader's memory
+ * (`LeaseTimers`), so that most renewals cost no write.
  */
 export class Leases {
-  private granted: Map<bigint, Lease> = new Map();
-  /** Orders the leases by when the leader looks at them next. */
-  private looks: SortedMap<bigint> = new SortedMap();
+  private granted: Map<bigint, GrantedLease> = new Map();
+  private checkpointed: Set<bigint> = new Set();
+  private timers: LeaseTimers = new LeaseTimers();
+  /** The replicated clock minus the leader's own clock. */
+  private clockOffsetMs = 0;
+  /** The latest replicated time that a command has carried into the log, or is about to. */
+  private loggedMs = 0;
 
   get size(): number {
     return this.granted.size;
@@ -32,19 +34,10 @@ export class Leases {
   }
 
   grant(id: bigint, ttlSeconds: number, grantedAt: number, storage: Storage): void {
-    this.add(id, { ttlSeconds, grantedAt });
-    storage.set(...leaseRow(id, { ttlSeconds, grantedAt }));
-  }
-
-  private add(id: bigint, granted: GrantedLease): void {
-    const lease = { ...granted, endsAtMs: null, look: '' };
+    const lease = { ttlSeconds, grantedAt };
     this.granted.set(id, lease);
-    this.lookAt(lease, id, 0);
-  }
-
-  private lookAt(lease: Lease, id: bigint, ms: number): void {
-    lease.look = lookKey(ms) + leaseDigits(id);
-    this.looks.set(lease.look, id);
+    this.timers.add(id, lease, null);
+    storage.set(...leaseRow(id, lease));
   }
 
   /** Tells whether the lease to revoke exists. An expiry names one grant, as the id may have been granted again since. */
@@ -54,82 +47,99 @@ export class Leases {
   }
 
   remove(id: bigint, storage: Storage): void {
-    const lease = this.granted.get(id);
-    if (lease === undefined) return;
-    this.granted.delete(id);
-    this.looks.delete(lease.look);
+    if (!this.granted.delete(id)) return;
+    this.timers.remove(id);
     storage.delete(leaseKey(id));
+    if (this.checkpointed.delete(id)) storage.delete(checkpointKey(id));
+  }
+
+  /** Executes a command that is no `StoreRequest`. Returns false if it is no list of checkpoints either. */
+  executeCheckpoints(command: Uint8Array, storage: Storage): boolean {
+    const checkpoints = checkpointsIn(command);
+    for (const checkpoint of checkpoints?.leases ?? []) {
+      const { id, grantedAt, expiresAtMs } = checkpoint;
+      if (this.granted.get(id)?.grantedAt !== grantedAt) continue;
+      this.timers.onCheckpoint(id, expiresAtMs === 0 ? null : expiresAtMs);
+      if (expiresAtMs === 0) {
+        this.checkpointed.delete(id);
+        storage.delete(checkpointKey(id));
+      } else {
+        this.checkpointed.add(id);
+        storage.set(checkpointKey(id), LeaseCheckpoint.encode(checkpoint));
+      }
+    }
+    return checkpoints !== null;
+  }
+
+  /** A command with this replicated time was executed. */
+  onLogged(timeMs: number): void {
+    if (timeMs > this.loggedMs) this.loggedMs = timeMs;
   }
 
   reload(storage: Storage): void {
     this.granted = new Map();
-    this.looks = new SortedMap();
+    this.checkpointed = new Set();
+    this.timers = new LeaseTimers();
     for (const [key, row] of storage.entries(LEASE_PREFIX, afterPrefix(LEASE_PREFIX))) {
-      this.add(BigInt.asIntN(64, BigInt(`0x${key.slice(LEASE_PREFIX.length)}`)), GrantedLease.decode(row));
+      const id = BigInt.asIntN(64, BigInt(`0x${key.slice(LEASE_PREFIX.length)}`));
+      const lease = GrantedLease.decode(row);
+      const checkpoint = storage.get(checkpointKey(id));
+      this.granted.set(id, lease);
+      if (checkpoint !== undefined) this.checkpointed.add(id);
+      this.timers.add(id, lease, checkpoint === undefined ? null : LeaseCheckpoint.decode(checkpoint).expiresAtMs);
     }
   }
 
-  // ------------------------------------------------------------------------------------------ at the leader
+  // ------------------------------------------------------------------------- at the leader, by its own clock
 
-  /** A new leader begins to count the time of every lease. */
-  lead(): void {
-    this.looks = new SortedMap();
-    for (const [id, lease] of this.granted) {
-      lease.endsAtMs = null;
-      this.lookAt(lease, id, 0);
-    }
+  lead(clockOffsetMs: number): void {
+    this.clockOffsetMs = clockOffsetMs;
+    this.loggedMs = 0;
+    this.timers.reset();
   }
 
-  /** Tells whether this leader has found a lease expired, and its revocation is still to be executed. */
-  isExpired(id: bigint): boolean {
-    return this.granted.get(id)?.endsAtMs === ENDING;
+  /** Extends a lease, and tells whether the keep-alive can be answered now. See `LeaseTimers.tryRenew`. */
+  tryRenew(id: bigint, nowMs: number, limits: StoreLimits): boolean {
+    return this.timers.tryRenew(id, nowMs + this.clockOffsetMs, limits);
   }
 
-  /** Has a lease go on for its full time, in seconds; 0 if it is gone, or about to go. */
-  renew(id: bigint, nowMs: number): number {
-    const lease = this.granted.get(id);
-    if (lease === undefined || lease.endsAtMs === ENDING) return 0;
-    lease.endsAtMs = nowMs + lease.ttlSeconds * 1000;
-    return lease.ttlSeconds;
-  }
-
-  /** Returns the time that a lease was granted for and what is left of it, in seconds; null if it is gone. */
+  /** Returns a lease's TTL and what is left of it, in seconds; null if it is gone. */
   timeOf(id: bigint, nowMs: number): { readonly ttlSeconds: number; readonly leftSeconds: number } | null {
     const lease = this.granted.get(id);
-    if (lease === undefined) return null;
-    return { ttlSeconds: lease.ttlSeconds, leftSeconds: Math.max(0, Math.floor(leftMs(lease, nowMs) / 1000)) };
+    const leftMs = this.timers.remainingMs(id, nowMs + this.clockOffsetMs);
+    if (lease === undefined || leftMs === null) return null;
+    return { ttlSeconds: lease.ttlSeconds, leftSeconds: Math.max(0, Math.floor(leftMs / 1000)) };
   }
 
-  /** Lists all leases as etcd does: the one that ends next is first. */
   list(nowMs: number): readonly bigint[] {
-    const left = [...this.granted].map(([id, lease]) => [id, leftMs(lease, nowMs)] as const);
-    return left.sort(([, a], [, b]) => a - b).map(([id]) => id);
+    return this.timers.list(nowMs + this.clockOffsetMs);
   }
 
-  /**
-   * Finds the leases whose time has passed, each once. Only so many at a time, or those that got their full time together
-   * when a leader was elected would hold up everybody else when they end together.
-   */
-  ending(nowMs: number, { leaseChecksPerStep, leaseExpiriesPerStep }: StoreLimits): LeaseRevokeRequest[] {
-    const ending: LeaseRevokeRequest[] = [];
-    for (let looks = 0; looks < leaseChecksPerStep && ending.length < leaseExpiriesPerStep; looks += 1) {
-      const [look, id] = this.looks.first() ?? ['', 0n];
-      const lease = this.granted.get(id);
-      if (lease === undefined || look > lookKey(nowMs)) break;
-      this.looks.delete(look);
-      lease.endsAtMs ??= nowMs + lease.ttlSeconds * 1000;
-      if (lease.endsAtMs > nowMs) this.lookAt(lease, id, lease.endsAtMs);
-      else {
-        lease.endsAtMs = ENDING;
-        ending.push({ type: 'leaseRevoke', id, grantedAt: lease.grantedAt });
-      }
-    }
-    return ending;
+  /** Returns the checkpoints and revocations to propose now, in a cluster of this format. */
+  due(nowMs: number, format: number, limits: StoreLimits): Uint8Array[] {
+    const timeMs = nowMs + this.clockOffsetMs;
+    const { revocations, checkpoints } = this.timers.takeDue(timeMs, format >= LEASE_CHECKPOINT_FORMAT, limits);
+    const commands = revocations.map((revocation) => StoreRequest.encode(revocation));
+    // Time that has not reached the log is lost in a restart, so an idle store logs an empty list now and then.
+    const isClockBehind = this.checkpointed.size > 0 && timeMs - this.loggedMs >= limits.leaseClockIntervalMs;
+    if (checkpoints.length === 0 && !isClockBehind) return commands;
+    this.onLogged(timeMs);
+    return [InternalCommand.encode({ leaseCheckpoints: { leases: checkpoints } }), ...commands];
   }
 }
 
-function leftMs({ endsAtMs, ttlSeconds }: Lease, nowMs: number): number {
-  return endsAtMs === null ? ttlSeconds * 1000 : endsAtMs - nowMs;
+function checkpointsIn(command: Uint8Array): LeaseCheckpoints | null {
+  try {
+    return InternalCommand.decode(command).leaseCheckpoints;
+  } catch (error) {
+    if (error instanceof WireError) return null;
+    throw error;
+  }
+}
+
+/** Checkpoints lie outside of the prefix that backups copy: a lease may be renewed after the backup was taken. */
+function checkpointKey(id: bigint): string {
+  return `expiry${leaseDigits(id)}`;
 }
 
 export function leaseRow(id: bigint, granted: GrantedLease): readonly [key: string, value: Uint8Array] {
@@ -147,13 +157,6 @@ export function leaseDigits(id: bigint): string {
 
 /** Leases are no rows of the store's, but under the prefix of all that it keeps beside them. */
 export const LEASE_PREFIX = 'mlease';
-/** The revocation of such a lease is under way, and nothing brings it back. */
-const ENDING = Number.NEGATIVE_INFINITY;
-
-/** Sorts as the time does, in whole milliseconds: a lease may go on for some hundred years. */
-function lookKey(ms: number): string {
-  return String(Math.ceil(ms)).padStart(16, '0');
-}
 
 /** Leases are no rows, so all of them travel in one message to a member that lags; so many take some megabytes. */
 export const LEASES_MAX = 100_000;

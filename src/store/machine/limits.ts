@@ -34,6 +34,12 @@ export interface StoreLimits {
   /** Leases that the leader checks for expiry, and proposes to revoke, with one heartbeat. */
   readonly leaseChecksPerStep: number;
   readonly leaseExpiriesPerStep: number;
+  /** Time after a grant or an election at which a lease that was not renewed since gets a checkpoint. */
+  readonly leaseFirstCheckpointMs: number;
+  /** Longest time after a renewal at which a lease gets a checkpoint again. */
+  readonly leaseRenewedCheckpointMs: number;
+  /** Longest time without a log entry while a lease has a checkpoint. */
+  readonly leaseClockIntervalMs: number;
 
   /** Events and bytes that a watch buffers for its reader, and that one response holds. Past the buffer it reads history. */
   readonly watchEventsMax: number;
@@ -54,8 +60,11 @@ export const DEFAULT_STORE_LIMITS: StoreLimits = {
   indexClearNodesPerStep: 1_000,
   indexBuildRowsPerStep: 500,
   indexUnsavedRowsMax: 600_000,
-  leaseChecksPerStep: 1_000,
+  leaseChecksPerStep: 2_000,
   leaseExpiriesPerStep: 100,
+  leaseFirstCheckpointMs: 500,
+  leaseRenewedCheckpointMs: 5_000,
+  leaseClockIntervalMs: 1_000,
   watchEventsMax: 1_000,
   watchBytesMax: 1024 * 1024,
 };

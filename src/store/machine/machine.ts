@@ -123,6 +123,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
       outcome = this.executeAgain(error, command, changes, at);
     }
     if (outcome !== null) this.transaction = null;
+    this.leases.onLogged(at.timeMs);
     this.auth.onChanges(changes, at.principal);
     this.watches.onChanges(changes, outcome !== null, this.limits);
     this.sweep(this.limits.sweepRowsPerCommand + SWEEP_ROWS_PER_WRITE * changes.length, at, command.length);
@@ -198,15 +199,20 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
     return [...success, ...failure].some((nested) => this.isLongToRead(nested));
   }
 
-  lead(): void {
-    this.leases.lead();
+  lead(clockOffsetMs: number): void {
+    this.leases.lead(clockOffsetMs);
   }
 
-  /** A client must not hear that a lease, or one of its keys, is gone while a later read still finds the key. */
-  canConsult(question: Uint8Array): boolean {
+  /**
+   * Renews the lease of a keep-alive. The answer waits until the renewal is safe, or the expired lease is revoked:
+   * a client must not hear that a lease, or one of its keys, is gone while a later read still finds the key.
+   */
+  prepareConsult(question: Uint8Array, nowMs: number): boolean {
     const request = decoded(question);
-    if (request?.type === 'leaseKeepAlive') return !this.leases.isExpired(request.id);
-    return !(request?.type === 'leaseTimeToLive' && request.keys && this.transaction?.hasChangedKeysOf(request.id));
+    if (request?.type === 'leaseTimeToLive') return !(request.keys && this.transaction?.hasChangedKeysOf(request.id));
+    if (request?.type !== 'leaseKeepAlive') return true;
+    const isRefused = this.auth.judge(Asker.decode(question).principal, request, this) !== null;
+    return isRefused || this.leases.tryRenew(request.id, nowMs, this.limits);
   }
 
   /** Answers questions about leases. */
@@ -216,11 +222,17 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
     return refusal ?? this.askOfLease(request, nowMs);
   }
 
+  /** Answers a question about a lease. For a keep-alive, `Leases.tryRenew` must just have succeeded. */
   askOfLease(request: StoreRequest | null, nowMs: number): StoreResponse {
     const { revision } = this.versions;
     switch (request?.type) {
       case 'leaseKeepAlive':
-        return { type: 'leaseKeepAlive', revision, id: request.id, ttlSeconds: this.leases.renew(request.id, nowMs) };
+        return {
+          type: 'leaseKeepAlive',
+          revision,
+          id: request.id,
+          ttlSeconds: this.leases.all.get(request.id)?.ttlSeconds ?? 0,
+        };
       case 'leaseTimeToLive':
         return { type: 'leaseTimeToLive', revision, ...this.timeToLive(request, nowMs) };
       case 'leases':
@@ -244,9 +256,9 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
     return { id, ttlSeconds: time.leftSeconds, grantedTtlSeconds: time.ttlSeconds, keys: leased };
   }
 
-  /** Leases end when nobody has kept them alive. */
-  due(nowMs: number): Uint8Array[] {
-    return this.leases.ending(nowMs, this.limits).map((revocation) => StoreRequest.encode(revocation));
+  /** Leases that nobody renews get a checkpoint, and are revoked when they expire. */
+  due(nowMs: number, format: number): Uint8Array[] {
+    return this.leases.due(nowMs, format, this.limits);
   }
 
   mayRest(): boolean {
@@ -385,7 +397,10 @@ export class StoreMachine<More = StoreResponse> implements StateMachine {
 
   protected execute(command: Uint8Array, changes: Change[], at: Moment): Outcome | StoreRefusal | null {
     const request = decoded(command);
-    if (request === null) return refuse('malformedRequest');
+    if (request === null) {
+      const isCheckpoint = at.principal === TRUSTED && this.leases.executeCheckpoints(command, this.versions.storage);
+      return isCheckpoint ? [this.versions.revision] : refuse('malformedRequest');
+    }
     const refusal = this.auth.judge(at.principal, request, this);
     if (refusal !== null) return refusal;
     if (this.alarms.length > 0 && takesRoom(request)) return refuse('noSpace');

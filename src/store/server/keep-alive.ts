@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { type LeaseKeepAliveRequest, leaseService } from '../api/lease_pb.ts';
 import { status } from '../api/status-codes.ts';
 import { WireError } from '../api/wire.ts';
@@ -10,6 +11,8 @@ import { type FrontDoor, type OpenCall, read } from './unary.ts';
 const WAITING_MAX = 200_000;
 /** A stream with no more than these is not the one to blame. */
 const FEW = 16;
+/** Renewals of one stream that are in flight at once, so that those which need a write share one. */
+const CONCURRENT_MAX = 256;
 const TOO_MANY = new Failure(status.RESOURCE_EXHAUSTED, 'etcdserver: too many requests');
 
 /** Serves the one method of etcd's Lease service that is a stream: a client keeps all its leases alive by one. */
@@ -20,6 +23,7 @@ export function serveKeepAlive(door: FrontDoor): void {
 
   door.server.register(path, (call) => {
     const abort = new AbortController();
+    setMaxListeners(0, abort.signal);
     const fail = (failure: Failure): void => {
       if (door.open.delete(open)) call.end(failure);
       abort.abort();
@@ -36,23 +40,25 @@ export function serveKeepAlive(door: FrontDoor): void {
     const endIfDone = (): void => {
       if (isHeard && unanswered === 0 && door.open.delete(open)) call.end();
     };
-    const keepAlive = async (asked: LeaseKeepAliveRequest): Promise<void> => {
+    const renew = async (asked: LeaseKeepAliveRequest): Promise<Uint8Array | Failure> => {
       try {
         const answer = await door.member.call(asked, { signal: abort.signal, principal: call.principal });
-        if (isRefused(answer)) fail(refusalFailure(answer));
-        else call.write(response.encode(signature.under(answer)));
+        return isRefused(answer) ? refusalFailure(answer) : response.encode(signature.under(answer));
       } catch (error) {
-        fail(errorFailure(error, door.member.status().leader !== null));
+        return errorFailure(error, door.member.status().leader !== null);
       }
     };
-    // Answers come in the order of the questions.
+    // Responses come in the order of the requests.
     const answerAll = async (): Promise<void> => {
       while (waiting.length > 0) {
-        for (const asked of waiting.splice(0)) {
-          if (!abort.signal.aborted) await keepAlive(asked);
-          unanswered -= 1;
-          waitingInAll -= 1;
+        const batch = waiting.splice(0, CONCURRENT_MAX);
+        for (const renewal of abort.signal.aborted ? [] : batch.map(renew)) {
+          const result = await renewal;
+          if (result instanceof Failure) fail(result);
+          else if (!abort.signal.aborted) call.write(result);
         }
+        unanswered -= batch.length;
+        waitingInAll -= batch.length;
       }
       endIfDone();
     };

@@ -24,6 +24,7 @@ import {
 import { BackedStore } from '../client/backed-store.ts';
 import { RemoteBackend } from '../client/remote.ts';
 import type { Store } from '../client/store.ts';
+import { LEASE_CHECKPOINT_FORMAT } from '../machine/leases.ts';
 import { StoreMachine } from '../machine/machine.ts';
 import { GATEWAY, REPLICA, roomOf, storeNode } from '../machine/node.ts';
 import { DOOR, Door } from './door.ts';
@@ -245,7 +246,7 @@ class World implements SimulatedCluster {
   }
 
   #member(): NodeDefinition {
-    const initial = membershipOf([...this.#members]);
+    const initial = { ...membershipOf([...this.#members]), format: LEASE_CHECKPOINT_FORMAT };
     const store = storeNode({ initial });
     return (boot: Boot) => {
       const processes = new Map(processesOf(store, boot));

@@ -50,6 +50,9 @@ const STORE_CHOICES: Choices<StoreLimits> = {
   indexUnsavedRowsMax: [0, 50],
   leaseChecksPerStep: [1, 2],
   leaseExpiriesPerStep: [1, 2],
+  leaseFirstCheckpointMs: [0, 100],
+  leaseRenewedCheckpointMs: [100, 200],
+  leaseClockIntervalMs: [100, 300],
   watchEventsMax: [1, 4],
   watchBytesMax: [1, 100],
 };

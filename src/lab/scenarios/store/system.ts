@@ -12,6 +12,7 @@ import {
 } from '../../../protocols/index.ts';
 import type { Fault, FaultKind, SimulatedWorld } from '../../../runtimes/sim/index.ts';
 import { replicaOf } from '../../../store/groups/map.ts';
+import { LEASE_CHECKPOINT_FORMAT } from '../../../store/machine/leases.ts';
 import { GATEWAY, REPLICA, roomOf, type StoreNodeOptions, storeNode } from '../../../store/machine/node.ts';
 import {
   checkLinearizability,
@@ -122,7 +123,7 @@ function withAllProperties(group: StoreGroup, node?: StoreNodeFactory): Protocol
 
 function oneGroup(group: StoreGroup, node: StoreNodeFactory): Protocol {
   const { nodes, spares, timing, limits, clients } = group;
-  const initial = membershipOf([...nodes]);
+  const initial = { ...membershipOf([...nodes]), format: LEASE_CHECKPOINT_FORMAT };
   const voters = nodes.map((name): [NodeId, NodeDefinition] => [name, node({ initial, timing, limits })]);
   const joining = spares.map((name): [NodeId, NodeDefinition] => [name, node({ initial: null, timing, limits })]);
   return {

@@ -121,8 +121,8 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
     return this.isGrown ? refuse('moved') : super.read(query);
   }
 
-  override canConsult(question: Uint8Array): boolean {
-    return this.isGrown || super.canConsult(question);
+  override prepareConsult(question: Uint8Array, nowMs: number): boolean {
+    return this.isGrown || super.prepareConsult(question, nowMs);
   }
 
   override consult(bytes: Uint8Array, nowMs: number): Verdict | Answers[keyof Answers] {
@@ -152,15 +152,15 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
     }
   }
 
-  override lead(): void {
-    super.lead();
+  override lead(clockOffsetMs: number): void {
+    super.lead(clockOffsetMs);
     this.sequencer = new Sequencer();
     this.placer = new Placer();
   }
 
-  override due(nowMs: number): Uint8Array[] {
+  override due(nowMs: number, format: number): Uint8Array[] {
     const limit = this.sequencer.nextLimit(this.state.limit, this.shardingLimits.revisionBlockMin);
-    const ending = this.isGrown ? [] : super.due(nowMs);
+    const ending = this.isGrown ? [] : super.due(nowMs, format);
     const orders: CoreOrder[] = this.placer.due(this.state.map, this.versions, nowMs);
     if (limit !== null) orders.push({ type: 'reserve', limit });
     return [...ending, ...orders.map(seal)];

@@ -44,9 +44,9 @@ export class CoreReplica extends Replica {
     const { map, edition } = state;
     if (map.version === 0) return;
     this.audience?.beginFrom(this.machine.shardingLimits.passiveLearnersMin, this);
-    const { voters } = this.learner.membership;
+    const { voters, format = 0 } = this.learner.membership;
     const { leader } = this.election;
-    const told = `${map.version} ${edition} ${leader} ${voters}`;
+    const told = `${map.version} ${edition} ${leader} ${voters} ${format}`;
     if (told === this.told) return;
     this.told = told;
     const news = {
@@ -57,6 +57,7 @@ export class CoreReplica extends Replica {
       hasAlarm: alarms.length > 0,
       voters,
       leader,
+      format,
     } as const;
     for (const process of [STEWARD, ROUTER]) this.neighbour.tell(process, news);
   }

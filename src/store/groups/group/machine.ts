@@ -107,6 +107,8 @@ export class GroupMachine extends StoreMachine<Verdict> {
   readonly reprieves: Reprieves = new Reprieves();
   /** The replica last began to lead at this ballot. It is no part of the replicated state. */
   ledAt: Ballot = NO_BALLOT;
+  /** The format in the core's membership, as far as this node knows. It is no part of the replicated state. */
+  clusterFormat = 0;
   readonly shardingLimits: ShardingLimits;
   private readonly router: Address;
   private work: Work | null = null;
@@ -134,7 +136,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
   override apply(command: Uint8Array, at: Moment): Executed | null {
     if (this.work !== null) return this.workOn(this.work, at);
     const stamped = unseal<Stamped>(command);
-    if (stamped === null) return this.expire(decoded(command), at);
+    if (stamped === null) return this.applyDue(command, at);
     const [number, ballot, edition, compacted, isFull, sealed] = stamped;
     const order = unseal<GroupOrder>(sealed);
     this.written = null;
@@ -389,19 +391,26 @@ export class GroupMachine extends StoreMachine<Verdict> {
     );
   }
 
-  /** Tells whether a lease can no longer be renewed, and waits for its revocation. */
-  isExpired(lease: bigint): boolean {
-    return this.state.expired.has(lease) || this.leases.isExpired(lease);
+  /** Renews the lease of a keep-alive, and tells whether it can be answered. One for an expired lease waits until its keys are gone. */
+  tryRenew(lease: bigint, nowMs: number): boolean {
+    return !this.state.expired.has(lease) && this.leases.tryRenew(lease, nowMs, this.limits);
   }
 
   /** A leader renews no lease before its first order is executed, so their time begins only then. */
   override due(nowMs: number): Uint8Array[] {
-    return compareBallots(this.state.ballot, this.ledAt) === 0 ? super.due(nowMs) : [];
+    return compareBallots(this.state.ballot, this.ledAt) === 0 ? super.due(nowMs, this.clusterFormat) : [];
+  }
+
+  private applyDue(command: Uint8Array, at: Moment): Executed {
+    const request = decoded(command);
+    if (request !== null) return this.expire(request, at);
+    this.leases.executeCheckpoints(command, this.versions.storage);
+    return NOTHING;
   }
 
   /** The leader has found that a lease's time is over. That is logged first, as no later leader may renew it while its keys go. */
-  private expire(request: StoreRequest | null, { timeMs }: Moment): Executed {
-    if (request?.type !== 'leaseRevoke' || !this.leases.isRevocable(request)) return NOTHING;
+  private expire(request: StoreRequest, { timeMs }: Moment): Executed {
+    if (request.type !== 'leaseRevoke' || !this.leases.isRevocable(request)) return NOTHING;
     this.state.expired.set(request.id, request.grantedAt);
     this.state.reviewAtMs = Math.min(this.state.reviewAtMs, timeMs + this.shardingLimits.recoveryTimeoutMs);
     return {

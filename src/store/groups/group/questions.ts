@@ -43,8 +43,6 @@ export function isHeldUp(question: GroupQuestion, machine: GroupMachine): boolea
     case 'lease': {
       if (machine.holding.phase === 'loading') return true;
       const request = requestIn(question.body);
-      // A keep-alive for an expired lease is answered when the lease's keys are gone.
-      if (request.type === 'leaseKeepAlive' && machine.isExpired(request.id)) return true;
       if ('id' in request)
         return participant.mayChange([{ span: leaseSpan(request.id), isExclusive: false }], Number.POSITIVE_INFINITY);
       return participant.mayChange([{ span: ALL_LEASES, isExclusive: false }], question.through);

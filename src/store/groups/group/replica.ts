@@ -12,15 +12,16 @@ import {
   type ReplicaOptions,
   type ReplicaTimer,
 } from '../../../protocols/index.ts';
+import type { StoreRequest } from '../../api/command_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { ROUTER } from '../map.ts';
 import { type GroupOrder, type GroupQuestion, type Numbered, seal, unseal } from '../messages.ts';
 import { Neighbour } from '../neighbour.ts';
-import type { Tombstone } from '../placement/messages.ts';
+import type { ClusterFormat, Tombstone } from '../placement/messages.ts';
 import { Mover } from '../placement/mover.ts';
 import { type StewardsWord, Tenant } from '../placement/tenant.ts';
 import { Polls } from './changes.ts';
-import { GroupMachine, type Stamped } from './machine.ts';
+import { GroupMachine, requestIn, type Stamped } from './machine.ts';
 import { answerTo, isHeldUp, positionOf } from './questions.ts';
 
 /** A router that still wants an answer has asked again by then. */
@@ -82,10 +83,11 @@ export class GroupReplica extends Replica {
     this.attend();
   }
 
-  override onMessage(from: Address, message: PaxosMessage | Numbered | StewardsWord): void {
+  override onMessage(from: Address, message: PaxosMessage | Numbered | ClusterFormat | StewardsWord): void {
     const { office, tenant } = this;
     if (tenant.isDismissed) return;
     if (message.type === 'numbered') this.onNumbered(message);
+    else if (message.type === 'clusterFormat') this.machine.clusterFormat = message.format;
     else if (message.type === 'poll' || message.type === 'plan' || message.type === 'dismiss')
       tenant.onWord(message, this);
     else if (message.type === 'consult') this.withSoundRows(() => this.onQuestion(from, message));
@@ -243,8 +245,15 @@ export class GroupReplica extends Replica {
   private answer(asked: Asked): boolean {
     const { client, id, question } = asked;
     if (this.catchUp.receiving !== null || !this.isComplete(asked) || isHeldUp(question, this.machine)) return false;
+    if (question.type === 'lease' && !this.prepareLeaseAnswer(requestIn(question.body))) return false;
     this.send(client, { type: 'readReply', id, reply: answerTo(question, this.machine, this.now()) }, EARLY);
     return true;
+  }
+
+  private prepareLeaseAnswer(request: StoreRequest): boolean {
+    if (request.type !== 'leaseKeepAlive' || this.machine.tryRenew(request.id, this.now())) return true;
+    this.leader.proposeDueSoon();
+    return false;
   }
 
   /**

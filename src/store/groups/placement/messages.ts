@@ -108,3 +108,6 @@ export interface Tombstone {
   readonly turns: number;
   readonly nextQuestion: number;
 }
+
+/** All members can execute the commands of this format. It is sent within a node only. */
+export type ClusterFormat = { readonly type: 'clusterFormat'; readonly format: number };
