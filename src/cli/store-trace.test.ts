@@ -17,7 +17,7 @@ test('values are left out of packed batches, too', () => {
     principal: '',
     body,
   };
-  const value = batchOf(Array(20).fill(command), 0, 8);
+  const value = batchOf(Array(20).fill(command), 0);
   assert.equal(value.type, 'packed');
   const shown = Buffer.from(encode(withoutValues({ steps: [{ value }] } as unknown as Trace)));
   assert.deepEqual([shown.includes('door'), shown.includes('secret')], [true, false]);

@@ -20,6 +20,7 @@ export * from './data/sorted-map.ts';
 export * from './logarithm.ts';
 export * from './memory-storage.ts';
 export * from './node.ts';
+export type { PinnedState, StorageState } from './observed-storage.ts';
 export { type FoundRow, ObservedStorage } from './observed-storage.ts';
 export * from './offspring.ts';
 export * from './own-storage.ts';

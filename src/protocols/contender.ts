@@ -5,6 +5,7 @@ const WORK_MS = 10;
 /** A contender needs to be alone at times, by any algorithm of mutual exclusion: it asks, works inside, and leaves. */
 export abstract class Contender<M extends Message, T extends Timer = never> extends Process<M, T | 'work is done'> {
   isInside = false;
+  /** @internal */
   turnsLeft: number;
 
   constructor(turns: number) {

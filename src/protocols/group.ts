@@ -10,9 +10,13 @@ const WRITE_EVERY_MS = 10;
 
 /** Writes some posts to its group, by whatever kind of multicast, and shows those that it gets. */
 export abstract class Member<M extends Message, T extends Timer = never> extends Process<M, T | 'write'> {
+  /** @internal */
   shown: Post[] = [];
+  /** @internal */
   written = 0;
+  /** @internal */
   readonly others: readonly Address[];
+  /** @internal */
   readonly posts: number;
 
   constructor(others: readonly Address[], posts: number) {

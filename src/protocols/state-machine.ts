@@ -78,7 +78,7 @@ export interface StateMachine {
    *
    * @param clockOffsetMs  add it to the replica's own clock to get the replicated time, for as long as this leadership lasts
    */
-  lead(clockOffsetMs: number): void;
+  lead(clockOffsetMs?: number): void;
 
   /**
    * Tells commands of the machine's own that are due now. Each is executed in the slot for which this leader proposes it, or
@@ -86,7 +86,7 @@ export interface StateMachine {
    *
    * @param format  the format in the group's membership, or 0: all members can execute the commands of this format
    */
-  due(nowMs: number, format: number): readonly Uint8Array[];
+  due(nowMs: number, format?: number): readonly Uint8Array[];
 
   /** Says no while something may become `due`, which a leader that rests does not ask. Yes by default. */
   mayRest?(): boolean;

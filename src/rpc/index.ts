@@ -17,11 +17,13 @@ export type {
 export { type Caller, RpcClient, type RpcClientOptions } from './client.ts';
 export * from './errors.ts';
 export * from './interceptors.ts';
+export type { Registered } from './naming.ts';
 export { lookup, NameTable, namingService, openByName, Registration } from './naming.ts';
 export type { NetworkCounters } from './node.ts';
 export { OptionError, type OptionErrorCode } from './options.ts';
 export { RpcServer, type RpcServerOptions, type ServerStatus } from './server.ts';
 export { sessionService } from './sessions.ts';
+export type { ServeOptions } from './stub.ts';
 export { type Client, createClient, createService, type Handlers, methodName } from './stub.ts';
 export { KeyValue } from './stubs/key_value_pb.ts';
 export { Naming } from './stubs/naming_pb.ts';

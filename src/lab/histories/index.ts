@@ -23,10 +23,13 @@ export {
 export { describeTransaction, type MicroOperation, type Transaction } from './isolation/transaction.ts';
 export * from './linearizability.ts';
 export * from './models.ts';
+export type { Step as OrderStep } from './order/story.ts';
+export type { Page } from './picture/page.ts';
 export { type Bar, type BarMark, historyPage, type Proof } from './picture/page.ts';
 export type { Call } from './read/call.ts';
 export * from './read/objects.ts';
 export { formatHistory, readHistory } from './read/read-history.ts';
 export { TRANSACTION_MODELS, type TransactionModel, transactionHistory } from './read/transactions.ts';
 export * from './report.ts';
+export type { SearchResult } from './search.ts';
 export * from './sequential-model.ts';

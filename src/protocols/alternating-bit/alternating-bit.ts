@@ -11,7 +11,9 @@ const PATIENCE_MS = 100;
  * sent is sent again until it is acknowledged, and one bit tells a copy from what comes next.
  */
 export class Sender extends Process<Message, 'again'> {
+  /** @internal */
   sent = 0;
+  /** @internal */
   readonly texts: readonly string[];
 
   constructor(texts: readonly string[]) {

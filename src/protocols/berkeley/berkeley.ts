@@ -7,7 +7,9 @@ type Message =
 
 /** A clock knows how far ahead its machine's is, and by how much it was adjusted. */
 export class Clock extends Process<Message, 'poll' | 'enough'> {
+  /** @internal */
   adjustedMs = 0;
+  /** @internal */
   readonly aheadMs: number;
 
   constructor(aheadMs: number) {
@@ -37,8 +39,11 @@ export const OUTLIER_MS = 500;
  * the time that it took.
  */
 export class Leader extends Clock {
+  /** @internal */
   askedMs = 0;
+  /** @internal */
   differences: Map<Address, number> = new Map();
+  /** @internal */
   readonly others: readonly Address[];
 
   constructor(aheadMs: number, others: readonly Address[]) {

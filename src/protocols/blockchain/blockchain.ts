@@ -9,7 +9,9 @@ export interface Block {
 
 const GENESIS: Block = { name: 'genesis', parent: '', height: 0 };
 
-type Message = { readonly type: 'block'; readonly block: Block } | { readonly type: 'which?'; readonly name: string };
+export type Message =
+  | { readonly type: 'block'; readonly block: Block }
+  | { readonly type: 'which?'; readonly name: string };
 
 const TRY_EVERY_MS = 100;
 
@@ -18,13 +20,16 @@ const TRY_EVERY_MS = 100;
  * longest chain that he knows. Two may find one at once; then the chain forks, until one of the ends is longer.
  */
 export class Miner extends Process<Message, 'try'> {
+  /** @internal */
   blocks: Map<string, Block> = new Map([[GENESIS.name, GENESIS]]);
-  /** The parents of these blocks are not known yet. */
+  /** The parents of these blocks are not known yet. @internal */
   orphans: Block[] = [];
   head: Block = GENESIS;
+  /** @internal */
   tries: number;
+  /** @internal */
   readonly others: readonly Address[];
-  /** A try ends in one of these. */
+  /** A try ends in one of these. @internal */
   readonly luck: readonly boolean[];
 
   /** @param difficulty  one of so many tries finds a block */

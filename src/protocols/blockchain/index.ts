@@ -2,6 +2,7 @@ import type { Spec, World } from '../../kernel/index.ts';
 import { type About, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
 import { Miner } from './blockchain.ts';
 
+export type { Block, Message } from './blockchain.ts';
 export { Miner } from './blockchain.ts';
 
 export const about: About = {

@@ -22,14 +22,17 @@ const USABLE = 0.9;
  * copy is promised to be asked before it changes, for a time. So a write waits for all who have one, or until their time is over.
  */
 export class Origin extends Process<Message, Address> {
+  /** @internal */
   version = 0;
-  /** A writer was told that this version is there. */
+  /** A writer was told that this version is there. @internal */
   written = 0;
+  /** @internal */
   holders: Set<Address> = new Set();
-  /** These have not said yet that they know of the change. */
+  /** These have not said yet that they know of the change. @internal */
   awaited: Set<Address> = new Set();
+  /** @internal */
   readonly update: Update['type'];
-  /** Is infinite for a promise without an end: one cache that is gone then holds up every write for ever. */
+  /** Is infinite for a promise without an end: one cache that is gone then holds up every write for ever. @internal */
   readonly leaseMs: number;
 
   constructor(update: Update['type'], leaseMs: number) {

@@ -2,6 +2,8 @@ import { type AnyProcess, address, type NodeId, type Spec } from '../../kernel/i
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Cache, Origin, type Update, Writer } from './cache.ts';
 
+export type { Update } from './cache.ts';
+
 export const about: About = {
   what: 'copies near their readers that are never stale',
   paper: 'Gray and Cheriton, "Leases: An Efficient Fault-Tolerant Mechanism for Distributed File Cache Consistency"',
@@ -28,7 +30,7 @@ export const spec: Spec = {
 
 const ORIGIN = address('origin');
 
-interface System {
+export interface System {
   readonly update: Update['type'];
   readonly writes: number;
   readonly leaseMs: number;

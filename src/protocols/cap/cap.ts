@@ -15,9 +15,11 @@ const AGAIN_MS = 100;
  * of two copies, each answers a write when the other has it, too. So while the network is cut, nobody writes.
  */
 export class Copy extends Process<Message, 'again'> {
+  /** @internal */
   value = 0;
-  /** Holds a write that the other copy does not have yet, and who waits for it. */
+  /** Holds a write that the other copy does not have yet, and who waits for it. @internal */
   writing: { readonly client: Address; readonly value: number } | null = null;
+  /** @internal */
   readonly other: Address;
 
   constructor(other: Address) {

@@ -18,6 +18,7 @@ export class Coordinator extends Process<Message> {
 }
 
 export class Member extends Contender<Message> {
+  /** @internal */
   readonly coordinator: Address;
 
   constructor(turns: number, coordinator: Address) {

@@ -11,7 +11,9 @@ type Message =
  * the head, and each replica passes it on to its successor. What the tail has, all have: so the tail answers.
  */
 export class Replica extends Process<Message, never, number> {
+  /** @internal */
   version = 0;
+  /** @internal */
   readonly successor: Address | null;
 
   constructor(successor: Address | null) {
@@ -64,8 +66,11 @@ export class Writer extends Process<Message> {
 
 /** Reads so many times, one after the other. */
 export class Reader extends Process<Message> {
+  /** @internal */
   replies: number[] = [];
+  /** @internal */
   readonly chain: readonly Address[];
+  /** @internal */
   readonly queries: number;
 
   constructor(chain: readonly Address[], queries: number) {

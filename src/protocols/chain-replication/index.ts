@@ -22,7 +22,7 @@ export const spec: Spec = {
   goals: { allIsWritten: (world) => world.all(Writer).some(([, { written, updates }]) => written === updates) },
 };
 
-type Make = (...given: ConstructorParameters<typeof Reader>) => AnyProcess;
+export type Make = (...given: ConstructorParameters<typeof Reader>) => AnyProcess;
 
 export function chain(
   names: readonly NodeId[],

@@ -36,17 +36,23 @@ const ROUND_MS = 100;
  * halves its way with every hop.
  */
 export class Node extends Process<Message, 'round'> {
-  /** Is null until it has joined. */
+  /** Is null until it has joined. @internal */
   next: Peer | null;
+  /** @internal */
   before: Peer | null = null;
-  /** Lists the owners of the places 1, 2, 4, … behind its own. */
+  /** Lists the owners of the places 1, 2, 4, … behind its own. @internal */
   fingers: Map<number, Peer> = new Map();
-  /** Lists the owners of the keys that it looks up. */
+  /** Lists the owners of the keys that it looks up. @internal */
   owners: Map<number, Address> = new Map();
+  /** @internal */
   rounds = 0;
+  /** @internal */
   readonly own: Peer;
+  /** @internal */
   readonly known: Address;
+  /** @internal */
   readonly keys: readonly number[];
+  /** @internal */
   readonly fingersMax: number;
 
   /**

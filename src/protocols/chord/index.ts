@@ -31,7 +31,7 @@ export const spec: Spec = {
   },
 };
 
-type Make = (...given: ConstructorParameters<typeof Node>) => AnyProcess;
+export type Make = (...given: ConstructorParameters<typeof Node>) => AnyProcess;
 
 /** All join through the first, and look up these keys. */
 export function ring(

@@ -62,17 +62,23 @@ const AGAIN_MS = 100;
  * several pieces. A file is stored when all pieces are on disks, and is there again when enough of each chunk has come.
  */
 export class FileService extends Process<Message, 'again', readonly [file: string, chunks: number], Fetched> {
-  /** Each file that is stored has so many chunks. */
+  /** Each file that is stored has so many chunks. @internal */
   files: Map<string, number> = new Map();
-  /** Each file that is being stored has so many. */
+  /** Each file that is being stored has so many. @internal */
   storing: Map<string, number> = new Map();
+  /** @internal */
   unanswered: Map<string, Question> = new Map();
+  /** @internal */
   wanted: Set<string> = new Set();
+  /** @internal */
   come: Map<string, Piece> = new Map();
-  /** Enough has come of these chunks, by file. */
+  /** Enough has come of these chunks, by file. @internal */
   chunks: Map<string, Map<number, string>> = new Map();
+  /** @internal */
   fetched: Fetched[] = [];
+  /** @internal */
   readonly servers: readonly Address[];
+  /** @internal */
   readonly coding: keyof typeof CODINGS;
 
   constructor(servers: readonly Address[], coding: keyof typeof CODINGS) {

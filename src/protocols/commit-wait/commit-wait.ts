@@ -15,11 +15,15 @@ export const UNCERTAINTY_MS = 7;
  * greater time, also where a clock is slow, and nobody has to ask anybody.
  */
 export class Site extends Process<Begin, 'it is past'> {
+  /** @internal */
   seen = 0;
+  /** @internal */
   time: number | null = null;
+  /** @internal */
   isDone = false;
+  /** @internal */
   readonly aheadMs: number;
-  /** The client goes there next. */
+  /** The client goes there next. @internal */
   readonly next: Address | null;
 
   constructor(aheadMs: number, next: Address | null) {

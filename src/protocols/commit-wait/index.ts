@@ -20,7 +20,7 @@ export const spec: Spec = {
   eventually: { allDone: (world) => world.all(Site).every(([, { isDone }]) => isDone) },
 };
 
-type Make = (...given: ConstructorParameters<typeof Site>) => AnyProcess;
+export type Make = (...given: ConstructorParameters<typeof Site>) => AnyProcess;
 
 const make: Make = (...given) => new Site(...given);
 

@@ -49,13 +49,21 @@ export class Receiver extends Process<Message> {
  * ("Analysis of the Increase and Decrease Algorithms for Congestion Avoidance", Chiu and Jain, 1989).
  */
 export class Sender extends Process<Message, { readonly type: 'late'; readonly number: number }> {
+  /** @internal */
   window = 1;
+  /** @internal */
   next = 1;
+  /** @internal */
   underway: Set<number> = new Set();
+  /** @internal */
   arrived = 0;
+  /** @internal */
   losses = 0;
+  /** @internal */
   readonly router: Address;
+  /** @internal */
   readonly receiver: Address;
+  /** @internal */
   readonly packets: number;
 
   constructor(router: Address, receiver: Address, packets: number) {

@@ -41,8 +41,11 @@ const AGAIN_MS = 100;
 
 /** Asks for parts until it has them all. */
 abstract class Asker extends Process<Message, 'again', never, Rows> {
+  /** @internal */
   has: Map<string, Rows> = new Map();
+  /** @internal */
   needed: Map<string, Part> = new Map();
+  /** @internal */
   readonly workers: readonly Address[];
 
   constructor(workers: readonly Address[]) {
@@ -79,9 +82,9 @@ abstract class Asker extends Process<Message, 'again', never, Rows> {
  * copied anywhere; it is made again from what it was made of, as far back as that is gone, too.
  */
 export class Worker extends Asker {
-  /** These wait for a part that is not made yet. */
+  /** These wait for a part that is not made yet. @internal */
   asked: Map<string, readonly Address[]> = new Map();
-  /** Its parts of the lines lie on its disk. */
+  /** Its parts of the lines lie on its disk. @internal */
   readonly lines: ReadonlyMap<number, Rows>;
 
   constructor(workers: readonly Address[], lines: ReadonlyMap<number, Rows>) {

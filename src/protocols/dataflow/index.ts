@@ -25,7 +25,7 @@ export const spec: Spec = {
   eventually: { made: (world) => world.all(Driver).some(([, { result }]) => result !== null) },
 };
 
-type Make = (...given: ConstructorParameters<typeof Worker>) => AnyProcess;
+export type Make = (...given: ConstructorParameters<typeof Worker>) => AnyProcess;
 
 /** Each worker has a line on its disk. */
 export function cluster(names: readonly NodeId[], lines: readonly string[], dataset: string, make: Make): Nodes {

@@ -18,7 +18,7 @@ export const spec: Spec = {
   },
 };
 
-type Forks = readonly [left: Address, right: Address];
+export type Forks = readonly [left: Address, right: Address];
 
 /** The last one's right fork is the first of all. */
 export function table(seats: number, meals: number, inOrder: (forks: Forks, isLast: boolean) => Forks): Nodes {

@@ -40,6 +40,7 @@ export class LockService extends Process<Message, 'expired', number> {
 
 /** Writes once it has the lock, or so it thinks. */
 export class Worker extends Process<Message> {
+  /** @internal */
   writesLeft: number;
 
   constructor(writes: number) {

@@ -3,7 +3,7 @@ import { type Address, Process } from '../../kernel/index.ts';
 /** Says how much each node has counted, as far as one node has heard. */
 type Counts = ReadonlyMap<Address, number>;
 
-type Message =
+export type Message =
   | { readonly type: 'push'; readonly counts: Counts }
   | { readonly type: 'pull'; readonly counts: Counts | null };
 
@@ -20,6 +20,7 @@ export const ROUND_MS = 100;
 export class Member extends Process<Message, 'round'> {
   counts: Map<Address, number> = new Map();
   readonly others: readonly Address[];
+  /** @internal */
   readonly style: Style;
 
   constructor(others: readonly Address[], style: Style) {

@@ -2,6 +2,7 @@ import { type AnyProcess, address, type NodeId, type Spec } from '../../kernel/i
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Member, type Style } from './gossip.ts';
 
+export type { Message } from './gossip.ts';
 export { Member, ROUND_MS, type Style } from './gossip.ts';
 
 export const about: About = {
@@ -21,7 +22,7 @@ export const spec: Spec = {
   goals: { allKnow: (world) => world.all(Member).every(([, { sum, others }]) => sum === others.length + 1) },
 };
 
-type Make = (...given: ConstructorParameters<typeof Member>) => AnyProcess;
+export type Make = (...given: ConstructorParameters<typeof Member>) => AnyProcess;
 
 /** Each has counted one. */
 export function members(

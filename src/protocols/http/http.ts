@@ -43,9 +43,13 @@ export class Browser extends Process<Segment, Again> {
 }
 
 export class Server extends Process<Segment, Again> {
+  /** @internal */
   connections: Map<string, Connection> = new Map();
+  /** @internal */
   answered: Set<string> = new Set();
+  /** @internal */
   numbers: number;
+  /** @internal */
   readonly pages: Readonly<Record<string, string>>;
 
   constructor(life: number, pages: Readonly<Record<string, string>>) {

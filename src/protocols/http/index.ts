@@ -27,7 +27,7 @@ export const spec: Spec = {
   goals: { allSeeTheirPages: (world) => world.all(Browser).every(([, { page }]) => page !== null) },
 };
 
-type Make = (...given: ConstructorParameters<typeof Server>) => AnyProcess;
+export type Make = (...given: ConstructorParameters<typeof Server>) => AnyProcess;
 
 /** Says who asks for what. */
 export function web(paths: Readonly<Record<string, string>>, make: Make = (...given) => new Server(...given)): Nodes {

@@ -20,11 +20,15 @@ export function isLater(a: Hybrid, b: Hybrid): boolean {
  * Lamport's clocks, and yet the time is close to that of a wall clock: it is never ahead of the fastest clock of all.
  */
 export class Clock extends Process<Stamped, 'tick'> {
+  /** @internal */
   time: Hybrid = { ms: 0, count: 0 };
+  /** @internal */
   receipts: { readonly sent: Hybrid; readonly received: Hybrid }[] = [];
+  /** @internal */
   events: number;
+  /** @internal */
   readonly others: readonly Address[];
-  /** Its hardware clock is so far ahead of the others'. */
+  /** Its hardware clock is so far ahead of the others'. @internal */
   readonly aheadMs: number;
 
   constructor(others: readonly Address[], events: number, aheadMs: number) {

@@ -16,9 +16,13 @@ interface Receipt {
  * and with each message beyond that of its sender. So what causes something has a smaller time.
  */
 export class Clock extends Process<Stamped, 'tick'> {
+  /** @internal */
   time = 0;
+  /** @internal */
   receipts: Receipt[] = [];
+  /** @internal */
   events: number;
+  /** @internal */
   readonly others: readonly Address[];
 
   constructor(others: readonly Address[], events: number) {

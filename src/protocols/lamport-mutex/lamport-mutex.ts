@@ -12,9 +12,11 @@ interface Message {
  * on a network that keeps the order of messages, no earlier request can come then.
  */
 export class Member extends Contender<Message> {
+  /** @internal */
   clock = 0;
+  /** @internal */
   line: Map<Address, number> = new Map();
-  /** Holds the latest time that each of the others has told. */
+  /** Holds the latest time that each of the others has told. @internal */
   heard: Map<Address, number>;
 
   constructor(turns: number, others: readonly Address[]) {

@@ -22,7 +22,7 @@ export const spec: Spec = {
   goals: { twoHaveHeldIt: (world) => world.all(Holder).filter(([, { untilMs }]) => untilMs > 0).length > 1 },
 };
 
-type Make = (grantor: Address, speed: number) => AnyProcess;
+export type Make = (grantor: Address, speed: number) => AnyProcess;
 
 /** All are shown one time, as processes of one node are; their own clocks are as wrong as they may be. */
 export function office(holder: Make): Nodes {

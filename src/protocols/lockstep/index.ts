@@ -26,7 +26,7 @@ export const spec: Spec = {
   eventually: { allIsRolled: (world) => world.all(Player).every(([, { sums, rolls }]) => sums.length === rolls) },
 };
 
-type Make = (...given: ConstructorParameters<typeof Machine>) => AnyProcess;
+export type Make = (...given: ConstructorParameters<typeof Machine>) => AnyProcess;
 
 export function table(rolls: number, make: Make = (...given) => new Machine(...given)): Nodes {
   const [first, second] = [address('first'), address('second')];

@@ -24,12 +24,17 @@ const SILENCE_MS = 1_000;
  * log of what was not determined. **The output rule**: nothing is said to the world before the backup has the log up to it.
  */
 export class Machine extends Process<Message, Timer> {
+  /** @internal */
   sum = 0;
+  /** @internal */
   done = 0;
+  /** @internal */
   leads: boolean;
-  /** Holds an answer that the backup does not know about yet. */
+  /** Holds an answer that the backup does not know about yet. @internal */
   held: { readonly client: Address; readonly entry: Entry } | null = null;
+  /** @internal */
   readonly other: Address;
+  /** @internal */
   isAlone = false;
 
   constructor(other: Address, leads: boolean) {

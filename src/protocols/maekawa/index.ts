@@ -19,7 +19,7 @@ const QUORUMS: ReadonlyMap<number, readonly number[]> = new Map([
   [31, [0, 1, 3, 8, 12, 18]],
 ]);
 
-type Make = (...given: ConstructorParameters<typeof Member>) => AnyProcess;
+export type Make = (...given: ConstructorParameters<typeof Member>) => AnyProcess;
 
 export function members(
   names: readonly NodeId[],

@@ -18,15 +18,19 @@ interface Request {
  * for ever, a member asks for its vote back when somebody older wants it.
  */
 export class Member extends Contender<Message> {
+  /** @internal */
   clock = 0;
-  /** Its own request has this time; 0 while it does not want to enter. */
+  /** Its own request has this time; 0 while it does not want to enter. @internal */
   requested = 0;
+  /** @internal */
   votes: Set<Address> = new Set();
-  /** It has voted for this one, */
+  /** It has voted for this one, @internal */
   votedFor: Request | null = null;
+  /** @internal */
   hasAskedBack = false;
-  /** and these wait for its vote. */
+  /** and these wait for its vote. @internal */
   waiting: Request[] = [];
+  /** @internal */
   readonly quorum: readonly Address[];
 
   constructor(turns: number, quorum: readonly Address[]) {

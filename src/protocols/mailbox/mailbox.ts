@@ -76,7 +76,9 @@ export class Writer extends Process<Message> {
 }
 
 export class Reader extends Process<Message, 'read'> {
+  /** @internal */
   read: string[] = [];
+  /** @internal */
   readonly box: Address;
 
   constructor(box: Address) {

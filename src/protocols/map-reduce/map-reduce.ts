@@ -110,10 +110,15 @@ export class Coordinator extends Process<Message, never, never, Counts> {
 
 /** Keeps what its map tasks made, and fetches what its reduce tasks need from the others. */
 export class Worker extends Process<Message, 'ask'> {
+  /** @internal */
   made: Map<number, readonly Counts[]> = new Map();
+  /** @internal */
   reducing: number | null = null;
+  /** @internal */
   fetched: Map<number, Counts> = new Map();
+  /** @internal */
   mappers: readonly Address[] = [];
+  /** @internal */
   readonly coordinator: Address;
 
   constructor(coordinator: Address) {

@@ -27,7 +27,7 @@ export const spec: Spec = {
 
 const BROKER = address('broker');
 
-type Bindings = Readonly<Record<string, string>>;
+export type Bindings = Readonly<Record<string, string>>;
 
 /** Puts a consumer behind each queue. */
 export function market(bindings: Bindings, topics: readonly string[], make: (bindings: Bindings) => AnyProcess): Nodes {

@@ -19,12 +19,12 @@ function commandsFrom(session: number): Execute[] {
 
 test('packed commands come out as they went in, each with its own client, session and principal', () => {
   const commands = commandsFrom(SECRET_SESSION_MIN);
-  const value = batchOf(commands, 1, 8);
+  const value = batchOf(commands, 1);
   assert.deepEqual([value.type, commandsOf(value)], ['packed', commands]);
 });
 
 test('commands of gateways alone stay as earlier members read them', () => {
-  assert.equal(batchOf(commandsFrom(1), 1, 8).type, 'commands');
+  assert.equal(batchOf(commandsFrom(1), 1).type, 'commands');
 });
 
 test('bytes that no leader has packed hold no command', () => {

@@ -1,5 +1,6 @@
 import { type Address, CodecError, decode, encode } from '../../kernel/index.ts';
 import type { Command, Execute, Value } from './messages.ts';
+import { DEFAULT_LIMITS } from './options.ts';
 import { NO_SESSION, SECRET_SESSION_MIN } from './sessions.ts';
 
 /** Larger commands are not packed, as that would copy them. */
@@ -13,7 +14,11 @@ type Run = [client: Address, session: number, principal: string, ...each: (numbe
  * each disk, and be walked by the garbage collector for as long as the log has them. Only batches with a native client's
  * or a router's commands are packed, as members that know of no such clients can't read them.
  */
-export function batchOf(commands: readonly Command[], timeMs: number, packedCommandsMin: number): Value {
+export function batchOf(
+  commands: readonly Command[],
+  timeMs: number,
+  packedCommandsMin: number = DEFAULT_LIMITS.packedCommandsMin,
+): Value {
   const isPacked = commands.length >= packedCommandsMin && commands.every(isSmall);
   if (!isPacked || commands.every(({ session }) => session !== NO_SESSION && session < SECRET_SESSION_MIN))
     return { type: 'commands', timeMs, commands };

@@ -18,9 +18,11 @@ export {
   type QuorumSizes,
 } from './membership.ts';
 export type {
+  ChangeMembership,
   Command,
   Consult,
   Execute,
+  LeaderLoss,
   PaxosMessage,
   ReplicaOutput,
   ReplicaRecord,
@@ -29,11 +31,14 @@ export type {
   Value,
 } from './messages.ts';
 export { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from './options.ts';
+export type { PulseMessage } from './pulse.ts';
 export { PULSE, Pulse } from './pulse.ts';
 export { Reconfiguration } from './reconfiguration.ts';
 export { Replica, type ReplicaOptions } from './replica.ts';
 export { EARLY } from './role.ts';
+export type { PeerMessage } from './schema.ts';
 export { isPeerMessage } from './schema.ts';
+export type { SessionClientOptions } from './session-client.ts';
 export {
   type Call,
   type CallOutcome,
@@ -43,5 +48,6 @@ export {
   SessionClient,
   type SessionClientMessage,
 } from './session-client.ts';
+export type { Execution, Session } from './sessions.ts';
 export { NO_SESSION, outcomeBytes, SECRET_SESSION_MIN, Sessions } from './sessions.ts';
 export { ChosenValues, type ClockedWorld, multiPaxosSpec, oneLeaseholder } from './spec.ts';

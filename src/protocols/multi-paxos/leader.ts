@@ -97,8 +97,9 @@ export interface Term {
  *     new leader                     prepare    elected, proposes ··· waits ┤ executes, answers
  */
 export class Leader extends Role {
+  /** @internal */
   static readonly laterClasses: readonly object[] = [CommandSet];
-  /** Is null while this replica does not lead. */
+  /** Is null while this replica does not lead. @internal */
   term: Term | null = null;
 
   lead({ ballot, votes }: Candidate, replica: Replica): void {

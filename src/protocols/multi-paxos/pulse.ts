@@ -6,7 +6,7 @@ import type { Timing } from './options.ts';
 /** A node whose replicas rest runs a `Pulse` under this name. */
 export const PULSE = 'pulse';
 
-type PulseMessage = Alive | Vigil | Disconnected | Silent | Wake;
+export type PulseMessage = Alive | Vigil | Disconnected | Silent | Wake;
 
 /** Groups the replicas that rest here by what a peer is to them. */
 interface Peer {
@@ -28,10 +28,13 @@ const NO_VIGIL: Vigil = { type: 'vigil' };
  * they share. It only wakes replicas, and grants nothing, so its errors cost time and never safety.
  */
 export class Pulse extends Process<PulseMessage, 'beat'> {
+  /** @internal */
   readonly life: number;
+  /** @internal */
   readonly timing: Timing;
+  /** @internal */
   readonly peers: Map<NodeId, Peer> = new Map();
-  /** Every replica of this life is here, so those that are awake hear of a closed connection, too. */
+  /** Every replica of this life is here, so those that are awake hear of a closed connection, too. @internal */
   readonly vigils: Map<Address, Vigil> = new Map();
 
   constructor({ life, timing }: Pick<Boot, 'life'> & { readonly timing: Timing }) {

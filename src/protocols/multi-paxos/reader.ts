@@ -20,13 +20,15 @@ const QUESTIONS_PER_LIFE = 2 ** 32;
  * it executes a long command in several steps, so a follower that finished first would show a write that the leader then hides.
  */
 export class Reader extends Role {
-  /** A leader's reads wait until what phase 1 found is executed, and a heartbeat from `beat` on acknowledged by a quorum. */
+  /** A leader's reads wait until what phase 1 found is executed, and a heartbeat from `beat` on acknowledged by a quorum. @internal */
   unconfirmed: { readonly index: Slot; readonly beat: number; readonly reading: Reading }[] = [];
-  /** A follower's reads are gathered, then asked for with one question, then wait until their index is executed. */
+  /** A follower's reads are gathered, then asked for with one question, then wait until their index is executed. @internal */
   gathered: Reading[] = [];
+  /** @internal */
   asked: Map<number, Reading[]> = new Map();
+  /** @internal */
   awaiting: { readonly index: Slot; readonly readings: readonly Reading[] }[] = [];
-  /** An answer to a question of an earlier life must not be taken for one to a question of this life. */
+  /** An answer to a question of an earlier life must not be taken for one to a question of this life. @internal */
   nextQuestion: number;
 
   constructor({ life }: ReplicaOptions) {

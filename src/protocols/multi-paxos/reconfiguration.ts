@@ -19,11 +19,11 @@ const TOO_NEW = 'the leader is new, and has not heard from enough members: ask a
 
 /** Changes who the members are: one change at a time, and nothing is proposed behind it until it is chosen. */
 export class Reconfiguration extends Role {
-  /** This change was asked for, and is not answered. */
+  /** This change was asked for, and is not answered. @internal */
   asked: ChangeMembership | null = null;
-  /** The change in this slot is proposed, and not settled. */
+  /** The change in this slot is proposed, and not settled. @internal */
   slot: Slot = NO_SLOT;
-  /** This change waits until members that were sent no heartbeats have answered one, or had the time to. */
+  /** This change waits until members that were sent no heartbeats have answered one, or had the time to. @internal */
   held: { readonly message: ChangeMembership; readonly untilMs: number } | null = null;
 
   onChangeMembership(message: ChangeMembership, replica: Replica): void {

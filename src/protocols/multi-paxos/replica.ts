@@ -67,25 +67,39 @@ export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
  * have to act, the handlers below say in which order.
  */
 export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, ReplicaOutput> {
+  /** @internal */
   readonly node: NodeId;
+  /** @internal */
   readonly timing: Timing;
+  /** @internal */
   readonly limits: Required<Limits>;
 
+  /** @internal */
   readonly acceptor: Acceptor = new Acceptor();
+  /** @internal */
   readonly learner: Learner;
+  /** @internal */
   readonly catchUp: CatchUp = new CatchUp();
+  /** @internal */
   readonly election: Election = new Election();
+  /** @internal */
   readonly leader: Leader = new Leader();
+  /** @internal */
   readonly reconfiguration: Reconfiguration = new Reconfiguration();
+  /** @internal */
   readonly reader: Reader;
+  /** @internal */
   readonly detector: FailureDetector;
+  /** @internal */
   readonly rest: Rest | null;
+  /** @internal */
   readonly audience: Audience | null;
 
+  /** @internal */
   readonly forcesNewCluster: boolean;
-  /** This node's disk has little room left. */
+  /** This node's disk has little room left. @internal */
   isShort = false;
-  /** The leader says that no quorum has room: writes that take some are to be refused. */
+  /** The leader says that no quorum has room: writes that take some are to be refused. @internal */
   isFull = false;
 
   constructor(options: ReplicaOptions) {

@@ -22,7 +22,7 @@ type InnerMessage = Extract<
       | 'read';
   }
 >;
-type PeerMessage = Exclude<PaxosMessage, InnerMessage>;
+export type PeerMessage = Exclude<PaxosMessage, InnerMessage>;
 
 type Check = (value: unknown) => boolean;
 type Shape<T> = { readonly [Field in keyof T]-?: Check };

@@ -95,31 +95,39 @@ export interface SessionClientOptions extends Pick<Boot, 'node' | 'life'> {
  * the leader if it can, and the next replica when one refuses, falls silent or is gone.
  */
 export class SessionClient extends Process<SessionClientMessage, 'retry', never, CallOutcome> {
+  /** @internal */
   session: SessionState = { type: 'none' };
-  /** The session was last known to be there then. */
+  /** The session was last known to be there then. @internal */
   usedAtMs = 0;
+  /** @internal */
   nextSequence = 1;
-  /** No call below this number is under way. */
+  /** No call below this number is under way. @internal */
   oldest = 1;
+  /** @internal */
   nonces = 0;
-  /** Finds a call by its sequence number, which goes on from session to session. */
+  /** Finds a call by its sequence number, which goes on from session to session. @internal */
   calls: Map<number, Outstanding> = new Map();
+  /** @internal */
   queries: Map<number, OutstandingQuery> = new Map();
+  /** @internal */
   isTimerSet = false;
 
+  /** @internal */
   replicas: readonly Address[];
-  /** This replica is asked; null while none is reachable. */
+  /** This replica is asked; null while none is reachable. @internal */
   asked: Address | null;
+  /** @internal */
   leader: Omit<LeaderFound, 'type'> | null = null;
-  /** So many replicas have refused since the last retry: when all have, it is of no use to go round again at once. */
+  /** So many replicas have refused since the last retry: when all have, it is of no use to go round again at once. @internal */
   refusals = 0;
-  /** An answer that needed a leader last came then. */
+  /** An answer that needed a leader last came then. @internal */
   heardAtMs = 0;
-  /** All that was sent before this time has been overtaken by an answer. */
+  /** All that was sent before this time has been overtaken by an answer. @internal */
   overtakenAtMs = 0;
-  /** Probes left at this time, and the rest follows when one is answered; null if nothing is held back. */
+  /** Probes left at this time, and the rest follows when one is answered; null if nothing is held back. @internal */
   probedAtMs: number | null = null;
 
+  /** @internal */
   readonly options: SessionClientOptions;
 
   constructor(options: SessionClientOptions) {

@@ -15,7 +15,7 @@ export const SECRET_SESSION_MIN: number = 2 ** 52;
 /** A command without a session is executed as often as the log has it: its state machine knows copies by itself. */
 export const NO_SESSION = 0;
 
-interface Session {
+export interface Session {
   activeAtMs: number;
   acknowledged: number;
   outcomes: Map<number, Outcome>;

@@ -44,7 +44,7 @@ function rank(members: readonly (readonly [string, Member])[], a: string, b: str
   return since(a) - since(b) || (a < b ? -1 : 1);
 }
 
-type Make = (...given: ConstructorParameters<typeof Member>) => AnyProcess;
+export type Make = (...given: ConstructorParameters<typeof Member>) => AnyProcess;
 
 export function group(names: readonly NodeId[], make: Make = (...given) => new Member(...given)): Nodes {
   const all = names.map((name) => address(name));

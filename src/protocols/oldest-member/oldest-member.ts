@@ -21,8 +21,11 @@ const ANSWER_MS_MAX = 21;
  * it; who comes back stands at the end of the line.
  */
 export class Member extends Process<Message, Timer> {
+  /** @internal */
   since: Map<Address, number>;
+  /** @internal */
   readonly others: readonly Address[];
+  /** @internal */
   readonly hasReturned: boolean;
 
   constructor(others: readonly Address[], hasReturned: boolean) {

@@ -11,7 +11,7 @@ export const about: About = {
   cost: '4n messages and 2 writes to disk, one after the other, with n acceptors and one proposer',
 };
 
-type Make = (value: string, acceptors: readonly Address[], number: number, proposers: number) => AnyProcess;
+export type Make = (value: string, acceptors: readonly Address[], number: number, proposers: number) => AnyProcess;
 
 export function parliament(
   acceptors: readonly NodeId[],

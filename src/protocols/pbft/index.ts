@@ -37,7 +37,7 @@ export const spec: Spec = {
   },
 };
 
-type Make = (replicas: Replica['replicas']) => AnyProcess;
+export type Make = (replicas: Replica['replicas']) => AnyProcess;
 
 /** The first of them lies, and leads at first. */
 export function cluster(

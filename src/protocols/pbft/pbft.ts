@@ -44,24 +44,29 @@ const isNothing = (request: Request): boolean => textOf(request) === textOf(NOTH
  * keeps it in every later view). Logs are short here, and kept whole: there are no checkpoints.
  */
 export class Replica extends Process<Message, 'again' | 'impatient'> {
+  /** @internal */
   view = 0;
-  /** Is true while it waits for the primary of a new view. */
+  /** Is true while it waits for the primary of a new view. @internal */
   isChanging = false;
-  /** These orders are of views that it has not entered yet. */
+  /** These orders are of views that it has not entered yet. @internal */
   early: Order[] = [];
-  /** The accepted pre-prepares of the current view, by place. Empty during a view change. */
+  /** The accepted pre-prepares of the current view, by place. Empty during a view change. @internal */
   orders: Map<number, Order> = new Map();
-  /** Remembers who says what: `prepare 0 1 ann 1 tea`. */
+  /** Remembers who says what: `prepare 0 1 ann 1 tea`. @internal */
   said: Map<string, Set<Address>> = new Map();
-  /** Holds the requests that it knows to be prepared, by place. */
+  /** Holds the requests that it knows to be prepared, by place. @internal */
   prepared: Map<number, Order> = new Map();
+  /** @internal */
   committed: Map<number, Request> = new Map();
+  /** @internal */
   executed: string[] = [];
-  /** These requests have no place yet, or are not executed. */
+  /** These requests have no place yet, or are not executed. @internal */
   waiting: Map<string, Request> = new Map();
+  /** @internal */
   changes: Map<Address, ViewChange> = new Map();
-  /** As a primary, it began its view with these. */
+  /** As a primary, it began its view with these. @internal */
   proof: readonly ViewChange[] = [];
+  /** @internal */
   readonly replicas: readonly Address[];
 
   constructor(replicas: readonly Address[]) {

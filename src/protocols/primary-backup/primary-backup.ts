@@ -87,12 +87,17 @@ const EMPTY: State = { value: 0, last: new Map() };
 
 /** Answers when its backup has the change, too: a backup of a later view takes none, and so an old primary answers nobody. */
 export class Server extends Process<Message, 'ping'> {
+  /** @internal */
   view: View = { number: 0, primary: null, backup: null };
-  /** Is the latest view for which it had all the data, and gave them to its backup. */
+  /** Is the latest view for which it had all the data, and gave them to its backup. @internal */
   ready = 0;
+  /** @internal */
   state: State = EMPTY;
+  /** @internal */
   next: { readonly state: State; readonly client: Address | null } | null = null;
+  /** @internal */
   readonly service: Address;
+  /** @internal */
   readonly life: number;
 
   constructor(service: Address, life: number) {

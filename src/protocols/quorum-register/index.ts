@@ -11,7 +11,7 @@ export const about: About = {
   cost: '4n messages a read or a write',
 };
 
-type Make = (copies: readonly Address[]) => AnyProcess;
+export type Make = (copies: readonly Address[]) => AnyProcess;
 
 export function register(copies: readonly NodeId[], clients: Readonly<Record<NodeId, Make>>): Nodes {
   const all = copies.map((name) => address(name));

@@ -19,6 +19,7 @@ export function isNewer(a: Version, b: Version): boolean {
 }
 
 export class Copy extends Process<Message, never, Version> {
+  /** @internal */
   version: Version = NONE;
 
   override onRecord(version: Version): void {

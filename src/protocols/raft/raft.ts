@@ -13,13 +13,19 @@ type Timer = 'election' | 'command';
 
 /** Follows "In Search of an Understandable Consensus Algorithm" (Ongaro and Ousterhout, 2014), but sends logs whole. */
 export class Server extends Process<Message, Timer> {
+  /** @internal */
   term = 0;
+  /** @internal */
   hasVoted = false;
+  /** @internal */
   role: 'follower' | 'candidate' | 'leader' = 'follower';
+  /** @internal */
   votes = 0;
+  /** @internal */
   log: readonly Entry[] = [];
-  /** This server, as a leader, found these entries on a majority. */
+  /** This server, as a leader, found these entries on a majority. @internal */
   committed: readonly Entry[] = [];
+  /** @internal */
   readonly others: readonly Address[];
 
   constructor(others: readonly Address[]) {

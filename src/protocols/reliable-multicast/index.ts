@@ -11,7 +11,7 @@ export const about: About = {
   cost: 'n(n - 1) messages a post',
 };
 
-type Make = (...given: ConstructorParameters<typeof ReliableMember>) => AnyProcess;
+export type Make = (...given: ConstructorParameters<typeof ReliableMember>) => AnyProcess;
 
 /** Each writes so many posts. */
 export function group(posts: Readonly<Record<NodeId, number>>, make: Make): Nodes {

@@ -15,9 +15,9 @@ interface UnsentMessage {
  * on to all others. So all have it or none, also if its author crashes when it has sent it to some.
  */
 export class ReliableMember extends Member<Message, 'send'> {
-  /** Messages leave one after the other, and a crash may come between any two. */
+  /** Messages leave one after the other, and a crash may come between any two. @internal */
   unsent: UnsentMessage[] = [];
-  /** It came back from a crash, and knows nothing of what was before. */
+  /** It came back from a crash, and knows nothing of what was before. @internal */
   readonly hasReturned: boolean;
 
   constructor(others: readonly Address[], posts: number, hasReturned: boolean) {

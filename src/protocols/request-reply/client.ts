@@ -103,14 +103,21 @@ const SILENT_COPIES = 4;
  * the last one leaves within the span of the retry policy.
  */
 export class RequestClient extends Process<ClientMessage, ClientTimer, ClientRecord, Outcome> {
+  /** @internal */
   client: string;
+  /** @internal */
   readonly life: number;
+  /** @internal */
   sequence = 0;
+  /** @internal */
   server: KnownServer = { life: 0, stampMs: 0, heardMs: 0, isSilent: true };
+  /** @internal */
   pending: Map<number, Pending> = new Map();
-  /** Both follow from the agreement, and every call needs them. */
+  /** Both follow from the agreement, and every call needs them. @internal */
   readonly spanMs: number;
+  /** @internal */
   readonly patienceMs: number;
+  /** @internal */
   readonly options: ClientOptions;
 
   constructor(options: ClientOptions) {

@@ -21,7 +21,7 @@ export interface Entry {
 }
 
 /** A server knows a client's latest life, and the calls of that life. */
-interface KnownClient {
+export interface KnownClient {
   readonly life: number;
   /** Every filtered call up to this is over, and no copy of one is executed. */
   acknowledged: number;

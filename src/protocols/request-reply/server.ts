@@ -55,11 +55,14 @@ const SWEEPS = 8;
  * until no copy of it can arrive. And a copy that an earlier life may have executed is for that life, not for this one.
  */
 export class RequestServer extends Process<ServerMessage, 'sweep', unknown, ServerOutput> {
+  /** @internal */
   readonly life: number;
-  /** No client sends copies of a call for longer. */
+  /** No client sends copies of a call for longer. @internal */
   readonly spanMs: number;
   cache: ReplyCache;
+  /** @internal */
   isSweeping = false;
+  /** @internal */
   readonly options: ServerOptions;
 
   constructor(options: ServerOptions) {

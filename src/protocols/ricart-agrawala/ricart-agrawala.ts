@@ -8,12 +8,15 @@ type Message = { readonly type: 'request'; readonly time: number } | { readonly 
  * all others, and enters when all have replied. One that asked earlier itself replies when it has left.
  */
 export class Member extends Contender<Message> {
-  /** It knows of no later time (Lamport, 1978). */
+  /** It knows of no later time (Lamport, 1978). @internal */
   clock = 0;
-  /** Its own request has this time; null while it does not want to enter. */
+  /** Its own request has this time; null while it does not want to enter. @internal */
   requested: number | null = null;
+  /** @internal */
   awaited: Set<Address> = new Set();
+  /** @internal */
   deferred: Address[] = [];
+  /** @internal */
   readonly others: readonly Address[];
 
   constructor(turns: number, others: readonly Address[]) {

@@ -23,6 +23,7 @@ export class Sequencer extends Process<Message> {
 }
 
 export class OrderedMember extends Member<Message> {
+  /** @internal */
   early: Map<number, Post> = new Map();
 
   override onMessage(_from: Address, message: Message): void {

@@ -2,6 +2,7 @@ import { address, type NodeId } from '../../kernel/index.ts';
 import { type About, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
 import { type Guarantees, Replica, Session } from './sessions.ts';
 
+export type { Guarantees } from './sessions.ts';
 export { spec } from './spec.ts';
 
 export const about: About = {

@@ -21,7 +21,9 @@ const NEWS_EVERY_MS = 200;
 
 /** Takes writes whenever they come, and tells the others now and then; who needs to see more than it knows has to wait. */
 export class Replica extends Process<Message, 'news'> {
+  /** @internal */
   known: Vector = new Map();
+  /** @internal */
   readonly others: readonly Address[];
 
   constructor(others: readonly Address[]) {

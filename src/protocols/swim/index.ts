@@ -28,7 +28,7 @@ export const spec: Spec = {
   },
 };
 
-type Make = (...given: ConstructorParameters<typeof Member>) => AnyProcess;
+export type Make = (...given: ConstructorParameters<typeof Member>) => AnyProcess;
 
 export function group(names: readonly NodeId[], make: Make = (...given) => new Member(...given)): Nodes {
   const all = names.map((name) => address(name));

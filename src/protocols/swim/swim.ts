@@ -37,11 +37,13 @@ function isNewer(a: News, b: News): boolean {
  * them, it suspects it, and who hears that he is suspected denies it. News travels with the pings.
  */
 export class Member extends Process<Message, Timer, never, Suspicion> {
-  /** Holds what is known of each, itself included. */
+  /** Holds what is known of each, itself included. @internal */
   news: Map<Address, News>;
-  /** These asked for a ping of each. */
+  /** These asked for a ping of each. @internal */
   asked: Map<Address, readonly Address[]> = new Map();
+  /** @internal */
   readonly others: readonly Address[];
+  /** @internal */
   incarnation: number;
 
   constructor(others: readonly Address[], life: number) {

@@ -20,7 +20,7 @@ export const spec: Spec = {
   eventually: { isDetected: (world) => world.all(Machine).some(([, { hasTerminated }]) => hasTerminated) },
 };
 
-type Make = (...given: ConstructorParameters<typeof Machine>) => AnyProcess;
+export type Make = (...given: ConstructorParameters<typeof Machine>) => AnyProcess;
 
 /** The last begins, and work wanders along the helpers. */
 export function machines(

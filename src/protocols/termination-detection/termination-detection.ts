@@ -14,16 +14,23 @@ const WORK_MS = 10;
  * and received. A machine that got work since the token was there is black, and the round does not count.
  */
 export class Machine extends Process<Message, 'finish'> {
+  /** @internal */
   isActive = false;
+  /** @internal */
   isBlack = false;
-  /** Counts the messages of work that it has sent, less those that it has received. */
+  /** Counts the messages of work that it has sent, less those that it has received. @internal */
   count = 0;
+  /** @internal */
   token: Token | null = null;
+  /** @internal */
   hasTerminated = false;
+  /** @internal */
   readonly isFirst: boolean;
+  /** @internal */
   readonly next: Address;
-  /** It gives a part of its work to this one. */
+  /** It gives a part of its work to this one. @internal */
   readonly helper: Address | null;
+  /** @internal */
   readonly begins: boolean;
 
   constructor(next: Address, role: { isFirst: boolean; helper: Address | null; begins: boolean }) {

@@ -12,8 +12,11 @@ const PATIENCE_MS = 1_000;
  * A question that comes back all the way has met no token, nor has the token come: it is lost, and the asker makes another.
  */
 export class Member extends Contender<Message, Timer> {
+  /** @internal */
   isAsking = false;
+  /** @internal */
   readonly next: Address;
+  /** @internal */
   readonly number: number;
 
   constructor(turns: number, next: Address, number: number) {

@@ -27,15 +27,21 @@ export function sumOf(text: string): number {
  * are.
  */
 export class Connection extends Part<Segment, Again> {
-  /** Is the other side's number, once that is known to be there: "Selecting Sequence Numbers" (Tomlinson, 1975). */
+  /** Is the other side's number, once that is known to be there: "Selecting Sequence Numbers" (Tomlinson, 1975). @internal */
   peer: number | null = null;
+  /** @internal */
   outgoing: string[] = [];
+  /** @internal */
   acknowledged = 0;
+  /** @internal */
   sent = 0;
+  /** @internal */
   received: string[] = [];
+  /** @internal */
   readonly other: Address;
+  /** @internal */
   readonly number: number;
-  /** It answers the caller of this number; null if it calls. */
+  /** It answers the caller of this number; null if it calls. @internal */
   readonly caller: number | null;
 
   constructor(other: Address, number: number, caller: number | null) {

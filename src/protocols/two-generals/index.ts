@@ -2,6 +2,8 @@ import { address, type Spec } from '../../kernel/index.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { General, type Plan } from './two-generals.ts';
 
+export type { Plan } from './two-generals.ts';
+
 export const about: About = {
   what: 'agreement over a network that may lose any message: impossible',
   paper: 'Gray, "Notes on Data Base Operating Systems"',

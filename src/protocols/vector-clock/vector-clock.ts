@@ -26,9 +26,13 @@ export function isBefore(a: Vector, b: Vector): boolean {
  * and knows of how many of each other it has heard. Of two events one led to the other exactly if its vector is smaller.
  */
 export class Clock extends Process<Stamped, 'tick'> {
+  /** @internal */
   time: Map<Address, number> = new Map();
+  /** @internal */
   happened: Happened[] = [];
+  /** @internal */
   events: number;
+  /** @internal */
   readonly others: readonly Address[];
 
   constructor(others: readonly Address[], events: number) {

@@ -38,7 +38,7 @@ export const spec: Spec = {
   },
 };
 
-type Make = (others: Replica['others']) => AnyProcess;
+export type Make = (others: Replica['others']) => AnyProcess;
 
 /** Each client talks to one replica. */
 export function store(replicas: readonly NodeId[], clients: Readonly<Record<NodeId, NodeId>>, make: Make): Nodes {

@@ -29,9 +29,13 @@ const SYNC_EVERY_MS = 100;
  * beside it, until somebody who has read both writes one value.
  */
 export class Replica extends Process<Message, 'sync'> {
+  /** @internal */
   siblings: readonly Sibling[] = [];
+  /** @internal */
   known: Map<Address, number> = new Map();
+  /** @internal */
   syncs: number;
+  /** @internal */
   readonly others: readonly Address[];
 
   constructor(others: readonly Address[], syncs: number) {

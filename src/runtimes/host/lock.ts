@@ -22,7 +22,7 @@ import { claimName, livenessOf, parseClaim, pidOfSocket, socketName } from './lo
 import { type LockDirectory, listenIn, probeSocket } from './lock-socket.ts';
 import { type Location, locate, startOf } from './lock-system.ts';
 
-interface HolderDetails {
+export interface HolderDetails {
   /** False if the pid may be one of another container or machine. */
   readonly isPidLocal?: boolean;
   /** The file to delete, if the holder can be proved neither alive nor dead. */

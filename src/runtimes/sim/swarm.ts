@@ -83,7 +83,7 @@ export function withoutKinds<S extends SomeSwarm>(swarm: S, kinds: readonly Faul
   };
 }
 
-interface SomeSwarm {
+export interface SomeSwarm {
   readonly network: NetworkOptions;
   readonly clocks: Partial<ClockOptions>;
   readonly faults: readonly Fault[];

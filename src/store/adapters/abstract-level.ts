@@ -8,12 +8,12 @@ export interface CoterieLevelOptions<K, V> extends AbstractDatabaseOptions<K, V>
 }
 
 type Write = ReturnType<typeof op.put> | ReturnType<typeof op.delete>;
-type Operation =
+export type Operation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: Uint8Array };
 
 /** Holds the options of a range as abstract-level gives them, with encoded keys. */
-interface Bounds {
+export interface Bounds {
   readonly gt?: Uint8Array;
   readonly gte?: Uint8Array;
   readonly lt?: Uint8Array;
@@ -108,7 +108,7 @@ export class CoterieLevel<K = string, V = string> extends AbstractLevel<Uint8Arr
   }
 }
 
-interface EntriesOptions extends Bounds {
+export interface EntriesOptions extends Bounds {
   readonly keys: boolean;
   readonly values: boolean;
 }

@@ -5,6 +5,21 @@
 import '../../../bin/check-node.cjs';
 
 export { CertificateError, type TlsOptions } from '../../runtimes/host/certificates.ts';
+export type { StoreErrorCode } from '../api/command_pb.ts';
+export type {
+  Compare,
+  CompareRelation,
+  CompareTarget,
+  DeleteRequest,
+  KeyValue as WireKeyValue,
+  Operation,
+  PutRequest,
+  RangeRequest,
+  SortOrder,
+  SortTarget,
+  TxnRequest,
+} from '../api/kv_pb.ts';
+export type { MemberDescription, MemberStatus } from '../server/api.ts';
 export type { SecurityOptions } from '../server/security.ts';
 export type { StoreStatus } from './backend.ts';
 export type { Bytes } from './bytes.ts';
@@ -44,7 +59,7 @@ export type { Job } from './recipes/held-job.ts';
 export type { JobState } from './recipes/job-keys.ts';
 export type { ElectOptions, Held, HoldOptions, IfAvailable, Semaphore, Term } from './recipes/lock.ts';
 export type { AddOptions, JobStatus, Queue, QueueOptions, WorkOptions } from './recipes/queue.ts';
-export type { SchemaIssue, StandardSchema } from './recipes/standard-schema.ts';
+export type { SchemaIssue, SchemaResult, StandardSchema } from './recipes/standard-schema.ts';
 export type { Message, SubscribeOptions, Topic, TopicOptions } from './recipes/topic.ts';
 export type { Worker } from './recipes/worker.ts';
 export type { DeleteResult, OperationResult, PutResult, TxnResult } from './results.ts';
