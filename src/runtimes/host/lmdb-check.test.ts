@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import fs from 'node:fs';
+import { mkdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Random } from '../../kernel/random.ts';
@@ -8,6 +10,7 @@ import { LmdbEngine, StorageOpenError } from './lmdb-engine.ts';
 import { temporaryDirectory } from './test-host.fixture.ts';
 
 const ROWS = 300;
+const PAGE_FLAGS_AT = 18;
 const PAGE_BYTES_AT = 48;
 
 /** Makes a database with branch, leaf, overflow and free pages. */
@@ -84,4 +87,66 @@ test('a lock file that LMDB cannot open is an error, not the end of the process'
     code: 'storageOpen',
     message: /lock\.mdb" must be a regular file/,
   });
+});
+
+/** Opens and closes a database, and returns true if pages after the meta pages were read to check it. */
+async function areTreesChecked(t: TestContext, directory: string): Promise<boolean> {
+  const reads = t.mock.method(fs, 'readSync');
+  syncBuiltinESMExports();
+  const engine = LmdbEngine.open(directory);
+  reads.mock.restore();
+  syncBuiltinESMExports();
+  await engine.close();
+  return reads.mock.calls.some((call) => Number(call.arguments.at(4)) > 0);
+}
+
+test('the trees are not checked after a clean close, also of a compacted file', async (t) => {
+  const { directory } = await database(t);
+  assert.equal(await areTreesChecked(t, directory), false);
+  const engine = LmdbEngine.open(directory);
+  await engine.reclaim();
+  await engine.close();
+  assert.equal(await areTreesChecked(t, directory), false);
+});
+
+test('the trees are checked if the last run did not close the file, or its stamp is unusable', async (t) => {
+  const { directory } = await database(t);
+  const stamp = join(directory, 'clean-close');
+  const engine = LmdbEngine.open(directory);
+  assert.equal(fs.existsSync(stamp), false, 'a crash leaves no stamp');
+  await engine.close();
+  for (const spoil of [() => rm(stamp), () => writeFile(stamp, ''), () => utimes(stamp, 1, 1)]) {
+    await spoil();
+    assert.equal(await areTreesChecked(t, directory), true, String(spoil));
+    assert.equal(await areTreesChecked(t, directory), false, String(spoil));
+  }
+});
+
+test('damage after a clean close is reported at every start, though size and modification time are kept', async (t) => {
+  const { directory, file, whole, pageBytes } = await database(t);
+  const { atime, mtime } = await stat(file);
+  await writeFile(file, whole.fill(0, 2 * pageBytes));
+  await utimes(file, atime, mtime);
+  for (let start = 0; start < 2; start += 1) assert.throws(() => LmdbEngine.open(directory), { code: 'storageOpen' });
+});
+
+test('damage that LMDB finds in an open file is reported with the file and the remedy', async (t) => {
+  const { directory, file, whole, pageBytes } = await database(t);
+  const engine = LmdbEngine.open(directory);
+  const storage = engine.storage('kv');
+  for (let at = 2 * pageBytes; at < whole.length; at += pageBytes) {
+    if (whole.subarray(at, at + pageBytes).includes('row ')) whole.writeUInt16LE(0, at + PAGE_FLAGS_AT);
+  }
+  await writeFile(file, whole, { flag: 'r+' });
+  const isExplained = ({ message }: Error) =>
+    message.startsWith(`"${file}" is damaged: MDB_`) && /backup/.test(message);
+  try {
+    assert.throws(() => storage.get('row 7'), isExplained);
+    assert.throws(() => [...storage.entries('', MAX_KEY)], isExplained);
+    storage.set('row 7', Uint8Array.of(1));
+    await assert.rejects(storage.flush(), isExplained);
+  } finally {
+    await engine.close();
+  }
+  assert.throws(() => LmdbEngine.open(directory), { code: 'storageOpen' }, 'a failed write leaves no stamp');
 });

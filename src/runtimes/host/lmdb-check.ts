@@ -47,8 +47,9 @@ export function explainDamage(error: unknown, file: string): unknown {
 /**
  * Says why a file is not a sound LMDB database; null if it is, or is not there yet. LMDB maps the file into memory and
  * trusts it: on one that is truncated or overwritten it would not fail but end the process with a signal.
+ * @param isUnmodified  nothing has written to the file since a clean close: only its meta pages and size are checked
  */
-export function faultOfDataFile(path: string): string | null {
+export function faultOfDataFile(path: string, isUnmodified: boolean): string | null {
   if (!HAS_KNOWN_LAYOUT) return null;
   let file: number;
   try {
@@ -58,7 +59,7 @@ export function faultOfDataFile(path: string): string | null {
     throw error;
   }
   try {
-    checkDataFile(file);
+    checkDataFile(file, isUnmodified);
     return null;
   } catch (error) {
     if (error instanceof DataFileFault) return error.message;
@@ -79,7 +80,7 @@ export function checkLockFile(path: string): void {
   if (found !== undefined) accessSync(path, constants.R_OK | constants.W_OK);
 }
 
-function checkDataFile(file: number): void {
+function checkDataFile(file: number, isUnmodified: boolean): void {
   const { size } = fstatSync(file);
   if (size === 0) return; // created, and then a crash: nothing was ever in it
   const start = Buffer.alloc(Math.min(size, PAGE_BYTES_MAX + META_BYTES));
@@ -95,7 +96,7 @@ function checkDataFile(file: number): void {
   const contentBytes = (latest.lastPage + 1) * latest.pageBytes;
   const bytesMin = contentBytes - UNWRITTEN_PAGES_MAX * latest.pageBytes;
   if (bytesMin > size) throw new DataFileFault(`the file has ${size} bytes, its content takes at least ${bytesMin}`);
-  checkTrees(file, latest);
+  if (!isUnmodified) checkTrees(file, latest);
   if (contentBytes > size) ftruncateSync(file, contentBytes); // touching a page beyond the end would raise SIGBUS
 }
 

@@ -13,6 +13,7 @@ import {
   syncDirectoryNow,
 } from './lmdb-compaction.ts';
 import { dataFileOf, openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './lmdb-environment.ts';
+import { consumeStamp, writeStamp } from './lmdb-stamp.ts';
 import { LmdbStorage } from './lmdb-storage.ts';
 import { LmdbWriter } from './lmdb-writer.ts';
 import type { Write } from './lmdb-writes.ts';
@@ -61,6 +62,7 @@ export class LmdbEngine implements StorageEngine {
   #compaction: Promise<void> = Promise.resolve();
   #reclaims = 0;
   #isClosing = false;
+  #hasFailedWrite = false;
 
   /**
    * @param onFull  the disk has no room for a flush, which waits until it has
@@ -75,7 +77,7 @@ export class LmdbEngine implements StorageEngine {
     this.#directory = directory;
     this.#environment = currentEnvironment(directory);
     try {
-      const fault = faultOfDataFile(this.file);
+      const fault = faultOfDataFile(this.file, consumeStamp(directory, this.file));
       if (fault !== null) throw new Error(`"${this.file}" is damaged: ${fault}`);
       checkLockFile(join(this.#environment, 'lock.mdb'));
       this.#root = openEnvironment(this.#environment);
@@ -127,6 +129,7 @@ export class LmdbEngine implements StorageEngine {
     await this.#compaction;
     await this.#writer.close();
     await this.#root.close();
+    if (!this.#hasFailedWrite) await writeStamp(this.#directory, this.file);
   }
 
   #database(storage: string): Database<Buffer, string> {
@@ -145,7 +148,14 @@ export class LmdbEngine implements StorageEngine {
   async #flush(name: string, writes: Iterable<Write>): Promise<void> {
     const flush = this.#compaction.then(() => this.#writer.write(name, writes));
     this.#flushes.add(flush);
-    await flush.finally(() => this.#flushes.delete(flush));
+    try {
+      await flush;
+    } catch (error) {
+      this.#hasFailedWrite = true;
+      throw error;
+    } finally {
+      this.#flushes.delete(flush);
+    }
     if (this.#flushes.size > 0 || this.#reclaims > 0) return;
     if (!isMostlyFree(this.#root, [...this.#databases.values()]) || this.#isPinned) return;
     this.#compaction = this.#compact().catch(() => undefined); // the old environment stays, and a later flush tries again
