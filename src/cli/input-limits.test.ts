@@ -87,6 +87,14 @@ test('a string of millions of characters does not overflow the stack, and millio
   await assertRefused(/at most 1000000 tokens/, 'sim', await fileWith(`[${'1,'.repeat(600_000)}]`));
 });
 
+test('a string of millions of escapes does not overflow the stack, closed or not', async () => {
+  const open = `"${'\\n'.repeat(SCRIPT_BYTES_MAX / 2 - 100)}`;
+  await assertRefused(/"system" is missing/, 'sim', await fileWith(`{"about":${open}"}`));
+  await assertRefused(/a string is left open/, 'sim', await fileWith(`{"about":${open}`));
+  await assertRefused(/line 2/, 'txn', '--file', await fileWith(`then put a ${open}"\noops`));
+  await assertRefused(/line 1 .{1,200} is no JSON string/, 'txn', '--file', await fileWith(`then put a ${open}`));
+});
+
 test('a deeply nested trace or job value is refused', async () => {
   const deep = `${'['.repeat(50_000)}${']'.repeat(50_000)}`;
   await assertRefused(/more than 1000 levels/, 'replay', await fileWith(`{"format":${deep}}`));
@@ -119,6 +127,10 @@ test('a scenario of the store that is too large is refused with the limit', asyn
     [{ workload: { accounts: 1e9 } }, /workload.accounts: .* to 100000/],
     [{ workload: { valueBytes: 1e9 } }, /workload.valueBytes: .* to 67108864/],
     [{ shards: { clients: 1e9 } }, /shards.clients: .* to 100000/],
+    [{ shards: { settings: { partitions: [2, 1e9] } } }, /shards.settings: partitions is 1000000000: .* to 4096/],
+    [{ shards: { settings: { replicas: 0 } } }, /shards.settings: replicas is 0: .* from 1 to 9/],
+    [{ shards: { settings: { reportMs: 0 } } }, /shards.settings: reportMs is 0: .* from 10/],
+    [{ shards: { settings: { coreVoters: [3, 4] } } }, /shards.settings: .*cannot be 4: give 3 or 5/],
     [{ nodes: Array.from({ length: 1_001 }, (_, index) => `n${index}`) }, /1001 nodes, and the limit is 1000/],
     [{ workload: { clients: 10_000, thinkMs: 1 } }, /operations for each seed, and the limit is 5000000/],
     [{ durationMs: 1e12 }, /simulated time, and the limit is 604800000/],

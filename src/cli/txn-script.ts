@@ -73,6 +73,21 @@ function selection(line: Line): Selection {
   return line.keyword(['--prefix', '--range']) === '--prefix' ? { prefix: key } : { from: key, to: line.word('END') };
 }
 
+/** Returns the quoted string that a text begins with, or null. A regular expression would take stack space for each escape. */
+function leadingString(text: string): string | null {
+  if (!text.startsWith('"')) return null;
+  for (let at = 1; at < text.length; at += text[at] === '\\' ? 2 : 1) {
+    if (text[at] === '"') return text.slice(0, at + 1);
+  }
+  return null;
+}
+
+const EXCERPT_CHARACTERS_MAX = 80;
+
+function excerpt(text: string): string {
+  return text.length > EXCERPT_CHARACTERS_MAX ? `${text.slice(0, EXCERPT_CHARACTERS_MAX)}…` : text;
+}
+
 /** Knows how much of a line is left to read. */
 class Line {
   readonly #number: number;
@@ -89,35 +104,34 @@ class Line {
 
   /** Reads a word, bare or written as a JSON string. */
   word(name: string): string {
-    const match = /^("[^"\\]*(?:\\.[^"\\]*)*"|\S+)\s*/.exec(this.#rest);
-    const [matched, word] = match ?? [];
-    if (matched === undefined || word === undefined) throw this.#wrong(`${name} is missing`);
-    this.#rest = this.#rest.slice(matched.length);
+    const word = leadingString(this.#rest) ?? /^\S+/.exec(this.#rest)?.[0];
+    if (word === undefined) throw this.#wrong(`${name} is missing`);
+    this.#rest = this.#rest.slice(word.length).trimStart();
     return word.startsWith('"') ? this.#unquote(word) : word;
   }
 
   keyword<const Word extends string>(choices: readonly Word[]): Word {
     const given = this.word(choices.join(' or '));
     const choice = choices.find((candidate) => candidate === given);
-    if (choice === undefined) throw this.#wrong(`expected ${choices.join(' or ')}, found '${given}'`);
+    if (choice === undefined) throw this.#wrong(`expected ${choices.join(' or ')}, found '${excerpt(given)}'`);
     return choice;
   }
 
   number(): number {
     const given = this.word('NUMBER');
-    if (!/^\d+$/.test(given)) throw this.#wrong(`expected a whole number, found '${given}'`);
+    if (!/^\d+$/.test(given)) throw this.#wrong(`expected a whole number, found '${excerpt(given)}'`);
     return Number(given);
   }
 
   end(): void {
-    if (!this.isBlank()) throw this.#wrong(`'${this.#rest}' is too much`);
+    if (!this.isBlank()) throw this.#wrong(`'${excerpt(this.#rest)}' is too much`);
   }
 
   #unquote(word: string): string {
     try {
       return String(JSON.parse(word));
     } catch {
-      throw this.#wrong(`${word} is no JSON string`);
+      throw this.#wrong(`${excerpt(word)} is no JSON string`);
     }
   }
 

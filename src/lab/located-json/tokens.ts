@@ -13,15 +13,31 @@ const DEPTH_MAX = 20;
 /** The parser keeps a syntax tree, which takes hundreds of bytes for each token. */
 const TOKENS_MAX = 1_000_000;
 
-/** Matches comments; strings, as in section 7 of RFC 8259; either of these without its end; marks; and words. */
-const TOKEN =
-  /\/\/[^\n\r]*|\/\*.*?\*\/|"[ !#-[\]-\uffff]*(?:\\(?:["\\/bfnrt]|u[\da-fA-F]{4})[ !#-[\]-\uffff]*)*"|\/\*|[/"{}[\]:,]|[^ \t\n\r/"{}[\]:,]+/gs;
+/** Matches comments, the start of a comment without an end, marks (a string's opening quote among them), and words. */
+const TOKEN = /\/\/[^\n\r]*|\/\*.*?\*\/|\/\*|[/"{}[\]:,]|[^ \t\n\r/"{}[\]:,]+/gs;
+/** Matches plain characters or one escape of a string, as in section 7 of RFC 8259. */
+const STRING_PART = /[ !#-[\]-\uffff]+|\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
+
+/** Splits a text into tokens and comments. A malformed string yields its opening quote alone. */
+function* scan(text: string): Iterable<readonly [token: string, at: number]> {
+  const pattern = new RegExp(TOKEN);
+  for (let match = pattern.exec(text); match !== null; match = pattern.exec(text)) {
+    if (match[0] === '"') {
+      // A loop, because a regular expression for the whole string takes stack space for each escape.
+      let end = pattern.lastIndex;
+      STRING_PART.lastIndex = end;
+      while (STRING_PART.test(text)) end = STRING_PART.lastIndex;
+      if (text[end] === '"') pattern.lastIndex = end + 1;
+    }
+    yield [text.slice(match.index, pattern.lastIndex), match.index];
+  }
+}
 
 /** Returns the tokens of a text, and an empty one at its end. Refuses what the parser lets pass or would fall over. */
 export function tokensOf(text: string, refuse: Refuse): Token[] {
   const tokens: Token[] = [];
   let open = '';
-  for (const { 0: token, index: at } of text.matchAll(TOKEN)) {
+  for (const [token, at] of scan(text)) {
     if (token === '/*') refuse(at, 'a comment is left open: end it with */');
     if (token === '"') refuse(at, `a string is left open, or has a control or a wrong escape: ${show(text.slice(at))}`);
     if (/^\/[/*]/.test(token)) continue;

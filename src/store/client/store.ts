@@ -191,7 +191,8 @@ export interface Store extends AsyncDisposable {
 
   /**
    * Takes a lease, which keeps itself alive until it is closed, or this process stops: then it ends after `ttlSeconds`, and
-   * every key that was put with it is deleted, all at one revision. Two seconds are the least.
+   * every key that was put with it is deleted, all at one revision. Two seconds are the least. Without a renewal, `lease.signal`
+   * aborts at 98% of the TTL, to allow for clock drift.
    *
    * @example
    * ```ts

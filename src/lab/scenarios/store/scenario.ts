@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../kernel/index.ts';
 import { DEFAULT_TIMING, type Timing } from '../../../protocols/index.ts';
-import { DEFAULT_SETTINGS } from '../../../store/groups/placement/settings.ts';
+import { DEFAULT_SETTINGS, flawIn } from '../../../store/groups/placement/settings.ts';
 import {
   choices,
   flag,
@@ -172,11 +172,24 @@ const REQUESTS = {
 };
 
 const NUMERIC_SETTINGS = Object.entries(DEFAULT_SETTINGS).filter(([, value]) => typeof value === 'number');
+const SETTING_CHOICES = object(
+  Object.fromEntries(NUMERIC_SETTINGS.map(([name, value]) => [name, otherwise(choices(ANY_WHOLE), [value])])),
+);
+
+/** The store would refuse to shard with a setting out of range, and the scenario would test nothing of sharding. */
+function shardSettings(part: Part): ShardsField['settings'] {
+  const settings = SETTING_CHOICES(part);
+  for (const [name, values] of Object.entries(settings)) {
+    for (const value of values) {
+      const flaw = flawIn({ ...DEFAULT_SETTINGS, [name]: value });
+      if (flaw !== null) throw new ScenarioError(`${where(part)}: ${flaw}`);
+    }
+  }
+  return settings;
+}
+
 const SHARDS: Read<ShardsField> = object({
-  settings: otherwise(
-    object(Object.fromEntries(NUMERIC_SETTINGS.map(([name, value]) => [name, otherwise(choices(ANY_WHOLE), [value])]))),
-    {},
-  ),
+  settings: otherwise(shardSettings, {}),
   wishGapMs: otherwise(number({ min: 1 }), 1_000),
   ...REQUESTS,
 });
