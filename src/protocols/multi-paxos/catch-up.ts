@@ -1,4 +1,5 @@
-import { type Address, afterPrefix, decode, encode, MAX_KEY, type NodeId, type View } from '../../kernel/index.ts';
+import { decodeRow } from '../../kernel/data/stored.ts';
+import { type Address, afterPrefix, encode, MAX_KEY, type NodeId, type View } from '../../kernel/index.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { compareBallots } from './ballot.ts';
 import { type Learner, pinnedThrough } from './learner.ts';
@@ -6,6 +7,7 @@ import { NO_SLOT, type Slot, slotAfter } from './log.ts';
 import type { Entry, Fetch, FetchRows, Learn, Snapshot, SnapshotRows } from './messages.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
+import { slotV4 } from './schema.ts';
 
 /** This node sends a snapshot, which stays pinned in the storage until nobody asks for it any more. */
 interface Offer {
@@ -58,7 +60,7 @@ export class CatchUp extends Role {
   /** A crash may have left a snapshot received in part. */
   recover({ learner }: Replica): void {
     const row = learner.storage.get(RECEIVING_ROW);
-    if (row !== undefined) this.receiving = decode(row) as Slot;
+    if (row !== undefined) this.receiving = decodeRow(slotV4, RECEIVING_ROW, row);
   }
 
   /** Tells how far the log is chosen; the receiver fetches what it misses. */

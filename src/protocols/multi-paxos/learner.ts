@@ -1,4 +1,6 @@
-import { decode, encode, type Storage } from '../../kernel/index.ts';
+import { finite, tuple } from '../../kernel/data/schema.ts';
+import { decodeRow, encodeStored } from '../../kernel/data/stored.ts';
+import type { Storage } from '../../kernel/index.ts';
 import type { Consequences, Moment, StateMachine } from '../state-machine.ts';
 import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
 import { commandsOf } from './batch.ts';
@@ -7,6 +9,7 @@ import { isSound, type Membership, membershipOf } from './membership.ts';
 import type { Command, Flushed, PaxosMessage } from './messages.ts';
 import type { Replica, ReplicaOptions } from './replica.ts';
 import { EARLY, Role } from './role.ts';
+import { ballotV4, membershipV4, slotV4 } from './schema.ts';
 import { Sessions } from './sessions.ts';
 
 /** This row says up to which slot the storage goes. */
@@ -129,7 +132,8 @@ export class Learner extends Role {
 
   private reload({ catchUp }: Replica): void {
     const row = this.storage.get(APPLIED_ROW);
-    if (row !== undefined) [this.chosen, this.timeMs, this.membership, this.chosenBallot] = decode(row) as Applied;
+    if (row !== undefined)
+      [this.chosen, this.timeMs, this.membership, this.chosenBallot] = decodeRow(appliedRowV4, APPLIED_ROW, row);
     if (catchUp.receiving !== null) return; // the rest is no state
     this.sessions.reload();
   }
@@ -295,7 +299,7 @@ export class Learner extends Role {
     if (!this.machine.save()) return this.setTimer('flush', 0);
     this.sessions.save();
     const applied: Applied = [this.chosen, this.timeMs, this.membership, acceptor.promised];
-    this.storage.set(APPLIED_ROW, encode(applied));
+    this.storage.set(APPLIED_ROW, encodeStored(appliedRowV4, applied));
     if (this.flushesToTrim === 1) this.trim(replica);
     else if (this.flushesToTrim > 1) this.flushesToTrim -= 1;
     this.beginFlush(this.chosen);
@@ -330,17 +334,18 @@ export class Learner extends Role {
 }
 
 type Applied = [chosen: Slot, timeMs: number, membership: Membership, ballot: Ballot];
+const appliedRowV4 = tuple<Applied>(slotV4, finite, membershipV4, ballotV4);
 
 /**
  * Has a new cluster begin with the machine's state that a storage holds. It counts as the state after the first slot, which no
  * log has: so whoever joins is sent all of it.
  */
 export function foundOn(storage: Storage, membership: Membership, timeMs: number): void {
-  storage.set(APPLIED_ROW, encode([slotAfter(NO_SLOT), timeMs, membership, NO_BALLOT] satisfies Applied));
+  storage.set(APPLIED_ROW, encodeStored(appliedRowV4, [slotAfter(NO_SLOT), timeMs, membership, NO_BALLOT]));
 }
 
 /** Returns the slot up to which the storage goes that is pinned under a name; null if nothing is. */
 export function pinnedThrough(storage: Storage, name: string): Slot | null {
   const row = storage.pinned(name)?.get(APPLIED_ROW);
-  return row === undefined ? null : (decode(row) as Applied)[0];
+  return row === undefined ? null : decodeRow(appliedRowV4, APPLIED_ROW, row)[0];
 }

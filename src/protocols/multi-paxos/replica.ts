@@ -1,3 +1,4 @@
+import { loadStored } from '../../kernel/data/stored.ts';
 import {
   type Address,
   type Boot,
@@ -43,6 +44,7 @@ import { Reader } from './reader.ts';
 import { Reconfiguration } from './reconfiguration.ts';
 import { Rest } from './rest.ts';
 import { EARLY } from './role.ts';
+import { replicaRecordV4 } from './schema.ts';
 
 export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
   readonly timing: Timing;
@@ -254,7 +256,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
 
   // -------------------------------------------------------------------------------------------------- recovery
 
-  override onRecord(record: ReplicaRecord): void {
+  override onRecord(stored: ReplicaRecord): void {
+    const record = loadStored(replicaRecordV4, "a replica's record in the write-ahead log", stored);
     const { acceptor, learner } = this;
     switch (record.type) {
       case 'promised':

@@ -1,8 +1,34 @@
-import { isCount as count } from '../../kernel/data/plain.ts';
+/**
+ * The messages that replicas exchange and the values in their logs, as of format 4. Optional fields came later.
+ *
+ * These types are the wire types: they are encoded as they are, without conversion, so their fields cannot be renamed.
+ */
+import { isCount } from '../../kernel/data/plain.ts';
+import {
+  anything,
+  bytes,
+  count,
+  finite,
+  flag,
+  list,
+  nullable,
+  oneOf,
+  open,
+  optional,
+  readonlyMap,
+  record,
+  type Schema,
+  scalar,
+  strict,
+  text,
+  tuple,
+  union,
+} from '../../kernel/data/schema.ts';
+import type { Address } from '../../kernel/index.ts';
 import type { Ballot } from './ballot.ts';
-import type { Vote } from './log.ts';
+import type { Slot, Vote } from './log.ts';
 import type { Membership, MembershipChange, NodeAddresses, QuorumSizes } from './membership.ts';
-import type { Command, PaxosMessage, Value } from './messages.ts';
+import type { Command, PaxosMessage, ReplicaRecord, Value } from './messages.ts';
 
 /** These messages pass only between a replica and its own node. */
 type InnerMessage = Extract<
@@ -24,165 +50,168 @@ type InnerMessage = Extract<
 >;
 export type PeerMessage = Exclude<PaxosMessage, InnerMessage>;
 
-type Check = (value: unknown) => boolean;
-type Shape<T> = { readonly [Field in keyof T]-?: Check };
+export const slotV4: Schema<Slot> = scalar('a slot number', isCount);
+const address = scalar<Address>('an address', (value) => typeof value === 'string');
 
-const text: Check = (value) => typeof value === 'string';
-const flag: Check = (value) => typeof value === 'boolean';
-const bytes: Check = (value) => value instanceof Uint8Array;
-const anything: Check = () => true;
-const time: Check = (value) => typeof value === 'number' && Number.isFinite(value);
+export const ballotV4: Schema<Ballot> = strict(record<Ballot>({ round: ['round', count], node: ['node', text] }));
+/** Releases stored the caller's own endpoint object, with whatever other fields it had. */
+const placeV4 = open(record<{ host: string; port: number }>({ host: ['host', text], port: ['port', count] }));
+const addressesV4 = record<NodeAddresses>({ peer: ['peer', nullable(placeV4)], client: ['client', text] });
+export const membershipV4: Schema<Membership> = record<Membership>({
+  cluster: ['cluster', text],
+  voters: ['voters', list(text)],
+  learners: ['learners', list(text)],
+  quorums: ['quorums', nullable(record<QuorumSizes>({ prepare: ['prepare', count], accept: ['accept', count] }))],
+  addresses: ['addresses', readonlyMap(text, addressesV4)],
+  joining: ['joining', readonlyMap(text, nullable(text))],
+  removed: ['removed', list(text)],
+  format: ['format', optional(count)],
+  plan: ['plan', optional(count)],
+});
+const changeV4 = strict(
+  union<MembershipChange>({
+    addLearner: { node: ['node', text], to: ['to', optional(addressesV4)] },
+    join: { node: ['node', text], to: ['to', addressesV4], replaces: ['replaces', nullable(text)] },
+    promote: { node: ['node', text] },
+    demote: { node: ['node', text] },
+    remove: { node: ['node', text] },
+    upgrade: { node: ['node', text], format: ['format', count] },
+    move: { node: ['node', text], to: ['to', addressesV4] },
+  }),
+);
+const commandV4 = strict(
+  union<Command>({
+    open: { client: ['client', address], nonce: ['nonce', text], isSecret: ['isSecret', optional(flag)] },
+    execute: {
+      client: ['client', address],
+      session: ['session', count],
+      sequence: ['sequence', count],
+      acknowledged: ['acknowledged', count],
+      principal: ['principal', text],
+      body: ['body', bytes],
+    },
+  }),
+);
+const valueV4 = strict(
+  union<Value>({
+    listener: { change: ['change', changeV4] },
+    noop: {},
+    tick: { timeMs: ['timeMs', finite] },
+    due: { timeMs: ['timeMs', finite], commands: ['commands', list(bytes)] },
+    commands: { timeMs: ['timeMs', finite], commands: ['commands', list(commandV4)] },
+    packed: { timeMs: ['timeMs', finite], bytes: ['bytes', bytes] },
+    membership: { membership: ['membership', membershipV4] },
+  }),
+);
+const voteV4 = strict(
+  record<Vote>({ slot: ['slot', slotV4], ballot: ['ballot', ballotV4], value: ['value', valueV4] }),
+);
 
-const one =
-  <T extends string>(...of: readonly T[]): Check =>
-  (value) =>
-    of.includes(value as T);
-const either =
-  (...checks: readonly Check[]): Check =>
-  (value) =>
-    checks.some((check) => check(value));
-const maybe =
-  (check: Check): Check =>
-  (value) =>
-    value === null || check(value);
-/** Members of earlier versions leave such a field out. */
-const optional = (check: Check): Check => either((value) => value === undefined, check);
-const list =
-  (check: Check): Check =>
-  (value) =>
-    Array.isArray(value) && value.every(check);
-const pair =
-  (first: Check, second: Check): Check =>
-  (value) =>
-    Array.isArray(value) && value.length === 2 && first(value[0]) && second(value[1]);
-const map =
-  (key: Check, held: Check): Check =>
-  (value) =>
-    value instanceof Map && [...value].every(([each, what]) => key(each) && held(what));
-
-/** Checks an object with these fields, each as it should be. */
-function shape<T extends object>(fields: Shape<T>): Check {
-  const checks = Object.entries<Check>(fields);
-  return (value) => {
-    if (typeof value !== 'object' || value === null) return false;
-    const held = value as Readonly<Record<string, unknown>>;
-    for (const [name, check] of checks) if (!check(held[name])) return false;
-    return true;
-  };
-}
-
-/** Checks one of several objects, which their `type` tells apart. */
-function union<T extends { readonly type: string }>(
-  kinds: {
-    readonly [Kind in T['type']]: Shape<Omit<Extract<T, { readonly type: Kind }>, 'type'>>;
+/** The records of a replica in the write-ahead log. */
+export const replicaRecordV4: Schema<ReplicaRecord> = union<ReplicaRecord>({
+  promised: { ballot: ['ballot', ballotV4] },
+  accepted: { vote: ['vote', voteV4], chosen: ['chosen', slotV4] },
+  base: {
+    ballot: ['ballot', ballotV4],
+    base: ['base', slotV4],
+    chosen: ['chosen', slotV4],
+    membership: ['membership', membershipV4],
   },
-): Check {
-  const checks = new Map(Object.entries<Shape<object>>(kinds).map(([type, fields]) => [type, shape(fields)]));
-  return (value) => {
-    if (typeof value !== 'object' || value === null) return false;
-    return checks.get((value as { readonly type: string }).type)?.(value) ?? false;
-  };
-}
+});
 
-const ballot = shape<Ballot>({ round: count, node: text });
-const place = shape<{ host: string; port: number }>({ host: text, port: count });
-const addresses = shape<NodeAddresses>({ peer: maybe(place), client: text });
-const membership = shape<Membership>({
-  cluster: text,
-  voters: list(text),
-  learners: list(text),
-  quorums: maybe(shape<QuorumSizes>({ prepare: count, accept: count })),
-  addresses: map(text, addresses),
-  joining: map(text, maybe(text)),
-  removed: list(text),
-  format: optional(count),
-  plan: optional(count),
-});
-const change = union<MembershipChange>({
-  addLearner: { node: text, to: optional(addresses) },
-  join: { node: text, to: addresses, replaces: maybe(text) },
-  promote: { node: text },
-  demote: { node: text },
-  remove: { node: text },
-  upgrade: { node: text, format: count },
-  move: { node: text, to: addresses },
-});
-const command = union<Command>({
-  open: { client: text, nonce: text, isSecret: anything },
-  execute: { client: text, session: count, sequence: count, acknowledged: count, principal: text, body: bytes },
-});
-const value = union<Value>({
-  listener: { change },
-  noop: {},
-  tick: { timeMs: time },
-  due: { timeMs: time, commands: list(bytes) },
-  commands: { timeMs: time, commands: list(command) },
-  packed: { timeMs: time, bytes },
-  membership: { membership },
-});
-const vote = shape<Vote>({ slot: count, ballot, value });
+const nonceOrSequence = scalar<string | number>(
+  'a nonce or a number',
+  (value) => typeof value === 'string' || isCount(value),
+);
 
-const message = union<PeerMessage>({
-  preVote: { ballot, chosen: count },
-  preVoteGranted: { ballot },
-  prepare: { ballot, from: count, released: maybe(ballot), waits: optional(flag) },
-  promised: { ballot, from: count, votes: list(vote), complete: flag, leaseLeftMs: optional(count) },
-  accept: { ballot, slot: count, value, chosen: count },
-  accepted: { ballot, slot: count },
-  rejected: { promised: ballot },
+const messageV4 = union<PeerMessage>({
+  preVote: { ballot: ['ballot', ballotV4], chosen: ['chosen', slotV4] },
+  preVoteGranted: { ballot: ['ballot', ballotV4] },
+  prepare: {
+    ballot: ['ballot', ballotV4],
+    from: ['from', slotV4],
+    released: ['released', nullable(ballotV4)],
+    waits: ['waits', optional(flag)],
+  },
+  promised: {
+    ballot: ['ballot', ballotV4],
+    from: ['from', slotV4],
+    votes: ['votes', list(voteV4)],
+    complete: ['complete', flag],
+    leaseLeftMs: ['leaseLeftMs', optional(count)],
+  },
+  accept: {
+    ballot: ['ballot', ballotV4],
+    slot: ['slot', slotV4],
+    value: ['value', valueV4],
+    chosen: ['chosen', slotV4],
+  },
+  accepted: { ballot: ['ballot', ballotV4], slot: ['slot', slotV4] },
+  rejected: { promised: ['promised', ballotV4] },
   heartbeat: {
-    ballot,
-    beat: count,
-    sentAtMs: time,
-    leaseMs: optional(count),
-    hasWaited: optional(flag),
-    chosen: count,
-    isFull: flag,
-    rests: optional(flag),
+    ballot: ['ballot', ballotV4],
+    beat: ['beat', count],
+    sentAtMs: ['sentAtMs', finite],
+    leaseMs: ['leaseMs', optional(count)],
+    hasWaited: ['hasWaited', optional(flag)],
+    chosen: ['chosen', slotV4],
+    isFull: ['isFull', flag],
+    rests: ['rests', optional(flag)],
   },
   heartbeatAck: {
-    ballot,
-    beat: count,
-    sentAtMs: time,
-    leaseMs: optional(count),
-    chosen: count,
-    isShort: flag,
-    rests: optional(flag),
+    ballot: ['ballot', ballotV4],
+    beat: ['beat', count],
+    sentAtMs: ['sentAtMs', finite],
+    leaseMs: ['leaseMs', optional(count)],
+    chosen: ['chosen', slotV4],
+    isShort: ['isShort', flag],
+    rests: ['rests', optional(flag)],
   },
   wake: {},
-  alive: { life: count, asks: flag },
-  news: { ballot, from: count, values: list(value), chosen: count, isFull: flag },
-  takeOver: { released: ballot },
-  fetch: { from: count, needsSnapshot: flag },
-  learn: { ballot, from: count, values: list(value), chosen: count },
-  snapshot: { slot: count, removedBelow: text },
-  fetchRows: { slot: count, from: text, to: text, held: list(text) },
+  alive: { life: ['life', count], asks: ['asks', flag] },
+  news: {
+    ballot: ['ballot', ballotV4],
+    from: ['from', slotV4],
+    values: ['values', list(valueV4)],
+    chosen: ['chosen', slotV4],
+    isFull: ['isFull', flag],
+  },
+  takeOver: { released: ['released', ballotV4] },
+  fetch: { from: ['from', slotV4], needsSnapshot: ['needsSnapshot', flag] },
+  learn: {
+    ballot: ['ballot', ballotV4],
+    from: ['from', slotV4],
+    values: ['values', list(valueV4)],
+    chosen: ['chosen', slotV4],
+  },
+  snapshot: { slot: ['slot', slotV4], removedBelow: ['removedBelow', text] },
+  fetchRows: { slot: ['slot', slotV4], from: ['from', text], to: ['to', text], held: ['held', list(text)] },
   snapshotRows: {
-    slot: count,
-    from: text,
-    to: text,
-    entries: list(pair(text, bytes)),
-    removed: list(text),
-    more: flag,
+    slot: ['slot', slotV4],
+    from: ['from', text],
+    to: ['to', text],
+    entries: ['entries', list(tuple(text, bytes))],
+    removed: ['removed', list(text)],
+    more: ['more', flag],
   },
-  request: { command },
-  reply: { session: count, sequence: count, reply: anything },
-  opened: { nonce: text, session: count },
+  request: { command: ['command', commandV4] },
+  reply: { session: ['session', count], sequence: ['sequence', count], reply: ['reply', anything] },
+  opened: { nonce: ['nonce', text], session: ['session', count] },
   refused: {
-    of: either(text, count),
-    session: count,
-    reason: one('noLeader', 'overloaded', 'noSpace', 'sessionExpired', 'acknowledged'),
-    definite: flag,
+    of: ['of', nonceOrSequence],
+    session: ['session', count],
+    reason: ['reason', oneOf('noLeader', 'overloaded', 'noSpace', 'sessionExpired', 'acknowledged')],
+    definite: ['definite', flag],
   },
-  consult: { client: text, id: count, question: bytes },
-  readReply: { id: count, reply: anything },
-  readIndex: { id: count },
-  readIndexReply: { id: count, ballot, index: count },
-  changeMembership: { client: text, id: count, change },
-  membershipChanged: { id: count, refused: maybe(text) },
+  consult: { client: ['client', address], id: ['id', count], question: ['question', bytes] },
+  readReply: { id: ['id', count], reply: ['reply', anything] },
+  readIndex: { id: ['id', count] },
+  readIndexReply: { id: ['id', count], ballot: ['ballot', ballotV4], index: ['index', slotV4] },
+  changeMembership: { client: ['client', address], id: ['id', count], change: ['change', changeV4] },
+  membershipChanged: { id: ['id', count], refused: ['refused', nullable(text)] },
 });
 
 /** Tells whether one member may send this to another: bytes from a network may be anybody's. */
 export function isPeerMessage(received: unknown): received is PeerMessage {
-  return message(received);
+  return messageV4.check(received, 'ignore') === null;
 }

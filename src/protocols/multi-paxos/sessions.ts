@@ -1,5 +1,7 @@
 import { renewed } from '../../kernel/data/renewed.ts';
-import { afterPrefix, decode, encode, hash, type Storage } from '../../kernel/index.ts';
+import { list, map, number, tuple } from '../../kernel/data/schema.ts';
+import { decodeRow, encodeStored } from '../../kernel/data/stored.ts';
+import { afterPrefix, hash, type Storage } from '../../kernel/index.ts';
 import type { Outcome } from '../state-machine.ts';
 import type { Limits } from './options.ts';
 
@@ -14,6 +16,11 @@ export const SECRET_SESSION_MIN: number = 2 ** 52;
 
 /** A command without a session is executed as often as the log has it: its state machine knows copies by itself. */
 export const NO_SESSION = 0;
+
+/** The next session number, and the time of the next sweep. */
+const countersRowV4 = tuple(number, number);
+/** A session's number, last activity, acknowledged sequence number, and outcomes by sequence number. */
+const sessionRowV4 = tuple(number, number, number, map(number, list(number)));
 
 export interface Session {
   activeAtMs: number;
@@ -117,11 +124,15 @@ export class Sessions {
   }
 
   save(): void {
-    this.storage.set('s', encode([this.next, this.nextSweepMs]));
+    this.storage.set('s', encodeStored(countersRowV4, [this.next, this.nextSweepMs]));
     for (const id of this.unsaved) {
       const session = this.sessions.get(id);
       if (session === undefined) this.storage.delete(rowKey(id));
-      else this.storage.set(rowKey(id), encode([id, session.activeAtMs, session.acknowledged, session.outcomes]));
+      else
+        this.storage.set(
+          rowKey(id),
+          encodeStored(sessionRowV4, [id, session.activeAtMs, session.acknowledged, session.outcomes]),
+        );
     }
     this.unsaved.clear();
   }
@@ -131,9 +142,9 @@ export class Sessions {
     this.unsaved.clear();
     this.bytes = 0;
     const head = this.storage.get('s');
-    [this.next, this.nextSweepMs] = head === undefined ? [1, 0] : (decode(head) as [number, number]);
-    for (const [, row] of this.storage.entries('s/', afterPrefix('s/'))) {
-      const [id, activeAtMs, acknowledged, outcomes] = decode(row) as [number, number, number, Map<number, Outcome>];
+    [this.next, this.nextSweepMs] = head === undefined ? [1, 0] : decodeRow(countersRowV4, 's', head);
+    for (const [key, row] of this.storage.entries('s/', afterPrefix('s/'))) {
+      const [id, activeAtMs, acknowledged, outcomes] = decodeRow(sessionRowV4, key, row);
       this.sessions.set(id, { activeAtMs, acknowledged, outcomes });
       for (const outcome of outcomes.values()) this.bytes += outcomeBytes(outcome);
     }

@@ -1,4 +1,4 @@
-import { afterPrefix, decode, encode, type Storage } from '../../kernel/index.ts';
+import { afterPrefix, type Storage } from '../../kernel/index.ts';
 import type { Moment } from '../../protocols/index.ts';
 import { KeyValue } from '../api/kv_pb.ts';
 import { toByteString } from '../machine/byte-string.ts';
@@ -85,14 +85,3 @@ export function keyIn(row: Uint8Array): string {
 
 /** All that has to do with groups is under the prefix `g`, which backups leave out. */
 export const PARTS = 'gparts';
-
-/** Writes the fields of a machine's small parts into its storage. */
-export function saveParts(storage: Storage, parts: readonly object[]): void {
-  storage.set(PARTS, encode(parts.map((part) => ({ ...part }))));
-}
-
-export function reloadParts(storage: Storage, parts: readonly object[]): void {
-  const row = storage.get(PARTS);
-  const saved = row === undefined ? [] : (decode(Uint8Array.from(row)) as readonly object[]);
-  for (const [at, part] of parts.entries()) Object.assign(part, saved[at]);
-}

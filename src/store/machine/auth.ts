@@ -1,4 +1,5 @@
-import { decode, encode, type Storage } from '../../kernel/index.ts';
+import { decodeRow, encodeStored } from '../../kernel/data/stored.ts';
+import type { Storage } from '../../kernel/index.ts';
 import type { Moment } from '../../protocols/state-machine.ts';
 import type { AuthRequest, StoreErrorCode, StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import type { Leases } from './leases.ts';
@@ -8,7 +9,7 @@ import { type LeaseJudge, permits, type Rights, rightsOf } from './rights.ts';
 import { includes, type Span } from './span.ts';
 import { Tokens } from './tokens.ts';
 import type { Change } from './transaction.ts';
-import { change, noUsers, ROOT, type Users } from './users.ts';
+import { change, noUsers, ROOT, type Users, usersRowV6 } from './users.ts';
 import type { Versions } from './versions.ts';
 
 const SAVED = 'mauth';
@@ -66,7 +67,7 @@ export class Auth {
     if (refusal !== null) return refuse(refusal);
     this.state.revision += 1;
     if (request.action === 'disable') this.tokens.endAll(storage);
-    storage.set(SAVED, encode(this.state));
+    storage.set(SAVED, encodeStored(usersRowV6, this.state));
     this.forget();
     return null;
   }
@@ -78,7 +79,7 @@ export class Auth {
 
   reload(storage: Storage): void {
     const saved = storage.get(SAVED);
-    this.state = saved === undefined ? noUsers() : (decode(Uint8Array.from(saved)) as Users);
+    this.state = saved === undefined ? noUsers() : decodeRow(usersRowV6, SAVED, Uint8Array.from(saved));
     this.tokens.reload(storage);
     this.forget();
   }

@@ -1,5 +1,7 @@
+import { text } from '../../kernel/data/schema.ts';
 import { SortedMap } from '../../kernel/data/sorted-map.ts';
-import { afterPrefix, decode, encode, type Storage } from '../../kernel/index.ts';
+import { decodeRow, encodeStored } from '../../kernel/data/stored.ts';
+import { afterPrefix, type Storage } from '../../kernel/index.ts';
 
 const TOKENS = 'mtoken';
 const TIME_DIGITS = 16;
@@ -24,7 +26,7 @@ export class Tokens {
   grant(digest: string, principal: string, endsAtMs: number, storage: Storage): void {
     if (this.principals.size >= TOKENS_MAX) this.endNext(storage);
     const key = TOKENS + String(Math.ceil(endsAtMs)).padStart(TIME_DIGITS, '0') + digest;
-    storage.set(key, encode(principal));
+    storage.set(key, encodeStored(text, principal));
     this.add(key, principal);
   }
 
@@ -38,7 +40,7 @@ export class Tokens {
 
   reload(storage: Storage): void {
     Object.assign(this, new Tokens());
-    for (const [key, row] of storage.entries(TOKENS, afterPrefix(TOKENS))) this.add(key, String(decode(row)));
+    for (const [key, row] of storage.entries(TOKENS, afterPrefix(TOKENS))) this.add(key, decodeRow(text, key, row));
   }
 
   private add(key: string, principal: string): void {

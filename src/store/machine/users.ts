@@ -1,4 +1,5 @@
-import type { Permission } from '../api/auth_pb.ts';
+import { bytes, count, flag, list, map, oneOf, record, type Schema, text } from '../../kernel/data/schema.ts';
+import { type Permission, PermissionType } from '../api/auth_pb.ts';
 import type { AuthRequest, StoreErrorCode } from '../api/command_pb.ts';
 import { compareBytes } from './byte-string.ts';
 import { type KeyRange, spanOf } from './span.ts';
@@ -22,6 +23,24 @@ export interface Users {
   readonly users: Map<string, User>;
   readonly roles: Map<string, readonly Permission[]>;
 }
+
+const userV6 = record<User>({
+  passwordHash: ['passwordHash', text],
+  stamp: ['stamp', count],
+  roles: ['roles', list(text)],
+});
+const permissionV6 = record<Permission>({
+  type: ['type', oneOf(...PermissionType)],
+  key: ['key', bytes],
+  end: ['end', bytes],
+});
+
+export const usersRowV6: Schema<Users> = record<Users>({
+  isEnabled: ['isEnabled', flag],
+  revision: ['revision', count],
+  users: ['users', map(text, userV6)],
+  roles: ['roles', map(text, list(permissionV6))],
+});
 
 export function noUsers(): Users {
   return { isEnabled: false, revision: 1, users: new Map(), roles: new Map() };

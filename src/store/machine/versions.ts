@@ -1,5 +1,5 @@
-import { decode } from '../../kernel/data/decode.ts';
-import { encode } from '../../kernel/data/encode.ts';
+import { number, record, text } from '../../kernel/data/schema.ts';
+import { decodeRow, encodeStored } from '../../kernel/data/stored.ts';
 import { afterPrefix, DamagedRowError, lostRowError, type Storage, type View } from '../../kernel/storage.ts';
 import { KeyValue } from '../api/kv_pb.ts';
 import { NO_BYTES } from '../api/wire.ts';
@@ -78,7 +78,7 @@ export class Versions {
     const { storage, rows, bytes } = this;
     storage.set(
       INDEX,
-      encode({ index, rows, bytes, last: lastRow(storage), sweptBelow: sweptBelow(storage) } satisfies Saved),
+      encodeStored(indexRowV4, { index, rows, bytes, last: lastRow(storage), sweptBelow: sweptBelow(storage) }),
     );
     this.isSaved = true;
     return true;
@@ -111,7 +111,7 @@ export class Versions {
   private readSaved(): Saved | null {
     try {
       const row = this.storage.get(INDEX);
-      return row === undefined ? null : (decode(row) as Saved);
+      return row === undefined ? null : decodeRow(indexRowV4, INDEX, row);
     } catch (error) {
       if (error instanceof DamagedRowError) return null;
       throw error;
@@ -257,6 +257,17 @@ interface Saved {
   readonly last: string;
   readonly sweptBelow: string;
 }
+
+const indexRowV4 = record<Saved>({
+  index: [
+    'index',
+    record<SavedIndex>({ root: ['root', number], nextNode: ['nextNode', number], size: ['size', number] }),
+  ],
+  rows: ['rows', number],
+  bytes: ['bytes', number],
+  last: ['last', text],
+  sweptBelow: ['sweptBelow', text],
+});
 
 /** Returns the key of the last row; below all of them if there is none. */
 export function lastRow(storage: View): string {

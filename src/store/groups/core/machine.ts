@@ -13,7 +13,8 @@ import {
 import { TRUSTED } from '../../machine/principal.ts';
 import { refuse } from '../../machine/refusal.ts';
 import type { Change } from '../../machine/transaction.ts';
-import { Holding, reloadParts, rowsOf, saveParts } from '../holding.ts';
+import { reloadCore, saveCore } from '../formats/state.ts';
+import { Holding, rowsOf } from '../holding.ts';
 import { type ShardingLimits, type ShardingOptions, shardingLimitsOf } from '../limits.ts';
 import { CORE, NO_MAP, type StoreMap } from '../map.ts';
 import {
@@ -45,7 +46,7 @@ interface CoreState {
  * sequencer.
  */
 export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> {
-  readonly state: CoreState = { map: NO_MAP, grownAt: 0, limit: 0, edition: 0, compacted: -1 };
+  state: CoreState = { map: NO_MAP, grownAt: 0, limit: 0, edition: 0, compacted: -1 };
   readonly holding: Holding = new Holding({ group: CORE, epoch: 0, from: '', to: MAX_KEY, partition: null }, 'settled');
   sequencer: Sequencer = new Sequencer();
   placer: Placer = new Placer();
@@ -177,13 +178,13 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
 
   override save(): boolean {
     if (!super.save()) return false;
-    if (this.state.map.version > 0) saveParts(this.versions.storage, [this.state, this.holding]);
+    if (this.state.map.version > 0) saveCore(this.versions.storage, this);
     return true;
   }
 
   override reload(): boolean {
     if (!super.reload()) return false;
-    reloadParts(this.versions.storage, [this.state, this.holding]);
+    reloadCore(this.versions.storage, this);
     this.compaction.isPaused = this.holding.keepsRows;
     if (this.isGrown) this.versions.revision = this.state.grownAt;
     return true;

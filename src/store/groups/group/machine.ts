@@ -28,7 +28,8 @@ import { type Change, LeasedKeys, type Rules, type Step, Transaction } from '../
 import { takesRoom } from '../../machine/validate.ts';
 import { type Decision, type Divisible, decide } from '../decision.ts';
 import { footprintOf, keysOf } from '../footprint.ts';
-import { Holding, reloadParts, saveParts } from '../holding.ts';
+import { reloadGroup, saveGroup } from '../formats/state.ts';
+import { Holding } from '../holding.ts';
 import { type ShardingLimits, type ShardingOptions, shardingLimitsOf } from '../limits.ts';
 import { clip, type GroupId, LEASES, type Shard } from '../map.ts';
 import {
@@ -91,7 +92,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 
 /** Holds the state of one group among many: a store of a shard's keys, whose revisions are the sequencer's numbers. */
 export class GroupMachine extends StoreMachine<Verdict> {
-  readonly state: GroupState = {
+  state: GroupState = {
     number: 0,
     ballot: NO_BALLOT,
     edition: 0,
@@ -142,7 +143,10 @@ export class GroupMachine extends StoreMachine<Verdict> {
     this.written = null;
     this.verdict = { type: 'skipped' };
     if (order === null || this.isSuperseded(number, ballot)) return NOTHING;
-    Object.assign(this.state, { ballot, edition, compacted, isFull });
+    this.state.ballot = ballot;
+    this.state.edition = edition;
+    this.state.compacted = compacted;
+    this.state.isFull = isFull;
     const next = this.mended(() => this.obey(order, number, at));
     if (next.type === 'write' || next.type === 'commit') return this.workOn(next, at);
     this.conclude(next, number, at);
@@ -484,19 +488,15 @@ export class GroupMachine extends StoreMachine<Verdict> {
     return requests.map((message) => ({ to: this.router, message }));
   }
 
-  private get parts(): readonly object[] {
-    return [this.state, this.holding, this.participant, this.receipts, this.reprieves];
-  }
-
   override save(): boolean {
     if (!super.save()) return false;
-    saveParts(this.versions.storage, this.parts);
+    saveGroup(this.versions.storage, this);
     return true;
   }
 
   override reload(): boolean {
     if (!super.reload()) return false;
-    reloadParts(this.versions.storage, this.parts);
+    reloadGroup(this.versions.storage, this);
     this.work = null;
     this.versions.revision = this.state.number;
     this.compaction.isPaused = this.holding.keepsRows;
