@@ -34,6 +34,12 @@ test('an empty change breaks no rule', () => {
   assert.deepEqual(found({}), []);
 });
 
+test('only entry points import deprecated code', () => {
+  const source = `import { x } from './deprecated/old.ts';`;
+  assert.deepEqual(found({ 'src/rpc/index.ts': source }), []);
+  assert.match(found({ 'src/rpc/client.ts': source }).join(), /only entry points may import deprecated code/);
+});
+
 test('an import against the arrows is found, however it is written', () => {
   for (const source of [
     `import { x } from '../runtimes/sim/index.ts';`,

@@ -136,6 +136,14 @@ function isTest(path: string): boolean {
   return !path.startsWith('src/') || /\.(?:test|suite|fixture)\.ts$/.test(path);
 }
 
+function isDeprecated(path: string): boolean {
+  return path.includes('/deprecated/');
+}
+
+function isEntryPoint(path: string): boolean {
+  return path.endsWith('/index.ts') || path === 'src/lab/check.ts';
+}
+
 function folderViolations(tree: SourceTree): string[] {
   const found: string[] = [];
   const present = new Set<string>();
@@ -170,6 +178,8 @@ function forbiddenPath(path: string, target: string, layer: Layer | undefined): 
   if (target === PAGE_FRAME && folder === 'store/server') return null;
   if (target === NODE_CHECK && layer?.node) return null;
   if (isTest(target) && !isTest(path)) return 'it is no part of the sources';
+  if (isDeprecated(target) && !isDeprecated(path) && !isTest(path) && !isEntryPoint(path))
+    return 'only entry points may import deprecated code';
   if (!path.startsWith('src/') || to === folder) return null;
   if (isTest(path) || layer?.folders.includes(to)) return null;
   return `${folder} may import ${layer?.folders.join(', ') || 'no other folder'}`;

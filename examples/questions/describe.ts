@@ -27,7 +27,7 @@ export function describeAnswer(answer: CallsAnswer): string {
   return [...parts, `${searched}: ${states} distinct states.`].join('\n\n');
 }
 
-function describeObserved(observed: readonly Observation[]): string {
+export function describeObserved(observed: readonly Observation[]): string {
   const seen = observed.map((each) => ('value' in each ? describeText(each.value) : describeReport(each.report)));
   return seen.length === 1 ? seen.join('') : `(${seen.join(', ')})`;
 }

@@ -13,6 +13,8 @@ import type { Answer } from './question.ts';
 import { readQuestion } from './read.ts';
 import { answerCalls, type SearchOptions } from './search.ts';
 
+export { askWhy } from './deprecated/why.ts';
+
 /** Answers a question as its file has it. Throws a `QuestionError` for one that is wrong. */
 export function ask(written: unknown, options: SearchOptions): Answer {
   const question = readQuestion(written);

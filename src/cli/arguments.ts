@@ -10,13 +10,6 @@ export const COMMON_FLAGS: Readonly<Record<string, Flag>> = {
   help: { help: 'print this' },
 };
 
-/** Says for each flag that an earlier version had what to do instead. */
-const GONE: ReadonlyMap<string, string> = new Map([
-  ['transport', "calls go over UDP; for values that are too large for it, use 'coterie put' and 'coterie get'"],
-  ['after-crash', 'after a crash a server takes only what is meant for its new life; leave the flag out'],
-  ['request-reply-after-crash', 'after a crash a server takes only what is meant for its new life; leave the flag out'],
-]);
-
 const UNITS = new Map([
   ['KiB', 2 ** 10],
   ['MiB', 2 ** 20],
@@ -175,8 +168,6 @@ function checkFlag(token: FlagToken, known: Readonly<Record<string, Flag>>, repe
   const { name, rawName, value } = token;
   const flag = Object.hasOwn(known, name) ? known[name] : undefined;
   if (flag === undefined) {
-    const instead = GONE.get(name);
-    if (instead !== undefined) return new UsageError(`${rawName} is gone: ${instead}`);
     if (!rawName.startsWith('--')) {
       return new UsageError(`unknown flag '${rawName}': before an argument that begins with '-', write --`);
     }

@@ -19,8 +19,19 @@ import { toJsonLine } from './json.ts';
 import { programName } from './program-name.ts';
 import type { Terminal } from './terminal.ts';
 
+/** Says which groups of a year were asked for, and by which flags. */
+interface Selection {
+  readonly flags: readonly string[];
+  readonly groups: (all: YearSummary['groups']) => YearSummary['groups'];
+}
+
 /** Simulates a year of a cluster, or the part of it that the flags name, and reports it. */
-export async function simulateYear(scenario: YearScenario, given: Arguments, terminal: Terminal): Promise<ExitCode> {
+export async function simulateYear(
+  scenario: YearScenario,
+  given: Arguments,
+  terminal: Terminal,
+  selection?: Selection,
+): Promise<ExitCode> {
   for (const flag of ['seeds', 'trace', 'without']) {
     if (given.has(flag))
       throw new UsageError(
@@ -32,21 +43,23 @@ export async function simulateYear(scenario: YearScenario, given: Arguments, ter
   const machines = given.number('machines', { min: 2 * scenario.replicas, max: MACHINES_MAX }) ?? scenario.machines;
   const year = new Year({ ...resized(scenario, machines), days }, seed);
   const breath = new Breath(terminal);
-  const summary = await breath.finish(year.run());
+  const whole = await breath.finish(year.run());
+  const summary = { ...whole, groups: selection?.groups(whole.groups) ?? whole.groups };
+  const size = selection?.flags ?? ['--machines', `${machines}`];
   if (given.has('report')) await saveText(given.text('report') ?? '', 'the report', htmlReport(year, summary));
   const verdict = summary.failure !== null ? 'violated' : summary.days < days ? 'cutShort' : 'holds';
   const { seconds } = breath;
   const groups = summary.groups.map((group) => ({ ...group, outages: group.outages.length }));
   const json = { scenario: scenario.name, verdict, seed, machines, seconds, ...summary, groups };
-  await terminal.write(given.has('json') ? toJsonLine(json) : describe(given.at(0), year, summary, seconds));
+  await terminal.write(given.has('json') ? toJsonLine(json) : describe(given.at(0), year, summary, seconds, size));
   return verdict === 'holds' ? EXIT.ok : EXIT[verdict];
 }
 
-function describe(name: string, year: Year, summary: YearSummary, seconds: number): string {
+function describe(name: string, year: Year, summary: YearSummary, seconds: number, size: readonly string[]): string {
   const { failure, days, simulatedMs, steps } = summary;
   const { scenario, seed } = year;
   if (failure !== null) {
-    const flags = ['--seed', `${seed}`, '--machines', `${scenario.machines}`, '--days', `${scenario.days}`];
+    const flags = ['--seed', `${seed}`, ...size, '--days', `${scenario.days}`];
     const repeat = `${programName()} sim ${shellLine(argumentWords([name], flags))}`;
     return `${printable(name)}: violated\n\nthe store violates ${failure.property} after ${days} days: ${failure.what}\n\nrepeat it: ${repeat}\n`;
   }

@@ -1,4 +1,4 @@
-import type { requestReply as protocol } from '../protocols/index.ts';
+import type * as protocol from '../protocols/request-reply/index.ts';
 
 export interface CallOptions {
   /** Says how often the call may be executed. Default `atMostOnce`. */

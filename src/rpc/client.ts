@@ -2,16 +2,16 @@ import { randomBytes } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { address } from '../kernel/index.ts';
-import { requestReply as protocol } from '../protocols/index.ts';
+import * as protocol from '../protocols/request-reply/index.ts';
 import { type Endpoint, formatEndpoint, resolveEndpoint } from '../runtimes/host/index.ts';
 import { type CallOptions, type ClientInterceptor, chain, type OutgoingCall } from './call.ts';
-import { MESSAGE_BYTES_MAX } from './datagrams.ts';
 import { type CallError, CancelledError, DeadlineError, ReceivedRejection, UnreachableError } from './errors.ts';
 import { NAME_BYTES_MAX } from './message-codec.ts';
 import { type NetworkCounters, openNode, type RpcNode } from './node.ts';
 import { agreementOf, OptionError } from './options.ts';
 import { errorOf, type SentCall, TIMES } from './outcomes.ts';
 import { ClientSession } from './sessions.ts';
+import { type Transport, udp } from './transport.ts';
 
 export interface RpcClientOptions {
   /** A name stands for its first address, IPv4 before IPv6. */
@@ -39,45 +39,32 @@ const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 /** No two clients ever draw the same name of so many bytes. */
 const NAME_BYTES = 12;
 /** A message has so many bytes at most beside its body and its metadata. */
-const HEAD_BYTES_MAX = 1_024;
+export const HEAD_BYTES_MAX = 1_024;
 
 /** Makes any number of calls at once, of one server. */
 export class RpcClient implements Caller {
   readonly #node: RpcNode;
   readonly #calls: Calls;
+  readonly #messageBytesMax: number;
   readonly #invoke: (call: OutgoingCall) => Promise<Uint8Array>;
 
   /** @throws UnreachableError  if the server's name has no address; OptionError, ListenError, DirectoryError, DirectoryHeldError */
   static async open(options: RpcClientOptions): Promise<RpcClient> {
-    const { key, interceptors = [], identity: { name, directory } = { name: 'client', directory: null } } = options;
     const agreement = agreementOf(options.agreement);
-    const client = `${name}-${randomBytes(NAME_BYTES).toString('base64url')}`;
-    if (Buffer.byteLength(client) > NAME_BYTES_MAX) {
-      throw new OptionError(
-        'outOfRange',
-        `identity.name is too long: with it, a client's name has over ${NAME_BYTES_MAX} bytes`,
-      );
-    }
-    const { host, port } = await resolveEndpoint(options.server).catch((cause: Error) => {
-      throw new UnreachableError(`no server was found: ${cause.message}`, false, { cause });
-    });
+    const { host, port } = await resolveServer(options.server);
     const server = address(`udp:${formatEndpoint({ host, port })}`);
-    const calls = new Calls(formatEndpoint(options.server));
-    const node = await openNode({
-      name,
-      process: (life) => new protocol.RequestClient({ client, life, server, agreement }),
-      listen: { host: isIPv6(host) ? '::' : '0.0.0.0', port: 0 },
-      key,
-      directory,
-      onOutput: (outcome) => calls.settle(outcome as protocol.Outcome),
-      onFatal: (cause) => void calls.end(`the client has failed: ${cause.message}`, cause),
+    const parts = await openClientParts(options, {
+      server: formatEndpoint(options.server),
+      transports: [udp(anyPortFor(host))],
+      process: (identity) => new protocol.RequestClient({ ...identity, server, agreement }),
     });
-    return new RpcClient(node, calls, interceptors);
+    return new RpcClient(parts);
   }
 
-  private constructor(node: RpcNode, calls: Calls, interceptors: readonly ClientInterceptor[]) {
+  protected constructor({ node, calls, interceptors, messageBytesMax }: ClientParts) {
     this.#node = node;
     this.#calls = calls;
+    this.#messageBytesMax = messageBytesMax;
     const session = new ClientSession((call, number) => this.#send(call, number));
     this.#invoke = chain(interceptors, (call) =>
       call.options.semantics === 'exactlyOnce' ? session.call(call) : this.#send(call, 0),
@@ -94,7 +81,7 @@ export class RpcClient implements Caller {
 
   async #send({ method, body, options }: OutgoingCall, session: number): Promise<Uint8Array> {
     const { semantics = 'atMostOnce', signal, metadata = {}, timeoutMs = Number.POSITIVE_INFINITY } = options;
-    check({ method, body, options: { ...options, semantics, metadata, timeoutMs } });
+    check({ method, body, options: { ...options, semantics, metadata, timeoutMs } }, this.#messageBytesMax);
     const { call, answer } = this.#calls.begin({ method, semantics });
     const limits = { session, timeoutMs: timeoutMs > TIMEOUT_MS_MAX ? null : timeoutMs };
     const message: protocol.Call = { type: 'call', call, method, body, semantics, metadata, ...limits };
@@ -121,8 +108,61 @@ export class RpcClient implements Caller {
   }
 }
 
+/** @throws UnreachableError  if the name has no address */
+export function resolveServer(server: Endpoint): Promise<Endpoint> {
+  return resolveEndpoint(server).catch((cause: Error) => {
+    throw new UnreachableError(`no server was found: ${cause.message}`, false, { cause });
+  });
+}
+
+/** Returns where a client listens for the replies of a server at this IP address. */
+export function anyPortFor(host: string): Endpoint {
+  return { host: isIPv6(host) ? '::' : '0.0.0.0', port: 0 };
+}
+
+/** How a client reaches its server. */
+interface Route {
+  /** The server's address for error messages. */
+  readonly server: string;
+  readonly transports: readonly Transport[];
+  readonly process: (identity: { readonly client: string; readonly life: number }) => protocol.RequestClient;
+}
+
+interface ClientParts {
+  readonly node: RpcNode;
+  readonly calls: Calls;
+  readonly interceptors: readonly ClientInterceptor[];
+  readonly messageBytesMax: number;
+}
+
+export async function openClientParts(
+  options: Pick<RpcClientOptions, 'key' | 'interceptors' | 'identity'>,
+  { server, transports, process }: Route,
+): Promise<ClientParts> {
+  const { key, interceptors = [], identity: { name, directory } = { name: 'client', directory: null } } = options;
+  const client = `${name}-${randomBytes(NAME_BYTES).toString('base64url')}`;
+  if (Buffer.byteLength(client) > NAME_BYTES_MAX) {
+    throw new OptionError(
+      'outOfRange',
+      `identity.name is too long: with it, a client's name has over ${NAME_BYTES_MAX} bytes`,
+    );
+  }
+  const calls = new Calls(server);
+  const node = await openNode({
+    name,
+    process: (life) => process({ client, life }),
+    transports,
+    key,
+    directory,
+    onOutput: (outcome) => calls.settle(outcome as protocol.Outcome),
+    onFatal: (cause) => void calls.end(`the client has failed: ${cause.message}`, cause),
+  });
+  const messageBytesMax = Math.min(...transports.map(({ limits }) => limits.messageBytesMax));
+  return { node, calls, interceptors, messageBytesMax };
+}
+
 /** Refuses what untyped callers get wrong, and calls that are over before they begin. */
-function check({ method, body, options }: OutgoingCall): void {
+function check({ method, body, options }: OutgoingCall, messageBytesMax: number): void {
   const { semantics, timeoutMs, signal, metadata = {} } = options;
   if (!Object.hasOwn(TIMES, String(semantics))) {
     throw new RangeError(`semantics are one of ${Object.keys(TIMES).join(', ')}: got ${semantics}`);
@@ -133,8 +173,8 @@ function check({ method, body, options }: OutgoingCall): void {
     throw new CancelledError(`${method} was not sent: it was cancelled before`, false, { cause: signal.reason });
   const told = Object.entries(metadata).flat();
   const bytes = told.reduce((sum, text) => sum + Buffer.byteLength(text), HEAD_BYTES_MAX + body.length);
-  if (bytes <= MESSAGE_BYTES_MAX) return;
-  throw new ReceivedRejection(`not sent: it has ${bytes} bytes, of at most ${MESSAGE_BYTES_MAX}; send less`);
+  if (bytes <= messageBytesMax) return;
+  throw new ReceivedRejection(`not sent: it has ${bytes} bytes, of at most ${messageBytesMax}; send less`);
 }
 
 interface Waiting {

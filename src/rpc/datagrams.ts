@@ -48,14 +48,27 @@ export function sealBy(key: Uint8Array | undefined): Seal {
 
 /** Stands where a whole message has its type. */
 const PART = 'part';
-/** Every IPv6 path takes a datagram of this size; its headers, the tag and what is said of a part are taken off. */
-const PART_BYTES_MAX = 1_232 - 16 - 24;
+/** Bytes of a datagram that are not its part of the message: the longest tag, and the part's header. */
+export const PART_OVERHEAD_BYTES: number = 16 + 24;
 /** The usual receive buffer of a socket takes this much at once. */
 export const MESSAGE_BYTES_MAX: number = 128 * 1024;
-const PARTS_MAX = Math.ceil(MESSAGE_BYTES_MAX / PART_BYTES_MAX);
-/** Incomplete messages may take this much together; beyond it the oldest of them is lost. */
-const INCOMPLETE_PARTS_MAX = 8_000;
-const INCOMPLETE_MS_MAX = 2_000;
+
+export interface DatagramLimits {
+  /** A longer message is cut into parts of this size. */
+  readonly partBytesMax: number;
+  readonly messageBytesMax: number;
+  /** Parts kept for all incomplete messages together. Beyond it, the oldest message is dropped. */
+  readonly incompletePartsMax: number;
+  readonly incompleteMsMax: number;
+}
+
+export const UDP_LIMITS: DatagramLimits = {
+  // Every IPv6 path carries a payload of 1,232 bytes.
+  partBytesMax: 1_232 - PART_OVERHEAD_BYTES,
+  messageBytesMax: MESSAGE_BYTES_MAX,
+  incompletePartsMax: 8_000,
+  incompleteMsMax: 2_000,
+};
 
 /** Messages are numbered from here. The first number is drawn, as an earlier program may have sent from the same address. */
 let number = randomInt(2 ** 47);
@@ -64,12 +77,12 @@ let number = randomInt(2 ** 47);
  * Makes datagrams of a message, which is an encoded array. One that is too large for a datagram is cut into parts, each
  * with the message's number, and which one of how many it is.
  */
-export function cut(message: Uint8Array, seal: Seal): Buffer[] {
-  if (message.length <= PART_BYTES_MAX) return [sealed(message, seal)];
+export function cut(message: Uint8Array, seal: Seal, { partBytesMax }: DatagramLimits = UDP_LIMITS): Buffer[] {
+  if (message.length <= partBytesMax) return [sealed(message, seal)];
   number += 1;
-  const count = Math.ceil(message.length / PART_BYTES_MAX);
+  const count = Math.ceil(message.length / partBytesMax);
   return Array.from({ length: count }, (_, index) => {
-    const part = message.subarray(index * PART_BYTES_MAX, (index + 1) * PART_BYTES_MAX);
+    const part = message.subarray(index * partBytesMax, (index + 1) * partBytesMax);
     return sealed(encode([PART, number, index, count, part]), seal);
   });
 }
@@ -98,11 +111,13 @@ export class Reassembler {
     incomplete: 0,
   };
   readonly #seal: Seal;
+  readonly #limits: DatagramLimits;
   /** Each is found by its sender and number; the oldest comes first. */
   readonly #incomplete = new Map<string, Incomplete>();
   #parts = 0;
 
-  constructor(seal: Seal) {
+  constructor(seal: Seal, limits: DatagramLimits = UDP_LIMITS) {
+    this.#limits = limits;
     this.#seal = seal;
   }
 
@@ -119,8 +134,10 @@ export class Reassembler {
     from: string,
     nowMs: number,
   ): readonly unknown[] | null {
-    const isPlaced = isCount(number) && isCount(index) && isCount(count) && index < count && count <= PARTS_MAX;
-    if (!isPlaced || !(part instanceof Uint8Array) || part.length > PART_BYTES_MAX) return this.drop('malformed');
+    const { partBytesMax, messageBytesMax } = this.#limits;
+    const partsMax = Math.ceil(messageBytesMax / partBytesMax);
+    const isPlaced = isCount(number) && isCount(index) && isCount(count) && index < count && count <= partsMax;
+    if (!isPlaced || !(part instanceof Uint8Array) || part.length > partBytesMax) return this.drop('malformed');
     this.#makeRoom(nowMs);
     const key = `${number} ${from}`;
     const message = this.#incomplete.get(key) ?? { parts: new Map<number, Uint8Array>(), sinceMs: nowMs };
@@ -141,8 +158,9 @@ export class Reassembler {
   }
 
   #makeRoom(nowMs: number): void {
+    const { incompletePartsMax, incompleteMsMax } = this.#limits;
     for (const [key, message] of this.#incomplete) {
-      if (this.#parts < INCOMPLETE_PARTS_MAX && nowMs - message.sinceMs <= INCOMPLETE_MS_MAX) return;
+      if (this.#parts < incompletePartsMax && nowMs - message.sinceMs <= incompleteMsMax) return;
       this.#forget(key, message);
       this.drop('incomplete');
     }

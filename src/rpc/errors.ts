@@ -59,7 +59,14 @@ export class OverloadedError extends CallError {
   readonly code = 'overloaded';
   readonly retryAfterMs: number;
 
-  constructor(message: string, mayHaveBeenExecuted: boolean, retryAfterMs: number) {
+  constructor(message: string, mayHaveBeenExecuted: boolean, retryAfterMs: number);
+  /** @deprecated Pass the message, `mayHaveBeenExecuted` and `retryAfterMs`. */
+  constructor(retryAfterMs: number, isFinal?: boolean);
+  constructor(...given: [string, boolean, number] | [number, (boolean | undefined)?]) {
+    const [message, mayHaveBeenExecuted, retryAfterMs] =
+      given.length === 3
+        ? given
+        : [`the server is overloaded; try again in ${given[0]} ms`, given[1] === false, given[0]];
     super(message, mayHaveBeenExecuted);
     this.retryAfterMs = retryAfterMs;
   }

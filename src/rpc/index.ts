@@ -14,14 +14,13 @@ export type {
   ServerInterceptor,
   ServiceDefinition,
 } from './call.ts';
-export { type Caller, RpcClient, type RpcClientOptions } from './client.ts';
+export type { Caller } from './client.ts';
+export * from './deprecated/index.ts';
 export * from './errors.ts';
 export * from './interceptors.ts';
-export type { Registered } from './naming.ts';
-export { lookup, NameTable, namingService, openByName, Registration } from './naming.ts';
+export { lookup, NameTable, namingService, type Registered, Registration } from './naming.ts';
 export type { NetworkCounters } from './node.ts';
 export { OptionError, type OptionErrorCode } from './options.ts';
-export { RpcServer, type RpcServerOptions, type ServerStatus } from './server.ts';
 export { sessionService } from './sessions.ts';
 export type { ServeOptions } from './stub.ts';
 export { type Client, createClient, createService, type Handlers, methodName } from './stub.ts';

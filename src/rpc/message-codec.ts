@@ -1,6 +1,6 @@
 import { isCount } from '../kernel/data/plain.ts';
 import { encode } from '../kernel/index.ts';
-import type { requestReply as protocol } from '../protocols/index.ts';
+import type * as protocol from '../protocols/request-reply/index.ts';
 
 type Message = protocol.RequestReplyMessage;
 

@@ -8,7 +8,7 @@ import {
   parseEndpoint,
 } from '../runtimes/host/endpoint.ts';
 import type { ServiceDefinition } from './call.ts';
-import { RpcClient, type RpcClientOptions } from './client.ts';
+import type { RpcClient } from './client.ts';
 import { RejectedError, UnreachableError } from './errors.ts';
 import { createClient, createService } from './stub.ts';
 import { Naming } from './stubs/naming_pb.ts';
@@ -204,19 +204,4 @@ export async function lookup(caller: RpcClient, service: DescService): Promise<[
   const [first, ...others] = addresses.flatMap((address) => parseEndpoint(address) ?? []);
   if (first !== undefined) return [first, ...others];
   throw new UnreachableError(`the naming service knows no ${service.typeName}: see that one is registered`, false);
-}
-
-/**
- * Opens a client of a service that is looked up by its name. The options hold for the lookup as well, except for the
- * identity, which is one client's.
- * @throws CallError  if the lookup fails; and what `RpcClient.open` throws
- */
-export async function openByName(
-  service: DescService,
-  { naming, ...options }: Omit<RpcClientOptions, 'server'> & { readonly naming: Endpoint },
-): Promise<RpcClient> {
-  const { identity: _, ...anonymous } = options;
-  await using names = await RpcClient.open({ ...anonymous, server: naming });
-  const [server] = await lookup(names, service);
-  return RpcClient.open({ ...options, server });
 }

@@ -1,8 +1,10 @@
-import { requestReply as protocol } from '../protocols/index.ts';
+import * as protocol from '../protocols/request-reply/index.ts';
 
 export type OptionErrorCode =
   /** A client and a server cannot keep it, or would remember calls for ever. */
   | 'badAgreement'
+  /** The deprecated option `limits` would let no message arrive. */
+  | 'badLimits'
   /** A method's calls would be refused as overload for ever. */
   | 'cacheTooSmall'
   /** The option may not have this value. */

@@ -1,4 +1,4 @@
-import type { requestReply as protocol } from '../protocols/index.ts';
+import type * as protocol from '../protocols/request-reply/index.ts';
 import {
   type CallError,
   DeadlineError,

@@ -1,4 +1,4 @@
-import { requestReply as protocol } from '../protocols/index.ts';
+import * as protocol from '../protocols/request-reply/index.ts';
 import type { Endpoint } from '../runtimes/host/index.ts';
 import { chain, type ServerInterceptor, type ServiceDefinition } from './call.ts';
 import { CancelledError, DeadlineError } from './errors.ts';
@@ -6,6 +6,7 @@ import { type NetworkCounters, openNode, type RpcNode } from './node.ts';
 import { agreementOf, cacheBytesOf } from './options.ts';
 import { resultOf } from './outcomes.ts';
 import { NO_SESSIONS } from './sessions.ts';
+import { type Transport, udp } from './transport.ts';
 
 export interface RpcServerOptions {
   /** The server takes calls over UDP here; port 0 takes a free one. */
@@ -39,7 +40,7 @@ export interface ServerStatus {
   readonly calls: Readonly<Partial<Record<protocol.Counted, number>>>;
 }
 
-class CountingServer extends protocol.RequestServer {
+export class CountingServer extends protocol.RequestServer {
   readonly counts: Partial<Record<protocol.Counted, number>> = {};
 
   protected override count(what: protocol.Counted): void {
@@ -54,60 +55,19 @@ export class RpcServer {
 
   /** @throws OptionError, ListenError, DirectoryError, DirectoryHeldError */
   static async open(options: RpcServerOptions): Promise<RpcServer> {
-    const { listen, key, directory, interceptors = [], onFailed = () => undefined } = options;
-    const services: ServiceDefinition = Object.assign({}, NO_SESSIONS, ...options.services);
-    const methods = Object.fromEntries(Object.entries(services).map(([name, { rules }]) => [name, rules]));
-    const agreement = agreementOf(options.agreement);
-    const cacheBytesMax = cacheBytesOf(methods, options.cacheBytesMax);
-    const run = chain(interceptors, async (call) => {
-      const method = services[call.method];
-      if (method === undefined) throw new Error(`an interceptor called ${call.method}, which the server has not`);
-      return method.execute(call);
-    });
-    const executing = new Map<string, AbortController>();
-
-    async function execute(output: protocol.Execute): Promise<void> {
-      const { id, from, method, body, metadata, patienceMs, session, acknowledged } = output;
-      const abort = new AbortController();
-      const { signal } = abort;
-      const key = protocol.keyOf(id);
-      executing.set(key, abort);
-      const filter = session === 0 ? null : { session, acknowledged };
-      let result: protocol.Result;
-      try {
-        const answer = await run({ id, from, method, body, metadata, patienceMs, session: filter, signal });
-        result = { type: 'done', body: answer };
-      } catch (error) {
-        result = resultOf(error, signal);
-      }
-      executing.delete(key);
-      const executed: protocol.Executed = { type: 'executed', id, result };
-      node.deliver(executed);
-    }
-
-    const node = await openNode({
-      name: 'server',
-      process: (life) => new CountingServer({ life, agreement, methods, cacheBytesMax }),
-      listen: listen.udp,
-      key,
-      directory,
-      onOutput: (given) => {
-        const output = given as protocol.ServerOutput;
-        if (output.type === 'execute') void execute(output);
-        else executing.get(protocol.keyOf(output.id))?.abort(reasonFor(output));
-      },
-      onFatal: onFailed,
-    });
-    return new RpcServer(node, executing);
+    const process = (given: protocol.ServerOptions): CountingServer => new CountingServer(given);
+    return new RpcServer(await openServerParts(options, [udp(options.listen.udp)], process));
   }
 
-  private constructor(node: RpcNode, executing: ReadonlyMap<string, AbortController>) {
+  protected constructor({ node, executing }: ServerParts) {
     this.#node = node;
     this.#executing = executing;
   }
 
   endpoint(_transport: 'udp'): Endpoint {
-    return this.#node.endpoint;
+    const channel = this.#node.channels.get('udp');
+    if (channel === undefined) throw new Error('a server has its UDP socket');
+    return channel.endpoint;
   }
 
   get status(): ServerStatus {
@@ -132,6 +92,63 @@ export class RpcServer {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
+
+interface ServerParts {
+  readonly node: RpcNode;
+  readonly executing: ReadonlyMap<string, AbortController>;
+}
+
+export async function openServerParts(
+  options: Omit<RpcServerOptions, 'listen'>,
+  transports: readonly Transport[],
+  process: (options: protocol.ServerOptions) => CountingServer,
+): Promise<ServerParts> {
+  const { key, directory, interceptors = [], onFailed = () => undefined } = options;
+  const services: ServiceDefinition = Object.assign({}, NO_SESSIONS, ...options.services);
+  const methods = Object.fromEntries(Object.entries(services).map(([name, { rules }]) => [name, rules]));
+  const agreement = agreementOf(options.agreement);
+  const cacheBytesMax = cacheBytesOf(methods, options.cacheBytesMax);
+  const run = chain(interceptors, async (call) => {
+    const method = services[call.method];
+    if (method === undefined) throw new Error(`an interceptor called ${call.method}, which the server has not`);
+    return method.execute(call);
+  });
+  const executing = new Map<string, AbortController>();
+
+  async function execute(output: protocol.Execute): Promise<void> {
+    const { id, from, method, body, metadata, patienceMs, session, acknowledged } = output;
+    const abort = new AbortController();
+    const { signal } = abort;
+    const key = protocol.keyOf(id);
+    executing.set(key, abort);
+    const filter = session === 0 ? null : { session, acknowledged };
+    let result: protocol.Result;
+    try {
+      const answer = await run({ id, from, method, body, metadata, patienceMs, session: filter, signal });
+      result = { type: 'done', body: answer };
+    } catch (error) {
+      result = resultOf(error, signal);
+    }
+    executing.delete(key);
+    const executed: protocol.Executed = { type: 'executed', id, result };
+    node.deliver(executed);
+  }
+
+  const node = await openNode({
+    name: 'server',
+    process: (life) => process({ life, agreement, methods, cacheBytesMax }),
+    transports,
+    key,
+    directory,
+    onOutput: (given) => {
+      const output = given as protocol.ServerOutput;
+      if (output.type === 'execute') void execute(output);
+      else executing.get(protocol.keyOf(output.id))?.abort(reasonFor(output));
+    },
+    onFatal: onFailed,
+  });
+  return { node, executing };
 }
 
 /** Says why an execution is to stop; metrics tell whether its caller's time was up or it was called off. */

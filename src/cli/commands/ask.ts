@@ -2,20 +2,22 @@ import { isUtf8 } from 'node:buffer';
 import { fileURLToPath } from 'node:url';
 import { type LocatedJson, readJson } from '../../lab/located-json/read-json.ts';
 import { grouped } from '../../runtimes/check/index.ts';
+import type { Arguments } from '../arguments.ts';
 import { type Command, EXIT, UsageError } from '../command.ts';
 import { readLimited, SCRIPT_BYTES_MAX } from '../files.ts';
 import { importModule, locate } from '../import-module.ts';
 import { toJsonLine } from '../json.ts';
+import type { Terminal } from '../terminal.ts';
 
 const APPLICATION = fileURLToPath(new URL('../../../examples/questions/index.ts', import.meta.url));
 const STATES = 1_000_000;
 
-interface Questions {
-  ask(
-    written: unknown,
-    options: { readonly states: number; readonly onProgress: (states: number) => void },
-  ): { readonly text: string; readonly data: object; readonly complete: boolean };
-}
+type Questions = Readonly<Record<'ask' | 'askWhy', Ask>>;
+
+type Ask = (
+  written: unknown,
+  options: { readonly states: number; readonly onProgress: (states: number) => void },
+) => { readonly text: string; readonly data: object; readonly complete: boolean };
 
 export const ask: Command = {
   name: 'ask',
@@ -30,27 +32,30 @@ order of events is searched, and each value that can be read is told with a shor
 
   $0 ask questions/1-both-succeed.json
 `,
-  async run(given, terminal) {
-    const file = given.at(0);
-    const states = given.number('states', { min: 1, max: Number.MAX_SAFE_INTEGER }) ?? STATES;
-    const { value, lines } = await readQuestion(file);
-    const questions = await importModule<Questions>(APPLICATION);
-    try {
-      const { text, data, complete } = questions.ask(value, {
-        states,
-        onProgress: (found) => terminal.progress(`${grouped(found)} states`),
-      });
-      terminal.progress(null);
-      await terminal.write(given.has('json') ? toJsonLine(data) : `${text}\n`);
-      return complete ? EXIT.ok : EXIT.cutShort;
-    } catch (error) {
-      if (!(error instanceof Error && error.name === 'QuestionError' && 'field' in error)) throw error;
-      const line = lines.get(String(error.field));
-      const where = line === undefined ? file : `${file}:${line}`;
-      throw new UsageError(`${where}: ${error.message}; see docs/questions.md`);
-    }
-  },
+  run: (given, terminal) => answerQuestion(given, terminal, 'ask'),
 };
+
+/** @param how  the function of the application that answers */
+export async function answerQuestion(given: Arguments, terminal: Terminal, how: keyof Questions): Promise<number> {
+  const file = given.at(0);
+  const states = given.number('states', { min: 1, max: Number.MAX_SAFE_INTEGER }) ?? STATES;
+  const { value, lines } = await readQuestion(file);
+  const questions = await importModule<Questions>(APPLICATION);
+  try {
+    const { text, data, complete } = questions[how](value, {
+      states,
+      onProgress: (found) => terminal.progress(`${grouped(found)} states`),
+    });
+    terminal.progress(null);
+    await terminal.write(given.has('json') ? toJsonLine(data) : `${text}\n`);
+    return complete ? EXIT.ok : EXIT.cutShort;
+  } catch (error) {
+    if (!(error instanceof Error && error.name === 'QuestionError' && 'field' in error)) throw error;
+    const line = lines.get(String(error.field));
+    const where = line === undefined ? file : `${file}:${line}`;
+    throw new UsageError(`${where}: ${error.message}; see docs/questions.md`);
+  }
+}
 
 const UNREADABLE: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file; name one, such as questions/1-both-succeed.json',

@@ -1,10 +1,9 @@
 import { printable } from '../../kernel/printable.ts';
-import type { CallOptions, Client, KeyValue, RpcClient } from '../../rpc/index.ts';
+import type { CallOptions, Client, KeyValue, RpcClient, RpcClientOptions } from '../../rpc/index.ts';
 import { bytesToJson } from '../../store/client/bytes.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Command, EXIT, EXIT_OF, type ExitCode, type Flag, UsageError } from '../command.ts';
 import { valueLine } from '../escaped-output.ts';
-import { parseHostPort } from '../host-port.ts';
 import { toJsonLine } from '../json.ts';
 import { DEFAULT_SERVER, readSecret } from '../request-reply-flags.ts';
 import type { Terminal } from '../terminal.ts';
@@ -164,22 +163,27 @@ function int64(text: string, what: string): bigint {
   throw new UsageError(`${what} is a whole number of at most 64 bits, as in 5 or -5: got '${text}'`);
 }
 
-/** Lists one command for each method. */
-export const call: readonly Command[] = Object.entries(METHODS).map(([name, method]) => ({
-  name: `call ${name}`,
-  summary: method.summary,
-  arguments: method.arguments,
-  flags: { ...method.flags, ...FLAGS },
-  notes: NOTES,
-  run: (given, terminal) => run(method, given, terminal),
-}));
+/** Reads where and how to call from the value of `--server` and the other flags. */
+type Route = (server: string, given: Arguments) => Pick<RpcClientOptions, 'server' | 'transport'>;
 
-async function run(method: Method, given: Arguments, terminal: Terminal): Promise<ExitCode> {
+/** Returns one command for each method. */
+export function callCommands(route: Route): Command[] {
+  return Object.entries(METHODS).map(([name, method]) => ({
+    name: `call ${name}`,
+    summary: method.summary,
+    arguments: method.arguments,
+    flags: { ...method.flags, ...FLAGS },
+    notes: NOTES,
+    run: (given, terminal) => run(method, route, given, terminal),
+  }));
+}
+
+async function run(method: Method, route: Route, given: Arguments, terminal: Terminal): Promise<ExitCode> {
   const semantics = SEMANTICS[given.oneOf('semantics', SEMANTICS_FLAGS) ?? 'at-most-once'];
   const timeoutMs = given.number('timeout', { min: 1, max: MS_MAX }) ?? Number.POSITIVE_INFINITY;
   const tries = given.number('tries', { min: 1, max: TRIES }) ?? TRIES;
   const at = given.text('server') ?? DEFAULT_SERVER;
-  const server = parseHostPort(at, '--server', DEFAULT_SERVER);
+  const destination = route(at, given);
   const keyFile = given.text('key');
   const key = keyFile === undefined ? {} : { key: await readSecret(keyFile, '--key') };
   // Loaded only here, as it takes longer than all other commands together.
@@ -192,7 +196,7 @@ async function run(method: Method, given: Arguments, terminal: Terminal): Promis
   let client: RpcClient | null = null;
   try {
     client = await RpcClient.open({
-      server,
+      ...destination,
       agreement: { retry },
       interceptors: [exactlyOnce(undefined, tls)],
       ...key,

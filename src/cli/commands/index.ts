@@ -1,12 +1,13 @@
 import type { Command } from '../command.ts';
+import { withCrashRule } from '../deprecated/request-reply.ts';
 
 /**
  * Lists the commands by the first word of their names, in the order in which the help lists them. Each is loaded when
  * it is needed: `put` need not wait for the model checker.
  */
 const COMMANDS: ReadonlyMap<string, () => Promise<readonly Command[]>> = new Map([
-  ['serve', async () => [(await import('./serve.ts')).serve]],
-  ['up', async () => [(await import('./up.ts')).up]],
+  ['serve', async () => [withCrashRule((await import('./serve.ts')).serve, 'request-reply-after-crash')]],
+  ['up', async () => [withCrashRule((await import('./up.ts')).up, 'request-reply-after-crash')]],
   ['put', async () => [(await import('./put.ts')).put]],
   ['get', async () => [(await import('./get.ts')).get]],
   ['del', async () => [(await import('./del.ts')).del]],
@@ -30,15 +31,15 @@ const COMMANDS: ReadonlyMap<string, () => Promise<readonly Command[]>> = new Map
   ['user', async () => (await import('./auth.ts')).user],
   ['role', async () => (await import('./auth.ts')).role],
   ['auth', async () => (await import('./auth.ts')).auth],
-  ['call', async () => (await import('./call.ts')).call],
+  ['call', async () => (await import('../deprecated/call.ts')).call],
   ['protocols', async () => [(await import('./protocols.ts')).protocols]],
   ['check', async () => [(await import('./check.ts')).check]],
-  ['sim', async () => [(await import('./sim.ts')).sim]],
+  ['sim', async () => [(await import('../deprecated/sim.ts')).sim]],
   ['run', async () => [(await import('./run.ts')).run]],
   ['studio', async () => [(await import('./studio.ts')).studio]],
   ['replay', async () => [(await import('./replay.ts')).replay]],
   ['verify', async () => [(await import('./verify.ts')).verify]],
-  ['ask', async () => [(await import('./ask.ts')).ask]],
+  ['ask', async () => [(await import('../deprecated/ask.ts')).ask]],
 ]);
 
 /** Returns the commands whose names begin with a word: one of that name, or a group of two words each, or none. */

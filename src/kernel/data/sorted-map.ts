@@ -93,6 +93,11 @@ export class SortedMap<V> {
     return order === 'ascending' ? this.ascending(from, to) : this.descending(from, to);
   }
 
+  /** @deprecated Use `entries(from, to, 'descending')`. */
+  entriesBackward(from = '', to?: string): Generator<[string, V], void, undefined> {
+    return this.descending(from, to);
+  }
+
   /** Counts the keys that are lower than this one. */
   rank(key: string): number {
     let node = this.root;

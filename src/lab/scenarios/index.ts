@@ -2,8 +2,9 @@
  * Scenarios are files that say what system runs, in what world, under which faults, for how long, and what must hold. A
  * seed makes a plan of a scenario, a plan makes a run; a run that fails is cut down, described, and saved as a trace.
  */
+
+export { parseScenario } from './deprecated/parse.ts';
 export { checkExports } from './exports.ts';
-export { parseScenario } from './parse.ts';
 export { nodesInTrace, type Protocol, protocolOf } from './protocol.ts';
 export { describeFaults, describeSmaller, describeTally, excerptOf } from './report.ts';
 export { neverReached, runSeeds, type Tally } from './seeds.ts';

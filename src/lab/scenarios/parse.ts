@@ -1,5 +1,5 @@
 import { type Fault, readJson } from '../located-json/read-json.ts';
-import { field, object, ScenarioError, text, where } from './fields.ts';
+import { field, object, type Part, ScenarioError, text, where } from './fields.ts';
 import { checkFaultCount, SETTING, type Setting } from './setting.ts';
 import { parseStore, type StoreScenario } from './store/scenario.ts';
 import { parseYear, type YearScenario } from './year/scenario.ts';
@@ -14,7 +14,16 @@ export type Scenario = ProtocolScenario | StoreScenario | YearScenario;
 
 /** Reads a scenario file. Throws `ScenarioError`. */
 export function parseScenario(file: string, name: string): Scenario {
-  const part = { ...readJson(file, refusal), path: '' };
+  return scenarioOf(readScenarioFile(file), name);
+}
+
+/** Parses the JSON of a scenario file. Throws `ScenarioError`. */
+export function readScenarioFile(file: string): Part {
+  return { ...readJson(file, refusal), path: '' };
+}
+
+/** Checks the fields of a scenario file. Throws `ScenarioError`. */
+export function scenarioOf(part: Part, name: string): Scenario {
   const system = field(part, 'system', text);
   if (system === 'store') return parseStore(part, name);
   if (system === 'year') return parseYear(part, name);

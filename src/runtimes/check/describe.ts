@@ -92,7 +92,8 @@ export function describedSteps<S, A>(
 
 /** Describes a step; `after` is null if it throws. */
 export function describedStep<S, A>(model: Model<S, A>, before: S, action: A, after: S | null): DescribedStep {
-  const details = model.describeStep?.(before, action, after) ?? (after === null ? [] : changesOf(before, after));
+  const described = model.tellStep?.(before, action, after) ?? model.describeStep?.(before, action, after);
+  const details = described ?? (after === null ? [] : changesOf(before, after));
   return { what: nameOf(model, action), details };
 }
 

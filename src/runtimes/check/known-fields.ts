@@ -37,12 +37,13 @@ export function asksSomething(
 
 const MODEL = ['initial', 'actions', 'next', 'fingerprint', 'packing', 'properties', 'appearance', 'prune'];
 const MODEL_DESCRIBED = ['isBounded', 'bound', 'fairness', 'describeStart', 'describeAction', 'describeStep'];
+const DEPRECATED = ['tellAction', 'tellStep'];
 const PROCESS_MODEL = ['world', 'nodeState', 'inFlight', 'stateOf', 'snapshot', 'cache'];
 
 /** Throws if a model that somebody wrote has fields that nobody reads. */
 export function checkModel(model: object): void {
   const isPlain = Object.getPrototypeOf(model) === Object.prototype;
-  if (isPlain) checkFields('the model', model, [...MODEL, ...MODEL_DESCRIBED, ...PROCESS_MODEL]);
+  if (isPlain) checkFields('the model', model, [...MODEL, ...MODEL_DESCRIBED, ...PROCESS_MODEL, ...DEPRECATED]);
   const properties: unknown = 'properties' in model ? model.properties : undefined;
   if (properties === undefined) return;
   checkFields("'properties' of the model", properties, PROPERTIES);

@@ -43,6 +43,10 @@ export interface Model<S, A> {
   readonly describeAction?: (action: A) => string;
   /** Tells what a step did, a line each, where a run is told. `after` is null if the action threw. */
   readonly describeStep?: (before: S, action: A, after: S | null) => readonly string[];
+  /** @deprecated Use `describeAction`. */
+  readonly tellAction?: (action: A) => string;
+  /** @deprecated Use `describeStep`. */
+  readonly tellStep?: (before: S, action: A, after: S | null) => readonly string[];
 }
 
 /** This model has fingerprints, by which its states are told apart. */

@@ -74,6 +74,7 @@ function stepLike<S, A>(model: Model<S, A>, state: S, like: A): Step<S, A> | nul
 
 /** Names an action: by its text, or by what a model says of it. */
 export function nameOf<S, A>(model: Model<S, A>, action: A): string {
+  if (model.tellAction !== undefined) return model.tellAction(action);
   if (model.describeAction !== undefined) return model.describeAction(action);
   return typeof action === 'string' ? action : (JSON.stringify(action) ?? String(action));
 }

@@ -10,6 +10,13 @@ export const FRAME_HEAD_BYTES = 8;
 export class CorruptFrameError extends Error {
   override readonly name = 'CorruptFrameError';
   readonly code = 'corruptFrame';
+  /** `malformed` for a wrong length, `corrupted` for a wrong checksum. */
+  readonly fault: 'malformed' | 'corrupted';
+
+  constructor(fault: CorruptFrameError['fault'], message: string) {
+    super(message);
+    this.fault = fault;
+  }
 }
 
 /** A frame lies in parts that follow one another, so that large bytes are sent from where they are. */
@@ -83,7 +90,7 @@ export class FrameReader {
   #allocate(bytesMax: number): Buffer {
     const length = this.#head.readUInt32LE(0);
     if (length <= bytesMax) return Buffer.allocUnsafeSlow(length);
-    throw new CorruptFrameError(`a frame announces ${length} bytes, at most ${bytesMax} are allowed`);
+    throw new CorruptFrameError('malformed', `a frame announces ${length} bytes, at most ${bytesMax} are allowed`);
   }
 
   #take(payload: Buffer): Buffer {
@@ -104,5 +111,8 @@ function checked(head: Buffer, payload: Buffer): Buffer {
   const expected = head.readUInt32LE(4);
   const found = crc32(payload);
   if (found === expected) return payload;
-  throw new CorruptFrameError(`a frame's checksum is ${found.toString(16)}, expected ${expected.toString(16)}`);
+  throw new CorruptFrameError(
+    'corrupted',
+    `a frame's checksum is ${found.toString(16)}, expected ${expected.toString(16)}`,
+  );
 }

@@ -4,6 +4,7 @@
  */
 
 export type { Refusal } from './connection.ts';
+export * from './deprecated/index.ts';
 export type { Identity } from './directory.ts';
 export { DirectoryError, type DirectoryErrorCode, ownerOf } from './directory.ts';
 export type { Disk, DurableFile } from './disk.ts';
@@ -22,5 +23,5 @@ export type { Log } from './log.ts';
 export type { ServerTls } from './tls.ts';
 export type { PeerOptions, Place, Traffic } from './transport.ts';
 export { MessageTooLargeError, type TransportMetrics } from './transport.ts';
-export { openUdpLink, type UdpLink } from './udp-link.ts';
+export type { UdpLink } from './udp-link.ts';
 export { type Damage, WalCorruptError, WalMissingError, WalWriteError } from './wal-errors.ts';

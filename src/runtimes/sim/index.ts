@@ -1,4 +1,6 @@
 /** The simulator runs nodes of processes in virtual time, from one seed, under faults of every kind. */
+
+export * from './deprecated/index.ts';
 export { type Domains, EVERY_NODE, Names, nodesOfDomains, type Roles } from './domains.ts';
 export * from './faults.ts';
 export type { Slowness } from './machine.ts';

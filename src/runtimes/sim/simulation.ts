@@ -237,7 +237,12 @@ export class Simulation extends World implements SimulatedWorld {
   }
 
   /** Makes a node take so long over each event, until the function returned is called. */
-  slow(node: NodeId, { stepMs, bytesPerSecond = Number.POSITIVE_INFINITY }: Slowness): () => void {
+  slow(node: NodeId, slowness: Slowness): () => void;
+  /** @deprecated Use `slow(node, { stepMs })`. */
+  slow(node: NodeId, stepMs: number): () => void;
+  slow(node: NodeId, given: Slowness | number): () => void {
+    const slowness: Slowness = typeof given === 'number' ? { stepMs: given } : given;
+    const { stepMs, bytesPerSecond = Number.POSITIVE_INFINITY } = slowness;
     const bytes = bytesPerSecond === Number.POSITIVE_INFINITY ? '' : `, and handles ${bytesPerSecond} bytes a second`;
     this.#engine.note(() => `${node} takes ${stepMs.toFixed(3)} ms over each event${bytes}`);
     return this.#machine(node).slow({ stepMs, bytesPerSecond });

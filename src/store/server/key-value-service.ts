@@ -6,10 +6,10 @@ import {
   NoAnswerError,
   NotExecutedError,
   RejectedError,
-  type ServerStatus,
   type ServiceDefinition,
   sessionService,
 } from '../../rpc/index.ts';
+import type { ServerStatus } from '../../rpc/server.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import { Compare, type RangeResponse, type TxnResponse } from '../api/kv_pb.ts';
 import { STRANGER } from '../machine/principal.ts';

@@ -8,8 +8,9 @@ import {
   RpcServer,
   type RpcServerOptions,
   type ServerInterceptor,
-  type ServerStatus,
 } from '../../rpc/index.ts';
+import type { ServerStatus } from '../../rpc/server.ts';
+import { type Endpoint, ListenError } from '../../runtimes/host/index.ts';
 import { countRefusal } from '../../runtimes/host/refusals.ts';
 import { advertisedHosts } from './advertised-hosts.ts';
 import type { Member } from './api.ts';
@@ -37,14 +38,20 @@ export async function serveRequestReply(options: RequestReplyOptions): Promise<R
   const { member, host, port, directory, advertised, ...rest } = options;
   const names = new NameTable();
   let status: (() => ServerStatus) | null = null;
-  const server = await RpcServer.open({
-    listen: { udp: { host, port } },
-    directory: join(directory, 'request-reply'),
-    services: [keyValueService(member, () => status?.() ?? null), namingService(names)],
-    ...rest,
-    interceptors: [...(rest.interceptors ?? []), refuseStrangers(member)],
-  });
-  status = () => server.status;
+  const server = await listen(
+    { host, port },
+    {
+      directory: join(directory, 'request-reply'),
+      services: [keyValueService(member, () => status?.() ?? null), namingService(names)],
+      ...rest,
+      interceptors: [...(rest.interceptors ?? []), refuseStrangers(member)],
+    },
+  );
+  status = () => {
+    const { network, calls, cache } = server.status;
+    const { entries: _deprecated, ...current } = cache;
+    return { network, calls, cache: current };
+  };
   try {
     const { host: listened, port: taken } = server.endpoint('udp');
     for (const host of advertised ?? advertisedHosts(listened)) {
@@ -55,6 +62,14 @@ export async function serveRequestReply(options: RequestReplyOptions): Promise<R
     throw error;
   }
   return server;
+}
+
+/** TCP is deprecated, so a server does without it if the TCP port of the same number is taken. */
+function listen(at: Endpoint, options: Omit<RpcServerOptions, 'listen'>): Promise<RpcServer> {
+  return RpcServer.open({ ...options, listen: { udp: at, tcp: at } }).catch((error: unknown) => {
+    if (!(error instanceof ListenError)) throw error;
+    return RpcServer.open({ ...options, listen: { udp: at } });
+  });
 }
 
 function refuseStrangers({ auth }: Member): ServerInterceptor {

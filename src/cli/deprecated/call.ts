@@ -1,0 +1,13 @@
+import type { Command } from '../command.ts';
+import { callCommands } from '../commands/call.ts';
+import { parseHostPort } from '../host-port.ts';
+import { DEFAULT_SERVER } from '../request-reply-flags.ts';
+import { withCrashRule } from './request-reply.ts';
+
+const TRANSPORT = { value: 'udp|tcp', help: "deprecated, use 'put' and 'get' for large values (default udp)" };
+
+/** `call`, with the flags of version 0.1 and its list of servers. */
+export const call: readonly Command[] = callCommands((servers, given) => ({
+  server: servers.split(',').map((server) => parseHostPort(server.trim(), '--server', DEFAULT_SERVER)),
+  transport: given.oneOf('transport', ['udp', 'tcp']) ?? 'udp',
+})).map((command) => withCrashRule({ ...command, flags: { ...command.flags, transport: TRANSPORT } }, 'after-crash'));

@@ -1,0 +1,41 @@
+import { resized, type YearScenario, type YearSummary } from '../../lab/scenarios/index.ts';
+import type { Arguments } from '../arguments.ts';
+import { subjectOf } from '../catalogue.ts';
+import { type Command, UsageError } from '../command.ts';
+import { sim as current } from '../commands/sim.ts';
+import { loadTrial } from '../trials.ts';
+import { simulateYear } from '../year.ts';
+
+/** `sim`, with the flags of version 0.1 that select groups of a year of a cluster. */
+export const sim: Command = {
+  ...current,
+  flags: {
+    ...current.flags,
+    groups: { value: 'N', help: 'deprecated, use --machines: a year of N groups, on their share of the machines' },
+    group: { value: 'N', help: 'deprecated, use --machines: as --groups N+1, and report group N alone' },
+  },
+  async run(given, terminal) {
+    if (!given.has('group') && !given.has('groups')) return current.run(given, terminal);
+    const scenario = await loadTrial(subjectOf(given), [], given.text('module'));
+    if (!('system' in scenario)) return current.run(given, terminal);
+    if (given.has('machines')) throw new UsageError('--machines sets the number of groups too: leave out --group(s)');
+    const { count, only } = selection(scenario, given);
+    const machines = Math.max(scenario.racks, 2 * scenario.replicas, (scenario.machines * count) / scenario.groups);
+    const smaller = { ...resized(scenario, Math.ceil(machines)), groups: count };
+    return simulateYear(smaller, given, terminal, {
+      flags: only === undefined ? ['--groups', `${count}`] : ['--group', `${only}`],
+      groups: (groups) => numbered(groups).filter(({ group }) => only === undefined || group === only),
+    });
+  },
+};
+
+function selection({ groups }: YearScenario, given: Arguments): { count: number; only: number | undefined } {
+  const only = given.number('group', { min: 0, max: groups - 1 });
+  const count = only === undefined ? (given.number('groups', { min: 1, max: groups }) ?? groups) : only + 1;
+  return { count, only };
+}
+
+/** The flags count groups from 0, and the store from the first id after its own groups. */
+function numbered(groups: YearSummary['groups']): YearSummary['groups'] {
+  return groups.map((summary, group) => ({ ...summary, group }));
+}

@@ -1,0 +1,39 @@
+/** What version 0.1 exported from `coterie/check`. See docs/deprecated.md. */
+import type { SentMessage } from '../../kernel/index.ts';
+import {
+  processModel as currentProcessModel,
+  type DescribedStep,
+  describedSteps,
+  describeResult,
+  describeRun,
+  describeViolation,
+} from '../../runtimes/check/index.ts';
+import type { SequentialModel } from '../histories/index.ts';
+
+/** @deprecated Use `describeResult`. */
+export const tellResult: typeof describeResult = describeResult;
+/** @deprecated Use `describeRun`. */
+export const tellRun: typeof describeRun = describeRun;
+/** @deprecated Use `describeViolation`. */
+export const tellViolation: typeof describeViolation = describeViolation;
+/** @deprecated Use `describedSteps`. */
+export const toldSteps: typeof describedSteps = describedSteps;
+/** @deprecated Use `DescribedStep`. */
+export type ToldStep = DescribedStep;
+/** @deprecated Use `SentMessage`. */
+export type Envelope = SentMessage;
+
+/** @deprecated Pass `{ name, init, apply }` of the model. */
+export function withoutHints<S, I, O>({ name, init, apply }: SequentialModel<S, I, O>): SequentialModel<S, I, O> {
+  return { name, init, apply };
+}
+
+/** Makes a model of nodes that run processes. */
+export const processModel: typeof currentProcessModel = (options) => {
+  const model = currentProcessModel(options);
+  // Not enumerable, so that a copy of the model can replace either the old or the new name.
+  return Object.defineProperties(model, {
+    tellAction: { value: model.describeAction, writable: true },
+    tellStep: { value: model.describeStep, writable: true },
+  });
+};

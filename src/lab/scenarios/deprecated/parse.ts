@@ -1,0 +1,35 @@
+import { isObject } from '../../located-json/parts.ts';
+import { field, number, object, type Part } from '../fields.ts';
+import { readScenarioFile, type Scenario, scenarioOf } from '../parse.ts';
+
+const WHOLE = number({ min: 1, whole: true });
+const AT_LEAST_ONE = number({ min: 1 });
+const OLD_CLIENTS = object({
+  count: WHOLE,
+  keys: WHOLE,
+  quietMinutes: AT_LEAST_ONE,
+  busySeconds: AT_LEAST_ONE,
+  timeoutMs: AT_LEAST_ONE,
+  slowMs: AT_LEAST_ONE,
+});
+
+/** What a file of version 0.1 cannot say. The values are those of scenarios/year-of-a-cluster.jsonc. */
+const SAMPLE = 40;
+const PLACEMENT = { reportMs: 1_000, deadMs: 3_000, movesMax: 128 };
+
+/** Reads a scenario file, including a year of a cluster in the format of version 0.1. Throws `ScenarioError`. */
+export function parseScenario(file: string, name: string): Scenario {
+  return scenarioOf(upgraded(readScenarioFile(file)), name);
+}
+
+/** Clients no longer follow a schedule: they write around each failure. So only their number and timeouts are kept. */
+function upgraded(part: Part): Part {
+  const { value } = part;
+  if (!isObject(value) || value['system'] !== 'year') return part;
+  if (!isObject(value['clients']) || !('count' in value['clients'])) return part;
+  const { count, timeoutMs, slowMs } = field(part, 'clients', OLD_CLIENTS);
+  const clients = { gates: count, sample: SAMPLE, timeoutMs, slowMs };
+  // `timing` was that of idle groups, whose failures are now detected by the heartbeats between nodes.
+  const { timing: pulse, ...rest } = value;
+  return { ...part, value: { placement: PLACEMENT, pulse, ...rest, clients } };
+}

@@ -1,0 +1,95 @@
+/**
+ * The namespace `requestReply`: today's protocol, and that of version 0.1 for programs that pass its options. The two
+ * have different messages, so a client and its server must be given the same kind of options. See docs/deprecated.md.
+ */
+// biome-ignore-all lint/correctness/noConstructorReturn: the options select the implementation
+// biome-ignore-all lint/correctness/noUnreachableSuper: an instance of the old implementation is returned instead
+import * as current from '../request-reply/index.ts';
+import { construct, forwardMethods } from './forward-methods.ts';
+import * as old from './request-reply/index.ts';
+
+export * from '../request-reply/index.ts';
+
+/** @deprecated Leave `afterCrash` out: a server goes by incarnations. */
+export type AfterCrash = old.AfterCrash;
+/** @deprecated Use `Stale`, and `Reply` for other refusals. */
+export type Refused = old.Refused;
+/** @deprecated Use the `type` of a `Result`. */
+export type RefusalReason = old.RefusalReason;
+/** @deprecated Use the field `acknowledged` of a `Request`. */
+export type Acknowledge = old.Acknowledge;
+/** @deprecated Send a `CancelCall` for each call. */
+export type CloseClient = old.CloseClient;
+/** @deprecated Pass `life` to `RequestServer`, which then keeps no records. */
+export type ServerRecord = old.ServerRecord;
+/** @deprecated The timer of `RequestServer` is `'sweep'`. */
+export type ServerTimer = old.ServerTimer;
+/** @deprecated Use `Math.ceil(retrySpanMs(retry))`. */
+export const spanMs: typeof old.spanMs = old.spanMs;
+/** @deprecated `RpcClient` opens and renews sessions. */
+export const SESSION_IDLE_MS_MAX: number = old.SESSION_IDLE_MS_MAX;
+/** @deprecated Use `sessionService` of `coterie/rpc`. */
+export const OPEN_SESSION: typeof old.OPEN_SESSION = old.OPEN_SESSION;
+/** @deprecated `RpcClient.open` and `RpcServer.open` check the agreement. */
+export const objectionToAgreement: typeof old.objectionToAgreement = old.objectionToAgreement;
+/** @deprecated Copy the ledger with the changed entry: `{ ...ledger, [name]: observation }`. */
+export const observe: typeof old.observe = old.observe;
+
+/** Client and server have to agree on these for a server to know when a duplicate can no longer arrive. */
+export interface Agreement extends current.Agreement {
+  /** @deprecated Leave it out: a server goes by incarnations. */
+  readonly afterCrash?: AfterCrash;
+}
+
+export const DEFAULT_AGREEMENT: Agreement = { ...current.DEFAULT_AGREEMENT, afterCrash: 'incarnations' };
+
+/** Tells whether a request was certainly not under way longer than agreed. */
+export function isTimely(
+  stamp: current.Stamp | Parameters<typeof old.isTimely>[0],
+  nowMs: number,
+  agreement: Agreement,
+): boolean {
+  const given = 'stampMs' in stamp ? { atMs: stamp.stampMs, heldMs: stamp.sinceStampMs } : stamp;
+  return current.isTimely(given, nowMs, agreement);
+}
+
+/** A caller who is told that a call was executed, or was not, is told the truth. */
+export const truthfulOutcomes: current.LedgerInvariant = (ledger) => {
+  // Only the old client has the outcome `refused`.
+  const refused = Object.entries(ledger as old.Ledger).filter(([, { outcome }]) => outcome?.type === 'refused');
+  return current.truthfulOutcomes(ledger) ?? old.truthfulOutcomes(Object.fromEntries(refused));
+};
+
+export const requestReplySpec: typeof current.requestReplySpec = { ...current.requestReplySpec, truthfulOutcomes };
+
+/** The calling side of request-reply. Options with `servers` in place of `server` and `life` are deprecated. */
+export class RequestClient extends current.RequestClient {
+  constructor(options: current.ClientOptions | old.ClientOptions) {
+    if ('servers' in options) return construct(old.RequestClient, [options], new.target);
+    super(options);
+  }
+}
+forwardMethods(RequestClient, old.RequestClient, ({ options }) => 'servers' in options);
+
+/** The serving side of request-reply. Options without `life` are deprecated. */
+export class RequestServer extends current.RequestServer {
+  constructor(options: current.ServerOptions | old.ServerOptions) {
+    if (!('life' in options)) return construct(old.RequestServer, [options], new.target);
+    super(options);
+  }
+}
+forwardMethods(RequestServer, old.RequestServer, ({ options }) => !('life' in options));
+
+type OldCacheOptions = ConstructorParameters<typeof old.ReplyCache>[0];
+
+/** Remembers calls and their replies. */
+export class ReplyCache extends current.ReplyCache {
+  constructor(bytesMax: number, lifetimeMs: number);
+  /** @deprecated Pass `bytesMax` and `lifetimeMs` as two arguments. */
+  constructor(options: OldCacheOptions);
+  constructor(...given: [number, number] | [OldCacheOptions]) {
+    if (given.length === 1) return construct(old.ReplyCache, given, new.target);
+    super(...given);
+  }
+}
+forwardMethods(ReplyCache, old.ReplyCache, (cache) => Object.hasOwn(cache, 'refusalBytesMax'));

@@ -1,0 +1,101 @@
+import { isIPv6 } from 'node:net';
+import type { DescService } from '@bufbuild/protobuf';
+import { address } from '../../kernel/index.ts';
+import type { requestReply } from '../../protocols/index.ts';
+import { RequestClient } from '../../protocols/request-reply/index.ts';
+import { type Endpoint, formatEndpoint } from '../../runtimes/host/index.ts';
+import {
+  anyPortFor,
+  RpcClient as CurrentClient,
+  type RpcClientOptions as CurrentOptions,
+  openClientParts,
+  resolveServer,
+} from '../client.ts';
+import { lookup } from '../naming.ts';
+import { OptionError } from '../options.ts';
+import type { Transport } from '../transport.ts';
+import { withoutCrashRule } from './agreement.ts';
+import { FailoverClient } from './failover-client.ts';
+import { type FragmentLimits, type TransportKind, tcpTransport, udpTransport } from './transports.ts';
+
+export interface RpcClientOptions extends Omit<CurrentOptions, 'server' | 'agreement'> {
+  /**
+   * A name stands for its first address, IPv4 before IPv6. A list of equivalent servers, which are tried in order, is
+   * deprecated: use the store's client, `connect()`.
+   */
+  readonly server: Endpoint | readonly Endpoint[];
+  /** The server agreed to this; `DEFAULT_AGREEMENT` says the rest. */
+  readonly agreement?: Partial<requestReply.Agreement>;
+  /** @deprecated Use UDP, the default. For larger values use the store's client, `connect()`. */
+  readonly transport?: TransportKind;
+  /** @deprecated Leave it out. */
+  readonly limits?: Partial<FragmentLimits>;
+  /** @deprecated Leave it out. Replies are acknowledged by the next call, or expire from the server's cache. */
+  readonly acknowledgeAfterMs?: number | null;
+}
+
+const ACKNOWLEDGE_AFTER_MS_MAX = 60_000;
+
+/** Makes any number of calls at once, of one server. */
+export class RpcClient extends CurrentClient {
+  /** @throws UnreachableError  if no server has an address; OptionError, ListenError, DirectoryError, DirectoryHeldError */
+  static override async open(options: RpcClientOptions): Promise<RpcClient> {
+    checkOptions(options);
+    const agreement = withoutCrashRule(options.agreement);
+    const given = [options.server].flat();
+    const transports = new Map<string, Transport>();
+    const [server, ...others] = (await resolveAll(given)).map((endpoint) => {
+      const transport = transportTo(endpoint, options);
+      transports.set(transport.name, transport);
+      return address(`${transport.name}:${formatEndpoint(endpoint)}`);
+    });
+    if (server === undefined) throw new OptionError('outOfRange', 'server must be one endpoint or several: got none');
+    const parts = await openClientParts(options, {
+      server: given.map(formatEndpoint).join(', '),
+      transports: [...transports.values()],
+      process: (identity) => {
+        const settings = { ...identity, server, agreement };
+        return others.length === 0 ? new RequestClient(settings) : new FailoverClient(settings, others);
+      },
+    });
+    return new RpcClient(parts);
+  }
+}
+
+function checkOptions({ transport = 'udp', acknowledgeAfterMs: afterMs = null }: RpcClientOptions): void {
+  if (transport !== 'udp' && transport !== 'tcp') {
+    throw new OptionError('outOfRange', `transport must be udp or tcp: got ${transport}`);
+  }
+  if (afterMs === null || (afterMs >= 0 && afterMs <= ACKNOWLEDGE_AFTER_MS_MAX)) return;
+  const expected = `from 0 to ${ACKNOWLEDGE_AFTER_MS_MAX}, or null`;
+  throw new OptionError('outOfRange', `acknowledgeAfterMs must be ${expected}: got ${afterMs}`);
+}
+
+/** Leaves out a server whose name has no address, if another has one. */
+async function resolveAll(servers: readonly Endpoint[]): Promise<Endpoint[]> {
+  const results = await Promise.allSettled(servers.map(resolveServer));
+  const found = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+  const [first] = results;
+  if (found.length === 0 && first?.status === 'rejected') throw first.reason;
+  return found;
+}
+
+/** UDP needs a socket for each IP version. */
+function transportTo({ host }: Endpoint, { transport, limits }: RpcClientOptions): Transport {
+  if (transport === 'tcp') return tcpTransport(null, limits);
+  return { ...udpTransport(anyPortFor(host), limits), name: isIPv6(host) ? 'udp6' : 'udp' };
+}
+
+/**
+ * Opens a client of a service that is looked up by its name, and fails over between its addresses. The options hold for
+ * the lookup as well, except for the identity, which is one client's.
+ * @throws CallError  if the lookup fails; and what `RpcClient.open` throws
+ */
+export async function openByName(
+  service: DescService,
+  { naming, ...options }: Omit<RpcClientOptions, 'server'> & { readonly naming: RpcClientOptions['server'] },
+): Promise<RpcClient> {
+  const { identity: _, ...anonymous } = options;
+  await using names = await RpcClient.open({ ...anonymous, server: naming });
+  return await RpcClient.open({ ...options, server: await lookup(names, service) });
+}

@@ -1,0 +1,148 @@
+import type { requestReply } from '../../protocols/index.ts';
+import * as protocol from '../../protocols/request-reply/index.ts';
+import type { Endpoint } from '../../runtimes/host/index.ts';
+import type { Channel, NetworkCounters } from '../channel.ts';
+import { OptionError } from '../options.ts';
+import {
+  CountingServer,
+  type RpcServerOptions as CurrentOptions,
+  RpcServer as CurrentServer,
+  type ServerStatus as CurrentStatus,
+  openServerParts,
+} from '../server.ts';
+import { withoutCrashRule } from './agreement.ts';
+import { type FragmentLimits, type TransportKind, tcpTransport, udpTransport } from './transports.ts';
+
+/** @deprecated Use `NetworkCounters`. */
+export type ChannelCounters = NetworkCounters;
+
+export interface RpcServerOptions extends Omit<CurrentOptions, 'listen' | 'agreement'> {
+  readonly listen: {
+    /** The server takes calls over UDP here; port 0 takes a free one. */
+    readonly udp?: Endpoint;
+    /** @deprecated Use UDP. For larger values use the store's client, `connect()`. */
+    readonly tcp?: Endpoint;
+  };
+  /** The clients agreed to this; `DEFAULT_AGREEMENT` says the rest. */
+  readonly agreement?: Partial<requestReply.Agreement>;
+  /** @deprecated Use `cacheBytesMax`, which bounds calls in flight too. */
+  readonly executingMax?: number;
+  /** @deprecated Use `cacheBytesMax`, which bounds calls in flight too. */
+  readonly executingBytesMax?: number;
+  /** @deprecated Leave it out. */
+  readonly limits?: Partial<FragmentLimits>;
+}
+
+export interface ServerStatus extends CurrentStatus {
+  readonly cache: CurrentStatus['cache'] & {
+    /** @deprecated Use `calls`. */
+    readonly entries: number;
+  };
+  /** @deprecated Use `cache.executing`. */
+  readonly executing: number;
+  /** @deprecated Use `network`. */
+  readonly transports: readonly (NetworkCounters & { readonly kind: TransportKind })[];
+}
+
+const KINDS: readonly TransportKind[] = ['udp', 'tcp'];
+const OVERLOADED: protocol.Result = { type: 'overloaded', retryAfterMs: 100 };
+
+/** Serves methods of services by request-reply, over UDP. */
+export class RpcServer extends CurrentServer {
+  #channels: ReadonlyMap<string, Channel> = new Map();
+
+  /** @throws OptionError, ListenError, DirectoryError, DirectoryHeldError */
+  static override async open(options: RpcServerOptions): Promise<RpcServer> {
+    const { listen, limits, executingMax, executingBytesMax } = options;
+    const transports = [
+      ...(listen.udp === undefined ? [] : [udpTransport(listen.udp, limits)]),
+      ...(listen.tcp === undefined ? [] : [tcpTransport(listen.tcp, limits)]),
+    ];
+    if (transports.length === 0) throw new OptionError('outOfRange', 'listen must have an endpoint for udp: got none');
+    const bounds = {
+      calls: atLeast('executingMax', executingMax, 1),
+      // The largest message has to fit when nothing else is in flight.
+      bytes: atLeast('executingBytesMax', executingBytesMax, ...transports.map((each) => each.limits.messageBytesMax)),
+    };
+    const isBounded = executingMax !== undefined || executingBytesMax !== undefined;
+    const parts = await openServerParts(
+      { ...options, agreement: withoutCrashRule(options.agreement) },
+      transports,
+      (given) => (isBounded ? new BoundedServer(given, bounds) : new CountingServer(given)),
+    );
+    const server = new RpcServer(parts);
+    server.#channels = parts.node.channels;
+    return server;
+  }
+
+  override endpoint(transport: 'udp'): Endpoint;
+  /** @deprecated Use UDP. Returns null if the server does not listen on the transport. */
+  override endpoint(transport: TransportKind): Endpoint | null;
+  override endpoint(transport: TransportKind = 'udp'): Endpoint | null {
+    return this.#channels.get(transport)?.endpoint ?? null;
+  }
+
+  /** @deprecated Use `status.network`. */
+  counters(transport: TransportKind): NetworkCounters | null {
+    return this.#channels.get(transport)?.counters ?? null;
+  }
+
+  override get status(): ServerStatus {
+    const status = super.status;
+    const { cache } = status;
+    const transports = KINDS.flatMap((kind) => {
+      const counters = this.counters(kind);
+      return counters === null ? [] : { kind, ...counters };
+    });
+    return { ...status, cache: { ...cache, entries: cache.calls }, executing: cache.executing, transports };
+  }
+}
+
+/** Returns the value of an option, which is unlimited by default. */
+function atLeast(name: string, value: number = Number.POSITIVE_INFINITY, ...minimums: number[]): number {
+  const min = Math.max(...minimums);
+  if (typeof value === 'number' && value >= min) return value;
+  throw new OptionError('outOfRange', `${name} must be a number of at least ${min}: got ${value}`);
+}
+
+interface ExecutionBounds {
+  readonly calls: number;
+  readonly bytes: number;
+}
+
+/** Refuses a call as overload if too many calls, or too many bytes of calls, are executing. */
+class BoundedServer extends CountingServer {
+  readonly bounds: ExecutionBounds;
+  /** The size of each executing call, by the key of its id. */
+  readonly executing = new Map<string, number>();
+  executingBytes = 0;
+
+  constructor(options: protocol.ServerOptions, bounds: ExecutionBounds) {
+    super(options);
+    this.bounds = bounds;
+  }
+
+  protected override count(what: protocol.Counted): void {
+    if (what !== 'executed') super.count(what); // `execute` knows whether the call is admitted
+  }
+
+  protected override execute(call: protocol.Execute): void {
+    const texts = Object.entries(call.metadata).flat();
+    const bytes = texts.reduce((sum, text) => sum + Buffer.byteLength(text), call.body.length);
+    if (this.executing.size >= this.bounds.calls || this.executingBytes + bytes > this.bounds.bytes) {
+      super.count('overloaded');
+      return super.onExecuted({ type: 'executed', id: call.id, result: OVERLOADED });
+    }
+    super.count('executed');
+    this.executing.set(protocol.keyOf(call.id), bytes);
+    this.executingBytes += bytes;
+    super.execute(call);
+  }
+
+  protected override onExecuted(executed: protocol.Executed): void {
+    const key = protocol.keyOf(executed.id);
+    this.executingBytes -= this.executing.get(key) ?? 0;
+    this.executing.delete(key);
+    super.onExecuted(executed);
+  }
+}

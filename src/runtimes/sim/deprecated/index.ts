@@ -1,0 +1,22 @@
+/** What version 0.1 exported from `coterie/sim`. See docs/deprecated.md. */
+import type { Minimisation } from '../minimise.ts';
+import type { Simulation } from '../simulation.ts';
+
+/** @deprecated Use `Simulation`. */
+export type Faulty = Simulation;
+
+/** @deprecated Count the runs in the callback of `minimise`. */
+export interface MinimiseLimits {
+  /** Maximum number of runs. Default: 200. */
+  readonly runs?: number;
+}
+
+/**
+ * Limits a search: candidates beyond the limit count as passing, and are not run.
+ * @deprecated Count the runs in the callback of `minimise`, and return false beyond the limit.
+ */
+export function* limited<T>(search: Minimisation<T>, { runs = 200 }: MinimiseLimits = {}): Minimisation<T> {
+  let next = search.next();
+  for (let left = runs; !next.done; left -= 1) next = search.next(left > 0 ? yield next.value : false);
+  return next.value;
+}

@@ -1,0 +1,94 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import * as check from '../../src/lab/check.ts';
+import { OverloadedError } from '../../src/rpc/index.ts';
+import { openTcpLink } from '../../src/runtimes/host/index.ts';
+import { fewer, limited, minimise } from '../../src/runtimes/sim/index.ts';
+import { FakeMember } from '../../src/store/server/fake-member.fixture.ts';
+import { serveRequestReply } from '../../src/store/server/request-reply.ts';
+
+const host = '127.0.0.1';
+
+test('a model with tellAction and tellStep is described by tellResult', () => {
+  const model = {
+    initial: () => [0],
+    actions: () => [1],
+    next: (state, by) => state + by,
+    properties: { invariants: { small: (state) => (state > 1 ? 'too large' : null) } },
+    tellAction: (by) => `add ${by}`,
+    tellStep: (_before, _by, after) => [`now ${after}`],
+  };
+  check.checkModel(model);
+  assert.match(check.tellResult(model, check.explore(model)), /too large.*2\. add 1\s+now 2/s);
+  assert.deepEqual(check.toldSteps(model, 0, [{ action: 1, state: 1 }]), [{ what: 'add 1', details: ['now 1'] }]);
+});
+
+test('limited stops a search after its runs', () => {
+  let runs = 0;
+  const smallest = minimise(limited(fewer([1, 2, 3, 4]), { runs: 2 }), (items) => ++runs > 0 && items.includes(4));
+  assert.deepEqual([runs, smallest], [2, [3, 4]]);
+});
+
+test('OverloadedError takes the delay alone', () => {
+  const { retryAfterMs, mayHaveBeenExecuted } = new OverloadedError(50);
+  assert.deepEqual([retryAfterMs, mayHaveBeenExecuted], [50, false]);
+});
+
+test('a TCP link carries datagrams', async (t) => {
+  const received = Promise.withResolvers();
+  const server = await openTcpLink({ listen: { host, port: 0 }, onDatagram: received.resolve, datagramBytesMax: 99 });
+  const client = await openTcpLink({ listen: null, onDatagram: () => undefined, datagramBytesMax: 99 });
+  t.after(() => Promise.all([client.close(), server.close()]));
+  client.send(`${host}:${server.endpoint.port}`, Buffer.from('hello'));
+  assert.equal(String(await received.promise), 'hello');
+});
+
+async function serve(t, port = 0) {
+  const directory = await mkdtemp(join(tmpdir(), 'coterie-deprecated-'));
+  const server = await serveRequestReply({ member: new FakeMember(), host, port, directory });
+  t.after(() => server.close().then(() => rm(directory, { recursive: true })));
+  return server;
+}
+
+test('call --transport tcp carries a value that is too large for UDP', async (t) => {
+  const at = `${host}:${(await serve(t)).endpoint('tcp').port}`;
+  const flags = ['--server', at, '--transport', 'tcp', '--after-crash', 'persisted'];
+  const value = 'v'.repeat(300_000);
+  assert.equal((await runRecorded(['call', 'put', 'k', value, ...flags])).stdout, 'revision 2\n');
+  assert.equal((await runRecorded(['call', 'get', 'k', ...flags])).stdout, `${value}\n`);
+});
+
+test('call fails over to the next server of a list', async (t) => {
+  const silent = createServer((socket) => socket.resume());
+  await new Promise((resolve) => silent.listen(0, host, resolve));
+  t.after(() => silent.close());
+  const servers = `${host}:${silent.address().port},${host}:${(await serve(t)).endpoint('tcp').port}`;
+  const { stdout } = await runRecorded(['call', 'put', 'k', 'v', '--server', servers, '--transport', 'tcp']);
+  assert.equal(stdout, 'revision 2\n');
+});
+
+test('a member serves UDP alone if the TCP port is taken', async (t) => {
+  const taken = createServer();
+  await new Promise((resolve) => taken.listen(0, host, resolve));
+  t.after(() => taken.close());
+  const server = await serve(t, taken.address().port);
+  assert.deepEqual([server.endpoint('udp').port, server.endpoint('tcp')], [taken.address().port, null]);
+});
+
+test('an unknown rule for crashes is refused', async () => {
+  const { code, stderr } = await runRecorded(['serve', '--request-reply-after-crash', 'never']);
+  assert.equal(code, 2);
+  assert.match(stderr, /is incarnations or persisted or silence: got 'never'/);
+});
+
+test('ask --why shows what would make a value possible', async () => {
+  const { code, stdout } = await runRecorded(['ask', 'questions/1-both-succeed.json', '--why']);
+  assert.equal(code, 0);
+  assert.match(stdout, /100: It would be possible if the server executed every copy that arrives:\s+1\. The client/);
+  assert.match(stdout, /no key: It would be possible if the server crashed and lost its store/);
+});
