@@ -1,3 +1,4 @@
+import { anything } from '../kernel/data/schema.ts';
 import { decode, type Effect, type Event, encode, type Trace, type TraceStep } from '../kernel/index.ts';
 import { batchOf, commandsOf, type Value } from '../protocols/index.ts';
 import { StoreRequest } from '../store/api/command_pb.ts';
@@ -16,7 +17,7 @@ export function withoutValues(trace: Trace): Trace {
 
 function blank(data: unknown): unknown {
   const content = contentOf(data);
-  if (content !== null) return seal(blank(content));
+  if (content !== null) return seal(anything, blank(content));
   if (typeof data !== 'object' || data === null || data instanceof Uint8Array || data instanceof Set) return data;
   if (data instanceof Map) return new Map(Array.from(data, ([key, item]) => [key, blank(item)]));
   if (Array.isArray(data) && data[0] === PARTS && data[1] instanceof Uint8Array)
@@ -57,7 +58,7 @@ function blankRow(row: Uint8Array): Uint8Array {
 
 /** Orders and questions of a grown store are sealed, and hold requests and rows. */
 function contentOf(data: unknown): unknown {
-  return data instanceof Uint8Array ? unseal(data) : null;
+  return data instanceof Uint8Array ? unseal(anything, data) : null;
 }
 
 function blankRequest(body: Uint8Array): unknown {

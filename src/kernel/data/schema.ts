@@ -37,6 +37,8 @@ export type StateOf<T, Getters extends keyof T = never> = {
   [Name in keyof T as T[Name] extends (...args: never[]) => unknown ? never : Exclude<Name, Getters>]: T[Name];
 };
 
+export type ValueOf<M> = M extends ReadonlyMap<unknown, infer Value> ? Value : never;
+
 const same = <T>(value: unknown): T => value as T;
 
 function mismatch(expected: string, found: unknown): Mismatch {
@@ -242,10 +244,11 @@ type Variant<T, Type> = T extends { readonly type: infer Types }
     : never
   : never;
 
+/** The fields of each member of a union. */
+export type Variants<T extends { readonly type: string }> = { readonly [Type in T['type']]: Fields<Variant<T, Type>> };
+
 /** One of several objects, told apart by the field `type`, whose values are part of the format. */
-export function union<T extends { readonly type: string }>(
-  variants: { readonly [Type in T['type']]: Fields<Variant<T, Type>> },
-): Schema<T> {
+export function union<T extends { readonly type: string }>(variants: Variants<T>): Schema<T> {
   const schemas = new Map<unknown, Schema<Plain>>();
   for (const [type, fields] of Object.entries(variants as Record<string, Fields<Plain>>))
     schemas.set(type, record<Plain>({ ...fields, type: ['type', anything] }));

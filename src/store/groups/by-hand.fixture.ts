@@ -7,6 +7,7 @@ import { TRUSTED } from '../machine/principal.ts';
 import { range } from '../machine/requests.ts';
 import { NODES, SimulatedCluster } from './cluster.fixture.ts';
 import { CoreReplica } from './core/replica.ts';
+import { orderV6 } from './formats/requests.ts';
 import { GroupReplica } from './group/replica.ts';
 import { type GroupId, replicaOf } from './map.ts';
 import { type GroupOrder, type Ticket, unseal } from './messages.ts';
@@ -106,7 +107,7 @@ export function keysIn(response: StoreResponse): string {
 
 export function typeOf(message: RouterMessage): string | undefined {
   return message.type === 'request' && message.command.type === 'execute'
-    ? unseal<GroupOrder>(message.command.body)?.type
+    ? unseal(orderV6, message.command.body)?.type
     : message.type;
 }
 

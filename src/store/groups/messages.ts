@@ -4,6 +4,7 @@
  */
 
 import { encodeBehind } from '../../kernel/data/encode.ts';
+import type { Schema } from '../../kernel/data/schema.ts';
 import { CodecError, decode, type NodeId } from '../../kernel/index.ts';
 import type { Outcome } from '../../protocols/index.ts';
 import type { StoreErrorCode, StoreResponse } from '../api/command_pb.ts';
@@ -302,17 +303,19 @@ export type Numbered = { readonly type: 'numbered'; readonly id: number; readonl
 /** No `StoreRequest` begins so, as no field has the number 0. */
 const MARK = Uint8Array.of(0, 0x67, 0x72, 0x70);
 
-export function seal(content: unknown): Uint8Array {
-  const bytes = encodeBehind(MARK.length, content);
+export function seal<Content>(schema: Schema<Content>, content: NoInfer<Content>): Uint8Array {
+  const bytes = encodeBehind(MARK.length, schema.save(content));
   bytes.set(MARK);
   return bytes;
 }
 
-/** Returns null for bytes that were not sealed. Only members seal, so the content is taken for what it should be. */
-export function unseal<Content>(bytes: Uint8Array): Content | null {
+/** Returns null for bytes that were not sealed, or whose content does not match the schema. A malformed command in a log is
+ * therefore skipped by every replica alike, where an error would stop all of them at each restart. */
+export function unseal<Content>(schema: Schema<Content>, bytes: Uint8Array): Content | null {
   for (let at = 0; at < MARK.length; at += 1) if (bytes[at] !== MARK[at]) return null;
   try {
-    return decode(bytes.subarray(MARK.length)) as Content;
+    const content = decode(bytes.subarray(MARK.length));
+    return schema.check(content, 'ignore') === null ? schema.load(content) : null;
   } catch (error) {
     if (error instanceof CodecError) return null;
     throw error;

@@ -1,14 +1,16 @@
+import { loadStored } from '../../kernel/data/stored.ts';
 import { type AnyProcess, address, type Boot, type NodeDefinition, processesOf } from '../../kernel/index.ts';
 import { DEFAULT_LIMITS, DEFAULT_TIMING, PULSE, Pulse, type Timing } from '../../protocols/index.ts';
 import { type StoreNodeOptions, storeNode } from '../machine/node.ts';
 import { CoreMachine } from './core/machine.ts';
 import { CoreReplica } from './core/replica.ts';
+import { seedV6 } from './formats/steward.ts';
 import { GroupMachine } from './group/machine.ts';
 import { GroupReplica } from './group/replica.ts';
 import type { ShardingLimits } from './limits.ts';
 import { ROUTER, STEWARD } from './map.ts';
 import { Router } from './router/router.ts';
-import { type Seed, Steward } from './steward.ts';
+import { Steward } from './steward.ts';
 
 /** A node has many groups, which share its memory. */
 const GROUP_LIMITS = { flushBytes: 8 << 20, retainedBytes: 16 << 20 };
@@ -37,8 +39,8 @@ export function growingNode(options: GrowingNodeOptions): NodeDefinition {
       [PULSE, new Pulse({ life: boot.life, timing: { ...timing, ...options.pulse } })],
       [STEWARD, new Steward({ node: boot.node, domain: options.domain ?? boot.node, timing })],
     ]);
-  const spawn = ({ node, life, storage: own }: Boot, _name: string, seed: unknown): AnyProcess => {
-    const { group, initial, predecessor } = seed as Seed;
+  const spawn = ({ node, life, storage: own }: Boot, name: string, seed: unknown): AnyProcess => {
+    const { group, initial, predecessor } = loadStored(seedV6, `the record that starts process "${name}"`, seed);
     const storage = own();
     const machine = new (options.groupMachine ?? GroupMachine)(storage, group, address(node, ROUTER), options);
     return new (options.groupReplica ?? GroupReplica)({

@@ -2,6 +2,7 @@
  * Each rule of a store of many groups has a run that needs it, in which messages are held back by hand, as seeds seldom draw
  * it. The run says whether its clients saw one store: they do, and do not when the one method that keeps the rule is overridden.
  */
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { type Address, address, processOf } from '../../kernel/index.ts';
@@ -14,6 +15,7 @@ import { compact, increment, put, range, txn } from '../machine/requests.ts';
 import { ByHand, keysIn, typeOf } from './by-hand.fixture.ts';
 import { CoreMachine } from './core/machine.ts';
 import { CoreReplica } from './core/replica.ts';
+import { questionV6 } from './formats/requests.ts';
 import { locksOf } from './group/findings.ts';
 import { GroupMachine, requestIn } from './group/machine.ts';
 import { type Claim, Participant } from './group/participant.ts';
@@ -21,15 +23,7 @@ import { Receipts } from './group/receipts.ts';
 import { GroupReplica } from './group/replica.ts';
 import { DEFAULT_SHARDING_LIMITS } from './limits.ts';
 import { CORE, LEASES, ROUTER } from './map.ts';
-import {
-  type Attempt,
-  type Bequest,
-  type Intent,
-  type Numbered,
-  type Prepare,
-  type Question,
-  unseal,
-} from './messages.ts';
+import { type Attempt, type Bequest, type Intent, type Numbered, type Prepare, unseal } from './messages.ts';
 import type { GrowingNodeOptions } from './node.ts';
 import { Router, type RouterMessage } from './router/router.ts';
 
@@ -590,7 +584,7 @@ describe('splits', () => {
         override onMessage(from: Address, message: RouterMessage) {
           if (message.type !== 'readReply') return super.onMessage(from, message);
           const asked = this.links.exchanges.get(message.id)?.message;
-          const question = asked?.type === 'consult' ? unseal<Question>(asked.question) : null;
+          const question = asked?.type === 'consult' ? unseal(questionV6, asked.question) : null;
           const reply =
             question?.type === 'bequest'
               ? { ...(message.reply as Bequest), through: question.revision }

@@ -1,8 +1,12 @@
+import { loadStored } from '../../kernel/data/stored.ts';
 import { type Address, address, equal, type NodeId, Process } from '../../kernel/index.ts';
 import { type Membership, membershipOf, type PaxosMessage, type Room, type Timing } from '../../protocols/index.ts';
+import { isReply } from './formats/replies.ts';
+import { questionV6 } from './formats/requests.ts';
+import { seedV6, stewardRecordV6 } from './formats/steward.ts';
 import { CORE, type GroupId, NO_MAP, replicaOf, type StoreMap, settingsOf } from './map.ts';
 import { type CoreNews, seal } from './messages.ts';
-import type { ClusterFormat, Instruction, Report, Status, Tombstone } from './placement/messages.ts';
+import type { ClusterFormat, Status, Tombstone } from './placement/messages.ts';
 import type { StewardsWord } from './placement/tenant.ts';
 
 /** A group's replica is made from this. */
@@ -14,7 +18,7 @@ export interface Seed {
 
 type StewardMessage = ClusterFormat | CoreNews | Status | Tombstone | StewardsWord | PaxosMessage;
 
-interface StewardRecord {
+export interface StewardRecord {
   readonly floor: number;
   readonly tombstones: readonly Tombstone[];
 }
@@ -23,7 +27,7 @@ interface StewardRecord {
  * Keeps on its node the replicas that the map places there, and speaks for them to the core's leader. It passes on to them what
  * the node says to the core's replica: `room`, and before a planned stop `abdicate` and `settle`.
  */
-export class Steward extends Process<StewardMessage, 'period' | 'report', StewardRecord> {
+export class Steward extends Process<StewardMessage, 'period' | 'report', unknown> {
   /** The steward has acted on the map of this version. A crash can take the node's map back, and then it waits for this one. */
   floor = 0;
   readonly tombstones: Map<GroupId, Tombstone> = new Map();
@@ -55,7 +59,8 @@ export class Steward extends Process<StewardMessage, 'period' | 'report', Stewar
     return led.filter((group) => this.map.groups.get(group)?.replicas.length !== 1);
   }
 
-  override onRecord({ floor, tombstones }: StewardRecord): void {
+  override onRecord(stored: unknown): void {
+    const { floor, tombstones } = loadStored(stewardRecordV6, "the steward's record in the write-ahead log", stored);
     this.floor = floor;
     for (const tombstone of tombstones) this.tombstones.set(tombstone.group, tombstone);
   }
@@ -69,7 +74,8 @@ export class Steward extends Process<StewardMessage, 'period' | 'report', Stewar
       case 'tombstone':
         return this.onTombstone(message);
       case 'readReply':
-        for (const [group, instruction] of instructionsIn(message.reply)) this.tell([group], instruction);
+        if (!isReply('report', message.reply)) return;
+        for (const [group, instruction] of message.reply) this.tell([group], instruction);
         return;
       case 'room':
         return this.onRoom(message);
@@ -122,7 +128,7 @@ export class Steward extends Process<StewardMessage, 'period' | 'report', Stewar
     if (this.statuses.has(group)) return;
     const predecessor = this.tombstones.get(group) ?? null;
     const initial = predecessor === null && founders.includes(this.node) ? membershipOf(founders) : null;
-    this.spawn(replicaOf(group), { group, initial, predecessor } satisfies Seed);
+    this.spawn(replicaOf(group), seedV6.save({ group, initial, predecessor }));
   }
 
   private onStatus(status: Status): void {
@@ -157,7 +163,7 @@ export class Steward extends Process<StewardMessage, 'period' | 'report', Stewar
 
   private save(): void {
     this.floor = this.map.version;
-    this.checkpoint([{ floor: this.floor, tombstones: [...this.tombstones.values()] }]);
+    this.checkpoint([stewardRecordV6.save({ floor: this.floor, tombstones: [...this.tombstones.values()] })]);
     this.reportSoon();
   }
 
@@ -175,7 +181,7 @@ export class Steward extends Process<StewardMessage, 'period' | 'report', Stewar
       ({ group, lead }) => lead !== null || map.groups.get(group)?.move,
     );
     const isClosed = this.isStopping || this.room?.isShort === true;
-    const question = seal({ type: 'report', node, domain, isClosed, version: map.version, statuses } satisfies Report);
+    const question = seal(questionV6, { type: 'report', node, domain, isClosed, version: map.version, statuses });
     this.send(address(leader, replicaOf(CORE)), { type: 'consult', client: this.self, id: 0, question });
     if (statuses.some(({ group }) => map.groups.get(group)?.move)) this.setTimer('report', this.timing.retryMs / 2);
   }
@@ -183,9 +189,4 @@ export class Steward extends Process<StewardMessage, 'period' | 'report', Stewar
   private tell(groups: Iterable<GroupId>, message: StewardMessage): void {
     for (const group of groups) if (this.statuses.has(group)) this.send(address(this.node, replicaOf(group)), message);
   }
-}
-
-/** The schema of peers' messages lets a reply be anything. */
-function instructionsIn(reply: unknown): readonly Instruction[] {
-  return Array.isArray(reply) ? reply.filter((each): each is Instruction => Array.isArray(each)) : [];
 }

@@ -6,6 +6,7 @@ import { Channel } from '../../runtimes/host/channel.ts';
 import { FORMAT_UNNAMED } from '../../runtimes/host/format.ts';
 import { AuthRequest, StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import { connect } from '../client/index.ts';
+import { coreOrderV6, questionV6 } from '../groups/formats/requests.ts';
 import { GroupReplica } from '../groups/group/replica.ts';
 import { seal } from '../groups/messages.ts';
 import { increment, put, range } from '../machine/requests.ts';
@@ -142,12 +143,12 @@ describe('a grown member', () => {
   it('sends away a client that says what members alone may', async () => {
     const requests = [AuthRequest.of({ action: 'disable' }), { type: 'setAlarm', member: 1n, raised: true } as const];
     for (const body of [
-      seal({ type: 'compact', revision: 2 ** 40 }),
+      seal(coreOrderV6, { type: 'compact', revision: 2 ** 40 }),
       ...requests.map((one) => StoreRequest.encode(one)),
     ])
       for (const session of [DRAWN_SESSION_MIN, 2 * DRAWN_SESSION_MIN])
         assert.equal(await say(served, ['execute', session, 1, 0, body]), null);
-    assert.equal(await say(served, ['read', 1, seal({ type: 'numbers', count: 2 ** 40 })]), null);
+    assert.equal(await say(served, ['read', 1, seal(questionV6, { type: 'numbers', count: 2 ** 40 })]), null);
   });
 
   it('orders a late copy once, and not until its time is up', async () => {

@@ -13,19 +13,12 @@ import {
 import { TRUSTED } from '../../machine/principal.ts';
 import { refuse } from '../../machine/refusal.ts';
 import type { Change } from '../../machine/transaction.ts';
+import { coreOrderV6, questionV6 } from '../formats/requests.ts';
 import { reloadCore, saveCore } from '../formats/state.ts';
 import { Holding, rowsOf } from '../holding.ts';
 import { type ShardingLimits, type ShardingOptions, shardingLimitsOf } from '../limits.ts';
 import { CORE, NO_MAP, type StoreMap } from '../map.ts';
-import {
-  type Answers,
-  type CoreOrder,
-  type Question,
-  type SplitOrder,
-  seal,
-  unseal,
-  type Verdict,
-} from '../messages.ts';
+import { type Answers, type CoreOrder, type SplitOrder, seal, unseal, type Verdict } from '../messages.ts';
 import { Placer } from '../placement/placer.ts';
 import { changedMap } from './map-changes.ts';
 import { Sequencer } from './sequencer.ts';
@@ -62,7 +55,7 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
   }
 
   protected override execute(command: Uint8Array, changes: Change[], at: Moment): Outcome | StoreRefusal | null {
-    const order = at.principal === TRUSTED ? unseal<CoreOrder>(command) : null;
+    const order = at.principal === TRUSTED ? unseal(coreOrderV6, command) : null;
     if (order !== null) {
       this.obey(order);
       return [this.versions.revision];
@@ -112,7 +105,8 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
     outcome: Outcome,
     principal?: string,
   ): Told | Unfinished | Verdict | Answers[keyof Answers] {
-    if (principal === TRUSTED && unseal(command) !== null) return { type: 'done', number: outcome[0] ?? 0 };
+    if (principal === TRUSTED && unseal(coreOrderV6, command) !== null)
+      return { type: 'done', number: outcome[0] ?? 0 };
     const request = this.isGrown ? decoded(command) : null;
     if (request !== null && readsKeys(request)) return refusalIn(outcome) ?? { type: 'unfinished', outcome };
     return super.answer(command, outcome, principal);
@@ -127,7 +121,7 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
   }
 
   override consult(bytes: Uint8Array, nowMs: number): Verdict | Answers[keyof Answers] {
-    const question = unseal<Question>(bytes);
+    const question = unseal(questionV6, bytes);
     const { grownAt, limit, edition, compacted } = this.state;
     switch (question?.type) {
       case 'numbers': {
@@ -164,7 +158,7 @@ export class CoreMachine extends StoreMachine<Verdict | Answers[keyof Answers]> 
     const ending = this.isGrown ? [] : super.due(nowMs, format);
     const orders: CoreOrder[] = this.placer.due(this.state.map, this.versions, nowMs);
     if (limit !== null) orders.push({ type: 'reserve', limit });
-    return [...ending, ...orders.map(seal)];
+    return [...ending, ...orders.map((order) => seal(coreOrderV6, order))];
   }
 
   override wakeAtMs(): number {

@@ -8,6 +8,7 @@ import {
 } from '../../../protocols/index.ts';
 import { checkChange } from '../../machine/member-checks.ts';
 import { TRUSTED } from '../../machine/principal.ts';
+import { coreOrderV6 } from '../formats/requests.ts';
 import { type MapChange, seal } from '../messages.ts';
 import { objectionToRemoval } from '../placement/wishes.ts';
 import type { CoreReplica } from './replica.ts';
@@ -77,7 +78,7 @@ export class CoreMembers extends Reconfiguration {
   private order(change: MapChange, replica: CoreReplica): void {
     const command = { client: this.self, session: NO_SESSION, sequence: 0, acknowledged: 0, principal: TRUSTED };
     replica.leader.onRequest(
-      { type: 'request', command: { type: 'execute', ...command, body: seal(change) } },
+      { type: 'request', command: { type: 'execute', ...command, body: seal(coreOrderV6, change) } },
       replica,
     );
   }

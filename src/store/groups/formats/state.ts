@@ -13,6 +13,7 @@ import {
   text,
   tuple,
   union,
+  type ValueOf,
 } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
 import type { Storage } from '../../../kernel/index.ts';
@@ -28,7 +29,6 @@ import type { Prepare } from '../messages.ts';
 import { shardV6, storeMapV6 } from './map.ts';
 import { attemptV6, outcomesV6, PREPARE_FIELDS_V6, spanV6, voteV6 } from './transactions.ts';
 
-type ValueOf<M> = M extends ReadonlyMap<unknown, infer Value> ? Value : never;
 type HoldingState = StateOf<Holding, 'keepsRows' | 'wakeAtMs'>;
 
 const holdingV6 = record<HoldingState>({

@@ -28,6 +28,7 @@ import { type Change, LeasedKeys, type Rules, type Step, Transaction } from '../
 import { takesRoom } from '../../machine/validate.ts';
 import { type Decision, type Divisible, decide } from '../decision.ts';
 import { footprintOf, keysOf } from '../footprint.ts';
+import { groupOrderV6, stampedV6 } from '../formats/requests.ts';
 import { reloadGroup, saveGroup } from '../formats/state.ts';
 import { Holding } from '../holding.ts';
 import { type ShardingLimits, type ShardingOptions, shardingLimitsOf } from '../limits.ts';
@@ -136,10 +137,10 @@ export class GroupMachine extends StoreMachine<Verdict> {
 
   override apply(command: Uint8Array, at: Moment): Executed | null {
     if (this.work !== null) return this.workOn(this.work, at);
-    const stamped = unseal<Stamped>(command);
+    const stamped = unseal(stampedV6, command);
     if (stamped === null) return this.applyDue(command, at);
     const [number, ballot, edition, compacted, isFull, sealed] = stamped;
-    const order = unseal<GroupOrder>(sealed);
+    const order = unseal(groupOrderV6, sealed);
     this.written = null;
     this.verdict = { type: 'skipped' };
     if (order === null || this.isSuperseded(number, ballot)) return NOTHING;

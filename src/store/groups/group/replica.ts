@@ -14,14 +14,15 @@ import {
 } from '../../../protocols/index.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
+import { groupOrderV6, groupQuestionV6, stampedV6 } from '../formats/requests.ts';
 import { ROUTER } from '../map.ts';
-import { type GroupOrder, type GroupQuestion, type Numbered, seal, unseal } from '../messages.ts';
+import { type GroupQuestion, type Numbered, seal, unseal } from '../messages.ts';
 import { Neighbour } from '../neighbour.ts';
 import type { ClusterFormat, Tombstone } from '../placement/messages.ts';
 import { Mover } from '../placement/mover.ts';
 import { type StewardsWord, Tenant } from '../placement/tenant.ts';
 import { Polls } from './changes.ts';
-import { GroupMachine, requestIn, type Stamped } from './machine.ts';
+import { GroupMachine, requestIn } from './machine.ts';
 import { answerTo, isHeldUp, positionOf } from './questions.ts';
 
 /** A router that still wants an answer has asked again by then. */
@@ -137,7 +138,7 @@ export class GroupReplica extends Replica {
     };
     this.office = office;
     this.machine.ledAt = ballot;
-    const body = seal({ type: 'noop' } satisfies GroupOrder);
+    const body = seal(groupOrderV6, { type: 'noop' });
     this.onOrder(
       { type: 'execute', client: this.self, session: NO_SESSION, sequence: 0, acknowledged: 0, principal: '', body },
       office,
@@ -189,14 +190,7 @@ export class GroupReplica extends Replica {
     office.numbered = position;
     for (const order of office.fetch.orders) {
       office.numbered += 1;
-      const body = seal([
-        office.numbered,
-        office.ballot,
-        edition,
-        compacted,
-        this.isFull,
-        order.body,
-      ] satisfies Stamped);
+      const body = seal(stampedV6, [office.numbered, office.ballot, edition, compacted, this.isFull, order.body]);
       term.queue.push({ ...order, body });
       term.queueBytes += body.length - order.body.length;
     }
@@ -209,7 +203,7 @@ export class GroupReplica extends Replica {
   /** A probe, or a question that this follower cannot answer, goes to the leader as any consultation does. */
   private onQuestion(from: Address, consult: Consult): void {
     const { office } = this;
-    const question = unseal<GroupQuestion>(consult.question);
+    const question = unseal(groupQuestionV6, consult.question);
     if (question === null) return super.onMessage(from, consult);
     if (question.type === 'changes' && question.poll !== null) {
       if (this.catchUp.receiving === null) this.polls.onPoll(consult.client, consult.id, question, this.machine);

@@ -1,4 +1,5 @@
 import { footprintOf } from '../footprint.ts';
+import { groupOrderV6, groupQuestionV6 } from '../formats/requests.ts';
 import { type GroupMachine, requestIn } from '../group/machine.ts';
 import { owns, type Shard } from '../map.ts';
 import { type GroupOrder, type GroupQuestion, unseal } from '../messages.ts';
@@ -30,7 +31,7 @@ export class Gauge {
       this.keys.length >= 4 * SAMPLES_PER_PERIOD
     )
       return;
-    const key = keysIn(unseal(sealed)).find((one) => owns(shard, one));
+    const key = keysIn(unseal(groupOrderV6, sealed) ?? unseal(groupQuestionV6, sealed)).find((one) => owns(shard, one));
     if (key !== undefined) this.keys.push(key);
   }
 

@@ -2,6 +2,8 @@ import { type Address, address, type NodeId, nodeOf, Part } from '../../../kerne
 import { NO_SESSION, type PaxosMessage } from '../../../protocols/index.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { TRUSTED } from '../../machine/principal.ts';
+import { isReply, type Replies } from '../formats/replies.ts';
+import { orderV6, questionV6 } from '../formats/requests.ts';
 import { CORE, type GroupId, replicaOf } from '../map.ts';
 import { seal } from '../messages.ts';
 import type { Router } from './router.ts';
@@ -13,6 +15,7 @@ interface Exchange {
   readonly group: GroupId;
   readonly message: PaxosMessage;
   readonly isStale: boolean;
+  readonly replyType: keyof Replies;
   /** The last copy went here; null if it has to be sent, for the first time or again. */
   sentTo: NodeId | null;
   sentAtMs: number;
@@ -39,7 +42,7 @@ export class Links extends Part<PaxosMessage> {
     const client = this.self;
     const message: PaxosMessage =
       remote.type === 'question'
-        ? { type: 'consult', client, id, question: seal(remote.question) }
+        ? { type: 'consult', client, id, question: seal(questionV6, remote.question) }
         : {
             type: 'request',
             command: {
@@ -49,13 +52,28 @@ export class Links extends Part<PaxosMessage> {
               sequence: id,
               acknowledged: 0,
               principal: TRUSTED,
-              body: seal(remote.order),
+              body: seal(orderV6, remote.order),
             },
           };
     const isStale = remote.type === 'question' && remote.isStale;
-    const exchange = { group: remote.group, message, isStale, sentTo: null, sentAtMs: 0, copies: 0 };
+    const replyType = remote.type === 'question' ? remote.question.type : 'verdict';
+    const exchange: Exchange = {
+      group: remote.group,
+      message,
+      isStale,
+      replyType,
+      sentTo: null,
+      sentAtMs: 0,
+      copies: 0,
+    };
     this.exchanges.set(id, exchange);
     this.transmit(exchange, router);
+  }
+
+  /** A malformed reply is dropped like a lost one, so its request is sent again. */
+  isMalformed(id: number, reply: unknown): boolean {
+    const exchange = this.exchanges.get(id);
+    return exchange !== undefined && !isReply(exchange.replyType, reply);
   }
 
   /** Tells whether it is an order that may have reached its group. */

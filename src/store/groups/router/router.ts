@@ -125,10 +125,11 @@ export class Router extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', n
         );
       }
       case 'reply':
-        return this.links.isOrdered(message.sequence)
+        return this.links.isOrdered(message.sequence) && !this.links.isMalformed(message.sequence, message.reply)
           ? this.onVerdict(from, message.sequence, message.reply as Verdict)
           : undefined;
       case 'readReply':
+        if (this.links.isMalformed(message.id, message.reply)) return;
         this.links.onAnswer(message.id, from, this);
         return message.id === this.fetching?.id
           ? this.onNumbers(message.reply as Numbers | null)

@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+
+const ROOT = join(import.meta.dirname, '../../../..');
+const FIELDS = [
+  'purgeAtMs',
+  'horizon',
+  'reviewAtMs',
+  'grownAt',
+  'usedAtMs',
+  'isExclusive',
+  'founders',
+  'passwordHash',
+  'tombstones',
+];
+
+function samplesFrom(root) {
+  return execFileSync(process.execPath, [join(import.meta.dirname, 'capture.fixture.ts'), root], { encoding: 'utf8' });
+}
+
+test('renaming fields of runtime classes changes no stored or sent byte', (t) => {
+  const copy = mkdtempSync(join(tmpdir(), 'coterie-rename-'));
+  t.after(() => rmSync(copy, { recursive: true }));
+  cpSync(join(ROOT, 'package.json'), join(copy, 'package.json'));
+  for (const folder of ['kernel', 'protocols', 'runtimes', 'store'])
+    cpSync(join(ROOT, 'src', folder), join(copy, 'src', folder), { recursive: true });
+
+  // As an editor's rename does, this changes identifiers and leaves string literals alone.
+  const identifier = new RegExp(`(?<!')\\b(${FIELDS.join('|')})\\b(?!')`, 'g');
+  const renamed = new Set();
+  for (const path of readdirSync(join(copy, 'src/store'), { recursive: true }).filter((name) => name.endsWith('.ts'))) {
+    const file = join(copy, 'src/store', path);
+    writeFileSync(
+      file,
+      readFileSync(file, 'utf8').replace(identifier, (name) => renamed.add(name) && `${name}Renamed`),
+    );
+  }
+
+  assert.deepEqual([...renamed].sort(), FIELDS.toSorted());
+  assert.equal(samplesFrom(copy), samplesFrom(ROOT));
+});
