@@ -1,4 +1,4 @@
-import { clone, MAX_KEY } from '../../../kernel/index.ts';
+import { MAX_KEY } from '../../../kernel/index.ts';
 import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
 import { finish, Past } from '../../machine/past.ts';
 import { isBackward, isFiltered, passes } from '../../machine/range.ts';
@@ -73,8 +73,17 @@ export function answerTo(question: GroupQuestion, machine: GroupMachine, nowMs: 
       return {
         through: machine.state.number,
         compacted: machine.compaction.revision,
-        reprieves: [...machine.reprieves.granted.values()],
-        receipts: clone(machine.receipts.accounts),
+        reprieves: Array.from(machine.reprieves.granted.values(), ({ name, revision, forMs }) => ({
+          name,
+          revision,
+          forMs,
+        })),
+        receipts: new Map(
+          Array.from(machine.receipts.accounts, ([client, { acknowledged, outcomes }]) => [
+            client,
+            { acknowledged, outcomes: new Map(outcomes) },
+          ]),
+        ),
         leases: [],
       };
     case 'lease':

@@ -35,8 +35,11 @@ test('a steward whose map goes back in a crash neither founds a group again nor 
     for (const record of records) give({ type: 'recover', record });
   };
 
-  assert.deepEqual([show(FOUNDED), start(), show(LEFT)], [['found'], [], ['dismiss']]);
-  assert.deepEqual(tell({ type: 'tombstone', group: 2, version: LEFT.version, promised: NO_BALLOT }), ['retire']);
+  assert.deepEqual([show(FOUNDED), start(), show(LEFT)], [['found'], ['clusterFormat'], ['dismiss']]);
+  assert.deepEqual(
+    tell({ type: 'tombstone', group: 2, version: LEFT.version, promised: NO_BALLOT, turns: 0, nextQuestion: 0 }),
+    ['retire'],
+  );
   crash();
   assert.deepEqual([show(FOUNDED), show(RETURNING)], [[], ['join']]);
   crash();
