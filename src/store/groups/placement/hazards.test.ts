@@ -28,7 +28,7 @@ test('a steward whose map goes back in a crash neither founds a group again nor 
       if (effect.type === 'spawn') return (effect.argument as Seed).initial === null ? 'join' : 'found';
       return effect.type === 'send' ? effect.message.type : effect.type === 'retire' ? 'retire' : [];
     });
-  const show = (map: StoreMap) => tell({ type: 'core', map, leader: null });
+  const show = (map: StoreMap) => tell({ type: 'core', map, leader: null, format: 0 });
   const start = () => tell({ type: 'status', group: 2, lead: null, stored: null });
   const crash = () => {
     steward = boot();
@@ -43,7 +43,7 @@ test('a steward whose map goes back in a crash neither founds a group again nor 
   crash();
   assert.deepEqual([show(FOUNDED), show(RETURNING)], [[], ['join']]);
   crash();
-  assert.deepEqual([start(), show(LEFT), show(RETURNING)], [[], [], []]);
+  assert.deepEqual([start(), show(LEFT), show(RETURNING)], [['clusterFormat'], [], []]);
 });
 
 test('a group does not admit a node whose map is so old that it will yet retire the replica', () => {
