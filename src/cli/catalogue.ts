@@ -26,5 +26,6 @@ export function entryFile(subject: string): string | null {
 }
 
 export function folders(): readonly string[] {
-  return readdirSync(PROTOCOLS, { withFileTypes: true }).flatMap((each) => (each.isDirectory() ? [each.name] : []));
+  const all = readdirSync(PROTOCOLS, { withFileTypes: true });
+  return all.flatMap((each) => (each.isDirectory() && each.name !== 'deprecated' ? [each.name] : []));
 }

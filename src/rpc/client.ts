@@ -61,6 +61,7 @@ export class RpcClient implements Caller {
     return new RpcClient(parts);
   }
 
+  /** @internal */
   protected constructor({ node, calls, interceptors, messageBytesMax }: ClientParts) {
     this.#node = node;
     this.#calls = calls;

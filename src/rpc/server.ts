@@ -59,6 +59,7 @@ export class RpcServer {
     return new RpcServer(await openServerParts(options, [udp(options.listen.udp)], process));
   }
 
+  /** @internal */
   protected constructor({ node, executing }: ServerParts) {
     this.#node = node;
     this.#executing = executing;

@@ -35,32 +35,48 @@ export function exportsOf(root: string): Exports {
     entries.map(([, file]) => file),
   );
   const hidden = new Map(top.map((item) => [item.canonicalReference.toString(), item]));
+  const everything = top.flatMap((item) => (item.kind === 'Namespace' ? item.members : item));
   const lines = new Set<string>();
   const reached = new Set<ApiItem>();
   const unexported = new Set<string>();
   const visit = (prefix: string, item: ApiItem): void => {
     const name = item.kind.includes('Signature') && item.displayName.startsWith('(') ? '' : item.displayName;
     const path = `${prefix}${name.replace(/_\d+$/, '')}`;
-    const { excerpt } = item as ApiDeclaredItem;
+    const base = baseOf(item, everything);
+    const { excerpt } = (base ?? item) as ApiDeclaredItem;
     // Generated messages share a name with their codecs, of which `export type` exports nothing usable.
     if (item.kind === 'Variable' && /^\w+: (?:Union)?Codec</.test(excerpt.text)) return;
     lines.add(`${path}: ${signatureOf(excerpt.text)}`);
     for (const { canonicalReference } of excerpt.spannedTokens) {
       const used = hidden.get(String(canonicalReference));
-      if (used === undefined) continue;
+      if (used === undefined || used === base) continue;
       reached.add(used);
       // The parts of a union can be named with `Extract`.
       if (prefix.startsWith(UNEXPORTED) || item.kind === 'TypeAlias' || !TYPE_KINDS.includes(used.kind)) continue;
       unexported.add(`${prefix.split(' ')[0]} needs ${used.displayName} of ${(used as ApiDeclaredItem).fileUrlPath}`);
     }
     if (prefix === UNEXPORTED && item.kind === 'Class') return; // users cannot make one, or name it
-    for (const member of item.members) visit(`${path}.`, member);
+    const inherited = base?.members.filter(
+      ({ displayName }) => !item.members.some((own) => own.displayName === displayName),
+    );
+    for (const member of [...item.members, ...(inherited ?? [])]) visit(`${path}.`, member);
   };
   for (const [index, [entry]] of entries.entries())
     for (const item of top.find(({ displayName }) => displayName === `entry${index}`)?.members ?? [])
       visit(`${entry} `, item);
   for (const item of reached) visit(UNEXPORTED, item);
   return { lines: [...lines], unexported: [...unexported] };
+}
+
+/** A class or interface in a `deprecated/` folder may extend the current one of the same name. The two are listed as one. */
+function baseOf(item: ApiItem, candidates: readonly ApiItem[]): ApiItem | undefined {
+  const fileOf = (each: ApiItem): string => (each as ApiDeclaredItem).fileUrlPath ?? '';
+  const nameOf = ({ kind, displayName }: ApiItem): string => `${kind} ${displayName.replace(/_\d+$/, '')}`;
+  const [area, rest] = fileOf(item).split('/deprecated/');
+  if (rest === undefined || !/^[^{]* extends (?:Omit<)?current/i.test((item as ApiDeclaredItem).excerpt.text)) return;
+  return candidates.find(
+    (each) => nameOf(each) === nameOf(item) && fileOf(each).startsWith(area) && !fileOf(each).includes('/deprecated/'),
+  );
 }
 
 /** Returns a namespace `entryN` for each file, followed by the declarations that no file exports. */

@@ -7,6 +7,8 @@ import {
   describeResult,
   describeRun,
   describeViolation,
+  type ProcessModel,
+  type ProcessModelOptions,
 } from '../../runtimes/check/index.ts';
 import type { SequentialModel } from '../histories/index.ts';
 
@@ -29,11 +31,11 @@ export function withoutHints<S, I, O>({ name, init, apply }: SequentialModel<S, 
 }
 
 /** Makes a model of nodes that run processes. */
-export const processModel: typeof currentProcessModel = (options) => {
+export function processModel<H = null>(options: ProcessModelOptions<H>): ProcessModel<H> {
   const model = currentProcessModel(options);
   // Not enumerable, so that a copy of the model can replace either the old or the new name.
   return Object.defineProperties(model, {
     tellAction: { value: model.describeAction, writable: true },
     tellStep: { value: model.describeStep, writable: true },
   });
-};
+}

@@ -34,7 +34,12 @@ export interface RpcServerOptions extends Omit<CurrentOptions, 'listen' | 'agree
 }
 
 export interface ServerStatus extends CurrentStatus {
-  readonly cache: CurrentStatus['cache'] & {
+  readonly cache: {
+    readonly bytes: number;
+    readonly bytesMax: number;
+    readonly clients: number;
+    readonly calls: number;
+    readonly executing: number;
     /** @deprecated Use `calls`. */
     readonly entries: number;
   };
@@ -75,7 +80,7 @@ export class RpcServer extends CurrentServer {
     return server;
   }
 
-  override endpoint(transport: 'udp'): Endpoint;
+  override endpoint(_transport: 'udp'): Endpoint;
   /** @deprecated Use UDP. Returns null if the server does not listen on the transport. */
   override endpoint(transport: TransportKind): Endpoint | null;
   override endpoint(transport: TransportKind = 'udp'): Endpoint | null {

@@ -237,7 +237,7 @@ export class Simulation extends World implements SimulatedWorld {
   }
 
   /** Makes a node take so long over each event, until the function returned is called. */
-  slow(node: NodeId, slowness: Slowness): () => void;
+  slow(node: NodeId, { stepMs, bytesPerSecond }: Slowness): () => void;
   /** @deprecated Use `slow(node, { stepMs })`. */
   slow(node: NodeId, stepMs: number): () => void;
   slow(node: NodeId, given: Slowness | number): () => void {

@@ -17,7 +17,7 @@ export interface DatagramLinkOptions {
  * @param onDatagram  gets a datagram and the endpoint to reply to, as `formatEndpoint` writes it
  * @throws ListenError
  */
-export function openUdpLink(listen: Endpoint, onDatagram: DatagramLinkOptions['onDatagram']): Promise<UdpLink>;
+export function openUdpLink(listen: Endpoint, onDatagram: (datagram: Buffer, from: string) => void): Promise<UdpLink>;
 /** @deprecated Use `openUdpLink(listen, onDatagram)`. */
 export function openUdpLink(options: DatagramLinkOptions, family?: 4 | 6): Promise<UdpLink>;
 export function openUdpLink(

@@ -4,6 +4,8 @@
  */
 // biome-ignore-all lint/correctness/noConstructorReturn: the options select the implementation
 // biome-ignore-all lint/correctness/noUnreachableSuper: an instance of the old implementation is returned instead
+
+import type { ClientOptions, LedgerInvariant, ServerOptions } from '../request-reply/index.ts';
 import * as current from '../request-reply/index.ts';
 import { construct, forwardMethods } from './forward-methods.ts';
 import * as old from './request-reply/index.ts';
@@ -12,6 +14,10 @@ export * from '../request-reply/index.ts';
 
 /** @deprecated Leave `afterCrash` out: a server goes by incarnations. */
 export type AfterCrash = old.AfterCrash;
+/** @deprecated Use `ClientOptions`. */
+export type OldClientOptions = old.ClientOptions;
+/** @deprecated Use `ServerOptions`. */
+export type OldServerOptions = old.ServerOptions;
 /** @deprecated Use `Stale`, and `Reply` for other refusals. */
 export type Refused = old.Refused;
 /** @deprecated Use the `type` of a `Result`. */
@@ -54,33 +60,43 @@ export function isTimely(
 }
 
 /** A caller who is told that a call was executed, or was not, is told the truth. */
-export const truthfulOutcomes: current.LedgerInvariant = (ledger) => {
+export const truthfulOutcomes: LedgerInvariant = (ledger) => {
   // Only the old client has the outcome `refused`.
   const refused = Object.entries(ledger as old.Ledger).filter(([, { outcome }]) => outcome?.type === 'refused');
   return current.truthfulOutcomes(ledger) ?? old.truthfulOutcomes(Object.fromEntries(refused));
 };
 
-export const requestReplySpec: typeof current.requestReplySpec = { ...current.requestReplySpec, truthfulOutcomes };
+export const requestReplySpec: Readonly<Record<string, LedgerInvariant>> = {
+  ...current.requestReplySpec,
+  truthfulOutcomes,
+};
 
-/** The calling side of request-reply. Options with `servers` in place of `server` and `life` are deprecated. */
+/** The calling side of request-reply. */
 export class RequestClient extends current.RequestClient {
-  constructor(options: current.ClientOptions | old.ClientOptions) {
+  constructor(options: ClientOptions);
+  /** @deprecated Pass `server` and `life`. */
+  constructor(options: OldClientOptions);
+  constructor(options: ClientOptions | old.ClientOptions) {
     if ('servers' in options) return construct(old.RequestClient, [options], new.target);
     super(options);
   }
 }
 forwardMethods(RequestClient, old.RequestClient, ({ options }) => 'servers' in options);
 
-/** The serving side of request-reply. Options without `life` are deprecated. */
+/** The serving side of request-reply. */
 export class RequestServer extends current.RequestServer {
-  constructor(options: current.ServerOptions | old.ServerOptions) {
+  constructor(options: ServerOptions);
+  /** @deprecated Pass `life`, and none of `filter`, `executingMax`, `executingBytesMax` and `tellsUnderWay`. */
+  constructor(options: OldServerOptions);
+  constructor(options: ServerOptions | old.ServerOptions) {
     if (!('life' in options)) return construct(old.RequestServer, [options], new.target);
     super(options);
   }
 }
 forwardMethods(RequestServer, old.RequestServer, ({ options }) => !('life' in options));
 
-type OldCacheOptions = ConstructorParameters<typeof old.ReplyCache>[0];
+/** @deprecated Pass `bytesMax` and `lifetimeMs` as two arguments. */
+export type OldCacheOptions = ConstructorParameters<typeof old.ReplyCache>[0];
 
 /** Remembers calls and their replies. */
 export class ReplyCache extends current.ReplyCache {
