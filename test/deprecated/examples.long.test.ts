@@ -11,7 +11,7 @@ for (const [line, expected] of [
   ['sim examples/lock/busy.ts --seeds 5', 0],
   ['sim examples/lock-service.ts --seeds 5', 0],
   ['sim examples/forgetful-lock.ts', 1],
-  ['verify examples/histories/stack.jsonl --model examples/histories/stack.ts', 1],
+  ['verify examples/histories/stack.jsonl --model examples/histories/stack.ts', 0],
   ['sim scenarios/year-of-a-cluster.jsonc --groups 4 --days 30', 0],
 ] as const) {
   test(`coterie ${line} ends as in version 0.1`, async () => {
