@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, fork } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -118,6 +118,11 @@ export class TestNode {
     process.kill(this.pid, 'SIGCONT');
   }
 
+  /** Reads the format of its data directory. */
+  async format(): Promise<number> {
+    return JSON.parse(await readFile(join(this.directory, 'identity.json'), 'utf8')).format;
+  }
+
   /** Returns what the member says of itself; null if it does not answer. */
   async status(): Promise<StoreStatus | null> {
     await using store = connect(this.client, { timeoutMs: 1_000 });
@@ -137,9 +142,13 @@ export class TestCluster {
     this.#links = links;
   }
 
-  /** Starts a cluster, and waits until it has a leader and its members know each other. */
-  static async start(count = 3, more: readonly string[] = [], program: string = MAIN): Promise<TestCluster> {
+  /**
+   * Starts a cluster, and waits until it has a leader and its members know each other.
+   * @param data  holds a data directory for each member, which is copied; then it only waits until the members serve
+   */
+  static async start(count = 3, more: readonly string[] = [], program = MAIN, data?: string): Promise<TestCluster> {
     const directory = await mkdtemp(join(tmpdir(), 'coterie-e2e-'));
+    if (data !== undefined) await cp(data, directory, { recursive: true });
     const ports = await freePorts(3 * count);
     const places = Array.from({ length: count }, (_, index) => ({
       name: String.fromCharCode('a'.charCodeAt(0) + index),
@@ -156,8 +165,8 @@ export class TestCluster {
     for (const node of nodes) node.program = program;
     const cluster = new TestCluster(nodes, directory, links);
     try {
-      await cluster.startAll();
-      await acquainted(nodes);
+      if (data !== undefined) await Promise.all(nodes.map((node) => node.start()));
+      else await cluster.startAll().then(() => acquainted(nodes));
     } catch (error) {
       await cluster.close();
       throw error;

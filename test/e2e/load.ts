@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import { compare, connect, op, type Store } from '../../src/store/client/index.ts';
+import { type ConnectOptions, compare, connect, op, type Store } from '../../src/store/client/index.ts';
 import { pace } from './pace.ts';
 import { until } from './until.ts';
 
@@ -21,8 +21,9 @@ export class Load {
   #stopped = false;
   readonly #writers: Promise<void[]>;
 
-  constructor(endpoints: readonly string[], writers = 16) {
-    this.#store = connect(endpoints);
+  /** @param store  the client of the writers, which is closed when they stop */
+  constructor(endpoints: readonly string[], writers = 16, store: Store = connect(endpoints)) {
+    this.#store = store;
     this.#writers = Promise.all(
       Array.from({ length: writers }, (_, index) =>
         index % 4 === 0 ? this.#count() : this.#put(`${this.prefix}w${index}`),
@@ -33,6 +34,11 @@ export class Load {
 
   get acknowledged(): number {
     return this.#acknowledged.size + this.#increments;
+  }
+
+  /** Counts the writes whose outcome the client could not tell. */
+  get unknown(): number {
+    return this.#unknown.size + this.#unknownIncrements;
   }
 
   /** Resolves when so many more writes were acknowledged than were when it was called. */
@@ -58,8 +64,8 @@ export class Load {
   }
 
   /** Every acknowledged write is there, none was executed twice, and nothing is there that nobody wrote. */
-  async verify(endpoints: readonly string[]): Promise<void> {
-    await using store = connect(endpoints, { discover: false });
+  async verify(endpoints: readonly string[], options: ConnectOptions = {}): Promise<void> {
+    await using store = connect(endpoints, { ...options, discover: false });
     const versions = new Map<string, number>();
     for await (const { keyText, version } of store.range({ prefix: `${this.prefix}w` }, { keysOnly: true })) {
       versions.set(keyText, version);

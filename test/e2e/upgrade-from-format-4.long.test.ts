@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { mkdtemp, readFile, rm, symlink } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
+import { FORMAT } from '../../src/runtimes/host/format.ts';
 import { connect } from '../../src/store/client/index.ts';
+import { unpackRelease } from '../releases/archives.ts';
 import { MAIN, TestCluster, TestNode } from './cluster.ts';
 import { Load } from './load.ts';
 import { until } from './until.ts';
@@ -14,20 +12,12 @@ TestNode.servesCalls = true;
 /** A member that stops after so much has it in its storage, and no longer in its log. */
 const LARGE = new Uint8Array(300_000).fill(7);
 
-async function formatOf({ directory }: TestNode): Promise<number> {
-  return JSON.parse(await readFile(join(directory, 'identity.json'), 'utf8')).format;
-}
-
-test('a cluster of the last release is upgraded under load, member by member, and may go back until the last one', async (t) => {
-  const release = await mkdtemp(join(tmpdir(), 'coterie-release-'));
-  t.after(() => rm(release, { recursive: true }));
-  execFileSync('tar', ['-xzf', join(import.meta.dirname, 'last-release.tgz'), '-C', release]);
-  await symlink(join(import.meta.dirname, '../../node_modules'), join(release, 'node_modules'));
-  const before = join(release, 'src/cli/main.ts');
+test('a cluster of format 4 skips a release: it is upgraded under load, and may go back until the last member', async (t) => {
+  const { main: before } = await unpackRelease(t, 'd408555');
   const cluster = await TestCluster.start(3, [], before);
   t.after(() => cluster.close());
   const [a, b, c] = [cluster.node('a'), cluster.node('b'), cluster.node('c')];
-  const formatBefore = await formatOf(a);
+  const formatBefore = await a.format();
   await using store = connect(cluster.endpoints, { timeoutMs: 60_000 });
   const lease = await store.lease(3_600, { keepAlive: false });
   await a.stop();
@@ -48,11 +38,11 @@ test('a cluster of the last release is upgraded under load, member by member, an
   await restart(b, MAIN, 'kill');
   await restart(a, before);
   await restart(c, MAIN);
-  assert.deepEqual(await Promise.all(cluster.nodes.map(formatOf)), Array(3).fill(formatBefore));
+  assert.deepEqual(await Promise.all(cluster.nodes.map((node) => node.format())), Array(3).fill(formatBefore));
   await restart(a, MAIN);
   for (const node of cluster.nodes) {
     await until(
-      async () => (await formatOf(node)) > formatBefore || undefined,
+      async () => (await node.format()) === FORMAT || undefined,
       () => `${node.name} keeps the old format`,
     );
   }

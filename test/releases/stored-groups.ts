@@ -1,0 +1,28 @@
+import { join } from 'node:path';
+import { open } from 'lmdb';
+import { decode } from '../../src/kernel/index.ts';
+
+const CHECKSUM_BYTES = 4;
+
+/** How far a group is in a split, and how many transactions it has prepared and not committed. */
+export interface StoredGroup {
+  readonly from: string;
+  readonly phase: string;
+  readonly prepared: number;
+}
+
+/** Reads the groups from the database file of a stopped member of format 6, without the store's own readers. */
+export async function storedGroups(directory: string): Promise<StoredGroup[]> {
+  const root = open({ path: join(directory, 'storage'), noSubdir: false, readOnly: true, maxDbs: 64 });
+  try {
+    const rows = root.openDB('storage/#', { encoding: 'binary', keyEncoding: 'binary' }).getRange();
+    return Array.from(rows)
+      .filter(({ key }) => key.subarray(4).toString() === 'gparts')
+      .map(({ value }) => {
+        const [, { shard, phase }, { prepared }] = decode(Uint8Array.from(value.subarray(0, -CHECKSUM_BYTES)));
+        return { from: shard.from, phase, prepared: prepared.size };
+      });
+  } finally {
+    await root.close();
+  }
+}
