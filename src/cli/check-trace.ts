@@ -1,4 +1,5 @@
 import { formatTrace, parseTrace } from '../kernel/index.ts';
+import { describeWriter, isOfOtherVersion } from '../lab/scenarios/other-version.ts';
 import {
   type Action,
   type ProcessModel,
@@ -40,7 +41,13 @@ export async function startOf<H>(given: Arguments, model: ProcessModel<H>): Prom
     throw new UsageError(`--step is at most ${steps}, as many as ${file} has: got ${step}`);
   }
   const upTo = trace.steps.filter(({ at }) => at <= (step ?? steps));
-  return refused(() => runOfTrace(model, { ...trace, steps: upTo }));
+  try {
+    return refused(() => runOfTrace(model, { ...trace, steps: upTo }));
+  } catch (cause) {
+    if (!(cause instanceof UsageError) || !isOfOtherVersion(trace.header)) throw cause;
+    const advice = `${describeWriter(trace.header)} saved it: use that version, or save the trace again`;
+    throw new UsageError(`${cause.message}; ${advice}`, { cause });
+  }
 }
 
 /** Writes down the run to the first violation that there is a run to. */

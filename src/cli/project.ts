@@ -2,11 +2,13 @@
  * Traces, recordings and scenarios name the module that they run, and may come from anybody. Such a file may choose a
  * protocol of the catalogue, a shipped example, or a module of the user's project. Any other module needs `--module`.
  */
+
 import { existsSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { argumentWords, flagWords, shellLine } from '../kernel/shell.ts';
+import { STORE } from '../lab/scenarios/index.ts';
 import { entryFile } from './catalogue.ts';
 import { type Flag, UsageError } from './command.ts';
 import { locate } from './import-module.ts';
@@ -56,10 +58,15 @@ export function traceArguments(trace: string, subject: string): string {
   return shellLine(argumentWords([trace], flag));
 }
 
+/** Tells whether the code of a trace's subject comes with this program: the store, the catalogue, or an example. */
+export function isShippedSubject(subject: string): boolean {
+  if (subject === STORE || entryFile(subject) !== null) return true;
+  return partsBelow(realPathOf(EXAMPLES), realPathOf(locate(subject))) !== null;
+}
+
 function mayFileChoose(module: string): boolean {
-  if (entryFile(module) !== null) return true;
+  if (isShippedSubject(module)) return true;
   const file = realPathOf(locate(module));
-  if (partsBelow(realPathOf(EXAMPLES), file) !== null) return true;
   const project = projectDirectory();
   const parts = partsBelow(project, file);
   if (parts === null || parts.some((part) => part.toLowerCase() === 'node_modules')) return false;

@@ -1,15 +1,9 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  type Address,
-  address,
-  type Divergence,
-  type NodeId,
-  RecordingReplay,
-  type Trace,
-  type TraceStep,
-} from '../kernel/index.ts';
+import { type Address, address, type Divergence, type NodeId, type Trace, type TraceStep } from '../kernel/index.ts';
+import { VERSION } from '../kernel/version.ts';
 import { nodesInTrace } from '../lab/scenarios/index.ts';
+import { isOfOtherVersion, type Stamp } from '../lab/scenarios/other-version.ts';
 import { DEFAULT_TIMING, Replica, type ReplicaOutput } from '../protocols/index.ts';
 import { readRecording, readRecordingHead, recordingFiles } from '../runtimes/host/recording-ring.ts';
 import { StoreMachine } from '../store/machine/machine.ts';
@@ -17,6 +11,7 @@ import { REPLICA } from '../store/machine/node.ts';
 import { describeEvent } from '../store/server/describe-event.ts';
 import { UsageError } from './command.ts';
 import { RECORDING } from './files.ts';
+import { MixedReplay } from './mixed-replay.ts';
 import { tracedProtocol } from './trials.ts';
 
 /** Holds steps that a member recorded, and what the whole recording tells. */
@@ -33,6 +28,10 @@ export interface RecordedRun {
   readonly events: readonly RecordedEvent[];
   /** Is null if every step was the same again. */
   readonly divergence: (Divergence & { readonly step: number }) | null;
+  /** The other version whose steps this one could only list; null if all were executed. */
+  readonly listed: Stamp | null;
+  /** Whether all steps of `trace` were executed. Listed steps lack their effects, which a recording does not hold. */
+  readonly hasEffects: boolean;
 }
 
 export interface RecordedEvent {
@@ -65,21 +64,30 @@ export async function repeatRecording(
   if (head === null) throw new UsageError(`"${directory}" holds no recording that can be read`);
   const { node, subject, boot } = head;
   const header = { format: 'coterie-trace', version: 1, origin: 'host', subject, options: { node } } as const;
-  const replay = new RecordingReplay(nodesInTrace(await tracedProtocol(header, module)));
+  const replay = new MixedReplay(nodesInTrace(await tracedProtocol(header, module)));
   const count = await countSteps(directory);
   const to = Math.min(asked.to ?? count, count);
   const from = Math.min(asked.from ?? Math.max(1, to - (asked.last ?? LAST_STEPS) + 1), to);
   const story = new MemberStory(replay, node);
   const steps: TraceStep[] = [];
   let divergence: RecordedRun['divergence'] = null;
+  let stamp: Stamp = { writtenBy: VERSION };
+  let listed: RecordedRun['listed'] = null;
+  let hasEffects = true;
   let number = 0;
   let endedAtMs = 0;
-  for await (const recorded of readRecording(directory)) {
+  for await (const recorded of readRecording(directory, (file) => replay.onBoot(file))) {
     number += 1;
+    const isAsked = number >= from && number <= to;
     if (number === from && number > 1) steps.push(fromBeginning(replay.begin(node), boot.at));
     const repeated = replay.next(recorded);
     const step = fromBeginning(repeated.step, boot.at);
-    if (number >= from && number <= to) steps.push(step);
+    if (replay.isListing) listed ??= replay.stamp;
+    if (isAsked) {
+      steps.push(step);
+      if (isOfOtherVersion(replay.stamp)) stamp = replay.stamp;
+      if (replay.isListing) hasEffects = false;
+    }
     story.note(number, step);
     endedAtMs = step.at;
     if (repeated.divergence === null) continue;
@@ -88,12 +96,14 @@ export async function repeatRecording(
   }
   const ahead = from === 1 ? 0 : from - 2; // the boot that the trace begins with stands for the step before
   return {
-    trace: { header, steps },
+    trace: { header: { ...header, ...stamp }, steps },
     ahead,
     count,
     beganAtMs: boot.at,
     events: story.end(number, endedAtMs),
     divergence,
+    listed,
+    hasEffects,
   };
 }
 
@@ -120,12 +130,12 @@ interface Progress {
 /** Notes who led, and what was chosen in between. */
 class MemberStory {
   readonly #events: RecordedEvent[] = [];
-  readonly #replay: RecordingReplay;
+  readonly #replay: MixedReplay;
   readonly #replica: Address;
   #described: Progress = { slot: 0, revision: 0 };
   #now: Progress = { slot: 0, revision: 0 };
 
-  constructor(replay: RecordingReplay, node: NodeId) {
+  constructor(replay: MixedReplay, node: NodeId) {
     this.#replay = replay;
     this.#replica = address(node, REPLICA);
   }
@@ -141,6 +151,7 @@ class MemberStory {
     }
     this.#now = this.#progress() ?? this.#now;
     if (!('node' in step) || step.type !== 'boot') return;
+    if (this.#replay.isListing) return this.#add(number, step.at, 'is running');
     this.#described = this.#now;
     const replica = this.#replay.process(this.#replica);
     const leader = replica instanceof Replica ? replica.election.leader : null;

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { VERSION } from '../kernel/version.ts';
 import type { ErrorCode } from '../store/client/index.ts';
 import { parse } from './arguments.ts';
 import { type Command, EXIT, EXIT_OF, type ExitCode, UsageError } from './command.ts';
@@ -44,7 +44,7 @@ async function dispatch(typed: readonly string[], terminal: Terminal): Promise<n
   checkText(typed);
   if (first === undefined) throw new UsageError("no command: try 'coterie up' or 'coterie --help'");
   if (first === '--version') {
-    await terminal.write(`coterie ${await packageVersion()}\n`);
+    await terminal.write(`coterie ${VERSION}\n`);
     return EXIT.ok;
   }
   if (first === '--help' || first === '-h' || first === 'help') {
@@ -144,8 +144,3 @@ const HINTS: ReadonlyMap<string, string> = new Map<ErrorCode, string>([
   ],
   ['damagedRow', 'write the key again, or restore the data directory from a backup'],
 ]);
-
-async function packageVersion(): Promise<string> {
-  const text = await readFile(new URL('../../package.json', import.meta.url), 'utf8');
-  return String((JSON.parse(text) as { version?: unknown }).version);
-}

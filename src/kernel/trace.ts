@@ -22,6 +22,8 @@ export interface Trace {
 export interface TraceHeader {
   readonly format: 'coterie-trace';
   readonly version: 1;
+  /** The version of coterie that made the run. Versions before 0.3.0 left it out. */
+  readonly writtenBy?: string;
   readonly origin: 'sim' | 'check' | 'host';
   /** Names what ran: whoever replays the trace finds the definitions of its nodes by it. */
   readonly subject: string;

@@ -12,9 +12,12 @@ export abstract class CallError extends Error {
   abstract readonly code: CallErrorCode;
   /** Is false only if the call was not executed, and never will be. */
   readonly mayHaveBeenExecuted: boolean;
+  /** Names the cause alone, where the message also says that the call was not executed. */
+  readonly why: string;
 
-  constructor(message: string, mayHaveBeenExecuted = true, options?: ErrorOptions) {
+  constructor(message: string, mayHaveBeenExecuted = true, options?: ErrorOptions & { readonly why?: string }) {
     super(message, options);
+    this.why = options?.why ?? message;
     this.name = new.target.name;
     this.mayHaveBeenExecuted = mayHaveBeenExecuted;
   }
@@ -60,14 +63,17 @@ export class OverloadedError extends CallError {
   readonly retryAfterMs: number;
 
   constructor(message: string, mayHaveBeenExecuted: boolean, retryAfterMs: number);
+  constructor(message: string, mayHaveBeenExecuted: boolean, retryAfterMs: number, why: string);
   /** @deprecated Pass the message, `mayHaveBeenExecuted` and `retryAfterMs`. */
   constructor(retryAfterMs: number, isFinal?: boolean);
-  constructor(...given: [string, boolean, number] | [number, (boolean | undefined)?]) {
-    const [message, mayHaveBeenExecuted, retryAfterMs] =
-      given.length === 3
+  constructor(
+    ...given: [string, boolean, number] | [string, boolean, number, string] | [number, (boolean | undefined)?]
+  ) {
+    const [message, mayHaveBeenExecuted, retryAfterMs, why = message] =
+      given.length === 3 || given.length === 4
         ? given
         : [`the server is overloaded; try again in ${given[0]} ms`, given[1] === false, given[0]];
-    super(message, mayHaveBeenExecuted);
+    super(message, mayHaveBeenExecuted, { why });
     this.retryAfterMs = retryAfterMs;
   }
 }

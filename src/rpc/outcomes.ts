@@ -54,11 +54,10 @@ export function errorOf(call: SentCall, outcome: protocol.Outcome): CallError {
   switch (outcome.type) {
     case 'answered':
       return errorOfResult(call, outcome.result, outcome.final);
-    case 'unreachable':
-      return new UnreachableError(
-        `${method} was not executed: no server answers at ${server}; see that one runs there`,
-        false,
-      );
+    case 'unreachable': {
+      const why = `no server answers at ${server}; see that one runs there`;
+      return new UnreachableError(`${method} was not executed: ${why}`, false, { why });
+    }
     case 'unknownOutcome': {
       const { why, told } = outcome;
       const last = told === null ? '' : `; the server said last: ${told}`;
@@ -83,11 +82,11 @@ export function errorOfResult({ method, semantics }: SentCall, result: protocol.
     case 'failed':
       return new ServerFailureError(`the service failed at ${method}: ${result.message}`, true);
     case 'unavailable':
-      return new UnreachableError(`${notExecuted}: ${result.message}`, !final);
+      return new UnreachableError(`${notExecuted}: ${result.message}`, !final, { why: result.message });
     case 'overloaded': {
       const { retryAfterMs } = result;
-      const message = `${notExecuted}: the server is overloaded; try again in ${retryAfterMs} ms`;
-      return new OverloadedError(message, !final, retryAfterMs);
+      const why = `the server is overloaded; try again in ${retryAfterMs} ms`;
+      return new OverloadedError(`${notExecuted}: ${why}`, !final, retryAfterMs, why);
     }
     case 'interrupted':
       return new UnknownOutcomeError(`it is unknown whether ${method} was executed: ${result.message}`, true);

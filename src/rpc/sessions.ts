@@ -1,5 +1,6 @@
 import { decode, encode } from '../kernel/index.ts';
 import type { OutgoingCall, ServiceDefinition } from './call.ts';
+import type { CallError } from './errors.ts';
 import { CancelledError, ReceivedRejection, RejectedError, SessionLostError, UnreachableError } from './errors.ts';
 
 /** A client opens a session by this method. */
@@ -66,8 +67,8 @@ export class ClientSession {
       this.#usedMs = performance.now();
       return this.#session;
     } catch (cause) {
-      const { message: told, cause: last } = cause as Error;
-      const why = typeof last === 'string' ? last : told.replace(`${OPEN_SESSION} was not executed: `, '');
+      const { message: whole, why: reason = whole, cause: last } = cause as Error & Partial<CallError>;
+      const why = typeof last === 'string' ? last : reason;
       const message = `${method} was not executed: ${why}`;
       if (cause instanceof RejectedError) throw new ReceivedRejection(message, { cause });
       if (cause instanceof CancelledError) throw new CancelledError(message, false, { cause: options.signal?.reason });

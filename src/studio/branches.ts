@@ -32,6 +32,7 @@ export class Branches implements Run {
   branch: GrowingBranch;
   at: number;
   readonly system: System;
+  readonly whyNotExecuted: string | null = null;
   /** Remembers what can happen at the current moment. */
   #possible: Possibilities | null = null;
 

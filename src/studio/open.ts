@@ -1,8 +1,11 @@
-import { equal, parseTrace, type Trace, type TraceStep } from '../kernel/index.ts';
+import { equal, parseTrace, replayTrace, type Trace, type TraceStep } from '../kernel/index.ts';
+import { isOfOtherVersion } from '../lab/scenarios/other-version.ts';
+import { STORE } from '../lab/scenarios/store/system.ts';
 import { type ProcessModel, runOfTrace, traceOfRun, type WorldState } from '../runtimes/check/index.ts';
 import { stepsOf } from '../runtimes/check/process/run-trace.ts';
 import type { Seen } from './branch.ts';
 import { Branches } from './branches.ts';
+import { ListedRun } from './listed-run.ts';
 import { checkedModule, type Loader, tracedProtocol } from './loader.ts';
 import type { Run } from './run.ts';
 import type { LinkedEdit, RunLink } from './run-link.ts';
@@ -30,8 +33,20 @@ export async function openLink(
   }
 }
 
-/** Opens any trace, and finds its protocol by its subject. */
+/** Opens any trace, and finds its protocol by its subject. A trace of another version is only listed if it runs differently. */
 export async function openTrace(trace: Trace, loader: Loader): Promise<Branches> {
+  if (!isOfOtherVersion(trace.header)) return openExecuted(trace, loader);
+  // A module that does not load, or that the user declines to run, is an error in any version.
+  if (trace.header.subject !== STORE) await loader.module(trace.header.subject);
+  try {
+    const run = await openExecuted(trace, loader);
+    return replayTrace(trace, run.system.nodes).type === 'same' ? run : new ListedRun(trace);
+  } catch {
+    return new ListedRun(trace);
+  }
+}
+
+async function openExecuted(trace: Trace, loader: Loader): Promise<Branches> {
   const { origin, subject } = trace.header;
   if (origin === 'check') return openFound(trace, await checkedModule(subject, loader));
   return openRecorded(trace, simulatedSystem(await tracedProtocol(trace.header, loader)));

@@ -12,6 +12,8 @@ export interface Run {
   readonly branches: readonly Branch[];
   readonly branch: Branch;
   readonly at: number;
+  /** Says why the steps are only listed; null if they are executed. */
+  readonly whyNotExecuted: string | null;
   /** Belongs to the current branch. */
   readonly timeline: Timeline;
   goTo(at: number, branch?: Branch): void;

@@ -15,19 +15,21 @@ import {
   excerptOf,
   formatStep,
   nodesInTrace,
+  type Protocol,
 } from '../../lab/scenarios/index.ts';
+import { describeWriter, isOfOtherVersion, type Stamp, whyNotExecuted } from '../../lab/scenarios/other-version.ts';
 import { grouped } from '../../runtimes/check/index.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Command, CommandFailure, EXIT, type ExitCode, UsageError } from '../command.ts';
 import { readBytes, saveText } from '../files.ts';
 import { toJsonLine } from '../json.ts';
-import { MODULE_FLAG } from '../project.ts';
+import { isShippedSubject, MODULE_FLAG } from '../project.ts';
 import { type RecordedRun, recordingAt, repeatRecording } from '../recorded-run.ts';
 import { readableStep, withoutValues } from '../store-trace.ts';
 import { describeStudio } from '../studio-line.ts';
 import type { Terminal } from '../terminal.ts';
 import { fromHere } from '../thrown.ts';
-import { tracedProtocol } from '../trials.ts';
+import { tracedProtocol, tracedSubject } from '../trials.ts';
 
 export const replay: Command = {
   name: 'replay',
@@ -46,7 +48,8 @@ export const replay: Command = {
 A trace is what 'sim --trace' saves, and the checker; or the directory in which 'serve --record' records a member. Every step is run
 again, and all that it does is compared, byte for byte, with what it did then; a recording has a digest of that. Of a run that the
 simulator kept because something is violated, those steps are told that led to it, unless others are asked for; of a member's recording
-who led, what was executed, and the last steps. Exit codes: 0 the same, 1 it is not the same any more, 2 wrong use. Example:
+who led, what was executed, and the last steps. If another version recorded the run and this one executes it differently, the recorded
+steps are only listed. Exit codes: 0 the same or only listed, 1 it is not the same any more, 2 wrong use. Example:
 
   $0 sim examples/lock-service.ts --seed 1 --trace lock.trace && $0 replay lock.trace --to 20
 `,
@@ -69,34 +72,81 @@ who led, what was executed, and the last steps. Exit codes: 0 the same, 1 it is 
     if (given.has('save') || given.has('without-values'))
       throw new UsageError("--save is for a member's recording: this is a trace already");
     const trace = await readTrace(given.at(0));
-    const protocol = await tracedProtocol(trace.header, given.text('module'));
-    const { origin, reason = '' } = trace.header;
-    const isChosen = ['from', 'to', 'node', 'all', 'json'].some((flag) => given.has(flag));
-    const excerpt =
-      isChosen || origin !== 'sim' || reason === '' ? null : excerptOf(trace, protocol, propertyIn(reason));
-    const isAsked = (step: TraceStep, at: number): boolean =>
-      excerpt?.steps.has(step) ?? (at >= from && at <= to && isAt(step, given.text('node')));
-    const { steps, result } = describeTrace(trace, nodesInTrace(protocol), isAsked);
-    return report(given, terminal, trace, { steps, rest: excerpt?.rest ?? '', result });
+    const { header } = trace;
+    const subject = tracedSubject(header, given.text('module'));
+    const isInRange = (step: TraceStep, at: number): boolean =>
+      at >= from && at <= to && isAt(step, given.text('node'));
+    const load = (): Promise<Protocol> => tracedProtocol(header, given.text('module'));
+    if (!isOfOtherVersion(header))
+      return report(given, terminal, trace, execute(given, trace, await load(), isInRange));
+
+    // The user's own module may have changed since, which is what a replay is to find out. Ours changes with the version.
+    const isOwn = !isShippedSubject(subject);
+    const loaded = isOwn ? await load() : null;
+    const attempt = async (): Promise<Replayed> => execute(given, trace, loaded ?? (await load()), isInRange);
+    const replayed = await attempt().catch((error: unknown) => (isOwn ? Promise.reject(error) : null));
+    if (replayed?.result.type === 'same') return report(given, terminal, trace, replayed);
+    const steps = trace.steps.flatMap((step, index) =>
+      isInRange(step, index + 1) ? describeStep(step, index + 1) : [],
+    );
+    if (!isOwn || replayed === null)
+      return report(given, terminal, trace, { steps, rest: '', result: notExecuted(header) });
+    const rest = `\nThese are the steps as ${describeWriter(header)} recorded them. If the module has not changed since, use that version to execute them again.\n`;
+    return report(given, terminal, trace, { steps, rest, result: replayed.result });
   },
 };
 
+/** The steps are of another version, and were listed without being executed. */
+interface NotExecuted {
+  readonly type: 'notExecuted';
+  readonly why: string;
+}
+
+type Result = ReplayResult | NotExecuted;
+
+interface Replayed {
+  readonly steps: readonly DescribedStep[];
+  readonly rest: string;
+  readonly result: Result;
+}
+
+function notExecuted(stamp: Stamp): NotExecuted {
+  return { type: 'notExecuted', why: whyNotExecuted(stamp) };
+}
+
+function execute(
+  given: Arguments,
+  trace: Trace,
+  protocol: Protocol,
+  isInRange: (step: TraceStep, at: number) => boolean,
+): Replayed {
+  const { origin, reason = '' } = trace.header;
+  const isChosen = ['from', 'to', 'node', 'all', 'json'].some((flag) => given.has(flag));
+  const excerpt = isChosen || origin !== 'sim' || reason === '' ? null : excerptOf(trace, protocol, propertyIn(reason));
+  const isAsked = (step: TraceStep, at: number): boolean => excerpt?.steps.has(step) ?? isInRange(step, at);
+  return { ...describeTrace(trace, nodesInTrace(protocol), isAsked), rest: excerpt?.rest ?? '' };
+}
+
 async function printRecording(given: Arguments, terminal: Terminal, run: RecordedRun): Promise<ExitCode> {
-  const { trace, ahead, count, beganAtMs, events, divergence } = run;
+  const { trace, ahead, count, beganAtMs, events, divergence, listed, hasEffects } = run;
   const { header } = trace;
   const file = given.text('save');
+  if (file !== undefined && !hasEffects)
+    throw new UsageError(
+      `--save needs to execute the steps, and ${describeWriter(header)} recorded them: use that version`,
+    );
   if (file !== undefined)
     await saveText(file, 'the trace', formatTrace(given.has('without-values') ? withoutValues(trace) : trace));
-  const described = given.has('all')
-    ? describeTrace(trace, nodesInTrace(await tracedProtocol(header, given.text('module'))), () => true).steps
-    : trace.steps.map((step, index) => describeStep(readableStep(step), index + 1));
+  const described =
+    given.has('all') && hasEffects
+      ? describeTrace(trace, nodesInTrace(await tracedProtocol(header, given.text('module'))), () => true).steps
+      : trace.steps.map((step, index) => describeStep(readableStep(step), index + 1));
   const isAsked = ({ number }: DescribedStep): boolean =>
     isAt(trace.steps[number - 1] as TraceStep, given.text('node'));
   const steps = described.filter(isAsked).map((step) => ({ ...step, number: step.number + ahead }));
-  const result: ReplayResult =
-    divergence === null
-      ? { type: 'same', steps: count }
-      : { type: 'diverged', ...divergence, step: divergence.step - 1 };
+  const completed: Result = listed === null ? { type: 'same', steps: count } : notExecuted(listed);
+  const result: Result =
+    divergence === null ? completed : { type: 'diverged', ...divergence, step: divergence.step - 1 };
   if (given.has('json')) {
     for (const event of events) await terminal.write(toJsonLine(event));
     for (const step of steps) await terminal.write(toJsonLine(step));
@@ -117,11 +167,7 @@ async function report(
   given: Arguments,
   terminal: Terminal,
   { header, steps: all }: Trace,
-  {
-    steps,
-    rest,
-    result,
-  }: { readonly steps: readonly DescribedStep[]; readonly rest: string; readonly result: ReplayResult },
+  { steps, rest, result }: Replayed,
 ): Promise<ExitCode> {
   const { origin, subject, seed, reason } = header;
   if (given.has('json')) {
@@ -151,15 +197,16 @@ function propertyIn(reason: string): string {
 
 const ORIGINS = { sim: 'the simulator', check: 'the checker', host: 'a real machine' } as const;
 
-function verdict(result: ReplayResult, isFile = true): string {
+function verdict(result: Result, isFile = true): string {
+  if (result.type === 'notExecuted') return result.why;
   if (result.type === 'same') return `the same: every effect of ${grouped(result.steps)} steps, byte for byte`;
   const { step, expected, found } = result;
   const line = isFile ? ` (line ${step + 2} of the file)` : '';
   return `not the same from step ${step + 1} on${line}: expected ${printable(expected)}, found ${printable(found)}`;
 }
 
-function exitCode(result: ReplayResult): ExitCode {
-  return result.type === 'same' ? EXIT.ok : EXIT.failed;
+function exitCode(result: Result): ExitCode {
+  return result.type === 'diverged' ? EXIT.failed : EXIT.ok;
 }
 
 function isAt(step: TraceStep, node: string | undefined): boolean {

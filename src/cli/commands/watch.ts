@@ -1,5 +1,6 @@
 import { bytesToJson } from '../../store/client/bytes.ts';
 import type { Change, WatchOptions } from '../../store/client/index.ts';
+import { UnavailableError } from '../../store/client/index.ts';
 import { type Command, EXIT } from '../command.ts';
 import { dataLine, toHex } from '../escaped-output.ts';
 import { toJsonLine } from '../json.ts';
@@ -38,7 +39,7 @@ says the revision, too. Goes on through failures of members, and misses nothing;
     await withStore(given, terminal, async (store) => {
       // A watch waits for members that are away, but no waiting mends a certificate.
       await store.status({ signal: interrupted.signal }).catch((error) => {
-        if (/cannot connect: .*(TLS|certificate)/.test(String(error))) throw error;
+        if (error instanceof UnavailableError && error.tlsFailure !== null) throw error;
       });
       try {
         for await (const change of store.watch(keys, options)) await terminal.write(line(change));

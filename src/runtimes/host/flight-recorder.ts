@@ -7,6 +7,7 @@ import { digestOf } from '../../kernel/recording.ts';
 import { saveState } from '../../kernel/saved-state.ts';
 import type { Storage } from '../../kernel/storage.ts';
 import type { NodeStep } from '../../kernel/trace.ts';
+import { VERSION } from '../../kernel/version.ts';
 import type { Log } from './log.ts';
 import { type PackedStep, RecordingRing } from './recording-ring.ts';
 
@@ -84,7 +85,14 @@ export class FlightRecorder {
     const births = recorded.flatMap(({ birth }) => birth ?? []);
     const boot: NodeStep = { at, node: this.#node, type: 'boot', state: { processes, storages, births } };
     const { subject } = this.#options;
-    const head = { format: 'coterie-recording', version: 1, node: this.#node, subject, boot } as const;
+    const head = {
+      format: 'coterie-recording',
+      version: 1,
+      writtenBy: VERSION,
+      node: this.#node,
+      subject,
+      boot,
+    } as const;
     const continues = this.#isRecording;
     this.#processes = new Map(recorded.map((resident, index) => [resident.address, index]));
     this.#places = recorded.length;

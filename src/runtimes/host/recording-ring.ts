@@ -14,6 +14,8 @@ import { CorruptFrameError, FRAME_HEAD_BYTES, FrameReader, sealFrame } from './f
 export interface RecordingHead {
   readonly format: 'coterie-recording';
   readonly version: 1;
+  /** The version of coterie that wrote the file. Versions before 0.3.0 left it out. */
+  readonly writtenBy?: string;
   readonly node: NodeId;
   /** Whoever repeats the recording finds the definition of the node by it. */
   readonly subject: string;
@@ -158,8 +160,12 @@ export async function readRecordingHead(directory: string): Promise<RecordingHea
 /**
  * Gives the steps of a recording from the oldest on, up to where it was cut short. The state at the beginning of a file counts only
  * where the node was not recorded before it.
+ * @param onBoot  called with the head of a file just before its boot step is given
  */
-export async function* readRecording(directory: string): AsyncIterable<RecordedStep | NodeStep> {
+export async function* readRecording(
+  directory: string,
+  onBoot?: (head: RecordingHead) => void,
+): AsyncIterable<RecordedStep | NodeStep> {
   let before: RecordingHead | null = null;
   for (const path of recordingFiles(directory)) {
     let head: RecordingHead | null = null;
@@ -169,7 +175,10 @@ export async function* readRecording(directory: string): AsyncIterable<RecordedS
         head = value as RecordingHead;
         const { node, boot, continues } = head;
         if (before !== null && !continues) yield { at: boot.at, node, type: 'crash' };
-        if (before === null || !continues) yield boot;
+        if (before === null || !continues) {
+          onBoot?.(head);
+          yield boot;
+        }
         before = head;
         names.push(...namesIn(boot));
       } else {

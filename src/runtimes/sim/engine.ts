@@ -19,6 +19,7 @@ import {
   step,
   type TraceHeader,
 } from '../../kernel/index.ts';
+import { VERSION } from '../../kernel/version.ts';
 import { Checks } from './checks.ts';
 import type { Names } from './domains.ts';
 import { bytesOf, type Endpoint, type NetworkMessage } from './endpoint.ts';
@@ -292,6 +293,6 @@ export class Engine {
 }
 
 function headerOf({ seed, subject = '', about }: SimulationOptions): TraceHeader {
-  const header: TraceHeader = { format: 'coterie-trace', version: 1, origin: 'sim', subject, seed };
+  const header: TraceHeader = { format: 'coterie-trace', version: 1, writtenBy: VERSION, origin: 'sim', subject, seed };
   return about === undefined ? header : { ...header, options: about };
 }

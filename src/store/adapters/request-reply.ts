@@ -47,7 +47,9 @@ export function exactlyOnce(
     // A call without a deadline would wait for ever for a certificate that it lacks.
     const why = Number.isFinite(deadlineMs) ? null : await backend.findTlsFailure(call.options.signal);
     if (why !== null)
-      throw new UnreachableError(`${call.method} was not executed: cannot connect to a member: ${why}`, false);
+      throw new UnreachableError(`${call.method} was not executed: cannot connect to a member: ${why}`, false, {
+        why: `cannot connect to a member: ${why}`,
+      });
     const answer = await handler(fromBinary(method.input, call.body), { ...call.options, backend, deadlineMs }).catch(
       (error: unknown) => rethrow(error, call.method, call.options),
     );
@@ -69,10 +71,11 @@ async function endpointsOf(server: Caller, method: string): Promise<readonly str
     .status({})
     .catch((cause: Error) => {
       if (cause instanceof RejectedError) throw cause;
-      throw new UnreachableError(`${method} was not executed: ${cause.message}`, false, { cause });
+      throw new UnreachableError(`${method} was not executed: ${cause.message}`, false, { cause, why: cause.message });
     });
   if (endpoints.length > 0) return endpoints;
-  throw new UnreachableError(`${method} was not executed: no member says where it serves clients; name them`, false);
+  const why = 'no member says where it serves clients; name them';
+  throw new UnreachableError(`${method} was not executed: ${why}`, false, { why });
 }
 
 /** Throws a failure of the store in the caller's terms. */

@@ -3,6 +3,7 @@ import { isRefused } from '../machine/refusal.ts';
 import { EVERYTHING, put } from '../machine/requests.ts';
 import type { ResponseTo } from '../server/api.ts';
 import { PageSize, pagesOf } from '../server/pages.ts';
+import { saysLeasesAreNotServed } from '../server/status-texts.ts';
 import type { Backend, EtcdRequest } from './backend.ts';
 import { RefusedError, UnavailableError } from './errors.ts';
 
@@ -42,7 +43,7 @@ async function leasesOf(store: Backend): Promise<readonly { readonly id: bigint 
     return (await ask(store, { type: 'leases' })).leases;
   } catch (error) {
     // Version 0.1 has no leases, and a copy is the only way to carry its data over.
-    if (error instanceof UnavailableError && error.message.includes('LeaseLeases is not served')) return [];
+    if (error instanceof UnavailableError && saysLeasesAreNotServed(error.why)) return [];
     throw error;
   }
 }

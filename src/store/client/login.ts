@@ -1,6 +1,7 @@
 import type { AuthenticateResponse } from '../api/auth_pb.ts';
 import type { StoreErrorCode } from '../api/command_pb.ts';
-import { RefusedError, UnavailableError } from './errors.ts';
+import { notExecuted } from '../server/api.ts';
+import { RefusedError } from './errors.ts';
 
 /** Keeps a user's token. All calls share one, and those that find it ended share the next. */
 export class Login {
@@ -22,7 +23,7 @@ export class Login {
         if (!(error instanceof RefusedError && this.renews(token, error.code))) throw error;
       }
     }
-    throw new UnavailableError("not executed: members do not know each other's tokens; see that they have a leader");
+    throw notExecuted("members do not know each other's tokens; see that they have a leader");
   }
 
   /** It is empty while authentication is off. */

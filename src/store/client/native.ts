@@ -5,7 +5,7 @@ import { nativeService } from '../api/native_pb.ts';
 import type { WatchCreate, WatchResponse } from '../api/watch_pb.ts';
 import { HISTORY_COMPACTED, refuse } from '../machine/refusal.ts';
 import { isReadOnly, isRepeatable, isStale, toCommand } from '../machine/validate.ts';
-import { OverloadedError, type ResponseTo } from '../server/api.ts';
+import { notExecuted, OverloadedError, type ResponseTo } from '../server/api.ts';
 import { Calls, withLeaseId } from '../server/calls.ts';
 import { type Answer, REPEAT_MS_MAX } from '../server/native/messages.ts';
 import type { Backend, StoreStatus } from './backend.ts';
@@ -149,7 +149,7 @@ export class NativeBackend implements Backend {
     leftMs: number,
   ): Promise<Answer | StoreRefusal> {
     signal?.throwIfAborted();
-    if (this.#isClosed) throw new UnavailableError('not executed: the store was closed');
+    if (this.#isClosed) throw notExecuted('the store was closed');
     if (leftMs <= 0)
       throw this.#unreachable() ?? new OverloadedError('its time was up while earlier calls were under way');
     this.#links.open();
@@ -188,13 +188,13 @@ export class NativeBackend implements Backend {
       );
     } catch (error) {
       if (!(error instanceof Error) || error instanceof AnswerGoneError) throw error;
-      throw new AnswerGoneError(outcome[0] ?? 0, error.message.replace(/^not executed[,:] /, ''));
+      throw new AnswerGoneError(outcome[0] ?? 0, error instanceof UnavailableError ? error.why : error.message);
     }
   }
 
   #overGrpc(request: StoreRequest, signal: AbortSignal | undefined, deadlineMs: number): Promise<StoreResponse> {
     if (request.type === 'increment' || request.type === 'setAlarm' || request.type === 'auth')
-      throw new UnavailableError(`not executed: etcd's protocol has no request '${request.type}'`);
+      throw notExecuted(`etcd's protocol has no request '${request.type}'`);
     return this.#grpc.call(request, signal, deadlineMs);
   }
 
@@ -214,13 +214,12 @@ export class NativeBackend implements Backend {
   }
 
   #unreachable(): UnavailableError | null {
-    return this.#links.reachable.length > 0
-      ? null
-      : noMember(
-          this.#links.addresses.map((address) =>
-            cannotConnect({ address, tlsFailure: this.#links.tlsFailureAt(address) }),
-          ),
-        );
+    if (this.#links.reachable.length > 0) return null;
+    const members = this.#links.addresses.map((address) => ({
+      address,
+      tlsFailure: this.#links.tlsFailureAt(address),
+    }));
+    return noMember(members.map(cannotConnect), members.find(({ tlsFailure }) => tlsFailure !== null)?.tlsFailure);
   }
 
   #end(why: string): void {

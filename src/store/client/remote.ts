@@ -7,10 +7,10 @@ import { kvService } from '../api/kv_pb.ts';
 import { leaseService } from '../api/lease_pb.ts';
 import { maintenanceService, type StatusResponse } from '../api/maintenance_pb.ts';
 import type { WatchCreate, WatchResponse } from '../api/watch_pb.ts';
-import { MESSAGES } from '../machine/refusal.ts';
 import { range } from '../machine/requests.ts';
 import { isRepeatable } from '../machine/validate.ts';
 import type { MemberDescription, ResponseTo } from '../server/api.ts';
+import { isAuthFailure } from '../server/status-texts.ts';
 import type { Backend, EtcdRequest, StoreStatus } from './backend.ts';
 import type { Clock } from './clock.ts';
 import type { Call, CallOutcome, Endpoint } from './endpoint.ts';
@@ -140,13 +140,14 @@ export class RemoteBackend implements Backend {
     this.#watches.set(cut, endpoint.address);
     try {
       for await (const response of endpoint.watch(request, AbortSignal.any([signal, cut.signal]), token)) {
-        if (isOfUser(response.cancelReason)) throw new Error(response.cancelReason);
+        if (isAuthFailure(response.cancelReason)) throw new Error(response.cancelReason);
         yield response;
       }
     } catch (error) {
       signal.throwIfAborted();
       // etcd denies a watch whose token has expired. A read renews the token, or says why the watch can't go on.
-      if (isOfUser(String(error))) await this.call(range(request.key, { end: request.end, countOnly: true }), signal);
+      if (isAuthFailure(String(error)))
+        await this.call(range(request.key, { end: request.end, countOnly: true }), signal);
       this.#preferred = (index + 1) % this.#endpoints.length;
       throw new UnavailableError(`the watch was cut off: ${endpoint.address}: ${(error as Error).message}`);
     } finally {
@@ -161,7 +162,9 @@ export class RemoteBackend implements Backend {
       if (await endpoint.connected(CONNECT_ATTEMPT_MS)) return [index, endpoint];
     }
     const reasons = this.#endpoints.filter(({ tlsFailure }) => tlsFailure).map(cannotConnect);
-    throw new UnavailableError(['cannot connect to any member', ...reasons].join('; '));
+    throw new UnavailableError(['cannot connect to any member', ...reasons].join('; '), {
+      tlsFailure: this.tlsFailure,
+    });
   }
 
   async status(signal: AbortSignal | undefined): Promise<StoreStatus> {
@@ -230,7 +233,7 @@ export class RemoteBackend implements Backend {
           outcome satisfies never;
       }
     }
-    throw noMember(failures);
+    throw noMember(failures, this.tlsFailure);
   }
 
   async #send<Reply>(
@@ -277,12 +280,9 @@ export function cannotConnect({ address, tlsFailure }: Pick<Endpoint, 'address' 
   return `${address}: cannot connect${tlsFailure ? `: ${tlsFailure}` : ''}`;
 }
 
-function isOfUser(reason: string): boolean {
-  return [MESSAGES.noUser, MESSAGES.invalidToken, MESSAGES.permissionDenied].some((text) => reason.endsWith(text));
-}
-
-export function noMember(failures: readonly string[]): UnavailableError {
-  return new UnavailableError(`not executed, no member could take the request: ${failures.join('; ')}`);
+export function noMember(failures: readonly string[], tlsFailure: string | null = null): UnavailableError {
+  const why = `no member could take the request: ${failures.join('; ')}`;
+  return new UnavailableError(`not executed, ${why}`, { why, tlsFailure });
 }
 
 /** The change of the members makes no sense, or would do harm. */

@@ -5,6 +5,7 @@ import { type StoreRefusal, StoreRequest, StoreResponse } from '../api/command_p
 import { WatchCreate, WatchResponse } from '../api/watch_pb.ts';
 import { isRepeatable } from '../machine/validate.ts';
 import type { ResponseTo } from '../server/api.ts';
+import { notExecuted } from '../server/api.ts';
 import type { Backend, EtcdRequest, StoreStatus } from './backend.ts';
 import { type Clock, localClock } from './clock.ts';
 import { openFailure, stopped } from './embedded.ts';
@@ -45,7 +46,7 @@ export function toFailure(error: unknown): Failure {
 function toError({ code, message, why, revision }: Failure): Error {
   switch (code) {
     case 'unavailable':
-      return new UnavailableError(message);
+      return new UnavailableError(message, { why });
     case 'unknownOutcome':
       return new UnknownOutcomeError(why);
     case 'answerGone':
@@ -196,5 +197,5 @@ export class ThreadedBackend implements Backend {
 }
 
 function unavailable({ message }: Error): UnavailableError {
-  return new UnavailableError(`not executed: the member in this process has stopped: ${message}`);
+  return notExecuted(`the member in this process has stopped: ${message}`);
 }

@@ -197,12 +197,30 @@ export interface MemberDescription {
 export class UnavailableError extends Error {
   override readonly name = 'UnavailableError';
   readonly code = 'unavailable';
+  /** Names the cause alone, without what it means for the request. */
+  readonly why: string;
+  /** Says why a TLS handshake with a member failed; null if none did. */
+  readonly tlsFailure: string | null;
+
+  constructor(
+    message?: string,
+    options?: ErrorOptions & { readonly why?: string; readonly tlsFailure?: string | null },
+  ) {
+    super(message, options);
+    this.why = options?.why ?? this.message;
+    this.tlsFailure = options?.tlsFailure ?? null;
+  }
+}
+
+export function notExecuted(why: string): UnavailableError {
+  return new UnavailableError(`not executed: ${why}`, { why });
 }
 
 /** The request was not executed, because too much is asked at once. */
 export class OverloadedError extends UnavailableError {
   constructor(why: string) {
-    super(`not executed: ${why}; ask for less at once, by a limit or in pages, or try again later`);
+    const advised = `${why}; ask for less at once, by a limit or in pages, or try again later`;
+    super(`not executed: ${advised}`, { why: advised });
   }
 }
 

@@ -3,7 +3,7 @@ import { renewed } from '../../kernel/data/renewed.ts';
 import type { CallOutcome } from '../../protocols/index.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import { refuse } from '../machine/refusal.ts';
-import { OverloadedError, onAbort, UnavailableError, UnknownOutcomeError } from './api.ts';
+import { notExecuted, OverloadedError, onAbort, UnavailableError, UnknownOutcomeError } from './api.ts';
 
 interface Waiting<Answer> {
   readonly resolve: (response: Answer | StoreRefusal) => void;
@@ -89,8 +89,8 @@ export function withLeaseId<Request extends StoreRequest>(request: Request): Req
 function unavailable(reason: 'noLeader' | 'overloaded'): UnavailableError {
   switch (reason) {
     case 'noLeader':
-      return new UnavailableError(
-        'not executed: no leader was reached in time; see that more than half of the members run and reach each other',
+      return notExecuted(
+        'no leader was reached in time; see that more than half of the members run and reach each other',
       );
     case 'overloaded':
       return new OverloadedError('the leader has as many requests waiting as it takes');

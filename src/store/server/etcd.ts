@@ -58,7 +58,8 @@ const DRAIN_MS_MAX = 5_500;
 const FORCE_MS_AFTER = 500;
 const FIRST_BYTES_MS_MAX = 10_000;
 const LOOK_MS = 5;
-const STOPPED = 'etcdserver: server stopped, its outcome is unknown: the member was closed';
+const CLOSED = 'the member was closed';
+const STOPPED = `etcdserver: server stopped, its outcome is unknown: ${CLOSED}`;
 
 /** Serves etcd's gRPC API and the native protocol for a member, on connections that somebody else accepts. */
 export interface EtcdDoor {
@@ -234,7 +235,7 @@ async function shutDown(
   server.end();
   const untilMs = performance.now() + DRAIN_MS_MAX;
   while (open.size > 0 && performance.now() < untilMs) await pause(LOOK_MS);
-  const stopped = new Failure(status.UNAVAILABLE, STOPPED);
+  const stopped = new Failure(status.UNAVAILABLE, STOPPED, { type: 'unknown', why: CLOSED });
   for (const call of [...open]) call.fail(stopped);
   // Some callers never end their streams.
   const forced = setTimeout(() => {

@@ -12,6 +12,7 @@ import { excess } from './http2/frames.ts';
 import { encodeHeaders, type Headers } from './http2/headers.ts';
 import type { Listener, Stream } from './http2/stream.ts';
 import type { CallCounts, MethodCounts } from './monitoring/call-counts.ts';
+import { toTrailers } from './outcome-trailers.ts';
 import { Failure } from './status.ts';
 
 /** A larger message is not even read. One between `REQUEST_BYTES_MAX` and this is refused with etcd's own text. */
@@ -242,10 +243,11 @@ export class Call implements Listener {
       this.#stream.end(OK_TRAILERS);
       return;
     }
-    const { code, details } = failure;
+    const { code, details, outcome } = failure;
     const trailers = [
       ['grpc-status', String(code)],
       ['grpc-message', encodeURI(details.slice(0, DETAILS_LENGTH_MAX).toWellFormed())],
+      ...(outcome === null ? [] : toTrailers(outcome)),
     ] as const;
     this.#stream.end(encodeHeaders(this.#hasAnswered ? trailers : [...RESPONSE, ...trailers]));
     this.#hasAnswered = true;

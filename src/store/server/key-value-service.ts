@@ -16,6 +16,7 @@ import { STRANGER } from '../machine/principal.ts';
 import { isRefused } from '../machine/refusal.ts';
 import { EVERYTHING, increment, put, range, remove, txn } from '../machine/requests.ts';
 import { type Member, type ResponseTo, UnavailableError, UnknownOutcomeError } from './api.ts';
+import { withoutOrigin } from './status-texts.ts';
 
 /** No value is as large: the store takes requests of up to 1.5 MiB, of which UDP carries those of 128 KiB. */
 const VALUE_BYTES_MAX = 2 * 1024 * 1024;
@@ -127,16 +128,9 @@ function keysIn(responses: TxnResponse['responses']): number {
   return ranges.reduce((sum, { kvs }) => sum + kvs.length, 0);
 }
 
-/**
- * Removes the prefix `etcdserver:` or `coterie:`, which is for etcd's clients, as they tell errors apart by their text.
- */
-function withoutOrigin(message: string): string {
-  return message.replace(/^(etcdserver|coterie): (mvcc: )?/, '');
-}
-
 /** Throws a failure of the member in the caller's terms. */
 function rethrow(error: unknown): never {
-  if (error instanceof UnavailableError) throw new NotExecutedError(error.message.replace(/^not executed: /, ''));
+  if (error instanceof UnavailableError) throw new NotExecutedError(error.why);
   if (error instanceof UnknownOutcomeError) throw new NoAnswerError(error.why);
   throw error;
 }

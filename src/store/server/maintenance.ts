@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import { encode } from '../../kernel/index.ts';
+import { VERSION } from '../../kernel/version.ts';
 import { RangeRequest, RangeResponse } from '../api/kv_pb.ts';
 import {
   type Alarm,
@@ -45,7 +45,7 @@ const NOT_TAKEN_OVER = new Failure(
 /** Serves etcd's Maintenance service. */
 export function serveMaintenance(door: FrontDoor): void {
   const { member } = door;
-  const own = [['coterie-version', packageVersion()]] as const;
+  const own = [['coterie-version', VERSION]] as const;
   registerUnary(door, maintenanceService.status, async (_request, caller) => {
     caller.sendHeaders(own);
     await member.refresh();
@@ -151,10 +151,4 @@ function statusResponse(status: MemberStatus): StatusResponse {
     storageBytesMax: status.quotaBytes ?? 0,
     learner: members.some(({ id, learner }) => id === status.memberId && learner),
   });
-}
-
-export function packageVersion(): string {
-  const text = readFileSync(new URL('../../../package.json', import.meta.url), 'utf8');
-  const { version }: { readonly version: string } = JSON.parse(text);
-  return version;
 }

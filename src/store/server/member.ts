@@ -60,9 +60,9 @@ import {
   type GuestListener,
   type Member,
   type MemberStatus,
+  notExecuted,
   type PinnedState,
   type ResponseTo,
-  UnavailableError,
 } from './api.ts';
 import { withLeaseId } from './calls.ts';
 import { Census } from './census.ts';
@@ -458,7 +458,7 @@ class RunningMember implements Member {
 
   #assertRunning(): void {
     if (this.#failure.error === null && this.#closing === null) return;
-    throw new UnavailableError(`not executed: member ${this.name} is ${this.#closing ? 'closed' : 'stopped'}`);
+    throw notExecuted(`member ${this.name} is ${this.#closing ? 'closed' : 'stopped'}`);
   }
 
   openWatch(request: WatchCreate, wake: () => void, now: Numbers | null = null): Watch {

@@ -13,7 +13,14 @@ import { TRUSTED } from '../machine/principal.ts';
 import { HISTORY_COMPACTED, refuse, refuseDamaged } from '../machine/refusal.ts';
 import { EVERYTHING, range } from '../machine/requests.ts';
 import { isReadOnly, isRepeatable } from '../machine/validate.ts';
-import { AnswerGoneError, type CallOptions, OverloadedError, type ResponseTo, UnavailableError } from './api.ts';
+import {
+  AnswerGoneError,
+  type CallOptions,
+  notExecuted,
+  OverloadedError,
+  type ResponseTo,
+  UnavailableError,
+} from './api.ts';
 import { Calls } from './calls.ts';
 import { REPEAT_MS_MAX } from './native/messages.ts';
 import { Turns } from './turns.ts';
@@ -149,7 +156,7 @@ export class Requests {
         if (thrown instanceof DamagedRowError && isRead && this.#core.isAlone) return refuseDamaged(thrown);
         const error = thrown instanceof DamagedRowError ? this.#replaceRow(thrown) : thrown;
         if (isRead || options.signal?.aborted || !(error instanceof UnavailableError)) throw error;
-        why = error.message.replace(/^not executed: /, '');
+        why = error.why;
       }
     }
     if (isRead) return refuse('compacted');
@@ -202,14 +209,14 @@ export class Requests {
 
   #replaceRow({ row, message }: DamagedRowError): UnavailableError {
     this.#host.deliver(REPLICA, { type: 'damaged', row });
-    return new UnavailableError(`not executed: ${message}`);
+    return notExecuted(`${message}`);
   }
 
   *whileRunning<T>(slices: Slices<T>): Slices<T> {
     for (;;) {
       this.#assertRunning();
       if (this.#core.catchUp.receiving !== null) {
-        throw new UnavailableError(`not executed: member ${this.#host.node} lags and is being sent what it lacks`);
+        throw notExecuted(`member ${this.#host.node} lags and is being sent what it lacks`);
       }
       const { done, value } = slices.next();
       if (done) return value;

@@ -19,7 +19,9 @@ export function serveShards(door: FrontDoor): void {
     const wish = wishIn(json);
     if (wish === null) return refusalFailure(refuse('malformedRequest'));
     const denial = await door.member.run<string | null>({ type: 'wish', wish }, { signal });
-    return denial === null ? {} : new Failure(status.FAILED_PRECONDITION, `coterie: ${denial}`);
+    return denial === null
+      ? {}
+      : new Failure(status.FAILED_PRECONDITION, `coterie: ${denial}`, { type: 'rejected', why: denial });
   });
 }
 

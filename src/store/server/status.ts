@@ -2,15 +2,19 @@ import type { StoreErrorCode, StoreRefusal } from '../api/command_pb.ts';
 import { status } from '../api/status-codes.ts';
 import { WireError } from '../api/wire.ts';
 import { AnswerGoneError, OverloadedError, UnavailableError, UnknownOutcomeError } from './api.ts';
+import type { CallFailure } from './outcome-trailers.ts';
 
 /** A call ends with this gRPC status instead of a response. */
 export class Failure {
   readonly code: status;
   readonly details: string;
+  /** What became of the call, for Coterie's own clients; null if etcd's code and text say it all. */
+  readonly outcome: CallFailure | null;
 
-  constructor(code: status, details: string) {
+  constructor(code: status, details: string, outcome: CallFailure | null = null) {
     this.code = code;
     this.details = details;
+    this.outcome = outcome;
   }
 }
 
@@ -61,25 +65,33 @@ const REFUSAL_STATUS: { readonly [Code in StoreErrorCode]: status } = {
   rootNeeded: status.INVALID_ARGUMENT,
 };
 
-export function refusalFailure({ code, message }: StoreRefusal): Failure {
-  return new Failure(REFUSAL_STATUS[code], message);
+export function refusalFailure(refusal: StoreRefusal): Failure {
+  return new Failure(REFUSAL_STATUS[refusal.code], refusal.message, { type: 'refused', refusal });
 }
 
 /**
  * Returns the status for what was thrown on the way to a response. UNAVAILABLE stands for both "not executed" and
  * "unknown": etcd's clients repeat a read after it, and never a write; the text tells a person which of the two it is.
+ * Clients of 0.2 match these texts, so they must not change.
  */
 export function errorFailure(error: unknown, hasLeader: boolean): Failure {
   if (error instanceof OverloadedError) {
-    return new Failure(status.RESOURCE_EXHAUSTED, `etcdserver: too many requests: ${error.message}`);
+    const details = `etcdserver: too many requests: ${error.message}`;
+    return new Failure(status.RESOURCE_EXHAUSTED, details, { type: 'notExecuted', why: details });
   }
-  if (error instanceof AnswerGoneError) return new Failure(status.OUT_OF_RANGE, `coterie: ${error.message}`);
+  if (error instanceof AnswerGoneError) {
+    const { revision, why, message } = error;
+    return new Failure(status.OUT_OF_RANGE, `coterie: ${message}`, { type: 'answerGone', revision, why });
+  }
   if (error instanceof UnavailableError) {
     const details = hasLeader ? `coterie: not executed, try again: ${error.message}` : 'etcdserver: no leader';
-    return new Failure(status.UNAVAILABLE, details);
+    return new Failure(status.UNAVAILABLE, details, { type: 'notExecuted', why: details });
   }
   if (error instanceof UnknownOutcomeError) {
-    return new Failure(status.UNAVAILABLE, `etcdserver: request timed out, its outcome is unknown: ${error.why}`);
+    return new Failure(status.UNAVAILABLE, `etcdserver: request timed out, its outcome is unknown: ${error.why}`, {
+      type: 'unknown',
+      why: error.why,
+    });
   }
   if (error instanceof WireError) {
     const etcdSays = error.field === null ? undefined : ETCD_SAYS[error.field];

@@ -3,7 +3,7 @@ import { everyone, type Membership, type MembershipChange, type Replica } from '
 import { FORMAT, FORMAT_0_2, FORMAT_UNNAMED } from '../../runtimes/host/format.ts';
 import type { Host } from '../../runtimes/host/index.ts';
 import type { StoreRequest } from '../api/command_pb.ts';
-import { UnavailableError } from './api.ts';
+import { notExecuted } from './api.ts';
 
 const LOOK_MS = 200;
 
@@ -35,8 +35,8 @@ export function acceptsNativeClients(membership: Membership): boolean {
 /** @throws UnavailableError  if the command must not go into the log yet */
 export function assertKnownToAll({ type }: { readonly type: string }, membership: Membership): void {
   if (formatOf(membership) >= FORMAT_0_2 || FORMAT_4_COMMANDS.has(type)) return;
-  throw new UnavailableError(
-    `not executed: '${type}' is new, and not all members are known to run this version; upgrade the rest, or remove those that are gone`,
+  throw notExecuted(
+    `'${type}' is new, and not all members are known to run this version; upgrade the rest, or remove those that are gone`,
   );
 }
 

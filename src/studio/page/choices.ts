@@ -12,6 +12,8 @@ const TYPES: readonly Choice['type'][] = ['deliver', 'lose', 'twice', 'timer', '
 
 /** Shows everything that can happen now, at the node where it would; a press makes it happen. */
 export function Choices({ session }: { readonly session: Session }): VNode {
+  const { whyNotExecuted } = session.run;
+  if (whyNotExecuted !== null) return html`<section class="choices"><p>${whyNotExecuted}</p></section>`;
   const choices = session.choices.value;
   const { nodes } = session.moment.value;
   const faults = choices.filter(({ type }) => FAULTS.includes(type));

@@ -138,7 +138,9 @@ export class Session {
   }
 
   runOn(steps: number): void {
-    this.#change(() => this.run.runOn(steps));
+    const { whyNotExecuted } = this.run;
+    if (whyNotExecuted === null) this.#change(() => this.run.runOn(steps));
+    else this.notice.value = { text: whyNotExecuted };
   }
 
   /** Goes to the selected node's next step, or to its previous one. */

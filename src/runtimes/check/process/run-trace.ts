@@ -1,4 +1,5 @@
 import { equal, type NodeId, type Trace, type TraceStep } from '../../../kernel/index.ts';
+import { VERSION } from '../../../kernel/version.ts';
 import type { Run, Step } from '../model.ts';
 import { type Action, describeAction } from './action.ts';
 import type { WorldState } from './layout.ts';
@@ -33,7 +34,7 @@ export function traceOfRun<H>(
     before = state;
   }
   if (attempted !== null) steps.push(...stepsOf(cache, before, attempted, run.steps.length + 1));
-  return { header: { format: 'coterie-trace', version: 1, origin: 'check', ...labels }, steps };
+  return { header: { format: 'coterie-trace', version: 1, writtenBy: VERSION, origin: 'check', ...labels }, steps };
 }
 
 /** Returns one step of a run as a trace tells it: an action becomes several steps if a node starts with it. */

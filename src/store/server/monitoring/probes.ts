@@ -1,7 +1,8 @@
+import { VERSION } from '../../../kernel/version.ts';
 import { EVERYTHING, range } from '../../machine/requests.ts';
 import type { Member } from '../api.ts';
 import type { HttpResponse } from '../http.ts';
-import { ETCD_API_VERSION, packageVersion } from '../maintenance.ts';
+import { ETCD_API_VERSION } from '../maintenance.ts';
 
 /** Says what is wrong; null if nothing is. There is no member while an instance still looks for its cluster. */
 type Check = (member: Member | null) => Promise<string | null> | string | null;
@@ -42,7 +43,7 @@ export async function probe(member: Member | null, { pathname, searchParams }: U
 }
 
 function version(): HttpResponse {
-  const versions = { etcdserver: ETCD_API_VERSION, etcdcluster: ETCD_API_VERSION, coterie: packageVersion() };
+  const versions = { etcdserver: ETCD_API_VERSION, etcdcluster: ETCD_API_VERSION, coterie: VERSION };
   return { status: 200, body: JSON.stringify(versions), headers: JSON_TYPE };
 }
 

@@ -1,0 +1,13 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { VERSION } from './version.ts';
+
+const read = (file: string): string => readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8');
+
+test('the package, the manual and the deployment files state the same version', () => {
+  for (const file of ['package.json', 'package-lock.json']) assert.equal(JSON.parse(read(file)).version, VERSION, file);
+  for (const file of ['README.md', 'docs/operations.md', 'deploy/kubernetes.yaml']) {
+    assert.deepEqual(new Set(read(file).match(/(?<=coterie[:-])\d+\.\d+\.\d+/g)), new Set([VERSION]), file);
+  }
+});

@@ -1,0 +1,26 @@
+/**
+ * A trace holds the inputs and effects of its steps, so any version can list them. Executing them again needs the same
+ * protocol code, which another version of this package may not have.
+ */
+import type { TraceHeader } from '../../kernel/index.ts';
+import { printable } from '../../kernel/printable.ts';
+import { VERSION } from '../../kernel/version.ts';
+
+export type Stamp = Pick<TraceHeader, 'writtenBy'>;
+
+export function isOfOtherVersion({ writtenBy }: Stamp): boolean {
+  return writtenBy !== VERSION;
+}
+
+/** Names the version that wrote a trace or recording. */
+export function describeWriter({ writtenBy }: Stamp): string {
+  return writtenBy === undefined ? 'coterie 0.2 or earlier' : `coterie ${printable(String(writtenBy))}`;
+}
+
+/** Explains why the steps of a trace or recording are listed and not executed. */
+export function whyNotExecuted(header: Stamp): string {
+  return (
+    `This run was recorded by ${describeWriter(header)}, and coterie ${VERSION} does not execute it the same way. ` +
+    'Its steps are shown as recorded. To execute them again, use the version that recorded them.'
+  );
+}

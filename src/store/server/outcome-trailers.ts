@@ -1,0 +1,52 @@
+/** A member says in gRPC trailers what became of a failed call, so that clients need not read the status text. */
+import { StoreErrorCode, type StoreRefusal } from '../api/command_pb.ts';
+
+/** Says what became of a call that got no response. */
+export type CallFailure =
+  | { readonly type: 'refused'; readonly refusal: StoreRefusal }
+  /** The members are as they were, for this reason. */
+  | { readonly type: 'rejected'; readonly why: string }
+  | { readonly type: 'answerGone'; readonly revision: number; readonly why: string }
+  | { readonly type: 'notExecuted'; readonly why: string }
+  | { readonly type: 'unknown'; readonly why: string };
+
+const OUTCOME = 'coterie-outcome';
+const CODE = 'coterie-code';
+const REVISION = 'coterie-revision';
+/** In base64, as gRPC requires of a name that ends in `-bin`. */
+const WHY = 'coterie-why-bin';
+/** Clients limit the size of all trailers together, often to 8 KiB. */
+const WHY_BYTES_MAX = 1_024;
+
+export function toTrailers(failure: CallFailure): (readonly [name: string, value: string])[] {
+  const outcome = [OUTCOME, failure.type] as const;
+  if (failure.type === 'refused') return [outcome, [CODE, failure.refusal.code]];
+  const why = [WHY, Buffer.from(failure.why).subarray(0, WHY_BYTES_MAX).toString('base64')] as const;
+  return failure.type === 'answerGone' ? [outcome, why, [REVISION, String(failure.revision)]] : [outcome, why];
+}
+
+/**
+ * Returns null if the trailers name no outcome that this version knows.
+ * @param trailer  returns the decoded value of a trailer
+ * @param details  the status text, which is the message of a refusal
+ */
+export function fromTrailers(trailer: (name: string) => string | undefined, details: string): CallFailure | null {
+  const type = trailer(OUTCOME);
+  const why = trailer(WHY) ?? details;
+  switch (type) {
+    case 'refused': {
+      const code = StoreErrorCode.find((known) => known === trailer(CODE));
+      return code === undefined ? null : { type, refusal: { type, code, message: details } };
+    }
+    case 'answerGone': {
+      const revision = Number(trailer(REVISION));
+      return Number.isSafeInteger(revision) ? { type, revision, why } : null;
+    }
+    case 'rejected':
+    case 'notExecuted':
+    case 'unknown':
+      return { type, why };
+    default:
+      return null;
+  }
+}

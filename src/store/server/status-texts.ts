@@ -1,0 +1,69 @@
+/**
+ * The only place that matches the text of an error. etcd has no other way to tell its errors apart, and neither have members
+ * before 0.3.0. Newer members send the same data in trailers (`outcome-trailers.ts`), and keep these texts for older clients.
+ */
+import { StoreErrorCode, type StoreRefusal } from '../api/command_pb.ts';
+import { status } from '../api/status-codes.ts';
+import { MESSAGES, refuse } from '../machine/refusal.ts';
+import type { CallFailure } from './outcome-trailers.ts';
+
+/** These texts say that a request had no effect: an older member's, etcd's, and grpc-js's before it sends. */
+const NOT_EXECUTED = [
+  'not executed',
+  'etcdserver: no leader',
+  'etcdserver: too many requests',
+  'No connection established',
+  'Stream refused by server', // HTTP/2's REFUSED_STREAM, of a server that shuts down: nothing was processed (RFC 9113, 8.7)
+];
+
+/** etcd refuses with this text a token that is older than the last change of any user. */
+const OLD_TOKEN = /revision (of auth store|in header) is old$/;
+
+const ANSWER_GONE = /^coterie: executed at revision (\d+), but its answer is gone: (.*); do not repeat it/;
+
+const REFUSALS: ReadonlyMap<string, StoreRefusal> = new Map(
+  StoreErrorCode.map(refuse).map((refusal) => [refusal.message, refusal]),
+);
+
+/** Reads a gRPC status. Unless it is known to mean "not executed", the outcome is unknown: the request may have been sent. */
+export function failureFromText(code: status, details: string): CallFailure {
+  const refusal = REFUSALS.get(details);
+  if (refusal !== undefined) return { type: 'refused', refusal };
+  if (OLD_TOKEN.test(details)) return { type: 'refused', refusal: refuse('invalidToken') };
+  if (details.startsWith(MESSAGES.damagedRow))
+    return { type: 'refused', refusal: { type: 'refused', code: 'damagedRow', message: details } };
+  if (code === status.FAILED_PRECONDITION || code === status.NOT_FOUND) {
+    return { type: 'rejected', why: withoutOrigin(details) };
+  }
+  const [, revision, why = ''] = ANSWER_GONE.exec(details) ?? [];
+  if (revision !== undefined) return { type: 'answerGone', revision: Number(revision), why };
+  if (isNotExecuted(code, details)) return { type: 'notExecuted', why: details };
+  return { type: 'unknown', why: details.replace(/^etcdserver: .*, its outcome is unknown: /, '') };
+}
+
+function isNotExecuted(code: status, details: string): boolean {
+  switch (code) {
+    case status.INVALID_ARGUMENT:
+    case status.UNAUTHENTICATED:
+    case status.PERMISSION_DENIED:
+    case status.UNIMPLEMENTED:
+      return true;
+    default:
+      return NOT_EXECUTED.some((known) => details.includes(known));
+  }
+}
+
+/** Removes the prefix that a status text has by etcd's convention. */
+export function withoutOrigin(text: string): string {
+  return text.replace(/^(etcdserver|coterie): (mvcc: )?/, '');
+}
+
+/** etcd's protocol gives only a text when it cancels a watch for its user. */
+export function isAuthFailure(text: string): boolean {
+  return [MESSAGES.noUser, MESSAGES.invalidToken, MESSAGES.permissionDenied].some((known) => text.endsWith(known));
+}
+
+/** Members of 0.1 have no leases, and say so when asked to list them. */
+export function saysLeasesAreNotServed(text: string): boolean {
+  return text.includes('LeaseLeases is not served');
+}

@@ -1,0 +1,47 @@
+import type { Trace } from '../kernel/index.ts';
+import { whyNotExecuted } from '../lab/scenarios/other-version.ts';
+import { describeStep } from '../lab/scenarios/story.ts';
+import { Branches } from './branches.ts';
+import type { Change } from './changes.ts';
+import type { Choice, Moment } from './run.ts';
+import { checkedSystem } from './system.ts';
+
+/** A run of another version that this one cannot execute. It has its recorded steps, but no state and no other branch. */
+export class ListedRun extends Branches {
+  override readonly whyNotExecuted: string;
+
+  constructor(trace: Trace) {
+    super(checkedSystem({ nodes: {} }), trace, null, false);
+    this.whyNotExecuted = whyNotExecuted(trace.header);
+  }
+
+  override moment(at: number = this.at): Moment {
+    const step = this.branch.trace.steps[at - 1];
+    const details = step === undefined ? [] : describeStep(step, at).details;
+    return { sentence: this.titleOf(at), details, nodes: [], properties: [] };
+  }
+
+  override changes(): readonly Change[] {
+    return [];
+  }
+
+  override choices(): readonly Choice[] {
+    return [];
+  }
+
+  override take(): never {
+    throw new Error(this.whyNotExecuted);
+  }
+
+  override runOn(): never {
+    throw new Error(this.whyNotExecuted);
+  }
+
+  override breaksByChance(): never {
+    throw new Error(this.whyNotExecuted);
+  }
+
+  override searched(): never {
+    throw new Error(this.whyNotExecuted);
+  }
+}
