@@ -58,10 +58,17 @@ function rowName(key: string): string {
   return `row ${JSON.stringify(key)}`;
 }
 
-function errorFor(source: string, { path, expected, found }: Mismatch): StoredFormatError {
-  const field = path.replace(/^\./, '');
-  const subject = field === '' ? 'the value' : `field ${field}`;
-  return new StoredFormatError(source, field, `${subject} must be ${expected}, but is ${describe(found)}`);
+function errorFor(source: string, mismatch: Mismatch): StoredFormatError {
+  return new StoredFormatError(source, fieldOf(mismatch), describeMismatch(mismatch));
+}
+
+function fieldOf({ path }: Mismatch): string {
+  return path.replace(/^\./, '');
+}
+
+export function describeMismatch(mismatch: Mismatch): string {
+  const subject = mismatch.path === '' ? 'the value' : `field ${fieldOf(mismatch)}`;
+  return `${subject} must be ${mismatch.expected}, but is ${describe(mismatch.found)}`;
 }
 
 /** Shows no strings or bytes, which may be secrets. */

@@ -1,10 +1,12 @@
 import { access, constants, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { NodeId } from '../../kernel/address.ts';
+import { count, record, text } from '../../kernel/data/schema.ts';
+import { describeMismatch } from '../../kernel/data/stored.ts';
 import { flagWords, shellLine } from '../../kernel/shell.ts';
 import { isMissing, localDisk, makeDirectory, replaceDurably } from './disk.ts';
 import { FORMAT, OPENED_FORMATS } from './format.ts';
-import { isLineage, type Lineage, NO_LINEAGE, withAnotherLife } from './lineage.ts';
+import { type Lineage, lineageV4, NO_LINEAGE, withAnotherLife } from './lineage.ts';
 import { DirectoryHeldError, DirectoryLock, findHolder } from './lock.ts';
 
 export type DirectoryErrorCode = 'directoryUnusable' | 'directoryForeign' | 'directoryFormat';
@@ -36,6 +38,14 @@ interface Card extends Identity {
   readonly format: number;
   readonly lineage: Lineage;
 }
+
+const identityFileV4 = record<Card>({
+  format: ['format', count],
+  node: ['node', text],
+  cluster: ['cluster', text],
+  clusterId: ['clusterId', text],
+  lineage: ['lineage', lineageV4],
+});
 
 const IDENTITY_FILE = 'identity.json';
 /** Takes the room that a start needs, so that a node can start, and say what it has, when the disk is full. */
@@ -209,15 +219,13 @@ async function readCard(path: string): Promise<Card | null> {
   const found = parse(text);
   const format = found?.['format'];
   const isKnown = typeof format === 'number' && OPENED_FORMATS.includes(format);
-  if (found !== null && isKnown) {
-    const { node, cluster, clusterId, lineage } = found;
-    if (typeof node === 'string' && typeof cluster === 'string' && typeof clusterId === 'string' && isLineage(lineage))
-      return { format, node, cluster, clusterId, lineage };
-  }
+  const mismatch = identityFileV4.check(found, 'refuse');
+  if (isKnown && mismatch === null) return identityFileV4.load(found);
+  const problem = found === null || mismatch === null ? 'it is not a JSON object' : describeMismatch(mismatch);
   const message =
     typeof format === 'number' && !isKnown
       ? describeOtherVersion(path, { ...found, format })
-      : `cannot tell whose data is in "${path}": ${file} is damaged. Restore that file from a backup`;
+      : `cannot tell whose data is in "${path}": ${file} is damaged. Restore that file from a backup (${problem})`;
   throw new DirectoryError('directoryFormat', message);
 }
 
@@ -240,8 +248,7 @@ function describeOtherVersion(
 }
 
 function writeCard(path: string, { format, node, cluster, clusterId, lineage }: Card): Promise<void> {
-  const { starts, lives } = lineage;
-  const card = { format, node, cluster, clusterId, lineage: { starts, lives } };
+  const card = identityFileV4.save({ format, node, cluster, clusterId, lineage });
   return replaceDurably(join(path, IDENTITY_FILE), `${JSON.stringify(card, null, 2)}\n`);
 }
 

@@ -2,8 +2,9 @@ import { hash } from 'node:crypto';
 import type { NodeId } from '../../kernel/address.ts';
 import { decode } from '../../kernel/data/decode.ts';
 import { encode } from '../../kernel/data/encode.ts';
+import { count, type Fields, nullable, oneOf, optional, text, union } from '../../kernel/data/schema.ts';
 import { type KnownPeers, LOST_DATA_REMEDY } from './known-peers.ts';
-import { goesOnFrom, isLineage, isSighting, type Lineage, NO_LINEAGE, type Sighting } from './lineage.ts';
+import { goesOnFrom, type Lineage, lineageV4, NO_LINEAGE, type Sighting, sightingV4 } from './lineage.ts';
 
 /** A node knows its cluster by these. */
 export interface ClusterNames {
@@ -65,8 +66,30 @@ export function clusterLabel(names: readonly NodeId[]): string {
   return Buffer.byteLength(label) <= LABEL_BYTES_MAX ? label : hash('sha256', label);
 }
 
+const NAME_FIELDS: Fields<ClusterNames> = { cluster: ['cluster', text], clusterId: ['clusterId', text] };
+
+/** `decodeGreeting` is more lenient than this, so that it can tell a peer of another protocol why it is refused. */
+const greetingV4 = union<Greeting>({
+  hello: {
+    ...NAME_FIELDS,
+    protocol: ['protocol', count],
+    format: ['format', optional(count)],
+    from: ['from', text],
+    to: ['to', text],
+    lineage: ['lineage', lineageV4],
+    met: ['met', nullable(sightingV4)],
+    echo: ['echo', optional(text)],
+  },
+  refused: {
+    ...NAME_FIELDS,
+    reason: ['reason', text],
+    verdict: ['verdict', nullable(oneOf('removed', 'lostData'))],
+    door: ['door', text],
+  },
+});
+
 export function encodeGreeting(greeting: Greeting): Uint8Array {
-  return encode(greeting);
+  return encode(greetingV4.save(greeting));
 }
 
 export function decodeGreeting(payload: Uint8Array): Greeting {
@@ -88,8 +111,8 @@ export function decodeGreeting(payload: Uint8Array): Greeting {
     ...names,
     from: String(from),
     to: String(to),
-    lineage: isLineage(lineage) ? lineage : NO_LINEAGE, // of another protocol, which is going to be refused
-    met: isSighting(met) ? met : null,
+    lineage: lineageV4.check(lineage, 'ignore') === null ? lineageV4.load(lineage) : NO_LINEAGE, // of another protocol, which is going to be refused
+    met: sightingV4.check(met, 'ignore') === null ? sightingV4.load(met) : null,
     ...('echo' in value && typeof value.echo === 'string' && { echo: value.echo }),
   };
 }

@@ -1,8 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import type { NodeId } from '../../kernel/address.ts';
+import { describeMismatch } from '../../kernel/data/stored.ts';
 import { DirectoryError } from './directory.ts';
 import { isMissing, replaceDurably } from './disk.ts';
-import { goesOnFrom, isSighting, type Lineage, type Sighting } from './lineage.ts';
+import { goesOnFrom, type Lineage, type Sighting, sightingV4 } from './lineage.ts';
 
 export const LOST_DATA_REMEDY: string =
   'they were wiped, put back from a copy, or are those of another cluster. Start it on its own data, as it was; without ' +
@@ -79,7 +80,8 @@ export class KnownPeers {
     this.#timer = null;
     if (this.#isSaved) return;
     this.#isSaved = true;
-    const text = `${JSON.stringify(Object.fromEntries(this.#sightings), null, 2)}\n`;
+    const stored = Array.from(this.#sightings, ([node, sighting]) => [node, sightingV4.save(sighting)]);
+    const text = `${JSON.stringify(Object.fromEntries(stored), null, 2)}\n`;
     this.#writing = this.#writing.then(() => replaceDurably(this.#file, text)).catch(this.#onFailed);
   }
 
@@ -92,9 +94,10 @@ export class KnownPeers {
 
 function parse(file: string, text: string): Map<NodeId, Known> {
   const sightings = new Map<NodeId, Known>();
-  for (const [node, sighting] of Object.entries(entriesOf(text) ?? refuse(file))) {
-    if (!isSighting(sighting)) refuse(file);
-    sightings.set(node, sighting);
+  for (const [node, sighting] of Object.entries(entriesOf(text) ?? refuse(file, 'it is not a JSON object'))) {
+    const mismatch = sightingV4.check(sighting, 'refuse');
+    if (mismatch !== null) refuse(file, `for peer "${node}", ${describeMismatch(mismatch)}`);
+    sightings.set(node, sightingV4.load(sighting));
   }
   return sightings;
 }
@@ -108,9 +111,9 @@ function entriesOf(text: string): object | null {
   }
 }
 
-function refuse(file: string): never {
+function refuse(file: string, problem: string): never {
   const message =
     `cannot tell from "${file}" which peers this node has met. Restore that file from a backup, or delete it if all ` +
-    'members have the data that they had';
+    `members have the data that they had (${problem})`;
   throw new DirectoryError('directoryFormat', message);
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { goesOnFrom, isLineage, type Lineage, NO_LINEAGE, type Sighting, withAnotherLife } from './lineage.ts';
+import { goesOnFrom, type Lineage, lineageV4, NO_LINEAGE, type Sighting, withAnotherLife } from './lineage.ts';
 
 function after(starts: number, from: Lineage = NO_LINEAGE, logged = 0): Lineage {
   let lineage = from;
@@ -36,7 +36,7 @@ test('data that were put back from a copy of the same life do not, however far t
 });
 
 test('only a lineage is one', () => {
-  assert.ok(isLineage(after(2)));
+  assert.equal(lineageV4.check(after(2), 'refuse'), null);
   for (const other of [
     null,
     1,
@@ -46,6 +46,6 @@ test('only a lineage is one', () => {
     { starts: 1, lives: [1] },
     { starts: 1, lives: [{ name: 'a' }] },
   ]) {
-    assert.ok(!isLineage(other));
+    assert.notEqual(lineageV4.check(other, 'refuse'), null);
   }
 });

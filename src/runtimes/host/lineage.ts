@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { isCount } from '../../kernel/data/plain.ts';
+import { count, list, record, type Schema, text } from '../../kernel/data/schema.ts';
 
 /**
  * Lists the lives of a node's data, newest last: each start adds one, drawn at random. Data that was wiped, or put back
@@ -44,21 +44,13 @@ export function goesOnFrom({ starts, lives }: Lineage, then: Sighting): boolean 
   return next === undefined || next.logged >= then.logged;
 }
 
-export function isSighting(value: unknown): value is Sighting {
-  const { starts, life, logged } = fieldsOf(value);
-  return isCount(starts) && typeof life === 'string' && isCount(logged);
-}
+export const sightingV4: Schema<Sighting> = record<Sighting>({
+  starts: ['starts', count],
+  life: ['life', text],
+  logged: ['logged', count],
+});
 
-export function isLineage(value: unknown): value is Lineage {
-  const { starts, lives } = fieldsOf(value);
-  return isCount(starts) && Array.isArray(lives) && lives.every(isLife);
-}
-
-function isLife(value: unknown): value is Life {
-  const { name, logged } = fieldsOf(value);
-  return typeof name === 'string' && isCount(logged);
-}
-
-function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? { ...value } : {};
-}
+export const lineageV4: Schema<Lineage> = record<Lineage>({
+  starts: ['starts', count],
+  lives: ['lives', list(record<Life>({ name: ['name', text], logged: ['logged', count] }))],
+});

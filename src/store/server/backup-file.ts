@@ -6,12 +6,16 @@
  * Head and pages are plain data in the kernel's codec, each behind four bytes of length. The zeros fill a block of 512 bytes, as
  * etcdctl takes a stream of any other length for one that was cut off.
  */
+
 import { createHash, randomBytes } from 'node:crypto';
 import { type FileHandle, open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { count, finite, record, type Schema, text, type UnknownFields } from '../../kernel/data/schema.ts';
+import { describeMismatch } from '../../kernel/data/stored.ts';
 import { CodecError, decode, encode } from '../../kernel/index.ts';
 import { syncDirectory } from '../../runtimes/host/disk.ts';
 import { FORMAT } from '../../runtimes/host/format.ts';
+import { pageV6 } from '../groups/formats/requests.ts';
 import type { Page } from '../machine/portable-state.ts';
 import type { Member } from './api.ts';
 
@@ -23,6 +27,13 @@ interface Head {
   /** The member's time of day, as ISO 8601 writes it. */
   readonly takenAt: string;
 }
+
+const headV6 = record<Head>({
+  format: ['format', count],
+  revision: ['revision', count],
+  timeMs: ['timeMs', finite],
+  takenAt: ['takenAt', text],
+});
 
 /** Describes a file that was found whole. */
 export interface Backup extends Head {
@@ -62,13 +73,13 @@ export async function* backupOf(member: Pick<Member, 'pin'>): AsyncGenerator<Uin
     return chunk;
   };
   const { revision, timeMs } = state;
-  yield summed(MAGIC, ...framed({ format: FORMAT, revision, timeMs, takenAt: new Date().toISOString() }));
+  yield summed(MAGIC, ...framed(headV6.save({ format: FORMAT, revision, timeMs, takenAt: new Date().toISOString() })));
   for await (const page of state.pages) yield summed(...framed(page));
   yield summed(Buffer.alloc(2 * BLOCK_BYTES - (bytes % BLOCK_BYTES)));
   yield checksum.digest();
 }
 
-function framed(data: Head | Page): Uint8Array[] {
+function framed(data: unknown): Uint8Array[] {
   const body = encode(data);
   const length = Buffer.alloc(LENGTH_BYTES);
   length.writeUInt32BE(body.length);
@@ -98,9 +109,11 @@ export async function checkBackup(file: string, what = `"${file}"`): Promise<Bac
     const { size: bytes } = await handle.stat();
     const sha256 = await checksumOf(handle, bytes, what);
     const source = { handle, what, end: bytes - CHECKSUM_BYTES };
-    const head = await decodeAt(source, MAGIC.length, await lengthAt(source, MAGIC.length));
-    if (!isHead(head)) throw damaged(what, 'its head lacks the format, the revision or the time');
+    const stored = await decodeAt(source, MAGIC.length, await lengthAt(source, MAGIC.length));
+    // A later format may have more fields, and is refused for its number below.
+    const head = loaded(headV6, stored, 'ignore', what, 'its head');
     if (head.format <= FORMAT) {
+      loaded(headV6, stored, 'refuse', what, 'its head');
       await checkLengths(source);
       return { ...head, file, bytes, sha256 };
     }
@@ -135,10 +148,10 @@ function damaged(what: string, why: string): BackupError {
   return new BackupError('backupDamaged', `${what} is damaged or cut off: ${why}. Use another copy, or another backup`);
 }
 
-function isHead(value: unknown): value is Head {
-  if (typeof value !== 'object' || value === null) return false;
-  const { format, revision, timeMs, takenAt }: Partial<Record<keyof Head, unknown>> = value;
-  return [format, revision].every(Number.isSafeInteger) && Number.isFinite(timeMs) && typeof takenAt === 'string';
+function loaded<T>(schema: Schema<T>, stored: unknown, unknownFields: UnknownFields, what: string, part: string): T {
+  const mismatch = schema.check(stored, unknownFields);
+  if (mismatch !== null) throw damaged(what, `in ${part}, ${describeMismatch(mismatch)}`);
+  return schema.load(stored);
 }
 
 export async function* pagesIn({ file, bytes }: Backup): AsyncGenerator<Page> {
@@ -147,7 +160,8 @@ export async function* pagesIn({ file, bytes }: Backup): AsyncGenerator<Page> {
   for (let at = MAGIC.length; ; ) {
     const length = await lengthAt(source, at);
     if (length === 0) return;
-    if (at > MAGIC.length) yield (await decodeAt(source, at, length)) as Page;
+    if (at > MAGIC.length)
+      yield loaded(pageV6, await decodeAt(source, at, length), 'refuse', source.what, `the page at byte ${at}`);
     at += LENGTH_BYTES + length;
   }
 }

@@ -1,3 +1,5 @@
+import { count, oneOf, optional, record, scalar } from '../../../kernel/data/schema.ts';
+import { loadStored } from '../../../kernel/data/stored.ts';
 import type { PutRequest } from '../../api/kv_pb.ts';
 import type { KeyValue } from '../key-value.ts';
 import { op } from '../operations.ts';
@@ -14,6 +16,14 @@ export interface Progress {
   /** The job got its id from whoever added it, and that id is remembered for a while. */
   readonly named?: true;
 }
+
+/** The JSON value of a marker. */
+const progressV1 = record<Progress>({
+  attempts: ['attempts', count],
+  // This is an error's `message`, which a handler may have set to any value.
+  error: ['error', scalar('any value', () => true)],
+  named: ['named', optional(oneOf(true))],
+});
 
 /** A marker lies where its job's state says. Whoever moves it has the job. */
 export interface Marker {
@@ -58,7 +68,7 @@ export class JobKeys {
   }
 
   put(state: JobState, place: string, id: string, progress: Progress): PutRequest {
-    return op.put(this.marker(state, place, id), JSON.stringify(progress));
+    return op.put(this.marker(state, place, id), JSON.stringify(progressV1.save(progress)));
   }
 
   /** Selects all markers of a state, or those in one place. */
@@ -73,7 +83,7 @@ export class JobKeys {
 
   read(kv: KeyValue): Marker {
     const [state = '', place = '', ...id] = kv.keyText.slice(this.#prefix.length).split('/');
-    const progress = kv.json() as Progress;
+    const progress = loadStored(progressV1, `job marker ${JSON.stringify(kv.keyText)}`, kv.json());
     return { key: kv.keyText, state: state as JobState, place, id: id.join('/'), progress, revision: kv.modRevision };
   }
 }

@@ -1,4 +1,4 @@
-import { isCount } from '../../../kernel/data/plain.ts';
+import { count, finite, union } from '../../../kernel/data/schema.ts';
 import { address, isNodeId, type Message, type NodeId } from '../../../kernel/index.ts';
 import type { Replica, ReplicaOutput } from '../../../protocols/index.ts';
 import { FORMAT_UNNAMED } from '../../../runtimes/host/format.ts';
@@ -31,10 +31,19 @@ export type MonitorMessage =
   | { readonly type: 'ping'; readonly sentAtMs: number }
   | ({ readonly type: 'pong'; readonly sentAtMs: number } & Report);
 
+/** The messages are encoded as they are, so their fields cannot be renamed. */
+const monitorMessageV6 = union<MonitorMessage>({
+  ping: { sentAtMs: ['sentAtMs', finite] },
+  pong: {
+    sentAtMs: ['sentAtMs', finite],
+    revision: ['revision', count],
+    callsPerSecond: ['callsPerSecond', count],
+    watchers: ['watchers', count],
+  },
+});
+
 export function isMonitorMessage(message: Message): message is MonitorMessage {
-  if (message.type !== 'ping' && message.type !== 'pong') return false;
-  const { sentAtMs, revision, callsPerSecond, watchers }: Record<string, unknown> = { ...message };
-  return Number.isFinite(sentAtMs) && (message.type === 'ping' || [revision, callsPerSecond, watchers].every(isCount));
+  return (message.type === 'ping' || message.type === 'pong') && monitorMessageV6.check(message, 'ignore') === null;
 }
 
 /** A member of the last release is `connected` and reports nothing. */
