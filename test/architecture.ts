@@ -33,15 +33,29 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'store/api': { ...PURE, folders: ['kernel'] },
   'store/machine': { ...PURE, folders: ['kernel', 'protocols', 'store/api'] },
   'store/groups': { ...PURE, folders: ['kernel', 'protocols', 'store/api', 'store/machine'] },
+  'store/migrations': {
+    ...ON_NODE,
+    packages: ['lmdb'],
+    folders: ['kernel', 'protocols', 'runtimes/host', 'store/api', 'store/machine'],
+  },
   'store/server': {
     ...ON_NODE,
     packages: GRPC,
-    folders: ['kernel', 'protocols', 'runtimes/host', 'rpc', 'store/api', 'store/machine', 'store/groups'],
+    folders: [
+      'kernel',
+      'protocols',
+      'runtimes/host',
+      'rpc',
+      'store/api',
+      'store/machine',
+      'store/groups',
+      'store/migrations',
+    ],
   },
   'store/client': {
     ...ON_NODE,
     packages: [...GRPC, 'croner'],
-    folders: ['kernel', 'protocols', 'runtimes/host', 'store/api', 'store/machine', 'store/server'],
+    folders: ['kernel', 'protocols', 'runtimes/host', 'store/api', 'store/machine', 'store/server', 'store/migrations'],
   },
   'store/simulated': {
     ...ON_NODE,
@@ -62,7 +76,17 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   cli: {
     ...ON_NODE,
     packages: ['@peculiar/x509', 'reflect-metadata'],
-    folders: ['studio', ...LAB, 'lab', 'rpc', 'runtimes/host', 'store/server', 'store/client', 'store/adapters'],
+    folders: [
+      'studio',
+      ...LAB,
+      'lab',
+      'rpc',
+      'runtimes/host',
+      'store/server',
+      'store/client',
+      'store/adapters',
+      'store/migrations',
+    ],
   },
 };
 

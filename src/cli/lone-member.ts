@@ -1,4 +1,4 @@
-import { ownerOf } from '../runtimes/host/directory.ts';
+import { ownerAfterMigration } from '../store/migrations/index.ts';
 import type { Member } from '../store/server/index.ts';
 import { CommandFailure } from './command.ts';
 
@@ -10,7 +10,7 @@ export async function withLoneMember<T>(
   { mayBeNew }: { readonly mayBeNew: boolean },
   use: (member: Member) => Promise<T>,
 ): Promise<T> {
-  const owner = await ownerOf(directory);
+  const owner = await ownerAfterMigration(directory);
   if (owner === null && !mayBeNew) {
     throw new CommandFailure(`there is no store in "${directory}": name a data directory, or a server as HOST:PORT`);
   }

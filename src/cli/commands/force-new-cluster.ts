@@ -1,8 +1,8 @@
 import { printable } from '../../kernel/printable.ts';
-import { ownerOf } from '../../runtimes/host/directory.ts';
 import { parseEndpoint } from '../../runtimes/host/endpoint.ts';
 import type { ConnectOptions } from '../../store/client/index.ts';
 import { Members } from '../../store/client/members.ts';
+import { ownerAfterMigration } from '../../store/migrations/index.ts';
 import type { MemberStatus } from '../../store/server/api.ts';
 import { type Command, CommandFailure } from '../command.ts';
 import { answer } from '../json.ts';
@@ -27,7 +27,7 @@ It is refused while another of them answers, and for a store that has grown. Exa
 `,
   async run(given, terminal) {
     const directory = given.at(0);
-    const owner = await ownerOf(directory);
+    const owner = await ownerAfterMigration(directory);
     if (owner === null || owner.clusterId === '')
       throw new CommandFailure(`there is no data of a cluster's member in "${directory}"`);
     // Loaded only here, so that the other commands need no storage engine.

@@ -20,6 +20,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<readonly Command[]>> = new Map
   ['compact', async () => [(await import('./compact.ts')).compact]],
   ['backup', async () => [(await import('./backup.ts')).backup]],
   ['restore', async () => [(await import('./restore.ts')).restore]],
+  ['migrate', async () => [(await import('./migrate.ts')).migrate]],
   ['copy', async () => [(await import('./copy.ts')).copy]],
   ['status', async () => [(await import('./status.ts')).status]],
   ['alarm', async () => (await import('./alarm.ts')).alarm],

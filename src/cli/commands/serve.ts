@@ -3,10 +3,10 @@ import { join as joinPath } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { printable } from '../../kernel/printable.ts';
 import { flagWords, shellLine } from '../../kernel/shell.ts';
-import { ownerOf } from '../../runtimes/host/directory.ts';
 import { type Endpoint, formatEndpoint, isWildcard } from '../../runtimes/host/endpoint.ts';
 import type { ConnectOptions } from '../../store/client/index.ts';
 import { join } from '../../store/client/join.ts';
+import { ownerAfterMigration } from '../../store/migrations/index.ts';
 import { advertisedHosts } from '../../store/server/advertised-hosts.ts';
 import type { MemberOptions } from '../../store/server/index.ts';
 import { checkExposure, checkPeerPort, type Security, WITHOUT_TLS } from '../../store/server/security.ts';
@@ -181,7 +181,7 @@ async function optionsOf(given: Arguments, access: ConnectOptions, security: Sec
   if (given.has('join')) return joiningOptionsOf(given, typed ?? '', access, security);
   if (given.has('replace')) throw new UsageError('--replace goes with --join HOST:PORT, where a member serves clients');
   const data = given.text('data');
-  const name = typed ?? (data === undefined ? null : await ownerOf(data))?.node ?? 'a';
+  const name = typed ?? (data === undefined ? null : await ownerAfterMigration(data))?.node ?? 'a';
   const directory = data ?? `./coterie-data/${name}`;
   const client = parseHostPort(given.text('client') ?? DEFAULT_ENDPOINT, '--client');
   const clusterText = given.text('cluster');
@@ -222,7 +222,7 @@ async function joiningOptionsOf(
   const through = parseHostPort(url.replace(/^https?:\/\//, ''), '--join');
   const directory = given.text('data') ?? `./coterie-data/${typedName || 'joined'}`;
   const advertised = advertisedHost(given);
-  const own = await addressTowards(through, (await ownerOf(directory)) !== null);
+  const own = await addressTowards(through, (await ownerAfterMigration(directory)) !== null);
   const clientText = given.text('client');
   const client =
     clientText === undefined ? { host: own, port: await freeClientPort(own) } : parseHostPort(clientText, '--client');

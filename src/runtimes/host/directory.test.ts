@@ -73,20 +73,7 @@ test('the data of another version are refused, and it is said how to carry them 
     assert.ok(error instanceof DirectoryError && error.code === 'directoryFormat');
     return error.message.replaceAll(path, 'DIR');
   };
-  // Version 0.1.0 wrote it so.
-  const lineage = { starts: 1, lives: ['c8f4c98ad15c'] };
-  assert.equal(
-    await refused({ format: 2, node: 'a', cluster: 'a', lineage }),
-    'an earlier version of coterie wrote "DIR" (format 2, expected 7). To carry the keys over, start that ' +
-      `version with \`npx coterie serve --name a --data DIR --client 127.0.0.1:2399\`, ` +
-      "start this one on another directory, and run 'npx coterie copy 127.0.0.1:2399'",
-  );
-  assert.equal(
-    await refused({ format: 2, node: 'a', cluster: 'a,b,c', lineage }),
-    'an earlier version of coterie wrote "DIR" (format 2, expected 7). To carry the keys over, start all members ' +
-      'with that version, start this one on another directory and other ports, and run ' +
-      "'npx coterie copy OLD:PORT --endpoints NEW:PORT'",
-  );
+  assert.match(await refused({ format: 2 }), /^an earlier version .*\(format 2, expected 7\).*'npx coterie migrate'/);
   assert.match(await refused({ format: 99 }), /^a later version .*\(format 99, expected 7\)\. Start that version, or/);
 });
 

@@ -1,9 +1,8 @@
 import { access, constants, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import type { NodeId } from '../../kernel/address.ts';
 import { count, record, text } from '../../kernel/data/schema.ts';
 import { describeMismatch } from '../../kernel/data/stored.ts';
-import { flagWords, shellLine } from '../../kernel/shell.ts';
 import { isMissing, localDisk, makeDirectory, replaceDurably } from './disk.ts';
 import { FORMAT, OPENED_FORMATS } from './format.ts';
 import { type Lineage, lineageV4, NO_LINEAGE, withAnotherLife } from './lineage.ts';
@@ -224,27 +223,18 @@ async function readCard(path: string): Promise<Card | null> {
   const problem = found === null || mismatch === null ? 'it is not a JSON object' : describeMismatch(mismatch);
   const message =
     typeof format === 'number' && !isKnown
-      ? describeOtherVersion(path, { ...found, format })
+      ? describeOtherVersion(path, format)
       : `cannot tell whose data is in "${path}": ${file} is damaged. Restore that file from a backup (${problem})`;
   throw new DirectoryError('directoryFormat', message);
 }
 
-/** Only the version that wrote data can read them: it serves their keys, and this one copies them. */
-function describeOtherVersion(
-  path: string,
-  { format, node, cluster }: { readonly format: number; readonly node?: unknown; readonly cluster?: unknown },
-): string {
+function describeOtherVersion(path: string, format: number): string {
   const isLater = format > FORMAT;
   const what = `${isLater ? 'a later' : 'an earlier'} version of coterie wrote "${path}" (format ${format}, expected ${FORMAT})`;
-  if (isLater) return `${what}. Start that version, or give another directory`;
-  if (node !== cluster) {
-    const carried =
-      "start this one on another directory and other ports, and run 'npx coterie copy OLD:PORT --endpoints NEW:PORT'";
-    return `${what}. To carry the keys over, start all members with that version, ${carried}`;
-  }
-  const serve = `\`npx coterie serve ${shellLine([...flagWords('name', String(node)), '--data', resolve(path)])} --client 127.0.0.1:2399\``;
-  const carried = "start this one on another directory, and run 'npx coterie copy 127.0.0.1:2399'";
-  return `${what}. To carry the keys over, start that version with ${serve}, ${carried}`;
+  const remedy = isLater
+    ? 'Start that version'
+    : "If it holds a store of release 0.1, run 'npx coterie migrate' on it. Otherwise start that version";
+  return `${what}. ${remedy}, or give another directory`;
 }
 
 function writeCard(path: string, { format, node, cluster, clusterId, lineage }: Card): Promise<void> {

@@ -59,12 +59,26 @@ interface Scanned {
   readonly end: End;
 }
 
+/** Decodes the parts of a segment. A migration reads an older log with its own. */
+export interface WalDecoders {
+  readonly decodeSegmentHeader: typeof decodeSegmentHeader;
+  readonly decodeBatchHead: typeof decodeBatchHead;
+  readonly decodeRecord: typeof decodeRecord;
+}
+
+const DECODERS: WalDecoders = { decodeSegmentHeader, decodeBatchHead, decodeRecord };
+
 /**
  * Reads all segments in order. Cuts what a crash tore at the very end.
  * @throws WalCorruptError if anything is missing that was durable once
  */
-export async function recover(disk: Disk, directory: string, owner: number): Promise<Recovered> {
-  const recovery = new Recovery(owner);
+export async function recover(
+  disk: Disk,
+  directory: string,
+  owner: number,
+  decoders: WalDecoders = DECODERS,
+): Promise<Recovered> {
+  const recovery = new Recovery(owner, decoders);
   const segments = await findSegments(disk, directory);
   for (const number of segments) {
     const path = join(directory, segmentName(number));
@@ -76,12 +90,14 @@ export async function recover(disk: Disk, directory: string, owner: number): Pro
 
 class Recovery {
   readonly #owner: number;
+  readonly #decoders: WalDecoders;
   readonly #live = new Map<string, { firstSegment: number; ordinal: number; records: Uint8Array[]; whole: boolean }>();
   #nextSequence: number | null = null;
   #last: Scanned | null = null; // the last segment with anything in it, or the only one
   #spare: Scanned | null = null; // an empty one prepared behind it
 
-  constructor(owner: number) {
+  constructor(owner: number, decoders: WalDecoders) {
+    this.#decoders = decoders;
     this.#owner = owner;
   }
 
@@ -121,7 +137,7 @@ class Recovery {
 
   #readHeader(path: string, number: number, bytes: Buffer): SegmentHeader {
     const proof = 'a segment has its header before it gets its name';
-    const header = decodeSegmentHeader(bytes);
+    const header = this.#decoders.decodeSegmentHeader(bytes);
     const fail = (found: string): never => {
       throw new WalCorruptError({ file: path, at: 0, found, proof });
     };
@@ -143,7 +159,7 @@ class Recovery {
 
   #readBatches(header: SegmentHeader, bytes: Buffer): End {
     for (let at = SEGMENT_HEADER_BYTES; ; ) {
-      const head = decodeBatchHead(bytes, at, header.salt);
+      const head = this.#decoders.decodeBatchHead(bytes, at, header.salt);
       if (typeof head === 'string') return { type: 'broken', at, damage: { at, found: head } };
       this.#nextSequence ??= head.sequence;
       if (head.sequence !== this.#nextSequence) {
@@ -152,7 +168,7 @@ class Recovery {
       }
       if (head.kind === 'mark') return { type: 'open', at };
       if (head.kind === 'seal') return { type: 'sealed', at };
-      const records = readRecords(bytes, at, head);
+      const records = readRecords(bytes, at, head, this.#decoders);
       if (!Array.isArray(records)) return { type: 'broken', at, damage: records };
       for (const record of records) this.#apply(record, header.number);
       this.#nextSequence += 1;
@@ -182,7 +198,7 @@ class Recovery {
     if (end.type === 'sealed') return false;
     const expected = this.#nextSequence ?? 1;
     for (let at = nextBatchMagic(bytes, end.at); at !== -1; at = nextBatchMagic(bytes, at + 1)) {
-      const head = decodeBatchHead(bytes, at, header.salt);
+      const head = this.#decoders.decodeBatchHead(bytes, at, header.salt);
       if (typeof head !== 'string' && head.sequence > expected) return true;
     }
     return false;
@@ -197,13 +213,13 @@ class Recovery {
   }
 }
 
-function readRecords(bytes: Buffer, at: number, head: BatchHead): WalRecord[] | Unreadable {
+function readRecords(bytes: Buffer, at: number, head: BatchHead, decoders: WalDecoders): WalRecord[] | Unreadable {
   const records: WalRecord[] = [];
   const limit = at + BATCH_HEAD_BYTES + head.bytes;
   let next = at + BATCH_HEAD_BYTES;
   if (limit > bytes.length) return { at, found: 'the batch is longer than its segment' };
   for (let index = 0; index < head.records; index += 1) {
-    const decoded = decodeRecord(bytes, next, limit);
+    const decoded = decoders.decodeRecord(bytes, next, limit);
     if (typeof decoded === 'string') return { at: next, found: decoded };
     records.push(decoded.record);
     next = decoded.end;

@@ -1,5 +1,6 @@
 import { printable } from '../../kernel/printable.ts';
-import { type Endpoint, formatEndpoint, ownerOf } from '../../runtimes/host/index.ts';
+import { type Endpoint, formatEndpoint } from '../../runtimes/host/index.ts';
+import { ownerAfterMigration } from '../migrations/index.ts';
 import type { Member } from '../server/api.ts';
 import { type EtcdDoor, etcdDoor, serveNobody } from '../server/etcd.ts';
 import { type MemberOptions, startMember } from '../server/member.ts';
@@ -60,7 +61,7 @@ export async function startInstance(options: InstanceOptions): Promise<Instance>
       process.emitWarning(printable(`instance "${name}" ${line}`), 'Coterie');
   await checkPeerPort(security, listen, here);
   const checkHost = await hostCheckFor(security, listen.host, formatEndpoint(here));
-  const owner = await ownerOf(directory);
+  const owner = await ownerAfterMigration(directory);
   await using others = new Others(options);
   const place = owner === null ? await findPlace(options, here, others, security) : placeOf(owner, here);
   const failed = Promise.withResolvers<never>();

@@ -1,6 +1,6 @@
-import { ownerOf } from '../../runtimes/host/directory.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../runtimes/host/endpoint.ts';
 import type { MemberListResponse } from '../api/cluster_pb.ts';
+import { ownerAfterMigration } from '../migrations/index.ts';
 import { localClock } from './clock.ts';
 import type { ConnectOptions } from './connect.ts';
 import { isCalled, Members } from './members.ts';
@@ -33,7 +33,7 @@ export interface Joined {
 /** Has a cluster take this machine in; or finds, if it did before, what the member is called and where the others are. */
 export async function join(options: JoinOptions): Promise<Joined> {
   const { through, directory, peer } = options;
-  const owner = await ownerOf(directory);
+  const owner = await ownerAfterMigration(directory);
   await using members = new Members(through, options.access);
   try {
     const known = await listenersOf(members, through);

@@ -1,7 +1,7 @@
 import { printable } from '../../kernel/printable.ts';
-import { ownerOf } from '../../runtimes/host/directory.ts';
 import { formatEndpoint } from '../../runtimes/host/endpoint.ts';
 import { checkName, checkNewName } from '../machine/member-checks.ts';
+import { ownerAfterMigration } from '../migrations/index.ts';
 import { allowedHostsProblem } from '../server/host-check.ts';
 import { type SecurityOptions, WITHOUT_TLS } from '../server/security.ts';
 import { BackedStore } from './backed-store.ts';
@@ -80,7 +80,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   const tls = Object.values(cluster).some((at) => at.includes('https://'));
   const own = options.name === undefined ? undefined : members.get(options.name);
   if (own === undefined) {
-    const owner = await ownerOf(directory);
+    const owner = await ownerAfterMigration(directory);
     if (owner === null) return connect([...members.values()].map(formatEndpoint), { ...access, tls });
     const which = options.name === undefined ? 'it has no name' : `the cluster names ${[...members.keys()].join(', ')}`;
     const remedy = `name the member that it is, or give a client another directory`;
@@ -91,7 +91,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   }
   if (tls && access.cert === undefined) throw new InvalidArgumentError('a member at https:// needs cert, key and ca');
   // An instance that has data runs under the name in its directory.
-  if ((await ownerOf(directory)) === null) refuseName(checkNewName(name));
+  if ((await ownerAfterMigration(directory)) === null) refuseName(checkNewName(name));
   signal?.throwIfAborted();
   const place = { directory, name, access, cluster: members, listen: listen === undefined ? own : toEndpoint(listen) };
   const backend = await ThreadedBackend.start({ ...place, keepHistory }, signal);

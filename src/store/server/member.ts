@@ -36,7 +36,6 @@ import {
   type Endpoint,
   formatEndpoint,
   Host,
-  ownerOf,
   type Refusal,
 } from '../../runtimes/host/index.ts';
 import type { Log } from '../../runtimes/host/log.ts';
@@ -54,6 +53,7 @@ import { checkPeerAddress } from '../machine/member-checks.ts';
 import { GATEWAY, REPLICA } from '../machine/node.ts';
 import { takesRoom } from '../machine/validate.ts';
 import type { Watch, WatchPart } from '../machine/watches.ts';
+import { ownerAfterMigration } from '../migrations/index.ts';
 import {
   type CallOptions,
   type Guest,
@@ -149,7 +149,7 @@ export async function startMember(options: MemberOptions): Promise<Member> {
   };
   const foreign = new Set<NodeId>();
   const operator = new EventEmitter().setMaxListeners(0);
-  const owner = options.directory === null ? null : await ownerOf(options.directory);
+  const owner = options.directory === null ? null : await ownerAfterMigration(options.directory);
   const hasBegun = options.joins !== undefined || (owner !== null && owner.clusterId !== '');
   const host: Host = await Host.open({
     node: name,

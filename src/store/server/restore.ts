@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { mkdir, readdir, rm } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeId } from '../../kernel/index.ts';
 import { foundOn, type Membership, membershipOf } from '../../protocols/index.ts';
@@ -7,9 +7,10 @@ import { claimData } from '../../runtimes/host/directory.ts';
 import { makeDirectory } from '../../runtimes/host/disk.ts';
 import { FORMAT } from '../../runtimes/host/format.ts';
 import { clusterLabel } from '../../runtimes/host/handshake.ts';
-import { type DurableStorage, type Endpoint, LmdbEngine } from '../../runtimes/host/index.ts';
+import type { DurableStorage, Endpoint } from '../../runtimes/host/index.ts';
 import { DirectoryHeldError, DirectoryLock } from '../../runtimes/host/lock.ts';
 import { isLockFile } from '../../runtimes/host/lock-claim.ts';
+import { withNewStorage } from '../../runtimes/host/new-storage.ts';
 import { REPLICA } from '../machine/node.ts';
 import { beginAgain } from '../machine/portable-state.ts';
 import { type Backup, BackupError, pagesIn, unusable } from './backup-file.ts';
@@ -78,7 +79,9 @@ async function restoreLocked(backup: Backup, { members, directories, revision }:
   const membership = { ...membershipOf(voters, null, addresses), cluster, format: FORMAT };
   for (const [node, directory] of directories) {
     try {
-      await withNewStorage(join(directory, 'storage'), (storage) => fill(storage, backup, membership, revision));
+      const path = join(directory, 'storage');
+      const full = new BackupError('backupUnusable', `the disk of "${path}" is full: make room, and restore again`);
+      await withNewStorage(path, REPLICA, full, (storage) => fill(storage, backup, membership, revision));
       // This comes last: no member starts on what an interrupted restore has left.
       await claimData(directory, { node, cluster: clusterLabel(voters), clusterId: cluster });
     } catch (error) {
@@ -94,20 +97,6 @@ async function assertUnused(directory: string): Promise<void> {
   const remedy =
     'a restore overwrites nothing, so stop any member that runs there and move it aside, or give another directory';
   throw new BackupError('directoryUsed', `"${directory}" is not empty (${found.slice(0, 3).join(', ')}): ${remedy}`);
-}
-
-async function withNewStorage(path: string, use: (storage: DurableStorage) => Promise<void>): Promise<void> {
-  await mkdir(path, { mode: 0o700 });
-  const full = Promise.withResolvers<never>();
-  const engine = LmdbEngine.open(path, () =>
-    full.reject(new BackupError('backupUnusable', `the disk of "${path}" is full: make room, and restore again`)),
-  );
-  try {
-    await Promise.race([use(engine.storage(REPLICA)), full.promise]).finally(() => engine.close());
-  } catch (error) {
-    await rm(path, { recursive: true });
-    throw error;
-  }
 }
 
 async function fill(storage: DurableStorage, backup: Backup, membership: Membership, revision: number): Promise<void> {

@@ -1,0 +1,124 @@
+/** Reads what one member of release 0.1 left in its data directory. The types here are those of format 2, and never change. */
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { open } from 'lmdb';
+import { afterPrefix, decode } from '../../../kernel/index.ts';
+import { DirectoryError } from '../../../runtimes/host/directory.ts';
+import { faultOfDataFile } from '../../../runtimes/host/lmdb-check.ts';
+import { WalMissingError } from '../../../runtimes/host/wal-errors.ts';
+import { IDENTITY } from './files.ts';
+import { readReplicaRecords } from './wal.ts';
+
+export interface MembershipV2 {
+  readonly voters: readonly string[];
+  readonly learners: readonly string[];
+  readonly quorums: { readonly prepare: number; readonly accept: number } | null;
+}
+
+export type CommandV2 =
+  | { readonly type: 'open' }
+  | {
+      readonly type: 'execute';
+      readonly session: number;
+      readonly sequence: number;
+      readonly acknowledged: number;
+      readonly body: Uint8Array;
+    };
+
+export type ValueV2 =
+  | { readonly type: 'noop' }
+  | { readonly type: 'commands'; readonly timeMs: number; readonly commands: readonly CommandV2[] }
+  | { readonly type: 'membership'; readonly membership: MembershipV2 };
+
+export interface VoteV2 {
+  readonly slot: number;
+  readonly ballot: { readonly round: number; readonly node: string };
+  readonly value: ValueV2;
+}
+
+type RecordV2 =
+  | { readonly type: 'promised' | 'asking' }
+  | { readonly type: 'accepted'; readonly vote: VoteV2; readonly chosen: number }
+  | { readonly type: 'base'; readonly base: number; readonly chosen: number; readonly membership: MembershipV2 };
+
+interface IdentityV2 {
+  readonly node: string;
+  /** The names of the first members, joined by commas. */
+  readonly cluster: string;
+  /** The number of starts, and a random name for each of the latest ones. */
+  readonly lineage: { readonly starts: number; readonly lives: readonly string[] };
+}
+
+export interface MemberData extends IdentityV2 {
+  readonly path: string;
+  /** The number of starts of each peer when this member last met it. */
+  readonly peers: Readonly<Record<string, { readonly starts: number }>>;
+  /** The last slot in the storage, and the replicated time and the membership after it. */
+  readonly flushed: { readonly slot: number; readonly timeMs: number; readonly membership: MembershipV2 };
+  readonly votes: ReadonlyMap<number, VoteV2>;
+  /** The votes up to this slot are known to be the chosen values. */
+  readonly chosen: number;
+}
+
+export interface StorageV2 extends AsyncDisposable {
+  rows(prefix: string): Iterable<readonly [key: string, value: Uint8Array]>;
+}
+
+export function damaged(path: string, problem: string, cause?: unknown): DirectoryError {
+  const message = `cannot migrate the data of release 0.1 in "${path}": ${problem}. Restore the directory from a copy`;
+  return new DirectoryError('directoryFormat', message, cause);
+}
+
+/** @throws DirectoryError, WalCorruptError, WalMissingError */
+export async function readMemberData(path: string): Promise<MemberData> {
+  const { node, cluster, lineage }: IdentityV2 = await readJson(path, IDENTITY);
+  if (typeof node !== 'string' || typeof cluster !== 'string' || typeof lineage?.starts !== 'number')
+    throw damaged(path, `${IDENTITY} lacks "node", "cluster" or "lineage"`);
+  const peers = existsSync(join(path, 'peers.json')) ? await readJson<MemberData['peers']>(path, 'peers.json') : {};
+
+  const wal = join(path, 'wal');
+  const records = existsSync(wal) ? await readReplicaRecords(wal, `${cluster}/${node}`) : null;
+  if (records === null && lineage.starts > 0) throw new WalMissingError(wal);
+  const votes = new Map<number, VoteV2>();
+  let [base, chosen] = [0, 0];
+  for (const bytes of records ?? []) {
+    const record = decode(bytes) as RecordV2;
+    if (record.type === 'accepted') votes.set(record.vote.slot, record.vote);
+    if (record.type === 'base') base = record.base;
+    if ('chosen' in record) chosen = Math.max(chosen, record.chosen);
+  }
+
+  await using storage = openStorage(path);
+  const [applied] = storage.rows('p');
+  const founders: MembershipV2 = { voters: cluster.split(','), learners: [], quorums: null };
+  const [slot, timeMs, membership] =
+    applied === undefined ? [0, 0, founders] : (decode(applied[1]) as [number, number, MembershipV2]);
+  if (slot < base) throw damaged(path, `the storage ends at slot ${slot}, but the log begins after slot ${base}`);
+  return { path, node, cluster, lineage, peers, flushed: { slot, timeMs, membership }, votes, chosen };
+}
+
+/** Opens the replica's storage for reading. A member that never wrote one has an empty one. */
+export function openStorage(path: string): StorageV2 {
+  const file = join(path, 'storage', 'data.mdb');
+  if (!existsSync(file)) return { rows: () => [], [Symbol.asyncDispose]: async () => {} };
+  const fault = faultOfDataFile(file, false);
+  if (fault !== null) throw damaged(path, `"${file}" is damaged: ${fault}`);
+  const root = open({ path: join(path, 'storage'), noSubdir: false, maxDbs: 64, overlappingSync: false });
+  const database = root.openDB<Buffer, Buffer>({ name: 'storage/replica', encoding: 'binary', keyEncoding: 'binary' });
+  return {
+    *rows(prefix) {
+      const range = { start: Buffer.from(prefix, 'latin1'), end: Buffer.from(afterPrefix(prefix), 'latin1') };
+      for (const { key, value } of database.getRange(range)) yield [key.toString('latin1'), new Uint8Array(value)];
+    },
+    [Symbol.asyncDispose]: () => root.close(),
+  };
+}
+
+async function readJson<Content>(path: string, name: string): Promise<Content> {
+  try {
+    return JSON.parse(await readFile(join(path, name), 'utf8'));
+  } catch (error) {
+    throw damaged(path, `${name} cannot be read`, error);
+  }
+}

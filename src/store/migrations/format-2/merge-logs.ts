@@ -1,0 +1,65 @@
+/**
+ * Finds the log of a stopped cluster from its members' directories, as phase 1 of Paxos would. A write is acknowledged before
+ * any disk says that it is chosen, so for each slot not known to be chosen this takes the vote with the highest ballot, and
+ * needs the directories of a quorum to be sure of it.
+ */
+import { compareBallots } from '../../../protocols/index.ts';
+import { DirectoryError } from '../../../runtimes/host/directory.ts';
+import type { MemberData, MembershipV2, ValueV2 } from './member-data.ts';
+
+export interface MergedLog {
+  /** The member whose storage is furthest. */
+  readonly base: MemberData;
+  /** The values of the slots after its storage. */
+  readonly values: readonly ValueV2[];
+  readonly membership: MembershipV2;
+}
+
+/** The directories given may lack an acknowledged write. */
+export interface NoQuorum {
+  readonly voters: readonly string[];
+  readonly needed: number;
+}
+
+export function mergeLogs(members: readonly MemberData[]): MergedLog | NoQuorum {
+  checkTogether(members);
+  const base = members.reduce((a, b) => (b.flushed.slot > a.flushed.slot ? b : a));
+  const last = members.reduce((highest, { votes }) => votes.keys().reduce((a, b) => Math.max(a, b), highest), 0);
+  const values: ValueV2[] = [];
+  let { membership } = base.flushed;
+  for (let slot = base.flushed.slot + 1; ; slot += 1) {
+    const known = members.find(({ chosen, votes }) => chosen >= slot && votes.has(slot));
+    const { voters, quorums } = membership;
+    const needed = quorums?.prepare ?? Math.floor(voters.length / 2) + 1;
+    if (known === undefined && members.filter(({ node }) => voters.includes(node)).length < needed)
+      return { voters, needed };
+    if (slot > last) return { base, values, membership };
+    const votes = (known === undefined ? members : [known]).flatMap(({ votes }) => votes.get(slot) ?? []);
+    const [highest] = votes.sort((a, b) => compareBallots(b.ballot, a.ballot));
+    if (highest === undefined) continue; // nothing can have been chosen here
+    values.push(highest.value);
+    if (highest.value.type === 'membership') ({ membership } = highest.value);
+  }
+}
+
+function checkTogether(members: readonly MemberData[]): void {
+  for (const member of members) {
+    for (const other of members.filter((each) => each !== member)) {
+      const both = `"${member.path}" and "${other.path}"`;
+      if (member.cluster !== other.cluster)
+        throw foreign(
+          `${both} belong to different clusters (${member.cluster} and ${other.cluster}): migrate each cluster separately`,
+        );
+      if (member.node === other.node)
+        throw foreign(`${both} both belong to member "${member.node}": give only the newer one`);
+      if ((other.peers[member.node]?.starts ?? 0) > member.lineage.starts)
+        throw foreign(
+          `"${member.path}" is an old copy: "${other.node}" has met a later run of "${member.node}". Give its current directory, or leave it out`,
+        );
+    }
+  }
+}
+
+function foreign(message: string): DirectoryError {
+  return new DirectoryError('directoryForeign', message);
+}

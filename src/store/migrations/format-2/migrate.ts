@@ -1,0 +1,142 @@
+/**
+ * Migrates data directories of release 0.1 in place. Every member gets the same state, as the first state of a new cluster
+ * with the old members. A migration that was interrupted is finished by running it again.
+ */
+import { hash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { argumentWords, shellLine } from '../../../kernel/shell.ts';
+import { type Membership, membershipOf } from '../../../protocols/index.ts';
+import { claimData, DirectoryError, ownerOf } from '../../../runtimes/host/directory.ts';
+import { isFullDisk, makeDirectory } from '../../../runtimes/host/disk.ts';
+import { FORMAT } from '../../../runtimes/host/format.ts';
+import { DirectoryLock } from '../../../runtimes/host/lock.ts';
+import { withNewStorage } from '../../../runtimes/host/new-storage.ts';
+import { REPLICA } from '../../machine/node.ts';
+import { convert } from './convert.ts';
+import { commit, IDENTITY, moveIntoPlace, ORIGINAL, STAGING, stageOf } from './files.ts';
+import { damaged, type MemberData, readMemberData } from './member-data.ts';
+import { type MergedLog, mergeLogs } from './merge-logs.ts';
+
+export interface Migrated {
+  readonly clusterId: string;
+  /** The members whose directories have today's format now. */
+  readonly migrated: readonly string[];
+  /** Members whose directories were not given. They start on empty ones. */
+  readonly absent: readonly string[];
+  /** Directories of members that had been removed. They are unchanged. */
+  readonly skipped: readonly string[];
+}
+
+interface Source extends MemberData {
+  readonly directory: string;
+  readonly isMigrated: boolean;
+}
+
+const CLUSTER_ID_DIGITS = 15;
+
+export function migrateSingle(directory: string): Promise<void> {
+  return withLocks([directory], async () => {
+    if ((await stageOf(directory)) === 'committed') await moveIntoPlace(directory);
+    if ((await stageOf(directory)) !== 'format2') return;
+    const source = await readSource(directory);
+    const log = mergeLogs([source]);
+    const members = 'membership' in log ? [...log.membership.voters, ...log.membership.learners] : log.voters;
+    if ('membership' in log && members.every((node) => node === source.node))
+      return void (await migrate([source], log));
+    const others = members.filter((node) => node !== source.node).map((node) => `DIRECTORY_OF_${node}`);
+    throw new DirectoryError(
+      'directoryFormat',
+      `"${directory}" holds data of release 0.1 for member "${source.node}" of a cluster, which is migrated offline. Stop all members, ` +
+        `bring their directories to one machine, and run: npx coterie migrate ${shellLine(argumentWords([directory, ...others]))}`,
+    );
+  });
+}
+
+export async function migrateTogether(directories: readonly string[]): Promise<Migrated> {
+  for (const directory of directories) {
+    if ((await stageOf(directory)) === 'other' && !existsSync(join(directory, ORIGINAL, IDENTITY)))
+      throw new DirectoryError(
+        'directoryFormat',
+        `"${directory}" holds no data of release 0.1. Data of later releases opens without a migration`,
+      );
+  }
+  return withLocks(directories, async () => {
+    const sources: Source[] = [];
+    for (const directory of directories) {
+      if ((await stageOf(directory)) === 'committed') await moveIntoPlace(directory);
+      sources.push(await readSource(directory));
+    }
+    const log = mergeLogs(sources);
+    if ('membership' in log) return migrate(sources, log);
+    throw new DirectoryError(
+      'directoryFormat',
+      `the migration needs the directories of at least ${log.needed} of the voters ${log.voters.join(', ')} ` +
+        `(got ${sources.map(({ node }) => node).join(', ')}): with fewer, acknowledged writes could be lost. Give all that you have`,
+    );
+  });
+}
+
+async function readSource(directory: string): Promise<Source> {
+  const isMigrated = (await stageOf(directory)) !== 'format2';
+  return { ...(await readMemberData(isMigrated ? join(directory, ORIGINAL) : directory)), directory, isMigrated };
+}
+
+async function migrate(sources: readonly Source[], log: MergedLog): Promise<Migrated> {
+  const { voters, learners, quorums } = log.membership;
+  const members = [...voters, ...learners];
+  const clusterId = clusterIdOf(sources);
+  const membership: Membership = { ...membershipOf(voters, quorums), learners, cluster: clusterId, format: FORMAT };
+  for (const { directory, isMigrated } of sources) {
+    if (!isMigrated || (await ownerOf(directory))?.clusterId === clusterId) continue;
+    const remedy = `give the same directories as then, or put back its files from "${join(directory, ORIGINAL)}"`;
+    throw new DirectoryError('directoryForeign', `"${directory}" was migrated together with other data: ${remedy}`);
+  }
+  const migrated = sources.filter(({ node }) => members.includes(node));
+  const pending = migrated.filter(({ isMigrated }) => !isMigrated);
+  // Nothing is committed before every directory has had room for its new storage.
+  for (const source of pending) await stage(source, log, membership);
+  for (const { directory } of pending) await commit(directory);
+  for (const { directory } of pending) await moveIntoPlace(directory);
+  return {
+    clusterId,
+    migrated: migrated.map(({ node }) => node),
+    absent: members.filter((node) => !migrated.some((source) => source.node === node)),
+    skipped: sources.filter((source) => !migrated.includes(source)).map(({ directory }) => directory),
+  };
+}
+
+/** Every start of a member changes its lineage, so the id is the same only for the same data. */
+function clusterIdOf(sources: readonly Source[]): string {
+  const lineages = sources.map(({ node, lineage }) => JSON.stringify([node, lineage])).sort();
+  return hash('sha256', lineages.join()).replace(/^0+/, '').slice(0, CLUSTER_ID_DIGITS);
+}
+
+async function stage({ directory, node, cluster }: Source, log: MergedLog, membership: Membership): Promise<void> {
+  const staging = join(directory, STAGING);
+  const full = new DirectoryError(
+    'directoryUnusable',
+    `the disk of "${directory}" has no room for a second copy of the data, which its migration needs. The data is unchanged: make room, and try again`,
+  );
+  try {
+    await rm(staging, { recursive: true, force: true });
+    await makeDirectory(staging);
+    await withNewStorage(join(staging, 'storage'), REPLICA, full, (storage) => convert(log, membership, storage));
+    await claimData(staging, { node, cluster, clusterId: membership.cluster });
+  } catch (error) {
+    await rm(staging, { recursive: true, force: true });
+    if (error instanceof RangeError) throw damaged(log.base.path, error.message, error);
+    throw isFullDisk(error) ? full : error;
+  }
+}
+
+async function withLocks<Result>(directories: readonly string[], work: () => Promise<Result>): Promise<Result> {
+  const locks: DirectoryLock[] = [];
+  try {
+    for (const directory of directories) locks.push(await DirectoryLock.take(directory));
+    return await work();
+  } finally {
+    for (const lock of locks) await lock.release();
+  }
+}

@@ -1,0 +1,56 @@
+import type { ValueV2 } from './member-data.ts';
+
+const TTL_MS = 60_000;
+const SWEEPS_PER_TTL = 10;
+
+interface Session {
+  activeAtMs: number;
+  acknowledged: number;
+  readonly executed: Set<number>;
+}
+
+/** The session table of release 0.1, which decides whether a command in the log is executed, or is a retry or too late. */
+export class SessionsV2 {
+  next = 1;
+  #nextSweepMs = 0;
+  #timeMs: number;
+  readonly #sessions = new Map<number, Session>();
+
+  /** @param rows  the decoded rows of the storage whose keys begin with `s` */
+  constructor(timeMs: number, rows: readonly (readonly [key: string, content: unknown])[]) {
+    this.#timeMs = timeMs;
+    for (const [key, content] of rows) {
+      if (key === 's') [this.next, this.#nextSweepMs] = content as [number, number];
+      else {
+        const [id, activeAtMs, acknowledged, replies] = content as [number, number, number, Map<number, unknown>];
+        this.#sessions.set(id, { activeAtMs, acknowledged, executed: new Set(replies.keys()) });
+      }
+    }
+  }
+
+  *commandsToExecute({ timeMs, commands }: ValueV2 & { readonly type: 'commands' }): Iterable<Uint8Array> {
+    this.#advanceTo(timeMs);
+    for (const command of commands) {
+      if (command.type === 'open') {
+        this.#sessions.set(this.next, { activeAtMs: this.#timeMs, acknowledged: 0, executed: new Set() });
+        this.next += 1;
+        continue;
+      }
+      const session = this.#sessions.get(command.session);
+      if (session === undefined) continue;
+      session.activeAtMs = this.#timeMs;
+      if (session.executed.has(command.sequence) || command.sequence <= session.acknowledged) continue;
+      session.acknowledged = Math.max(session.acknowledged, command.acknowledged);
+      session.executed.add(command.sequence);
+      yield command.body;
+    }
+  }
+
+  #advanceTo(timeMs: number): void {
+    this.#timeMs = Math.max(this.#timeMs, timeMs);
+    if (this.#timeMs < this.#nextSweepMs) return;
+    this.#nextSweepMs = this.#timeMs + TTL_MS / SWEEPS_PER_TTL;
+    for (const [id, { activeAtMs }] of this.#sessions)
+      if (this.#timeMs - activeAtMs > TTL_MS) this.#sessions.delete(id);
+  }
+}
