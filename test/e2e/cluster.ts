@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, fork } from 'node:child_process';
 import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +9,7 @@ import type { Endpoint } from '../../src/runtimes/host/index.ts';
 import { connect, type StoreStatus } from '../../src/store/client/index.ts';
 import { Link } from './link.ts';
 import { starting } from './pace.ts';
-import { freePorts } from './ports.ts';
+import { close, freePorts, listen } from './ports.ts';
 import { until } from './until.ts';
 
 export const MAIN: string = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
@@ -258,12 +259,23 @@ interface DirectedLink {
   readonly link: Link;
 }
 
+/**
+ * The peer address that members advertise, and that the others dial when a link fails. It drops every connection,
+ * because a member's real port would be a way around a link that is cut.
+ */
+interface Advertised {
+  readonly server: Server;
+  readonly port: number;
+}
+
 /** Links each member to each other one: every member believes that the others are where its links begin. */
 class Links {
   readonly #links: readonly DirectedLink[];
+  readonly #advertised: Advertised;
 
-  private constructor(links: readonly DirectedLink[]) {
+  private constructor(links: readonly DirectedLink[], advertised: Advertised) {
     this.#links = links;
+    this.#advertised = advertised;
   }
 
   static async between(places: readonly Place[]): Promise<Links> {
@@ -271,12 +283,14 @@ class Links {
     const links = pairs.map(async ({ from, to }) => {
       return { from: from.name, to: to.name, link: await Link.open(to.peerPort) };
     });
-    return new Links(await Promise.all(links));
+    const server = createServer((socket) => socket.destroy());
+    return new Links(await Promise.all(links), { server, port: await listen(server, 0) });
   }
 
   clusterAsSeenBy(name: string): string {
     const others = this.#links.filter(({ from }) => from === name);
-    return [`${name}=127.0.0.1:1`, ...others.map(({ to, link }) => `${to}=127.0.0.1:${link.port}`)].join(',');
+    const own = `${name}=127.0.0.1:${this.#advertised.port}`;
+    return [own, ...others.map(({ to, link }) => `${to}=127.0.0.1:${link.port}`)].join(',');
   }
 
   of(name: string): Link[] {
@@ -284,6 +298,6 @@ class Links {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#links.map(({ link }) => link.close()));
+    await Promise.all([close(this.#advertised.server), ...this.#links.map(({ link }) => link.close())]);
   }
 }
