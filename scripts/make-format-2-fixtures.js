@@ -271,6 +271,29 @@ async function shrunkCluster() {
   await cluster.kill('a');
 }
 
+/** A host that runs a process of the user's own, with records and rows. */
+async function ownProcess() {
+  const { Process } = await load('kernel/index.ts');
+  const definition = ({ storage }) => {
+    class Notes extends Process {
+      onStart() {
+        storage('notes').set('\0low', Uint8Array.of(1));
+        storage('notes').set('\xffhigh', Uint8Array.of(2));
+        for (const note of [1, 2]) this.persist({ note });
+        this.flush({ type: 'flushed' });
+      }
+
+      onMessage() {}
+    }
+    return new Map([['notes', new Notes()]]);
+  };
+  const options = { node: 'n', cluster: 'n', listen: null, peers: new Map(), onOutput() {}, onFatal: console.error };
+  const host = await Host.open({ ...options, directory: join(work, 'own-process'), definition });
+  await save('own-process');
+  await host.close();
+}
+
+await ownProcess();
 await singleMembers();
 await divergedCluster();
 await shrunkCluster();

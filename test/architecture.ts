@@ -29,7 +29,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'runtimes/host': { ...ON_NODE, packages: ['lmdb'], folders: ['kernel'] },
   'runtimes/sim': { ...PURE, folders: ['kernel'] },
   'runtimes/check': { ...PURE, folders: ['kernel'] },
-  rpc: { ...ON_NODE, packages: PROTOBUF, folders: ['kernel', 'protocols', 'runtimes/host'] },
+  rpc: { ...ON_NODE, packages: PROTOBUF, folders: ['kernel', 'protocols', 'runtimes/host', 'store/migrations'] },
   'store/api': { ...PURE, folders: ['kernel'] },
   'store/machine': { ...PURE, folders: ['kernel', 'protocols', 'store/api'] },
   'store/groups': { ...PURE, folders: ['kernel', 'protocols', 'store/api', 'store/machine'] },

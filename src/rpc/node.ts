@@ -1,6 +1,7 @@
 import { type Address, type AnyProcess, type Message, nodeOf } from '../kernel/index.ts';
 import type * as protocol from '../protocols/request-reply/index.ts';
 import { Host } from '../runtimes/host/index.ts';
+import { ownerAfterMigration } from '../store/migrations/index.ts';
 import { type Channel, type NetworkCounters, openChannel } from './channel.ts';
 import { sealBy } from './datagrams.ts';
 import type { Transport } from './transport.ts';
@@ -51,6 +52,7 @@ export async function openNode(options: NodeOptions): Promise<RpcNode> {
   }
 
   try {
+    if (directory !== null) await ownerAfterMigration(directory);
     for (const transport of transports) channels.set(transport.name, await openChannel(transport, seal, deliver));
     host = await Host.open({
       node: name,

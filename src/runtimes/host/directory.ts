@@ -146,8 +146,8 @@ export async function ownerOf(path: string): Promise<Identity | null> {
 }
 
 /** Says whose the data are that were put into a directory, on which no node has started yet. */
-export function claimData(path: string, identity: Identity): Promise<void> {
-  return writeCard(path, { ...identity, format: FORMAT, lineage: NO_LINEAGE });
+export function claimData(path: string, identity: Identity, lineage: Lineage = NO_LINEAGE): Promise<void> {
+  return writeCard(path, { ...identity, format: FORMAT, lineage });
 }
 
 async function ensureWritable(path: string): Promise<void> {
@@ -233,7 +233,7 @@ function describeOtherVersion(path: string, format: number): string {
   const what = `${isLater ? 'a later' : 'an earlier'} version of coterie wrote "${path}" (format ${format}, expected ${FORMAT})`;
   const remedy = isLater
     ? 'Start that version'
-    : "If it holds a store of release 0.1, run 'npx coterie migrate' on it. Otherwise start that version";
+    : "If it was written by release 0.1, run 'npx coterie migrate' on it. Otherwise start that version";
   return `${what}. ${remedy}, or give another directory`;
 }
 

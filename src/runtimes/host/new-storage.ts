@@ -3,20 +3,19 @@ import type { DurableStorage } from './durable-storage.ts';
 import { LmdbEngine } from './lmdb-engine.ts';
 
 /**
- * Creates the storage of a process offline, and has it filled. If that fails, nothing is left.
+ * Creates the storages of a node offline, and has them filled. If that fails, nothing is left.
  * @param fullDiskError  is thrown if the disk has no room; a running node would wait for some
  */
-export async function withNewStorage(
+export async function withNewStorages(
   path: string,
-  process: string,
   fullDiskError: Error,
-  fill: (storage: DurableStorage) => Promise<void>,
+  fill: (storageOf: (process: string) => DurableStorage) => Promise<void>,
 ): Promise<void> {
   await mkdir(path, { mode: 0o700 });
   const full = Promise.withResolvers<never>();
   const engine = LmdbEngine.open(path, () => full.reject(fullDiskError));
   try {
-    await Promise.race([fill(engine.storage(process)), full.promise]).finally(() => engine.close());
+    await Promise.race([fill((process) => engine.storage(process)), full.promise]).finally(() => engine.close());
   } catch (error) {
     await rm(path, { recursive: true });
     throw error;

@@ -10,7 +10,7 @@ import { clusterLabel } from '../../runtimes/host/handshake.ts';
 import type { DurableStorage, Endpoint } from '../../runtimes/host/index.ts';
 import { DirectoryHeldError, DirectoryLock } from '../../runtimes/host/lock.ts';
 import { isLockFile } from '../../runtimes/host/lock-claim.ts';
-import { withNewStorage } from '../../runtimes/host/new-storage.ts';
+import { withNewStorages } from '../../runtimes/host/new-storage.ts';
 import { REPLICA } from '../machine/node.ts';
 import { beginAgain } from '../machine/portable-state.ts';
 import { type Backup, BackupError, pagesIn, unusable } from './backup-file.ts';
@@ -81,7 +81,7 @@ async function restoreLocked(backup: Backup, { members, directories, revision }:
     try {
       const path = join(directory, 'storage');
       const full = new BackupError('backupUnusable', `the disk of "${path}" is full: make room, and restore again`);
-      await withNewStorage(path, REPLICA, full, (storage) => fill(storage, backup, membership, revision));
+      await withNewStorages(path, full, (storageOf) => fill(storageOf(REPLICA), backup, membership, revision));
       // This comes last: no member starts on what an interrupted restore has left.
       await claimData(directory, { node, cluster: clusterLabel(voters), clusterId: cluster });
     } catch (error) {

@@ -13,9 +13,6 @@ import { FORMAT } from '../../../runtimes/host/format.ts';
 export const IDENTITY = 'identity.json';
 export const ORIGINAL = 'format-2';
 export const STAGING = 'migrating';
-/** The storage is last: its name is taken by the new one. */
-const OLD_FILES = ['wal', 'peers.json', 'request-reply', 'storage'];
-
 /** Says whether a directory has format 2, is past the commit point of its migration, or is anything else. */
 export async function stageOf(directory: string): Promise<'format2' | 'committed' | 'other'> {
   try {
@@ -35,9 +32,11 @@ export async function commit(directory: string): Promise<void> {
 export async function moveIntoPlace(directory: string): Promise<void> {
   const [original, staging] = [join(directory, ORIGINAL), join(directory, STAGING)];
   if (existsSync(join(staging, 'storage'))) {
-    for (const name of OLD_FILES) if (existsSync(join(directory, name))) await move(name, directory, original);
+    for (const name of ['wal', 'peers.json', 'storage'])
+      if (existsSync(join(directory, name))) await move(name, directory, original);
     await move('storage', staging, directory);
   }
+  if (existsSync(join(staging, 'wal'))) await move('wal', staging, directory);
   await move(IDENTITY, staging, directory);
   await rm(staging, { recursive: true });
 }

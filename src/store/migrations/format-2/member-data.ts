@@ -8,7 +8,7 @@ import { DirectoryError } from '../../../runtimes/host/directory.ts';
 import { faultOfDataFile } from '../../../runtimes/host/lmdb-check.ts';
 import { WalMissingError } from '../../../runtimes/host/wal-errors.ts';
 import { IDENTITY } from './files.ts';
-import { readReplicaRecords } from './wal.ts';
+import { readRecords } from './wal.ts';
 
 export interface MembershipV2 {
   readonly voters: readonly string[];
@@ -50,8 +50,12 @@ interface IdentityV2 {
   readonly lineage: { readonly starts: number; readonly lives: readonly string[] };
 }
 
-export interface MemberData extends IdentityV2 {
+export interface HostData extends IdentityV2 {
   readonly path: string;
+  readonly records: ReadonlyMap<string, readonly Uint8Array[]>;
+}
+
+export interface MemberData extends HostData {
   /** The number of starts of each peer when this member last met it. */
   readonly peers: Readonly<Record<string, { readonly starts: number }>>;
   /** The last slot in the storage, and the replicated time and the membership after it. */
@@ -62,8 +66,13 @@ export interface MemberData extends IdentityV2 {
 }
 
 export interface StorageV2 extends AsyncDisposable {
-  rows(prefix: string): Iterable<readonly [key: string, value: Uint8Array]>;
+  /** The processes that have a storage. */
+  readonly processes: readonly string[];
+  rows(prefix: string, process?: string): Iterable<readonly [key: string, value: Uint8Array]>;
 }
+
+const REPLICA = 'replica';
+const DATABASE_PREFIX = 'storage/';
 
 export function damaged(path: string, problem: string, cause?: unknown): DirectoryError {
   const message = `cannot migrate the data of release 0.1 in "${path}": ${problem}. Restore the directory from a copy`;
@@ -71,18 +80,27 @@ export function damaged(path: string, problem: string, cause?: unknown): Directo
 }
 
 /** @throws DirectoryError, WalCorruptError, WalMissingError */
-export async function readMemberData(path: string): Promise<MemberData> {
+export async function readHostData(path: string): Promise<HostData> {
   const { node, cluster, lineage }: IdentityV2 = await readJson(path, IDENTITY);
   if (typeof node !== 'string' || typeof cluster !== 'string' || typeof lineage?.starts !== 'number')
     throw damaged(path, `${IDENTITY} lacks "node", "cluster" or "lineage"`);
-  const peers = existsSync(join(path, 'peers.json')) ? await readJson<MemberData['peers']>(path, 'peers.json') : {};
-
   const wal = join(path, 'wal');
-  const records = existsSync(wal) ? await readReplicaRecords(wal, `${cluster}/${node}`) : null;
+  const records = existsSync(wal) ? await readRecords(wal, `${cluster}/${node}`) : null;
   if (records === null && lineage.starts > 0) throw new WalMissingError(wal);
+  return { path, node, cluster, lineage, records: records ?? new Map() };
+}
+
+/** Tells a member of a store from a host that ran other processes. */
+export function isMemberData({ node, cluster, records }: HostData): boolean {
+  return cluster.split(',').includes(node) && (records.size === 0 || records.has(REPLICA));
+}
+
+export async function readMemberData(host: HostData): Promise<MemberData> {
+  const { path, cluster, records } = host;
+  const peers = existsSync(join(path, 'peers.json')) ? await readJson<MemberData['peers']>(path, 'peers.json') : {};
   const votes = new Map<number, VoteV2>();
   let [base, chosen] = [0, 0];
-  for (const bytes of records ?? []) {
+  for (const bytes of records.get(REPLICA) ?? []) {
     const record = decode(bytes) as RecordV2;
     if (record.type === 'accepted') votes.set(record.vote.slot, record.vote);
     if (record.type === 'base') base = record.base;
@@ -95,20 +113,32 @@ export async function readMemberData(path: string): Promise<MemberData> {
   const [slot, timeMs, membership] =
     applied === undefined ? [0, 0, founders] : (decode(applied[1]) as [number, number, MembershipV2]);
   if (slot < base) throw damaged(path, `the storage ends at slot ${slot}, but the log begins after slot ${base}`);
-  return { path, node, cluster, lineage, peers, flushed: { slot, timeMs, membership }, votes, chosen };
+  return { ...host, peers, flushed: { slot, timeMs, membership }, votes, chosen };
 }
 
-/** Opens the replica's storage for reading. A member that never wrote one has an empty one. */
+/** Opens the storages for reading. Rows are the replica's unless another process is named. */
 export function openStorage(path: string): StorageV2 {
   const file = join(path, 'storage', 'data.mdb');
-  if (!existsSync(file)) return { rows: () => [], [Symbol.asyncDispose]: async () => {} };
+  if (!existsSync(file)) return { processes: [], rows: () => [], [Symbol.asyncDispose]: async () => {} };
   const fault = faultOfDataFile(file, false);
   if (fault !== null) throw damaged(path, `"${file}" is damaged: ${fault}`);
-  const root = open({ path: join(path, 'storage'), noSubdir: false, maxDbs: 64, overlappingSync: false });
-  const database = root.openDB<Buffer, Buffer>({ name: 'storage/replica', encoding: 'binary', keyEncoding: 'binary' });
+  const root = open({
+    path: join(path, 'storage'),
+    noSubdir: false,
+    maxDbs: 64,
+    keyEncoding: 'binary',
+    overlappingSync: false,
+  });
+  const names = Array.from(root.getKeys(), (name) => String(name).replace(/\0$/, ''));
   return {
-    *rows(prefix) {
-      const range = { start: Buffer.from(prefix, 'latin1'), end: Buffer.from(afterPrefix(prefix), 'latin1') };
+    processes: names
+      .filter((name) => name.startsWith(DATABASE_PREFIX))
+      .map((name) => name.slice(DATABASE_PREFIX.length)),
+    *rows(prefix, process = REPLICA) {
+      const name = DATABASE_PREFIX + process;
+      const database = root.openDB<Buffer, Buffer>({ name, encoding: 'binary', keyEncoding: 'binary' });
+      const range =
+        prefix === '' ? {} : { start: Buffer.from(prefix, 'latin1'), end: Buffer.from(afterPrefix(prefix), 'latin1') };
       for (const { key, value } of database.getRange(range)) yield [key.toString('latin1'), new Uint8Array(value)];
     },
     [Symbol.asyncDispose]: () => root.close(),

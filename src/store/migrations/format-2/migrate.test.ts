@@ -7,6 +7,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
 import { runRecorded } from '../../../cli/recorded-terminal.fixture.ts';
+import { MAX_KEY, Process } from '../../../kernel/index.ts';
+import { RpcServer } from '../../../rpc/index.ts';
+import { Host } from '../../../runtimes/host/index.ts';
 import { LmdbStorage } from '../../../runtimes/host/lmdb-storage.ts';
 import { DirectoryLock } from '../../../runtimes/host/lock.ts';
 import { temporaryDirectory } from '../../../runtimes/host/test-host.fixture.ts';
@@ -159,4 +162,34 @@ test('a cluster that has shrunk to one member migrates by itself, and its remove
   const folder = await unpack(t, 'shrunk');
   await assert.rejects(dumpAlone(join(folder, 'c'), 'c'), { code: 'directoryFormat' });
   assert.deepEqual(await dumpAlone(join(folder, 'a')), EXPECTED.shrunk);
+});
+
+test('the directory of a request-reply server migrates when it is opened, and its incarnation goes up', async (t) => {
+  const directory = join(await unpack(t, 'log-only'), 'request-reply');
+  const server = await RpcServer.open({ directory, services: [], listen: { udp: { host: '127.0.0.1', port: 0 } } });
+  await server.close();
+  assert.equal(JSON.parse(fs.readFileSync(join(directory, 'identity.json'), 'utf8')).lineage.starts, 2);
+});
+
+test("the records and rows of a user's own processes are kept", async (t) => {
+  const directory = await unpack(t, 'own-process');
+  await migrateCluster([directory]);
+  const records: unknown[] = [];
+  class Notes extends Process {
+    override onRecord(record: unknown): void {
+      records.push(record);
+    }
+  }
+  let rows: unknown;
+  const definition = ({ storage }) => {
+    rows = Array.from(storage('notes').entries('', MAX_KEY), ([key, value]) => [key, [...value]]);
+    return new Map([['notes', new Notes()]]);
+  };
+  const options = { node: 'n', cluster: 'n', listen: null, peers: new Map(), onOutput() {}, onFatal: assert.ifError };
+  await (await Host.open({ ...options, directory, definition })).close();
+  assert.deepEqual(records, [{ note: 1 }, { note: 2 }]);
+  assert.deepEqual(rows, [
+    ['\0low', [1]],
+    ['\xffhigh', [2]],
+  ]);
 });

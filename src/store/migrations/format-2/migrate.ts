@@ -12,15 +12,15 @@ import { claimData, DirectoryError, ownerOf } from '../../../runtimes/host/direc
 import { isFullDisk, makeDirectory } from '../../../runtimes/host/disk.ts';
 import { FORMAT } from '../../../runtimes/host/format.ts';
 import { DirectoryLock } from '../../../runtimes/host/lock.ts';
-import { withNewStorage } from '../../../runtimes/host/new-storage.ts';
+import { withNewStorages } from '../../../runtimes/host/new-storage.ts';
 import { REPLICA } from '../../machine/node.ts';
 import { convert } from './convert.ts';
 import { commit, IDENTITY, moveIntoPlace, ORIGINAL, STAGING, stageOf } from './files.ts';
-import { damaged, type MemberData, readMemberData } from './member-data.ts';
+import { convertHost } from './host-data.ts';
+import { damaged, type HostData, isMemberData, type MemberData, readHostData, readMemberData } from './member-data.ts';
 import { type MergedLog, mergeLogs } from './merge-logs.ts';
 
 export interface Migrated {
-  readonly clusterId: string;
   /** The members whose directories have today's format now. */
   readonly migrated: readonly string[];
   /** Members whose directories were not given. They start on empty ones. */
@@ -40,7 +40,9 @@ export function migrateSingle(directory: string): Promise<void> {
   return withLocks([directory], async () => {
     if ((await stageOf(directory)) === 'committed') await moveIntoPlace(directory);
     if ((await stageOf(directory)) !== 'format2') return;
-    const source = await readSource(directory);
+    const host = await readHostData(directory);
+    if (!isMemberData(host)) return migrateHost(host);
+    const source = { ...(await readMemberData(host)), directory, isMigrated: false };
     const log = mergeLogs([source]);
     const members = 'membership' in log ? [...log.membership.voters, ...log.membership.learners] : log.voters;
     if ('membership' in log && members.every((node) => node === source.node))
@@ -64,10 +66,18 @@ export async function migrateTogether(directories: readonly string[]): Promise<M
   }
   return withLocks(directories, async () => {
     const sources: Source[] = [];
+    const otherNodes: string[] = [];
     for (const directory of directories) {
       if ((await stageOf(directory)) === 'committed') await moveIntoPlace(directory);
-      sources.push(await readSource(directory));
+      const isMigrated = (await stageOf(directory)) !== 'format2';
+      const host = await readHostData(isMigrated ? join(directory, ORIGINAL) : directory);
+      if (isMemberData(host)) sources.push({ ...(await readMemberData(host)), directory, isMigrated });
+      else {
+        if (!isMigrated) await migrateHost(host);
+        otherNodes.push(host.node);
+      }
     }
+    if (sources.length === 0) return { migrated: otherNodes, absent: [], skipped: [] };
     const log = mergeLogs(sources);
     if ('membership' in log) return migrate(sources, log);
     throw new DirectoryError(
@@ -78,9 +88,15 @@ export async function migrateTogether(directories: readonly string[]): Promise<M
   });
 }
 
-async function readSource(directory: string): Promise<Source> {
-  const isMigrated = (await stageOf(directory)) !== 'format2';
-  return { ...(await readMemberData(isMigrated ? join(directory, ORIGINAL) : directory)), directory, isMigrated };
+/** The node keeps its number of starts, which its processes use as their incarnation. */
+async function migrateHost(host: HostData): Promise<void> {
+  const { path, node, cluster, lineage } = host;
+  await stage(path, path, async (staging, full) => {
+    await convertHost(host, staging, full);
+    await claimData(staging, { node, cluster, clusterId: '' }, { starts: lineage.starts, lives: [] });
+  });
+  await commit(path);
+  await moveIntoPlace(path);
 }
 
 async function migrate(sources: readonly Source[], log: MergedLog): Promise<Migrated> {
@@ -96,11 +112,17 @@ async function migrate(sources: readonly Source[], log: MergedLog): Promise<Migr
   const migrated = sources.filter(({ node }) => members.includes(node));
   const pending = migrated.filter(({ isMigrated }) => !isMigrated);
   // Nothing is committed before every directory has had room for its new storage.
-  for (const source of pending) await stage(source, log, membership);
+  for (const { directory, node, cluster } of pending) {
+    await stage(directory, log.base.path, async (staging, full) => {
+      await withNewStorages(join(staging, 'storage'), full, (storageOf) =>
+        convert(log, membership, storageOf(REPLICA)),
+      );
+      await claimData(staging, { node, cluster, clusterId });
+    });
+  }
   for (const { directory } of pending) await commit(directory);
   for (const { directory } of pending) await moveIntoPlace(directory);
   return {
-    clusterId,
     migrated: migrated.map(({ node }) => node),
     absent: members.filter((node) => !migrated.some((source) => source.node === node)),
     skipped: sources.filter((source) => !migrated.includes(source)).map(({ directory }) => directory),
@@ -113,7 +135,11 @@ function clusterIdOf(sources: readonly Source[]): string {
   return hash('sha256', lineages.join()).replace(/^0+/, '').slice(0, CLUSTER_ID_DIGITS);
 }
 
-async function stage({ directory, node, cluster }: Source, log: MergedLog, membership: Membership): Promise<void> {
+async function stage(
+  directory: string,
+  sourcePath: string,
+  build: (staging: string, fullDiskError: Error) => Promise<void>,
+): Promise<void> {
   const staging = join(directory, STAGING);
   const full = new DirectoryError(
     'directoryUnusable',
@@ -122,11 +148,10 @@ async function stage({ directory, node, cluster }: Source, log: MergedLog, membe
   try {
     await rm(staging, { recursive: true, force: true });
     await makeDirectory(staging);
-    await withNewStorage(join(staging, 'storage'), REPLICA, full, (storage) => convert(log, membership, storage));
-    await claimData(staging, { node, cluster, clusterId: membership.cluster });
+    await build(staging, full);
   } catch (error) {
     await rm(staging, { recursive: true, force: true });
-    if (error instanceof RangeError) throw damaged(log.base.path, error.message, error);
+    if (error instanceof RangeError) throw damaged(sourcePath, error.message, error);
     throw isFullDisk(error) ? full : error;
   }
 }

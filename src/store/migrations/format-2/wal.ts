@@ -45,12 +45,15 @@ const DECODERS: WalDecoders = {
 };
 
 /**
- * Returns the replica's records; null if the log has no segment.
+ * Returns each process's records; null if the log has no segment.
  * @throws WalCorruptError
  */
-export async function readReplicaRecords(directory: string, owner: string): Promise<readonly Uint8Array[] | null> {
+export async function readRecords(
+  directory: string,
+  owner: string,
+): Promise<Map<string, readonly Uint8Array[]> | null> {
   const { live, tail } = await recover(localDisk, directory, crc32c(Buffer.from(owner), 0), DECODERS);
-  return tail === null ? null : (live.get('replica')?.records ?? []);
+  return tail === null ? null : new Map([...live].map(([process, { records }]) => [process, records]));
 }
 
 function hasChecksum(bytes: Buffer, at: number, length: number, seed: number): boolean {

@@ -1,0 +1,44 @@
+/** Converts the directory of any other host of release 0.1. Its processes' records and rows mean the same as before. */
+import { join } from 'node:path';
+import { withNewStorages } from '../../../runtimes/host/new-storage.ts';
+import { Wal } from '../../../runtimes/host/wal.ts';
+import { type HostData, openStorage } from './member-data.ts';
+
+const ROWS_PER_FLUSH = 10_000;
+/** Clients and servers of request-reply logged their incarnation, which the directory's number of starts has replaced. */
+const REQUEST_REPLY = 'request-reply';
+
+export async function convertHost(
+  { path, cluster, node, records }: HostData,
+  staging: string,
+  fullDiskError: Error,
+): Promise<void> {
+  const failed = Promise.withResolvers<never>();
+  const { wal } = await Wal.open({
+    directory: join(staging, 'wal'),
+    owner: `${cluster}/${node}`,
+    onDurable: () => {},
+    onFull: () => failed.reject(fullDiskError),
+    onFailed: failed.reject,
+  });
+  for (const [process, own] of cluster === REQUEST_REPLY ? [] : records)
+    wal.checkpoint(
+      process,
+      own.map((record) => [record]),
+    );
+  await Promise.race([failed.promise, wal.close()]);
+
+  await using source = openStorage(path);
+  await withNewStorages(join(staging, 'storage'), fullDiskError, async (storageOf) => {
+    for (const process of source.processes) {
+      const target = storageOf(process);
+      let rows = 0;
+      for (const [key, value] of source.rows('', process)) {
+        target.set(key, value);
+        rows += 1;
+        if (rows % ROWS_PER_FLUSH === 0) await target.flush();
+      }
+      await target.flush();
+    }
+  });
+}
