@@ -63,6 +63,14 @@ test('call --transport tcp carries a value that is too large for UDP', async (t)
   assert.equal((await runRecorded(['call', 'get', 'k', ...flags])).stdout, `${value}\n`);
 });
 
+test('call status --json has the fields of version 0.1', async (t) => {
+  const at = `${host}:${(await serve(t)).endpoint('udp').port}`;
+  const { stdout } = await runRecorded(['call', 'status', '--server', at, '--json']);
+  const { transports, replyCache, executing } = JSON.parse(stdout);
+  assert.ok(transports.udp.received > 0);
+  assert.deepEqual([transports.tcp.received, replyCache.bytesMax, executing], [0, 64 * 2 ** 20, 1]);
+});
+
 test('call fails over to the next server of a list', async (t) => {
   const silent = createServer((socket) => socket.resume());
   await new Promise((resolve) => silent.listen(0, host, resolve));

@@ -137,9 +137,10 @@ const METHODS: Readonly<Record<string, Method>> = {
     summary: 'Tell how the member that answers sees the store, and what came over the network',
     arguments: [],
     call: async (store, _given, options) => {
-      const { member, leader, members, revision, network, cache, calls } = await store.status({}, options);
+      const status = await store.status({}, options);
+      const { member, leader, members, revision, network, cache, calls } = status;
       const text = `${printable(`member ${member} of ${members.join(', ')}; leader ${leader || 'none'}`)}; revision ${revision}\n`;
-      const json = { member, leader: leader || null, members, revision: Number(revision) };
+      const json = { member, leader: leader || null, members, revision: Number(revision), ...deprecatedJson(status) };
       const counts = Object.entries({ network, cache, calls }).map(([what, counted]) => {
         const numbers = Object.entries(counted).map(([name, count]) => [name, Number(count)] as const);
         return [what, numbers] as const;
@@ -151,6 +152,19 @@ const METHODS: Readonly<Record<string, Method>> = {
     },
   },
 };
+
+/** Returns the fields that `call status --json` has had since version 0.1. */
+function deprecatedJson(status: Awaited<ReturnType<Client<typeof KeyValue>['status']>>): Answer['json'] {
+  const countsOf = (message: object): object =>
+    Object.fromEntries(
+      Object.entries(message).flatMap(([name, value]) => (typeof value === 'bigint' ? [[name, Number(value)]] : [])),
+    );
+  return {
+    transports: Object.fromEntries(status.transports.map((transport) => [transport.kind, countsOf(transport)])),
+    replyCache: status.replyCache === undefined ? null : countsOf(status.replyCache),
+    executing: Number(status.executing),
+  };
+}
 
 /** `answeredAgain: 3` is "3 answered again". */
 function describeCount([what, count]: readonly [string, number]): string {

@@ -6,10 +6,10 @@ import {
   NoAnswerError,
   NotExecutedError,
   RejectedError,
+  type ServerStatus,
   type ServiceDefinition,
   sessionService,
 } from '../../rpc/index.ts';
-import type { ServerStatus } from '../../rpc/server.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import { Compare, type RangeResponse, type TxnResponse } from '../api/kv_pb.ts';
 import { STRANGER } from '../machine/principal.ts';
@@ -51,6 +51,7 @@ export function keyValueService(member: Member, server: () => ServerStatus | nul
       status: () => {
         const { name, leader, revision, members } = member.status();
         const counted = server();
+        const { entries = 0n, ...cache } = countsOf(counted?.cache);
         return {
           member: name,
           leader: leader ?? '',
@@ -58,8 +59,12 @@ export function keyValueService(member: Member, server: () => ServerStatus | nul
           members: members.map((one) => one.name),
           endpoints: members.map((one) => one.clientAddress).filter((at) => at !== ''),
           network: countsOf(counted?.network),
-          cache: countsOf(counted?.cache),
+          cache,
           calls: countsOf(counted?.calls),
+          // These three are deprecated.
+          transports: (counted?.transports ?? []).map(({ kind, ...counts }) => ({ kind, ...countsOf(counts) })),
+          replyCache: { ...cache, entries },
+          executing: BigInt(counted?.executing ?? 0),
         };
       },
     },

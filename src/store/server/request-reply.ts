@@ -8,8 +8,8 @@ import {
   RpcServer,
   type RpcServerOptions,
   type ServerInterceptor,
+  type ServerStatus,
 } from '../../rpc/index.ts';
-import type { ServerStatus } from '../../rpc/server.ts';
 import { type Endpoint, ListenError } from '../../runtimes/host/index.ts';
 import { countRefusal } from '../../runtimes/host/refusals.ts';
 import { advertisedHosts } from './advertised-hosts.ts';
@@ -47,11 +47,7 @@ export async function serveRequestReply(options: RequestReplyOptions): Promise<R
       interceptors: [...(rest.interceptors ?? []), refuseStrangers(member)],
     },
   );
-  status = () => {
-    const { network, calls, cache } = server.status;
-    const { entries: _deprecated, ...current } = cache;
-    return { network, calls, cache: current };
-  };
+  status = () => server.status;
   try {
     const { host: listened, port: taken } = server.endpoint('udp');
     for (const host of advertised ?? advertisedHosts(listened)) {
