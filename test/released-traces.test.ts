@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { importModule } from '../src/cli/import-module.ts';
 import { repeatRecording } from '../src/cli/recorded-run.ts';
 import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
-import { parseTrace, type Trace } from '../src/kernel/index.ts';
+import { formatTrace, parseTrace, type Trace } from '../src/kernel/index.ts';
 import { VERSION } from '../src/kernel/version.ts';
 import { parseScenario } from '../src/lab/scenarios/index.ts';
 import { RecordingRing, readRecordingHead } from '../src/runtimes/host/recording-ring.ts';
@@ -51,6 +51,16 @@ test('a store trace of 0.1 says which version can execute it', async (t) => {
   const { stdout } = await runRecorded(['replay', join(await unpack(t, 'd0d8ec7', 'lab'), 'store.trace'), '--to', '1']);
   assert.match(stdout, /1\. +0\.000 ms/);
   assert.match(stdout, NEEDS_ITS_VERSION);
+});
+
+test('a trace of 0.1 is listed when its module no longer exists', async (t) => {
+  const file = join(await unpack(t, 'd0d8ec7', 'lab'), 'simulated-example.trace');
+  const trace = parseTrace(await readFile(file, 'utf8'));
+  await writeFile(file, formatTrace({ ...trace, header: { ...trace.header, subject: 'removed.ts' } }));
+  const { code, stdout } = await runRecorded(['replay', file, '--to', '1']);
+  assert.equal(code, 0);
+  assert.match(stdout, /1\. +0\.000 ms/);
+  assert.match(stdout, /"removed\.ts" does not exist.*--module FILE/);
 });
 
 test('a flight recording of 0.2 lists all its steps', async (t) => {

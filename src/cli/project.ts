@@ -34,7 +34,7 @@ export function chooseModule(named: string, explicit: string | undefined): strin
   if (!isModule(named)) {
     throw new UsageError(`the file names ${shown}, which is no module: name the module to run with --module FILE`);
   }
-  if (!existsSync(locate(named))) {
+  if (isMissingModule(named)) {
     throw new UsageError(
       `the file names the module ${shown}, which does not exist: say where it is with --module FILE`,
     );
@@ -56,6 +56,10 @@ export function refuseModuleFlag(explicit: string | undefined, what: string): vo
 export function traceArguments(trace: string, subject: string): string {
   const flag = isModule(subject) && !mayFileChoose(subject) ? flagWords('module', subject) : [];
   return shellLine(argumentWords([trace], flag));
+}
+
+export function isMissingModule(subject: string): boolean {
+  return isModule(subject) && !existsSync(locate(subject));
 }
 
 /** Tells whether the code of a trace's subject comes with this program: the store, the catalogue, or an example. */

@@ -23,7 +23,7 @@ import type { Arguments } from '../arguments.ts';
 import { type Command, CommandFailure, EXIT, type ExitCode, UsageError } from '../command.ts';
 import { readBytes, saveText } from '../files.ts';
 import { toJsonLine } from '../json.ts';
-import { isShippedSubject, MODULE_FLAG } from '../project.ts';
+import { isMissingModule, isShippedSubject, MODULE_FLAG } from '../project.ts';
 import { type RecordedRun, recordingAt, repeatRecording } from '../recorded-run.ts';
 import { readableStep, withoutValues } from '../store-trace.ts';
 import { describeStudio } from '../studio-line.ts';
@@ -73,9 +73,16 @@ steps are only listed. Exit codes: 0 the same or only listed, 1 it is not the sa
       throw new UsageError("--save is for a member's recording: this is a trace already");
     const trace = await readTrace(given.at(0));
     const { header } = trace;
-    const subject = tracedSubject(header, given.text('module'));
     const isInRange = (step: TraceStep, at: number): boolean =>
       at >= from && at <= to && isAt(step, given.text('node'));
+    if (isOfOtherVersion(header) && !given.has('module') && isMissingModule(header.subject) && trace.steps.length > 0) {
+      const why =
+        `This run was recorded by ${describeWriter(header)}, and its module "${printable(header.subject)}" does not exist. ` +
+        'Its steps are shown as recorded. To execute them again, use the version that recorded them, or name the module with --module FILE.';
+      const result = { type: 'notExecuted', why } as const;
+      return report(given, terminal, trace, { steps: listSteps(trace, isInRange), rest: '', result });
+    }
+    const subject = tracedSubject(header, given.text('module'));
     const load = (): Promise<Protocol> => tracedProtocol(header, given.text('module'));
     if (!isOfOtherVersion(header))
       return report(given, terminal, trace, execute(given, trace, await load(), isInRange));
@@ -86,9 +93,7 @@ steps are only listed. Exit codes: 0 the same or only listed, 1 it is not the sa
     const attempt = async (): Promise<Replayed> => execute(given, trace, loaded ?? (await load()), isInRange);
     const replayed = await attempt().catch((error: unknown) => (isOwn ? Promise.reject(error) : null));
     if (replayed?.result.type === 'same') return report(given, terminal, trace, replayed);
-    const steps = trace.steps.flatMap((step, index) =>
-      isInRange(step, index + 1) ? describeStep(step, index + 1) : [],
-    );
+    const steps = listSteps(trace, isInRange);
     if (!isOwn || replayed === null)
       return report(given, terminal, trace, { steps, rest: '', result: notExecuted(header) });
     const rest = `\nThese are the steps as ${describeWriter(header)} recorded them. If the module has not changed since, use that version to execute them again.\n`;
@@ -112,6 +117,10 @@ interface Replayed {
 
 function notExecuted(stamp: Stamp): NotExecuted {
   return { type: 'notExecuted', why: whyNotExecuted(stamp) };
+}
+
+function listSteps({ steps }: Trace, isInRange: (step: TraceStep, at: number) => boolean): DescribedStep[] {
+  return steps.flatMap((step, index) => (isInRange(step, index + 1) ? describeStep(step, index + 1) : []));
 }
 
 function execute(
