@@ -92,7 +92,10 @@ export function refused<T>(use: () => T): T {
   }
 }
 
-/** Adds advice for a module that imports another copy of coterie: only the kernel that takes a step knows of it. */
+/**
+ * Adds advice for a module that imports another copy of coterie: only the kernel that takes a step knows of it.
+ * That copy may be an older version, so its error is recognized by the text.
+ */
 function adviceOn(why: string): string {
   if (!why.includes('a process acts only while a runtime steps it')) return '';
   return ', or, if it is: the module imports another copy of coterie than this program is, so run the one that it imports';

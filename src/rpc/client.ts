@@ -129,7 +129,7 @@ interface Route {
   readonly process: (identity: { readonly client: string; readonly life: number }) => protocol.RequestClient;
 }
 
-interface ClientParts {
+export interface ClientParts {
   readonly node: RpcNode;
   readonly calls: Calls;
   readonly interceptors: readonly ClientInterceptor[];

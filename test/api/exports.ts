@@ -1,7 +1,7 @@
 /** Lists the exports of every entry point with API Extractor, one line for each declaration or member. */
 import { execFileSync } from 'node:child_process';
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { Extractor, ExtractorConfig } from '@microsoft/api-extractor';
 import { type ApiDeclaredItem, type ApiItem, ApiPackage } from '@microsoft/api-extractor-model';
 
@@ -75,7 +75,10 @@ function baseOf(item: ApiItem, candidates: readonly ApiItem[]): ApiItem | undefi
   const [area, rest] = fileOf(item).split('/deprecated/');
   if (rest === undefined || !/^[^{]* extends (?:Omit<)?current/i.test((item as ApiDeclaredItem).excerpt.text)) return;
   return candidates.find(
-    (each) => nameOf(each) === nameOf(item) && fileOf(each).startsWith(area) && !fileOf(each).includes('/deprecated/'),
+    (each) =>
+      nameOf(each) === nameOf(item) &&
+      fileOf(each).includes(`/${basename(area)}/`) &&
+      !fileOf(each).includes('/deprecated/'),
   );
 }
 

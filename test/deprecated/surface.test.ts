@@ -6,9 +6,16 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import * as check from '../../src/lab/check.ts';
-import { OverloadedError } from '../../src/rpc/index.ts';
 import { openTcpLink } from '../../src/runtimes/host/index.ts';
 import { fewer, limited, minimise } from '../../src/runtimes/sim/index.ts';
+import {
+  createClient,
+  createService,
+  KeyValue,
+  OverloadedError,
+  RpcClient,
+  RpcServer,
+} from '../../src/store/adapters/rpc/index.ts';
 import { FakeMember } from '../../src/store/server/fake-member.fixture.ts';
 import { serveRequestReply } from '../../src/store/server/request-reply.ts';
 
@@ -99,4 +106,18 @@ test('ask --why shows what would make a value possible', async () => {
   assert.equal(code, 0);
   assert.match(stdout, /100: It would be possible if the server executed every copy that arrives:\s+1\. The client/);
   assert.match(stdout, /no key: It would be possible if the server crashed and lost its store/);
+});
+
+test('an exactly-once call of a KeyValue service that is no store, and has no sessions, is rejected', async () => {
+  const handlers = Object.fromEntries(KeyValue.methods.map(({ localName }) => [localName, () => ({})]));
+  await using server = await RpcServer.open({
+    directory: null,
+    listen: { udp: { host, port: 0 } },
+    services: [createService(KeyValue, handlers)],
+  });
+  await using client = await RpcClient.open({ server: server.endpoint('udp') });
+  await assert.rejects(createClient(KeyValue, client).put({}, { semantics: 'exactlyOnce' }), {
+    code: 'rejected',
+    message: /needs a service with sessions/,
+  });
 });

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { exactlyOnce } from '../../src/store/adapters/request-reply.ts';
 import {
   createClient,
   formatEndpoint,
@@ -16,8 +17,7 @@ import {
   openByName,
   RpcClient,
   UnknownOutcomeError,
-} from '../../src/rpc/index.ts';
-import { exactlyOnce } from '../../src/store/adapters/request-reply.ts';
+} from '../../src/store/adapters/rpc/index.ts';
 import { MAIN } from './cluster.ts';
 import { coterie } from './command.ts';
 import { freePorts } from './ports.ts';
@@ -56,16 +56,18 @@ test('increments are executed exactly once while their server is killed again an
     if (server.exitCode === null && server.signalCode === null) await kill();
     await rm(directory, { recursive: true });
   });
-  await using client = await RpcClient.open({
-    server: { host: '127.0.0.1', port: calls },
-    interceptors: [exactlyOnce()],
-  });
+  const address = { host: '127.0.0.1', port: calls };
+  await using client = await RpcClient.open({ server: address, interceptors: [exactlyOnce()] });
+  await using clientOf01 = await RpcClient.open({ server: address }); // programs for 0.1 have no interceptor
   const store = createClient(KeyValue, client);
+  const storeOf01 = createClient(KeyValue, clientOf01);
   const exactly = { key: Buffer.from('exactly'), by: 1n };
   const atMost = { key: Buffer.from('at most'), by: 1n };
   let [succeeded, unknown] = [0, 0];
   const increment = async (): Promise<void> => {
-    for (let count = 0; count < INCREMENTS; count += 1) await store.increment(exactly, { semantics: 'exactlyOnce' });
+    for (let count = 0; count < INCREMENTS; count += 1) {
+      await (count % 2 === 0 ? storeOf01 : store).increment(exactly, { semantics: 'exactlyOnce' });
+    }
   };
   const incrementAtMostOnce = async (isOver: () => boolean): Promise<void> => {
     while (!isOver()) {

@@ -6,6 +6,7 @@ import { RequestClient } from '../../protocols/request-reply/index.ts';
 import { type Endpoint, formatEndpoint } from '../../runtimes/host/index.ts';
 import {
   anyPortFor,
+  type ClientParts,
   RpcClient as CurrentClient,
   type RpcClientOptions as CurrentOptions,
   openClientParts,
@@ -40,6 +41,11 @@ const ACKNOWLEDGE_AFTER_MS_MAX = 60_000;
 export class RpcClient extends CurrentClient {
   /** @throws UnreachableError  if no server has an address; OptionError, ListenError, DirectoryError, DirectoryHeldError */
   static override async open(options: RpcClientOptions): Promise<RpcClient> {
+    return new RpcClient(await RpcClient.openParts(options));
+  }
+
+  /** @internal */
+  protected static async openParts(options: RpcClientOptions): Promise<ClientParts> {
     checkOptions(options);
     const agreement = withoutCrashRule(options.agreement);
     const given = [options.server].flat();
@@ -50,7 +56,7 @@ export class RpcClient extends CurrentClient {
       return address(`${transport.name}:${formatEndpoint(endpoint)}`);
     });
     if (server === undefined) throw new OptionError('outOfRange', 'server must be one endpoint or several: got none');
-    const parts = await openClientParts(options, {
+    return await openClientParts(options, {
       server: given.map(formatEndpoint).join(', '),
       transports: [...transports.values()],
       process: (identity) => {
@@ -58,7 +64,6 @@ export class RpcClient extends CurrentClient {
         return others.length === 0 ? new RequestClient(settings) : new FailoverClient(settings, others);
       },
     });
-    return new RpcClient(parts);
   }
 }
 
@@ -86,16 +91,15 @@ function transportTo({ host }: Endpoint, { transport, limits }: RpcClientOptions
   return { ...udpTransport(anyPortFor(host), limits), name: isIPv6(host) ? 'udp6' : 'udp' };
 }
 
-/**
- * Opens a client of a service that is looked up by its name, and fails over between its addresses. The options hold for
- * the lookup as well, except for the identity, which is one client's.
- * @throws CallError  if the lookup fails; and what `RpcClient.open` throws
- */
-export async function openByName(
+/** Asks the naming service for a service's addresses. The identity in the options is not used: it is one client's. */
+export async function lookUpServers(
   service: DescService,
-  { naming, ...options }: Omit<RpcClientOptions, 'server'> & { readonly naming: RpcClientOptions['server'] },
-): Promise<RpcClient> {
-  const { identity: _, ...anonymous } = options;
-  await using names = await RpcClient.open({ ...anonymous, server: naming });
-  return await RpcClient.open({ ...options, server: await lookup(names, service) });
+  {
+    naming,
+    identity: _,
+    ...options
+  }: Omit<RpcClientOptions, 'server'> & { readonly naming: RpcClientOptions['server'] },
+): Promise<readonly Endpoint[]> {
+  await using names = await RpcClient.open({ ...options, server: naming });
+  return await lookup(names, service);
 }

@@ -1,0 +1,94 @@
+/** Programs for version 0.1 call the store exactly once without the interceptor `exactlyOnce()`. This client adds it for them. */
+import type { DescService } from '@bufbuild/protobuf';
+import { lookUpServers } from '../../../../rpc/deprecated/client.ts';
+import {
+  type ClientInterceptor,
+  RpcClient as CurrentClient,
+  createClient,
+  KeyValue,
+  methodName,
+  type OutgoingCall,
+  RejectedError,
+  type RpcClientOptions,
+} from '../../../../rpc/index.ts';
+
+type Next = Parameters<ClientInterceptor>[1];
+
+const STORE_METHODS = new Set(KeyValue.methods.map((method) => methodName(KeyValue, method)));
+
+/** Makes any number of calls at once, of one server. */
+export class RpcClient extends CurrentClient {
+  #fallback: NativeFallback | null = null;
+
+  /** @throws UnreachableError  if no server has an address; OptionError, ListenError, DirectoryError, DirectoryHeldError */
+  static override async open(options: RpcClientOptions): Promise<RpcClient> {
+    const fallback = new NativeFallback();
+    const interceptors = [...(options.interceptors ?? []), fallback.intercept];
+    const client = new RpcClient(await CurrentClient.openParts({ ...options, interceptors }));
+    client.#fallback = fallback;
+    return client;
+  }
+
+  override async close(): Promise<void> {
+    await super.close();
+    await this.#fallback?.close();
+  }
+}
+
+/**
+ * Opens a client of a service that is looked up by its name, and fails over between its addresses. The options hold for
+ * the lookup as well, except for the identity, which is one client's.
+ * @throws CallError  if the lookup fails; and what `RpcClient.open` throws
+ */
+export async function openByName(
+  service: DescService,
+  { naming, ...options }: Omit<RpcClientOptions, 'server'> & { readonly naming: RpcClientOptions['server'] },
+): Promise<RpcClient> {
+  return await RpcClient.open({ ...options, server: await lookUpServers(service, { ...options, naming }) });
+}
+
+/** Sends exactly-once calls through the store's native client, once the server has turned out to be a member of a store. */
+class NativeFallback {
+  #native: (ClientInterceptor & AsyncDisposable) | null = null;
+  #isClosed = false;
+
+  readonly intercept: ClientInterceptor = async (call, next) => {
+    if (call.options.semantics !== 'exactlyOnce' || !STORE_METHODS.has(call.method)) return next(call);
+    if (this.#native !== null && !this.#isClosed) return this.#native(call, next);
+    const deadlineMs = performance.now() + (call.options.timeoutMs ?? Number.POSITIVE_INFINITY);
+    const remaining = (): OutgoingCall => ({
+      ...call,
+      options: { ...call.options, timeoutMs: deadlineMs - performance.now() },
+    });
+    try {
+      return await next(call);
+    } catch (error) {
+      // The cause is the server's refusal to open a session, so the call itself was never sent.
+      if (!(error instanceof RejectedError && error.cause instanceof RejectedError)) throw error;
+      const endpoints = await storeEndpoints(remaining(), next);
+      if (endpoints.length === 0) throw error;
+      const { exactlyOnce } = await import('../../request-reply.ts');
+      if (this.#isClosed) throw error;
+      this.#native ??= exactlyOnce(endpoints);
+      return this.#native(remaining(), next);
+    }
+  };
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#native?.[Symbol.asyncDispose]();
+  }
+}
+
+/** Asks the server where its members serve clients. Returns nothing for a server that is not a store. */
+async function storeEndpoints({ options }: OutgoingCall, next: Next): Promise<readonly string[]> {
+  const server = createClient(KeyValue, {
+    call: (method, body) => next({ method, body, options: { ...options, semantics: 'atLeastOnce' } }),
+  });
+  try {
+    return (await server.status({})).endpoints;
+  } catch (error) {
+    if (error instanceof RejectedError) return [];
+    throw error;
+  }
+}
