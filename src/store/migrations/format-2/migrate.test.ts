@@ -158,6 +158,14 @@ test('a majority of the directories is enough, and the other member starts on an
   await assertClusterHas(folder, EXPECTED.diverged);
 });
 
+test('a member that was left out is told to start on an empty directory, and that going back loses writes', async (t) => {
+  const folder = await unpack(t, 'diverged');
+  const [a, b, c] = [...'abc'].map((name) => join(folder, name));
+  await migrateCluster([a, b]);
+  await assert.rejects(dumpAlone(c, 'c'), { message: /migrated already, start this member on an empty directory/ });
+  await assert.rejects(migrateCluster([c, a, b]), { message: /on an empty directory.*discards every write since/ });
+});
+
 test('a cluster that has shrunk to one member migrates by itself, and its removed members do not', async (t) => {
   const folder = await unpack(t, 'shrunk');
   await assert.rejects(dumpAlone(join(folder, 'c'), 'c'), { code: 'directoryFormat' });

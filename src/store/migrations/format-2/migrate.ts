@@ -50,7 +50,8 @@ export function migrateSingle(directory: string): Promise<void> {
     const others = members.filter((node) => node !== source.node).map((node) => `DIRECTORY_OF_${node}`);
     throw new DirectoryError(
       'directoryFormat',
-      `"${directory}" holds data of release 0.1 for member "${source.node}" of a cluster, which is migrated offline. Stop all members, ` +
+      `"${directory}" holds data of release 0.1 for member "${source.node}" of a cluster, which is migrated offline. ` +
+        'If the others were migrated already, start this member on an empty directory. Otherwise stop all members, ' +
         `bring their directories to one machine, and run: npx coterie migrate ${shellLine(argumentWords([directory, ...others]))}`,
     );
   });
@@ -106,8 +107,12 @@ async function migrate(sources: readonly Source[], log: MergedLog): Promise<Migr
   const membership: Membership = { ...membershipOf(voters, quorums), learners, cluster: clusterId, format: FORMAT };
   for (const { directory, isMigrated } of sources) {
     if (!isMigrated || (await ownerOf(directory))?.clusterId === clusterId) continue;
-    const remedy = `give the same directories as then, or put back its files from "${join(directory, ORIGINAL)}"`;
-    throw new DirectoryError('directoryForeign', `"${directory}" was migrated together with other data: ${remedy}`);
+    throw new DirectoryError(
+      'directoryForeign',
+      `"${directory}" was migrated with a different set of directories. To finish that migration, give the same set. ` +
+        'Start a member that it left out on an empty directory. ' +
+        `Going back to the files in "${join(directory, ORIGINAL)}" discards every write since the migration`,
+    );
   }
   const migrated = sources.filter(({ node }) => members.includes(node));
   const pending = migrated.filter(({ isMigrated }) => !isMigrated);
