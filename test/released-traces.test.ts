@@ -9,6 +9,7 @@ import { formatTrace, parseTrace, type Trace } from '../src/kernel/index.ts';
 import { VERSION } from '../src/kernel/version.ts';
 import { parseScenario } from '../src/lab/scenarios/index.ts';
 import { RecordingRing, readRecordingHead } from '../src/runtimes/host/recording-ring.ts';
+import { startMember } from '../src/store/server/member.ts';
 import { openTrace } from '../src/studio/open.ts';
 import { unpack } from './releases/archives.ts';
 
@@ -84,6 +85,25 @@ test('a recording whose state has a class that this version lacks is listed, and
   assert.deepEqual(await replay(join(lab, 'other'), '--all'), { result: 'notExecuted', count: 3, listed: 3 });
   const saved = await runRecorded(['replay', join(lab, 'other'), '--save', join(lab, 'saved.trace')]);
   assert.match(saved.stderr, /coterie 0\.2 or earlier recorded them/);
+});
+
+test('of a recording that spans an upgrade, the steps of this version are executed', async (t) => {
+  const lab = await unpack(t, 'bb9b3f3', 'lab');
+  const head = await readRecordingHead(join(lab, 'recording'));
+  const directory = join(lab, 'data');
+  const before = new RecordingRing(join(directory, 'recording'), 1 << 20);
+  const state = { processes: { replica: { $class: 'Removed', fields: {} } }, storages: {} };
+  before.begin({ ...head, boot: { ...head.boot, state } });
+  before.write();
+  before.end();
+  const recording = { directory: join(directory, 'recording'), bytesMax: 1 << 20 };
+  await (await startMember({ name: head.node, directory: join(lab, 'member'), cluster: null, recording })).close();
+  const { code, stdout } = await runRecorded(['replay', directory]);
+  assert.equal(code, 0);
+  assert.match(
+    stdout,
+    / of the \d+ steps were recorded by coterie 0\.2 or earlier.*The others were executed, and are the same/,
+  );
 });
 
 test('a new trace names its version, and fails to replay if it runs differently', async (t) => {

@@ -28,8 +28,8 @@ export interface RecordedRun {
   readonly events: readonly RecordedEvent[];
   /** Is null if every step was the same again. */
   readonly divergence: (Divergence & { readonly step: number }) | null;
-  /** The other version whose steps this one could only list; null if all were executed. */
-  readonly listed: Stamp | null;
+  /** The other version whose steps this one could only list, and how many; null if all were executed. */
+  readonly listed: (Stamp & { readonly steps: number }) | null;
   /** Whether all steps of `trace` were executed. Listed steps lack their effects, which a recording does not hold. */
   readonly hasEffects: boolean;
 }
@@ -72,7 +72,8 @@ export async function repeatRecording(
   const steps: TraceStep[] = [];
   let divergence: RecordedRun['divergence'] = null;
   let stamp: Stamp = { writtenBy: VERSION };
-  let listed: RecordedRun['listed'] = null;
+  let listedStamp: Stamp | null = null;
+  let listedSteps = 0;
   let hasEffects = true;
   let number = 0;
   let endedAtMs = 0;
@@ -82,7 +83,10 @@ export async function repeatRecording(
     if (number === from && number > 1) steps.push(fromBeginning(replay.begin(node), boot.at));
     const repeated = replay.next(recorded);
     const step = fromBeginning(repeated.step, boot.at);
-    if (replay.isListing) listed ??= replay.stamp;
+    if (replay.isListing) {
+      listedStamp ??= replay.stamp;
+      listedSteps += 1;
+    }
     if (isAsked) {
       steps.push(step);
       if (isOfOtherVersion(replay.stamp)) stamp = replay.stamp;
@@ -102,7 +106,7 @@ export async function repeatRecording(
     beganAtMs: boot.at,
     events: story.end(number, endedAtMs),
     divergence,
-    listed,
+    listed: listedStamp === null ? null : { ...listedStamp, steps: listedSteps },
     hasEffects,
   };
 }

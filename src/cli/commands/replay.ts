@@ -119,6 +119,16 @@ function notExecuted(stamp: Stamp): NotExecuted {
   return { type: 'notExecuted', why: whyNotExecuted(stamp) };
 }
 
+/** A recording may span an upgrade, so some of its steps are listed and the others executed. */
+function partlyExecuted(listed: NonNullable<RecordedRun['listed']>, count: number): NotExecuted {
+  if (listed.steps === count) return notExecuted(listed);
+  const why =
+    `${grouped(listed.steps)} of the ${grouped(count)} steps were recorded by ${describeWriter(listed)}, and are only listed. ` +
+    'The others were executed, and are the same. To execute the listed steps, use the version that recorded them, ' +
+    'on a copy of the recording without the files of other versions.';
+  return { type: 'notExecuted', why };
+}
+
 function listSteps({ steps }: Trace, isInRange: (step: TraceStep, at: number) => boolean): DescribedStep[] {
   return steps.flatMap((step, index) => (isInRange(step, index + 1) ? describeStep(step, index + 1) : []));
 }
@@ -153,7 +163,7 @@ async function printRecording(given: Arguments, terminal: Terminal, run: Recorde
   const isAsked = ({ number }: DescribedStep): boolean =>
     isAt(trace.steps[number - 1] as TraceStep, given.text('node'));
   const steps = described.filter(isAsked).map((step) => ({ ...step, number: step.number + ahead }));
-  const completed: Result = listed === null ? { type: 'same', steps: count } : notExecuted(listed);
+  const completed: Result = listed === null ? { type: 'same', steps: count } : partlyExecuted(listed, count);
   const result: Result =
     divergence === null ? completed : { type: 'diverged', ...divergence, step: divergence.step - 1 };
   if (given.has('json')) {
