@@ -40,7 +40,7 @@ test('a backup with a valid checksum and an impossible length is refused before 
     [[...framedHead, lengthField(2 ** 31), Buffer.alloc(8)], /damaged.*says 2147483648 bytes, and at most 8/],
     [framedHead, /damaged.*pages do not end/],
     [[lengthField(0)], /damaged.*cannot be decoded/],
-    [[lengthField(encode(null).length), encode(null)], /damaged.*head lacks/],
+    [[lengthField(encode(null).length), encode(null)], /damaged.*in its head, the value must be an object/],
   ] as const) {
     const body = Buffer.concat([Buffer.from('coterie backup\n'), ...parts]);
     const file = await fileWith(Buffer.concat([body, hash('sha256', body, 'buffer')]));

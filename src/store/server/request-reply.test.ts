@@ -18,7 +18,7 @@ import {
 } from '../../rpc/index.ts';
 import { put } from '../machine/requests.ts';
 import { advertisedHosts } from './advertised-hosts.ts';
-import { UnavailableError, UnknownOutcomeError } from './api.ts';
+import { notExecuted, UnknownOutcomeError } from './api.ts';
 import { FakeMember } from './fake-member.fixture.ts';
 import { type RequestReplyOptions, serveRequestReply } from './request-reply.ts';
 
@@ -89,7 +89,7 @@ describe('the store by request-reply', () => {
 
   test('without a leader nothing is executed; without an answer from the leader the outcome is unknown', async (t) => {
     const { member, store } = await serve(t);
-    member.instead = () => Promise.reject(new UnavailableError('not executed: no leader'));
+    member.instead = () => Promise.reject(notExecuted('no leader'));
     await assert.rejects(store.put({ key: KEY }), (error) => {
       assert.ok(error instanceof UnreachableError);
       assert.equal(error.message, 'coterie.KeyValue/Put was not executed: no leader');
