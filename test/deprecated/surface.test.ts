@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { address, Process } from '../../src/kernel/index.ts';
 import * as check from '../../src/lab/check.ts';
 import { openTcpLink } from '../../src/runtimes/host/index.ts';
 import { fewer, limited, minimise } from '../../src/runtimes/sim/index.ts';
@@ -120,4 +121,18 @@ test('an exactly-once call of a KeyValue service that is no store, and has no se
     code: 'rejected',
     message: /needs a service with sessions/,
   });
+});
+
+test('a history sees a message that leaves the model as an envelope', () => {
+  class Sender extends Process {
+    override onStart(): void {
+      this.send(address('outside'), { type: 'hello' });
+    }
+  }
+  const model = check.processModel({
+    nodes: new Map([['a', () => new Map([['', new Sender()]])]]),
+    history: { start: '', next: (text, seen) => (seen.type === 'departed' ? seen.envelope.message.type : text) },
+    outcomes: { sent: ({ history }) => history },
+  });
+  assert.deepEqual([...check.explore(model).outcomes.sent.keys()], ['hello']);
 });

@@ -70,7 +70,12 @@ export type Seen =
   | { readonly type: 'input'; readonly to: Address; readonly message: Message }
   | { readonly type: 'output'; readonly at: Address; readonly output: unknown }
   /** No process of the model has this address. */
-  | { readonly type: 'departed'; readonly message: SentMessage };
+  | {
+      readonly type: 'departed';
+      readonly message: SentMessage;
+      /** @deprecated Use `message`. */
+      readonly envelope?: SentMessage;
+    };
 
 export const NEVER_BOOTED: NodeState = {
   now: 0,

@@ -387,7 +387,7 @@ class ModelOfProcesses<H> {
     for (const seen of doings.seen) value = history.next(value, seen);
     for (const message of doings.sent) {
       const leaves = this.#cache.indexOf(nodeOf(message.to)) === undefined;
-      if (leaves) value = history.next(value, { type: 'departed', message });
+      if (leaves) value = history.next(value, { type: 'departed', message, envelope: message });
     }
     state[this.#nodes + layout.HISTORY] = this.#histories.id(value);
   }
