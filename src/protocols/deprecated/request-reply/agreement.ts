@@ -1,16 +1,6 @@
-/** How often and when a client sends a call again that was not answered. */
-export interface RetryPolicy {
-  /** Copies in all, the first included. */
-  readonly tries: number;
-  /** How long the first copy is given. */
-  readonly firstTimeoutMs: number;
-  /** Each later copy is given this many times as long as the one before. At least 1. */
-  readonly backoff: number;
-  /** No copy is given longer. */
-  readonly timeoutMsMax: number;
-  /** Each time is drawn from this fraction below to this fraction above, so that clients do not fall into step. */
-  readonly jitter: number;
-}
+import { type RetryPolicy, retrySpanMs } from '../../request-reply/agreement.ts';
+
+export { patienceMs, type RetryPolicy, retrySpanMs, timeoutOf } from '../../request-reply/agreement.ts';
 
 /** What a server does about calls that it may have executed before it crashed. */
 export type AfterCrash =
@@ -44,27 +34,9 @@ export const DEFAULT_AGREEMENT: Agreement = {
   afterCrash: 'incarnations',
 };
 
-/** How long the copy of that number, from 0, is given. */
-export function timeoutOf(retry: RetryPolicy, copy: number): { readonly minMs: number; readonly maxMs: number } {
-  const timeoutMs = Math.min(retry.timeoutMsMax, retry.firstTimeoutMs * retry.backoff ** copy);
-  return { minMs: timeoutMs * (1 - retry.jitter), maxMs: timeoutMs * (1 + retry.jitter) };
-}
-
-/** From the first copy of a call to the last, at most, by the client's clock. */
-export function retrySpanMs(retry: RetryPolicy): number {
-  let spanMs = 0;
-  for (let copy = 0; copy < retry.tries - 1; copy += 1) spanMs += timeoutOf(retry, copy).maxMs;
-  return spanMs;
-}
-
-/** The same, as clients tell it to servers: in whole milliseconds. */
+/** `retrySpanMs` in whole milliseconds, as clients send it to servers. */
 export function spanMs(retry: RetryPolicy): number {
   return Math.ceil(retrySpanMs(retry));
-}
-
-/** From the first copy until the client gives up, at most, by the client's clock. */
-export function patienceMs(retry: RetryPolicy): number {
-  return retrySpanMs(retry) + timeoutOf(retry, retry.tries - 1).maxMs;
 }
 
 /**

@@ -1,42 +1,13 @@
+import type { CallId, Metadata } from '../../request-reply/messages.ts';
 import type { AfterCrash } from './agreement.ts';
 
-/**
- * Which call a message is about, in all the world and for all time: no two clients have one name, and a client that
- * starts again under its name does so in a later life.
- */
-export interface CallId {
-  readonly client: string;
-  readonly life: number;
-  /** Counts the calls of one life, from 1. */
-  readonly sequence: number;
-}
-
-/** What callers and services tell each other beside a call's body: who asks, for which trace, and the like. */
-export type Metadata = Readonly<Record<string, string>>;
-
-/** How often a call may be executed, as its caller asked for it. */
-export type Semantics =
-  /** Sent once. Executed once or not at all, if the network does not duplicate. */
-  | 'maybe'
-  /** Sent until it is answered: executed once or many times. */
-  | 'atLeastOnce'
-  /** Sent a number of times and filtered by the server: executed once or not at all, whatever the network does. */
-  | 'atMostOnce'
-  /**
-   * Sent until it is answered, and filtered by the service itself: in a session that is part of what the service keeps
-   * durably, so that no crash of a server makes it be executed again. Needs a service with sessions.
-   */
-  | 'exactlyOnce';
-
-/** Whether a call has no last copy: its caller waits for an answer, however long that takes. */
-export function isSentUntilAnswered(semantics: Semantics): boolean {
-  return semantics === 'atLeastOnce' || semantics === 'exactlyOnce';
-}
-
-/** Whether a server or a service executes only the first copy of a call, and is to be told when the call is over. */
-export function isFiltered(semantics: Semantics): boolean {
-  return semantics === 'atMostOnce' || semantics === 'exactlyOnce';
-}
+export {
+  type CallId,
+  isFiltered,
+  isSentUntilAnswered,
+  type Metadata,
+  type Semantics,
+} from '../../request-reply/messages.ts';
 
 /** The method by which a client opens a session; it answers the session's number as decimal text. */
 export const OPEN_SESSION = 'openSession';
