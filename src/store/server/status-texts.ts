@@ -1,6 +1,6 @@
 /**
- * The only place that matches the text of an error. etcd has no other way to tell its errors apart, and neither have members
- * before 0.3.0. Newer members send the same data in trailers (`outcome-trailers.ts`), and keep these texts for older clients.
+ * Recognizes gRPC errors by their text, which is all that etcd and members before 0.3.0 send.
+ * Newer members send the same data in trailers (`outcome-trailers.ts`), and keep these texts for older clients.
  */
 import { StoreErrorCode, type StoreRefusal } from '../api/command_pb.ts';
 import { status } from '../api/status-codes.ts';
