@@ -62,7 +62,7 @@ export function isMissingModule(subject: string): boolean {
   return isModule(subject) && !existsSync(locate(subject));
 }
 
-/** Tells whether the code of a trace's subject comes with this program: the store, the catalogue, or an example. */
+/** Returns whether the code of a trace's subject comes with this program: the store, the catalogue, or an example. */
 export function isShippedSubject(subject: string): boolean {
   if (subject === STORE || entryFile(subject) !== null) return true;
   return partsBelow(realPathOf(EXAMPLES), realPathOf(locate(subject))) !== null;

@@ -1,5 +1,5 @@
 /**
- * Looks at TypeScript without parsing it: tells code from comments and from the text in it, which is enough to
+ * Looks at TypeScript without parsing it: separates code from comments and strings, which is enough to
  * find a module's imports.
  */
 
@@ -17,7 +17,7 @@ export function withoutText(source: string): string {
 
 export interface Import {
   readonly from: string;
-  /** Tells whether only types are imported, so that nothing is left of it when the program runs. */
+  /** Whether only types are imported, so that nothing is left of it when the program runs. */
   readonly typeOnly: boolean;
 }
 
@@ -47,7 +47,7 @@ function blank(source: string, kinds: readonly Piece[]): string {
     if (!kinds.includes(kind)) return;
     for (let index = from; index < to; index += 1) if (result[index] !== '\n') result[index] = ' ';
   };
-  // Holds how deep in braces each template under way was entered: a closing brace at that depth returns to its text.
+  // Holds how deep in braces each open template was entered: a closing brace at that depth returns to its text.
   const templates: number[] = [];
   let depth = 0;
   let at = 0;

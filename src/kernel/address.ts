@@ -9,7 +9,7 @@ export type NodeId = string;
 /** A process lives at `node`, or at `node/process` on a node that runs several. */
 export type Address = string & { readonly [addressBrand]: true };
 
-/** Tells whether a node can have this name: addresses use '/' as their separator. */
+/** Returns whether a node can have this name: addresses use '/' as their separator. */
 export function isNodeId(name: string): boolean {
   return name !== '' && !name.includes('/');
 }

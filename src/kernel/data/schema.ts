@@ -247,7 +247,7 @@ type Variant<T, Type> = T extends { readonly type: infer Types }
 /** The fields of each member of a union. */
 export type Variants<T extends { readonly type: string }> = { readonly [Type in T['type']]: Fields<Variant<T, Type>> };
 
-/** One of several objects, told apart by the field `type`, whose values are part of the format. */
+/** One of several objects, distinguished by the field `type`, whose values are part of the format. */
 export function union<T extends { readonly type: string }>(variants: Variants<T>): Schema<T> {
   const schemas = new Map<unknown, Schema<Plain>>();
   for (const [type, fields] of Object.entries(variants as Record<string, Fields<Plain>>))

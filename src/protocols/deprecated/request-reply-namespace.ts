@@ -49,7 +49,7 @@ export interface Agreement extends current.Agreement {
 
 export const DEFAULT_AGREEMENT: Agreement = { ...current.DEFAULT_AGREEMENT, afterCrash: 'incarnations' };
 
-/** Tells whether a request was certainly not under way longer than agreed. */
+/** Returns whether a request was certainly not under way longer than agreed. */
 export function isTimely(
   stamp: current.Stamp | Parameters<typeof old.isTimely>[0],
   nowMs: number,

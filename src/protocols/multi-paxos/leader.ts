@@ -154,7 +154,7 @@ export class Leader extends Role {
   }
 
   /**
-   * Tells whether the state machine may be consulted or asked what is due, and sees to it that it soon may. What an earlier leader found due, and
+   * Returns whether the state machine may be consulted or asked what is due, and sees to it that it soon may. What an earlier leader found due, and
    * phase 1 did not find, a third could still have chosen: a lease would end that was renewed here. So those slots are filled first.
    */
   settleDue({ learner: { chosen, machine } }: Replica): boolean {

@@ -68,7 +68,7 @@ export class Reader extends Role {
     this.unconfirmed.push({ index, beat: term.beat + 1, reading });
   }
 
-  /** Tells whether the leader has executed enough to answer. A read index is given out only once it is fully executed here. */
+  /** Returns whether the leader has executed enough to answer. A read index is given out only once it is fully executed here. */
   protected canAnswer(reading: Reading, index: Slot, { foundThrough }: Term, replica: Replica): boolean {
     const { chosen, machine } = replica.learner;
     switch (reading.type) {

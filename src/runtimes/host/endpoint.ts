@@ -33,7 +33,7 @@ export function isWildcard(host: string): boolean {
   return isIPv4(host) ? host === '0.0.0.0' : isIPv6(host) && /^[0:]+(:0\.0\.0\.0)?$|^::ffff:0\.0\.0\.0$/i.test(host);
 }
 
-/** Tells whether a host is an IP address of the loopback interface. */
+/** Returns whether a host is an IP address of the loopback interface. */
 export function isLoopback(host: string): boolean {
   return isIP(host) !== 0 && /^(::ffff:)?127\.|^[0:]+:0*1$/i.test(host);
 }

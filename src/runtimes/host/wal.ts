@@ -405,7 +405,7 @@ export class Wal {
 
   /**
    * Writes a mark behind the last batch, without a sync, before that batch is acknowledged. The mark outlives this
-   * process, so recovery can tell damage to an acknowledged batch from a torn write.
+   * process, so recovery can distinguish damage to an acknowledged batch from a torn write.
    */
   #note(): Promise<void> {
     return this.#whenThereIsRoom(() => this.#segment.file.note(this.#encodeBatch('mark', [], 0), this.#at));

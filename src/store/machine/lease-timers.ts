@@ -86,7 +86,7 @@ export class LeaseTimers {
   }
 
   /**
-   * Extends a lease, and tells whether that may be acknowledged. If not, ask again after the next command: the lease's
+   * Extends a lease, and returns whether that may be acknowledged. If not, ask again after the next command: the lease's
    * checkpoint has to be cleared first, or the lease has expired and is about to be revoked.
    */
   tryRenew(id: bigint, nowMs: number, limits: StoreLimits): boolean {

@@ -40,7 +40,7 @@ export class Leases {
     storage.set(...leaseRow(id, lease));
   }
 
-  /** Tells whether the lease to revoke exists. An expiry names one grant, as the id may have been granted again since. */
+  /** Returns whether the lease to revoke exists. An expiry names one grant, as the id may have been granted again since. */
   isRevocable({ id, grantedAt }: LeaseRevokeRequest): boolean {
     const lease = this.granted.get(id);
     return lease !== undefined && (grantedAt === 0 || grantedAt === lease.grantedAt);
@@ -98,7 +98,7 @@ export class Leases {
     this.timers.reset();
   }
 
-  /** Extends a lease, and tells whether the keep-alive can be answered now. See `LeaseTimers.tryRenew`. */
+  /** Extends a lease, and returns whether the keep-alive can be answered now. See `LeaseTimers.tryRenew`. */
   tryRenew(id: bigint, nowMs: number, limits: StoreLimits): boolean {
     return this.timers.tryRenew(id, nowMs + this.clockOffsetMs, limits);
   }

@@ -4,7 +4,7 @@ import { stageOf } from './format-2/files.ts';
 import type { Migrated } from './format-2/migrate.ts';
 
 /**
- * Tells whose data a directory holds, as `ownerOf` does. Its data is migrated first, if it needs that.
+ * Returns whose data a directory holds, as `ownerOf` does. Its data is migrated first, if it needs that.
  * @throws DirectoryError if the data is of a cluster's member and needs `coterie migrate`; DirectoryHeldError
  */
 export async function ownerAfterMigration(directory: string): Promise<Identity | null> {

@@ -8,7 +8,7 @@ import { addressOfCarried, isCarried } from '../run-link.ts';
 
 /**
  * Loads what a link names from the site of the page at `base`.
- * @param hasConsent  tells whether the user agrees to run the module of this name
+ * @param hasConsent  returns whether the user agrees to run the module of this name
  */
 export function loaderAt(base: string, hasConsent: (name: string) => boolean): Loader {
   const site = new URL('.', base).href;

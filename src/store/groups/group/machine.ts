@@ -396,7 +396,7 @@ export class GroupMachine extends StoreMachine<Verdict> {
     );
   }
 
-  /** Renews the lease of a keep-alive, and tells whether it can be answered. One for an expired lease waits until its keys are gone. */
+  /** Renews the lease of a keep-alive, and returns whether it can be answered. One for an expired lease waits until its keys are gone. */
   tryRenew(lease: bigint, nowMs: number): boolean {
     return !this.state.expired.has(lease) && this.leases.tryRenew(lease, nowMs, this.limits);
   }

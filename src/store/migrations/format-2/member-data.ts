@@ -90,7 +90,7 @@ export async function readHostData(path: string): Promise<HostData> {
   return { path, node, cluster, lineage, records: records ?? new Map() };
 }
 
-/** Tells a member of a store from a host that ran other processes. */
+/** Distinguishes a member of a store from a host that ran other processes. */
 export function isMemberData({ node, cluster, records }: HostData): boolean {
   return cluster.split(',').includes(node) && (records.size === 0 || records.has(REPLICA));
 }
