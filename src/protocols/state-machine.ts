@@ -112,6 +112,12 @@ export interface StateMachine {
   hasMoreDue?(): boolean;
 
   /**
+   * Returns the earliest time, by the leader's clock, at which `due` could return a command unless a request arrives
+   * first, or `Infinity`. A replica that is its group's only member runs no heartbeats until then. Default: at any time.
+   */
+  nextDueMs?(format: number): number;
+
+  /**
    * Returns whether the group may quiesce (stop heartbeats while idle). Must be false while `due` could return a
    * command in the future, because a quiescent leader does not call `due`. Default: true.
    */

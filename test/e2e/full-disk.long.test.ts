@@ -4,9 +4,10 @@ import { mkdtemp, rm, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { connect, type Store } from '../../src/store/client/index.ts';
+import { connect, open, type Store } from '../../src/store/client/index.ts';
 import { TestCluster, TestNode } from './cluster.ts';
 import { freePorts } from './ports.ts';
+import { trackTimers } from './timers.ts';
 import { until } from './until.ts';
 
 const VALUE = new Uint8Array(100_000).fill(7);
@@ -73,6 +74,26 @@ test('a member whose disk is full refuses writes, reads, deletes and compacts, a
   );
   assert.deepEqual((await store.get(last))?.value, VALUE);
   assert.equal(await store.get(kept[0] ?? ''), null);
+});
+
+test('a store whose disk fills while it is idle refuses the very next write, and takes one when space is freed', async (t) => {
+  const disk = await smallDisk(48);
+  if (disk === null) return t.skip('this user may not mount a file system');
+  t.after(async () => {
+    execFileSync('umount', ['--lazy', disk]);
+    await rm(disk, { recursive: true });
+  });
+  const untilIdle = trackTimers(t);
+  await using store = await open(join(disk, 'a'));
+  await store.put('kept', VALUE);
+  await untilIdle();
+  const { bavail, bsize } = await statfs(disk);
+  await writeFile(join(disk, 'ballast'), new Uint8Array(bavail * bsize - (1 << 20)));
+  assert.ok(await isRefused(store, 'more'));
+  await untilIdle();
+  await rm(join(disk, 'ballast'));
+  assert.ok(!(await isRefused(store, 'more')));
+  assert.deepEqual((await store.get('kept'))?.value, VALUE);
 });
 
 test('a leader whose disk is full transfers leadership to a member with free space, and writes go on', async (t) => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address, encode } from '../../src/kernel/index.ts';
 import { membershipOf, Replica } from '../../src/protocols/index.ts';
+import { FORMAT } from '../../src/runtimes/host/directory/format.ts';
 import { Simulation } from '../../src/runtimes/sim/index.ts';
 import { StoreRequest } from '../../src/store/api/command_pb.ts';
 import type { StoreMachine, StoreStats } from '../../src/store/machine/machine.ts';
@@ -31,4 +32,25 @@ test('a compacted store that is left alone removes its history, and then writes 
   const { chosen } = replica().learner;
   simulation.run({ untilMs: simulation.nowMs + 600_000 });
   assert.equal(replica().learner.chosen, chosen);
+});
+
+test('an idle store expires each lease on time, and then has no timer', () => {
+  const node = storeNode({ initial: { ...membershipOf(['a']), format: FORMAT } });
+  const simulation = new Simulation({ seed: 1, nodes: new Map([['a', node]]) });
+  simulation.run({ untilMs: 60_000 });
+  const { learner } = simulation.process(address('a', REPLICA)) as Replica;
+  const { leases } = learner.machine as StoreMachine;
+  const startMs = simulation.nowMs;
+  const ttls = [2, 7, 90];
+  for (const ttlSeconds of ttls) {
+    const body = StoreRequest.encode({ type: 'leaseGrant', id: BigInt(ttlSeconds), ttlSeconds });
+    simulation.deliver('a', GATEWAY, { type: 'call', id: ttlSeconds, body, timeoutMs: 60_000 });
+  }
+  simulation.run({ until: () => leases.size === ttls.length });
+  for (const ttlSeconds of ttls) {
+    simulation.run({ untilMs: startMs + 200_000, until: () => !leases.has(BigInt(ttlSeconds)) });
+    const lateMs = simulation.nowMs - startMs - 1_000 * ttlSeconds;
+    assert.ok(!leases.has(BigInt(ttlSeconds)) && lateMs >= 0 && lateMs < 200, `TTL ${ttlSeconds}: ${lateMs} ms late`);
+  }
+  assert.equal(simulation.run({ steps: 10_000 }), 'idle');
 });

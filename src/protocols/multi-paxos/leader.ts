@@ -423,7 +423,15 @@ export class Leader extends Role {
     this.resendProposals(term, replica);
     if (replica.holdsLease(this.now())) this.collectDue(term, replica);
     if (term.due.length > 0) this.propose(replica);
+    if (replica.soleMember?.tryPause(term, replica)) return;
     this.setTimer('heartbeat', replica.quiescence === null ? timing.heartbeatMs : untilBeatMs(this.now(), timing));
+  }
+
+  /** Returns whether a command, a membership change or the wait for earlier leases is unfinished. */
+  hasWork({ isWaiting, proposals, queue, due }: Term, { reconfiguration }: Replica): boolean {
+    const isChanging =
+      reconfiguration.pending !== null || reconfiguration.deferred !== null || reconfiguration.slot !== NO_SLOT;
+    return isWaiting || isChanging || proposals.size + queue.length + due.length > 0;
   }
 
   /**

@@ -95,7 +95,7 @@ export class Quiescence extends Role {
    */
   tryQuiesce(term: Term, replica: Replica): boolean {
     const { detector, learner, node, timing } = replica;
-    if (!this.isIdle(replica) || hasWork(term, replica)) this.wake(replica);
+    if (!this.isIdle(replica) || replica.leader.hasWork(term, replica)) this.wake(replica);
     if (this.now() - this.busyAtMs < timing.electionMs) return false;
     if (this.proposedFrom === null) {
       this.proposedFrom = term.beat + 1;
@@ -187,10 +187,4 @@ export class Quiescence extends Role {
     if (this.isFlushTimerOff) this.setTimer('flush', limits.flushMs);
     this.isFlushTimerOff = false;
   }
-}
-
-function hasWork({ isWaiting, proposals, queue, due }: Term, { reconfiguration }: Replica): boolean {
-  const isChanging =
-    reconfiguration.pending !== null || reconfiguration.deferred !== null || reconfiguration.slot !== NO_SLOT;
-  return isWaiting || isChanging || proposals.size + queue.length + due.length > 0;
 }

@@ -46,6 +46,7 @@ import { Reader } from './reader.ts';
 import { Reconfiguration } from './reconfiguration.ts';
 import { EARLY } from './role.ts';
 import { replicaRecordV4 } from './schema.ts';
+import { SoleMember } from './sole-member.ts';
 
 export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
   readonly timing: Timing;
@@ -105,6 +106,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   /** @internal */
   readonly quiescence: Quiescence | null;
   /** @internal */
+  readonly soleMember: SoleMember | null;
+  /** @internal */
   readonly passiveLearners: PassiveLearners | null;
 
   /** @internal */
@@ -124,6 +127,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.reader = new Reader(options);
     this.detector = new FailureDetector(options.timing);
     this.quiescence = options.rests ? new Quiescence() : null;
+    this.soleMember = options.rests || options.machine.nextDueMs === undefined ? null : new SoleMember();
     this.passiveLearners = options.audienceFrom === undefined ? null : new PassiveLearners(options.audienceFrom);
   }
 
@@ -135,6 +139,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     const { chosen, membership } = this.learner;
     const { promised } = this.acceptor;
     this.quiescence?.onMessage(from, message, this);
+    this.soleMember?.onMessage(from, message, this);
     this.dispatch(from, message);
     if (this.learner.chosen !== chosen) this.onChosenAdvanced(membership);
     assertStep(this, promised, chosen);
@@ -238,6 +243,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     const { chosen } = this.learner;
     const { promised } = this.acceptor;
     this.quiescence?.onTimer(timer, this);
+    this.soleMember?.onTimer(timer, this);
     this.dispatchTimer(timer);
     assertStep(this, promised, chosen);
   }
@@ -267,6 +273,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
       case 'flush':
         this.learner.onFlushTimer(this);
         this.catchUp.onFlushTimer(this);
+        this.soleMember?.onFlushTimer(this);
         return this.quiescence?.releaseResources(this);
       default:
         return timer satisfies never;
@@ -463,9 +470,9 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     if (isLowOnSpace === this.isLowOnSpace) return;
     this.isLowOnSpace = isLowOnSpace;
     this.quiescence?.wake(this);
-    if (this.isLeader)
-      this.setTimer('heartbeat', 0); // announce the change at once
-    else if (this.election.leader === null) this.isFull = isLowOnSpace; // without a leader, go by the local disk
+    if (this.isLeader) this.setTimer('heartbeat', 0); // announce the change at once
+    // The local disk decides if there is no leader to announce a verdict, or no other voter.
+    if (this.isLeader ? this.isAlone : this.election.leader === null) this.isFull = isLowOnSpace;
   }
 
   // ---------------------------------------------------------------------------------------------- damaged storage

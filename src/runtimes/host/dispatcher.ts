@@ -13,6 +13,8 @@ export interface QueuedEvent {
 }
 
 export interface DispatcherCallbacks {
+  /** Called before an event is queued. Events that it queues are handled first. */
+  readonly onEnqueue: () => void;
   readonly handle: (queued: QueuedEvent) => void;
   /** Called after each time slice. `hasTimer` is true if the slice included a timer event. */
   readonly onSliceEnd: (hasTimer: boolean) => void;
@@ -55,6 +57,7 @@ export class Dispatcher {
 
   enqueue(resident: Resident<PendingTimer>, event: Event, armed: PendingTimer | null = null): void {
     if (this.#state === 'stopped') return;
+    this.#callbacks.onEnqueue();
     this.#queue.push({ resident, event, armed });
     this.#schedule();
   }

@@ -1,23 +1,24 @@
-import { repeat } from './time.ts';
+import type { Activity } from './activity.ts';
 
 const CHECK_INTERVAL_MS = 250;
 const LATE_MS_MIN = 500;
 
-/** Reports event loop stalls, whether caused by synchronous work, an overloaded machine or a paused process. */
-export class EventLoopWatch {
-  readonly #stop: () => void;
-  #checkedAtMs: number = performance.now();
-
-  constructor(onLate: (ms: number) => void) {
-    this.#stop = repeat(CHECK_INTERVAL_MS, () => {
-      const now = performance.now();
-      const lateMs = now - this.#checkedAtMs - CHECK_INTERVAL_MS;
-      this.#checkedAtMs = now;
+/**
+ * Reports event loop stalls, whether caused by synchronous work, an overloaded machine or a paused process. A stall of
+ * an idle node goes unreported. Returns a function that stops the checks.
+ */
+export function watchEventLoop(activity: Activity, onLate: (ms: number) => void): () => void {
+  let checkedAtMs = performance.now();
+  return activity.repeat({
+    intervalMs: () => CHECK_INTERVAL_MS,
+    onInterval: () => {
+      const nowMs = performance.now();
+      const lateMs = nowMs - checkedAtMs - CHECK_INTERVAL_MS;
+      checkedAtMs = nowMs;
       if (lateMs > LATE_MS_MIN) onLate(Math.round(lateMs));
-    });
-  }
-
-  close(): void {
-    this.#stop();
-  }
+    },
+    onResume: () => {
+      checkedAtMs = performance.now();
+    },
+  });
 }

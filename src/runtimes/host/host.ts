@@ -5,12 +5,13 @@ import { Node, type Nursery, type Resident } from '../../kernel/node.ts';
 import type { AnyProcess, Message } from '../../kernel/process.ts';
 import { asError } from '../../kernel/realms.ts';
 import type { PendingTimer } from '../../kernel/timers.ts';
+import { Activity } from './activity.ts';
 import { Alarm } from './alarm.ts';
 import type { DataDirectory } from './directory/directory.ts';
 import { FORMAT } from './directory/format.ts';
 import { Dispatcher, type QueuedEvent } from './dispatcher.ts';
 import type { DurableStorage } from './durable-storage.ts';
-import { EventLoopWatch } from './event-loop-watch.ts';
+import { watchEventLoop } from './event-loop-watch.ts';
 import { Histogram } from './histogram.ts';
 import type { HostOptions } from './host-options.ts';
 import { inMemoryEngine, type LazyEngine } from './lazy-engine.ts';
@@ -26,7 +27,7 @@ import { type NodeData, openNodeData, type RecoveredRecords } from './node-data.
 import { NodeStartError } from './node-start-error.ts';
 import { FlightRecorder } from './recording/flight-recorder.ts';
 import { createRuntime, createSpawner, now, type RuntimeParts } from './runtime.ts';
-import { defer } from './time.ts';
+import { defer, keepProcess } from './time.ts';
 import type { ServerTls } from './tls/tls.ts';
 
 const CONNECT_POLL_MS = 10;
@@ -46,6 +47,8 @@ export class Host {
   readonly logWrites: Histogram = Histogram.doubling(0.001, 14);
   /** Durations of storage flushes. */
   readonly flushes: Histogram = Histogram.doubling(0.001, 14);
+  /** @internal */
+  readonly activity: Activity = new Activity();
   readonly #options: HostOptions;
   /** Null for a node without a data directory. */
   readonly #data: NodeData | null;
@@ -59,7 +62,8 @@ export class Host {
   readonly #recorder: FlightRecorder | null;
   /** True if the flight recorder must start a new file once the current event has been handled. */
   #rotatesRecording = false;
-  #watch: EventLoopWatch | null = null;
+  #stopWatch: (() => void) | null = null;
+  #releaseProcess: (() => void) | null = null;
   #endpoint: Endpoint | null = null;
   #isTransmissionScheduled = false;
   #closed: Promise<void> | null = null;
@@ -124,6 +128,7 @@ export class Host {
         ? null
         : new FlightRecorder(options.node, { onFull: () => this.record(), ...recording }, onLog);
     this.#dispatcher = new Dispatcher({
+      onEnqueue: () => this.activity.onEvent(),
       handle: (queued) => this.#handle(queued),
       // If a timer fired, write the queued messages to the sockets at once. They may be a batch that has already waited
       // for that timer, and should not be delayed again.
@@ -277,6 +282,11 @@ export class Host {
     return this.#storage.reclaim();
   }
 
+  /** Keeps the process alive until this node closes or fails, even while it has no timer. @internal */
+  keepProcessUntilStopped(): void {
+    if (this.#state === 'running') this.#releaseProcess ??= keepProcess();
+  }
+
   /** Stops handling events, writes all pending log records, and unlocks the data directory. Idempotent. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
@@ -296,7 +306,7 @@ export class Host {
     this.#transport.setPeers(this.#options.peers);
     await this.#waitForPeers();
     this.#state = 'running';
-    this.#watch = new EventLoopWatch((ms) =>
+    this.#stopWatch = watchEventLoop(this.activity, (ms) =>
       this.#options.onLog?.(
         `the event loop was blocked for ${ms} ms, and no request or heartbeat was handled: check for CPU overload or swapping`,
         { level: 'warn', event: 'eventLoopHeld', ms },
@@ -412,6 +422,8 @@ export class Host {
     this.#state = state;
     this.#dispatcher.stop();
     this.#alarm.close();
-    this.#watch?.close();
+    this.#stopWatch?.();
+    this.#releaseProcess?.();
+    this.#releaseProcess = null;
   }
 }

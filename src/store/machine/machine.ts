@@ -326,6 +326,10 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
     return this.leases.hasMoreDue;
   }
 
+  nextDueMs(format: number): number {
+    return this.leases.nextDueMs(format, this.limits);
+  }
+
   mayRest(): boolean {
     return this.leases.size === 0;
   }

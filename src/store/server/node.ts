@@ -1,4 +1,5 @@
 import type { Address, AnyProcess, Message, NodeId, View } from '../../kernel/index.ts';
+import type { Activity } from '../../runtimes/host/activity.ts';
 import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
 
 /** What a member needs from the runtime that runs its processes. `Host` implements it with real sockets and disks. */
@@ -8,6 +9,8 @@ export interface MemberNode {
   readonly processes: readonly string[];
   /** Number of events that wait to be handled. */
   readonly queuedEvents: number;
+  /** Reports the next event, so that periodic work can stop while the node is idle. Absent in a simulation. */
+  readonly activity?: Pick<Activity, 'beforeNextEvent'>;
   runs(process: string): boolean;
   /** Returns a process's live state, which the caller must not modify. */
   inspect(process: string): AnyProcess;

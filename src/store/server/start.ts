@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net';
 import type { MemberOptions } from './member/options.ts';
 import { type HostedMember, startMember } from './member/start-member.ts';
-import { isMonitorMessage, MONITOR, Monitor } from './monitoring/monitor.ts';
+import { isMonitorMessage, MONITOR, Monitor, type MonitorSources } from './monitoring/monitor.ts';
 import { QueueSampler } from './monitoring/queue-sampler.ts';
 
 /** The parts of a running server that are passed to each listener when it is opened. */
@@ -71,9 +71,9 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   return { ...parts, close };
 }
 
-function attachMonitor(member: HostedMember, { onLog }: ServerOptions): Monitor {
+function attachMonitor(member: HostedMember, { onLog, listeners = [], peerPortListener }: ServerOptions): Monitor {
   const { node, core, keyspace, diskSpace } = member;
-  const monitor = new Monitor({
+  const sources: MonitorSources = {
     host: node,
     stats: keyspace,
     queues: new QueueSampler(member),
@@ -84,7 +84,8 @@ function attachMonitor(member: HostedMember, { onLog }: ServerOptions): Monitor 
     pendingWrites: () => member.pendingWrites,
     replica: () => core,
     machine: () => core.machine,
-  });
+  };
+  const monitor = new Monitor(sources, listeners.length > 0 || peerPortListener !== undefined);
   member.subscribe({
     onCoreEvent: (event) => monitor.onReplica(event),
     onFailedWrite: () => {

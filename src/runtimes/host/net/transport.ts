@@ -173,7 +173,8 @@ export class Transport {
   #removed: ReadonlySet<NodeId> = new Set();
   readonly #accepted = new Set<Connection>(); // incoming connections that have not finished the handshake
   readonly #unflushed = new Set<Connection>();
-  readonly #stopChecks: () => void;
+  /** Null while there is no peer or connection to check. */
+  #stopChecks: (() => void) | null = null;
   readonly #relay: Relay | null;
   #isFlushDeferred = false;
   readonly #listeners: { readonly server: Server; readonly acceptor: TlsAcceptor | null }[] = [];
@@ -192,7 +193,6 @@ export class Transport {
     this.clusterId = options.clusterId ?? '';
     this.#frameBytesMax = options.frameBytesMax ?? FRAME_BYTES_MAX_DEFAULT;
     this.#queueBytesMax = options.queueBytesMax ?? QUEUE_BYTES_MAX_DEFAULT;
-    this.#stopChecks = repeat(CHECK_INTERVAL_MS, () => this.#check());
     this.#relay = options.relays ? this.#createRelay() : null;
     this.setPeers(options.peers);
   }
@@ -201,8 +201,10 @@ export class Transport {
   listen({ host, port }: Endpoint, tls: ServerTls | null = this.#options.tls ?? null): Promise<Endpoint> {
     return new Promise((resolve, reject) => {
       const { onClient } = this.#options;
-      const take = (socket: Socket): void =>
-        void this.#accepted.add(new Connection(socket, { ...this.#connectionOptions(null), hasTls: tls !== null }));
+      const take = (socket: Socket): void => {
+        this.#accepted.add(new Connection(socket, { ...this.#connectionOptions(null), hasTls: tls !== null }));
+        this.#startChecks();
+      };
       const acceptor = tls ? new TlsAcceptor({ ...tls, isMutual: tls.isMutual || !onClient }, 'members', take) : null;
       const server = createServer({ noDelay: true }, (socket) => (acceptor ? acceptor.accept(socket) : take(socket)));
       this.#listeners.push({ server, acceptor });
@@ -306,7 +308,7 @@ export class Transport {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#stopChecks();
+    this.#stopChecks?.();
     this.#relay?.close();
     const closed = this.#listeners.map(
       ({ server }) => new Promise<void>((resolve) => (server.listening ? server.close(() => resolve()) : resolve())),
@@ -425,6 +427,7 @@ export class Transport {
     };
     const peer = { node, endpoints: [], ...none, failures: 0, lastReason: '', echo: '', lostAt: performance.now() };
     this.#peers.set(node, peer);
+    this.#startChecks();
     return peer;
   }
 
@@ -548,7 +551,15 @@ export class Transport {
     peer.retry = setTimeout(() => this.#dial(peer), backOffMs * (0.5 + Math.random() / 2));
   }
 
+  #startChecks(): void {
+    if (!this.#isClosed) this.#stopChecks ??= repeat(CHECK_INTERVAL_MS, () => this.#check());
+  }
+
   #check(): void {
+    if (this.#peers.size + this.#accepted.size === 0) {
+      this.#stopChecks?.();
+      this.#stopChecks = null;
+    }
     for (const peer of this.#peers.values()) {
       peer.connection?.check();
       peer.dialling?.check();

@@ -83,6 +83,14 @@ export class LeaseTimers {
     return this.isBehind || this.clears.length > 0;
   }
 
+  /** Returns the time from which `takeDue` has a lease to check, or `Infinity`. */
+  nextCheckMs(mayCheckpoint: boolean): number {
+    if (this.timers.size === 0) return Number.POSITIVE_INFINITY;
+    if (this.hasMoreDue || mayCheckpoint !== this.mayCheckpoint) return Number.NEGATIVE_INFINITY;
+    const [key] = this.queue.first() ?? [];
+    return key === undefined ? Number.POSITIVE_INFINITY : Number.parseInt(key, 10);
+  }
+
   add(id: bigint, { ttlSeconds, grantedAt }: GrantedLease, checkpointMs: number | null): void {
     const timer = {
       id,

@@ -135,6 +135,14 @@ export class Leases {
     return this.timers.hasMoreDue;
   }
 
+  /** Returns the earliest time at which `due` could return a command, or `Infinity`. */
+  nextDueMs(format: number, limits: StoreLimits): number {
+    const checkAtMs = this.timers.nextCheckMs(format >= LEASE_CHECKPOINT_FORMAT);
+    const logClockAtMs =
+      this.checkpointed.size > 0 ? this.loggedMs + limits.leaseClockIntervalMs : Number.POSITIVE_INFINITY;
+    return Math.min(checkAtMs, logClockAtMs) - this.clockOffsetMs;
+  }
+
   list(nowMs: number): readonly bigint[] {
     return this.timers.list(nowMs + this.clockOffsetMs);
   }

@@ -53,8 +53,18 @@ export class AutoCompaction {
   #schedule(wantedMs: number): () => void {
     const delayMs = Math.max(1, Math.min(wantedMs, this.#retention.checkIntervalMs));
     return this.#parts.environment.setTimer(delayMs, () => {
-      this.#cancelTimer = this.#schedule(2 * delayMs);
+      this.#cancelTimer = this.#scheduleAfterIdle(2 * delayMs);
       void this.compactIfDue();
+    });
+  }
+
+  /** If only a write can make a compaction due, the delay starts at the node's next event. */
+  #scheduleAfterIdle(wantedMs: number): () => void {
+    const { core, keyspace, node } = this.#parts;
+    const isSettled = !core.machine.isSharded && this.#retention.isSettled(keyspace.stats());
+    if (!isSettled || node.activity === undefined) return this.#schedule(wantedMs);
+    return node.activity.beforeNextEvent(() => {
+      this.#cancelTimer = this.#schedule(wantedMs);
     });
   }
 

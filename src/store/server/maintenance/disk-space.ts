@@ -1,14 +1,16 @@
 import { readdirSync, type StatsFs, statfsSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import type { Room } from '../../../protocols/index.ts';
+import type { Activity } from '../../../runtimes/host/activity.ts';
 import { FLUSH_SPACE_PER_BYTE, spaceOf } from '../../../runtimes/host/disk.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import { RetentionFile } from './retention-file.ts';
 
 const POLL_MS_MAX = 100;
 const POLL_MS_MIN = 5;
+/** Age at which the free space is measured again for a status or metrics request. */
+const STALE_AFTER_MS = 2 * POLL_MS_MAX;
 /**
  * Assumed peak write rate. The poll interval is chosen so that writes at this rate cannot use up the spare disk space
  * between two polls.
@@ -50,10 +52,10 @@ export interface DataDisk {
   readonly retentionFile: RetentionFile;
 }
 
-export function dataDisk(directory: string): DataDisk {
+export function dataDisk(directory: string, activity: Activity): DataDisk {
   return {
     storageBytes: () => directorySize(join(directory, 'storage')),
-    monitorSpace: (options) => new DiskSpaceMonitor(directory, options),
+    monitorSpace: (options) => new DiskSpaceMonitor(directory, activity, options),
     retentionFile: new RetentionFile(directory),
   };
 }
@@ -64,33 +66,68 @@ function directorySize(directory: string): number {
   return files.reduce((bytes, file) => bytes + (file?.isFile() ? file.size : 0), 0);
 }
 
-/** Polls the free space on a member's disk, so that writes are refused before the disk is completely full. */
+/**
+ * Polls the free space on a member's disk, so that writes are refused before the disk is completely full. An idle member
+ * does not poll. Other programs may fill the disk meanwhile, so it checks again before it handles its next event.
+ */
 export class DiskSpaceMonitor {
-  /** Bytes by which the data can grow before writes are refused. */
-  spareBytes = 0;
   readonly #directory: string;
+  readonly #activity: Activity;
   readonly #options: DiskSpaceOptions;
+  readonly #stopPolling: () => void;
+  #spareBytes = 0;
+  #reportedAtMs = 0;
+  #isPolling = false;
   #isClosed = false;
   #isLow = false;
 
-  constructor(directory: string, options: DiskSpaceOptions) {
+  constructor(directory: string, activity: Activity, options: DiskSpaceOptions) {
     this.#directory = directory;
+    this.#activity = activity;
     this.#options = options;
     this.#report(statfsSync(directory)); // the first check is synchronous, so that it precedes any write
-    void this.#poll();
+    this.#stopPolling = activity.repeat({
+      intervalMs: () => this.#pollIntervalMs(),
+      onInterval: () => void this.#poll(),
+      onResume: () => this.#checkNow(),
+    });
+  }
+
+  /** Bytes by which the data can grow before writes are refused. */
+  get spareBytes(): number {
+    if (!this.#isClosed && performance.now() - this.#reportedAtMs > STALE_AFTER_MS) this.#checkNow();
+    return this.#spareBytes;
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#stopPolling();
   }
 
+  #pollIntervalMs(): number {
+    const fullInMs = this.#isLow ? POLL_MS_MAX : Math.floor(this.#spareBytes / WRITE_BYTES_PER_MS);
+    return Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, fullInMs));
+  }
+
+  /** This method and `#checkNow` ignore errors: if the disk is failing, the next write reports it. */
   async #poll(): Promise<void> {
-    while (!this.#isClosed) {
-      const fullInMs = this.#isLow ? POLL_MS_MAX : Math.floor(this.spareBytes / WRITE_BYTES_PER_MS);
-      await setTimeout(Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, fullInMs)), undefined, { ref: false });
-      const disk = await statfs(this.#directory).catch(() => null); // ignored: if the disk is failing, the next write reports it
-      if (disk !== null && !this.#isClosed) this.#report(disk);
+    if (this.#isPolling) return;
+    this.#isPolling = true;
+    const startMs = performance.now();
+    const disk = await statfs(this.#directory).catch(() => null);
+    this.#isPolling = false;
+    const isOutdated = this.#reportedAtMs > startMs;
+    if (disk !== null && !isOutdated && !this.#isClosed) this.#report(disk);
+  }
+
+  #checkNow(): void {
+    let disk: StatsFs;
+    try {
+      disk = statfsSync(this.#directory);
+    } catch {
+      return;
     }
+    this.#report(disk);
   }
 
   #report(disk: StatsFs): void {
@@ -104,8 +141,9 @@ export class DiskSpaceMonitor {
       onLog?.(describeSpace(this.#directory, leftBytes, isLow), { ...(isLow ? LOW_SPACE : ENOUGH_SPACE), leftBytes });
     }
     this.#isLow = isLow;
-    this.spareBytes = Math.max(0, leftBytes - reserveBytes);
-    onSpace({ type: 'room', isShort: isLow, flushBytesMax: leftBytes * FLUSH_SHARE_MAX });
+    this.#spareBytes = Math.max(0, leftBytes - reserveBytes);
+    this.#reportedAtMs = performance.now();
+    this.#activity.ignore(() => onSpace({ type: 'room', isShort: isLow, flushBytesMax: leftBytes * FLUSH_SHARE_MAX }));
   }
 }
 

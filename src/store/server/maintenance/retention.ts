@@ -42,6 +42,11 @@ export class Retention implements CompactionPolicy {
     return this.#newestOlderThan(policy.seconds * 1000, { at: nowMs, revision }, oldest);
   }
 
+  /** Returns whether `check` has nothing to compact, now or later, until the store is written again. */
+  isSettled(range: RevisionRange): boolean {
+    return this.isByCount ? this.check(0, range) === null : range.revision <= Math.max(1, range.compactRevision);
+  }
+
   checkByCount(written: number, { revision, compactRevision }: RevisionRange): number | null {
     if (!('revisions' in this.#policy)) return null;
     if (this.#samples.at(-1)?.at === written) this.#samples.pop();

@@ -52,7 +52,7 @@ export interface MemberOptions extends Security, MaintenanceOptions {
   readonly requestLimits?: RequestLimits;
   /** Records this member's inputs for replay, keeping the newest `bytesMax` bytes. Default: no recording. */
   readonly recording?: { readonly directory: string; readonly bytesMax: number };
-  /** Whether the member's timers keep the process alive. An open peer port always does. Default: true. */
+  /** Whether the member keeps the process alive until it stops. An open peer port always does. Default: true. */
   readonly keepProcess?: boolean;
   readonly sideChannel?: SideChannel;
   /** Receives the client connections that arrive at the peer port. */

@@ -78,9 +78,10 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
       },
     }),
   });
-  const disk = directory === null ? null : dataDisk(directory);
+  const disk = directory === null ? null : dataDisk(directory, host.activity);
   member = new RunningMember(options, { node: host, lifecycle, environment: realEnvironment, disk });
   if (recording !== undefined) member.startRecordingFile();
+  if (options.keepProcess !== false) host.keepProcessUntilStopped(); // an idle member may have no timer
   try {
     for (const { at, tls } of peerListeners ?? []) await host.listen(at, tls);
     if (!options.isOffline) await listenAtStoredAddress(member, options);

@@ -128,7 +128,7 @@ interface PeerHealth {
   missedPings: number;
 }
 
-interface MonitorSources {
+export interface MonitorSources {
   readonly host: Host;
   readonly stats: KeyspaceStats;
   readonly queues: QueueSampler;
@@ -166,12 +166,16 @@ export class Monitor implements Monitoring {
   #ownReport: LoadReport | null = null;
   #logged = { raised: false, enabled: false };
 
-  constructor(sources: MonitorSources) {
+  /** @param samplesWhenIdle  whether anybody can look at the samples of an idle member */
+  constructor(sources: MonitorSources, samplesWhenIdle: boolean) {
     this.sources = sources;
     this.appliedSlots = new AppliedSlots(sources.host, sources.replica().machine.isSharded);
     const { leader } = sources.replica().election; // a single-member cluster may already have a leader
     if (leader !== null) this.onReplica({ type: 'following', leader });
-    this.#stopSampling = repeat(SAMPLE_MS, () => this.#onSecond());
+    const onInterval = (): void => this.#onSecond();
+    this.#stopSampling = samplesWhenIdle
+      ? repeat(SAMPLE_MS, onInterval)
+      : sources.host.activity.repeat({ intervalMs: () => SAMPLE_MS, onInterval });
     this.#warnings = new WarningLog((line, fields) => sources.onLog?.(line, fields));
   }
 

@@ -213,6 +213,11 @@ export class CoreMachine extends StoreMachine<CommandResult | QueryReplies[keyof
     return [...leaseCommands, ...commands.map((command) => encodeEnvelope(coreCommandV6, command))];
   }
 
+  /** The placer and the sequencer of a sharded store are polled at every heartbeat. */
+  override nextDueMs(format: number): number {
+    return this.state.map.version > 0 ? 0 : super.nextDueMs(format);
+  }
+
   override wakeAtMs(): number {
     return Math.min(super.wakeAtMs(), this.splitState.wakeAtMs);
   }

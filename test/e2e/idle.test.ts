@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { open } from '../../src/store/client/index.ts';
+import { trackTimers } from './timers.ts';
+import { until } from './until.ts';
+
+test('an idle embedded store does not poll, and still compacts after later writes', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'coterie-idle-'));
+  t.after(() => rm(directory, { recursive: true }));
+  const untilIdle = trackTimers(t);
+  await using store = await open(directory, { keepHistory: { revisions: 10 } });
+  await store.put('key', 'first');
+  await untilIdle();
+  assert.equal(await store.count({ prefix: 'key' }), 1);
+  await Promise.all(Array.from({ length: 50 }, () => store.put('key', 'later')));
+  await until(
+    async () => (await store.status()).compactRevision > 1 || undefined,
+    () => 'history was not compacted',
+  );
+});
