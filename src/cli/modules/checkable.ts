@@ -1,4 +1,5 @@
 import { NondeterminismError } from '../../kernel/index.ts';
+import { isObject } from '../../kernel/is-object.ts';
 import { checkExports, protocolOf } from '../../lab/scenarios/index.ts';
 import {
   asksSomething,
@@ -78,10 +79,6 @@ function checkedModel(model: unknown, file: string): Model<unknown, unknown> {
   throw new UsageError(
     `${file}: a model must have the functions initial, actions and next; missing: ${missing.join(', ')}`,
   );
-}
-
-function isObject(value: unknown): value is Exports {
-  return typeof value === 'object' && value !== null;
 }
 
 function isFunction(value: unknown): value is (given: unknown) => number {

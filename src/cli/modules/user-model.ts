@@ -1,3 +1,4 @@
+import { isObject } from '../../kernel/is-object.ts';
 import { deterministic, type SequentialModel } from '../../lab/histories/index.ts';
 import { UsageError } from '../command.ts';
 import { importModule } from './import-module.ts';
@@ -26,8 +27,4 @@ function noModel(file: string): UsageError {
   return new UsageError(
     `${file} must export a model, such as \`export const model = { name, init, run }\`; see docs/lab/histories.md`,
   );
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null;
 }

@@ -1,12 +1,13 @@
 /** Validates a teacher's lab, which may not have been type-checked. */
+
 import { isNodeId, print } from '../../kernel/index.ts';
+import { isObject } from '../../kernel/is-object.ts';
 import { nearest } from '../../kernel/nearest.ts';
 import { APP, type Lab, LabError } from './lab.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 export type Rule = readonly [expected: string, isValid: (value: unknown) => boolean];
 
-export const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null;
 export const optional = ([expected, isValid]: Rule): Rule => [
   expected,
   (value) => value === undefined || isValid(value),

@@ -8,6 +8,7 @@ import {
   type Random,
   type Spec,
 } from '../../kernel/index.ts';
+import { isObject } from '../../kernel/is-object.ts';
 import { checkFields, checkProperties } from '../../runtimes/check/known-fields.ts';
 import {
   ALL_FAULT_KINDS,
@@ -211,10 +212,6 @@ function optional<T>(
   const value = exports[field];
   if (value === undefined || is(value)) return value;
   throw new ScenarioError(`${name}: '${field}' must be ${expected}, found ${print(value)}`);
-}
-
-function isObject<T extends object>(value: unknown): value is T {
-  return typeof value === 'object' && value !== null;
 }
 
 function isNumber(value: unknown): value is number {

@@ -39,7 +39,7 @@ export class Miner extends Process<Message, 'try', Block> {
 
   /**
    * @param tries  the number of rounds for which the node mines after it starts; may be `Infinity`
-   * @param difficulty  one in so many rounds finds a block, which models the node's share of the CPU power
+   * @param difficulty  the average number of rounds that it takes to find a block, which models the node's share of the CPU power
    */
   constructor(others: readonly Address[], tries: number, difficulty: number) {
     super();

@@ -19,7 +19,7 @@ export const about: About = {
 
 /**
  * A commander and its lieutenants.
- * @param traitorsMax  the paper's m. Default: the most that so many generals tolerate
+ * @param traitorsMax  the paper's m. Default: the most that this number of generals can tolerate
  */
 export function army(lieutenants: readonly NodeId[], traitorsMax: number = Math.floor(lieutenants.length / 3)): Nodes {
   if (!Number.isInteger(traitorsMax) || traitorsMax < 0) {

@@ -39,7 +39,7 @@ import {
 } from './messages.ts';
 
 export interface Options {
-  /** A checkpoint is taken every so many sequence numbers. The watermarks are two periods apart. Default: 2. */
+  /** Number of sequence numbers between checkpoints. The watermarks are two periods apart. Default: 2. */
   readonly checkpointPeriod?: number;
   /** Whether lost messages are retransmitted. The model checker's network needs no retransmission. Default: true. */
   readonly retransmits?: boolean;

@@ -98,7 +98,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
     throw new InvalidArgumentError(`directory must be a path or ":memory:": got ${describe(directory)}`);
   }
   const keepHistory = toRetentionPolicy(retention);
-  const console = toConsoleSettings(consoleOption, cluster !== undefined);
+  const consoleSettings = toConsoleSettings(consoleOption, cluster !== undefined);
   const onConsole = (typeof consoleOption === 'object' && consoleOption.onListening) || (() => {});
   const hostsProblem = allowedHostsProblem(access.allowedHosts ?? []);
   if (hostsProblem !== null) throw new InvalidArgumentError(`allowedHosts ${hostsProblem}`);
@@ -108,9 +108,9 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
     // A program that only connects never loads the code that runs a member.
     const { EmbeddedBackend, openFailure } = await import('./backends/embedded.ts');
     const listeners = [];
-    if (console.at !== null) {
+    if (consoleSettings.at !== null) {
       const { consoleListener } = await import('./console/listener.ts');
-      const listener = consoleListener(console.at, console.mode, access, onConsole);
+      const listener = consoleListener(consoleSettings.at, consoleSettings.mode, access, onConsole);
       listeners.push(await listener.catch((error) => Promise.reject(openFailure(error))));
     }
     return new BackedStore(
@@ -125,7 +125,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
     const owner = await ownerAfterMigration(directory);
     if (owner === null) {
       warnOfBecomingClient(options.name, [...members.keys()]);
-      if (console.at !== null) warnOnce('unknownOption', 'console', CLIENT_IGNORES_CONSOLE);
+      if (consoleSettings.at !== null) warnOnce('unknownOption', 'console', CLIENT_IGNORES_CONSOLE);
       return new BackedStore(connectNatively([...members.values()].map(formatEndpoint), { ...access, tls }));
     }
     const which = options.name === undefined ? '"name" is not set' : `the name "${name}" is not in "cluster"`;
@@ -149,7 +149,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   signal?.throwIfAborted();
   const config = { directory, name, access, cluster: members, listen: listen === undefined ? own : toEndpoint(listen) };
   const { ThreadedBackend } = await import('./backends/threaded.ts');
-  const backend = await ThreadedBackend.start({ ...config, keepHistory, console }, signal, onConsole);
+  const backend = await ThreadedBackend.start({ ...config, keepHistory, console: consoleSettings }, signal, onConsole);
   if (access.cert === undefined) process.emitWarning(printable(`instance "${name}" ${WITHOUT_TLS}`), 'Coterie');
   return new BackedStore(backend);
 }
