@@ -29,8 +29,6 @@ export interface CheckableModel {
   readonly score: ((state: unknown) => number) | null;
 }
 
-type Exports = Readonly<Record<string, unknown>>;
-
 /**
  * Loads a user's module for the model checker. The module has one of two forms:
  * - It exports a `model`, which is a plain state machine.

@@ -5,7 +5,6 @@ import { isObject } from '../../kernel/is-object.ts';
 import { nearest } from '../../kernel/nearest.ts';
 import { APP, type Lab, LabError } from './lab.ts';
 
-type Fields = Readonly<Record<string, unknown>>;
 export type Rule = readonly [expected: string, isValid: (value: unknown) => boolean];
 
 export const optional = ([expected, isValid]: Rule): Rule => [
