@@ -180,6 +180,7 @@ export const NESTING_MAX = 300;
 
 let bytes: Uint8Array = NO_BYTES;
 let buffer = bytes.buffer;
+let bufferOffset = 0;
 let at = 0;
 let end = 0;
 let depth = 0;
@@ -190,6 +191,7 @@ let high = 0;
 export function beginReading(from: Uint8Array): void {
   bytes = from;
   buffer = from.buffer;
+  bufferOffset = from.byteOffset;
   at = 0;
   end = from.length;
   depth = 0;
@@ -244,7 +246,7 @@ export function readBigInt(isSigned: boolean): bigint {
 export function readBytes(length: number = readLength()): Uint8Array {
   if (length === 0) return NO_BYTES;
   at += length;
-  return new Uint8Array(buffer, bytes.byteOffset + at - length, length);
+  return new Uint8Array(buffer, bufferOffset + at - length, length);
 }
 
 export function readString(length: number = readLength()): string {

@@ -6,7 +6,7 @@
 export function toByteString(bytes: Uint8Array): string {
   const { length } = bytes;
   if (length < CODES.length) {
-    const codes = CODES[length] as number[];
+    const codes = CODES[length] ?? addCodes(length);
     for (let at = 0; at < length; at += 1) codes[at] = bytes[at] as number;
     return Reflect.apply(String.fromCharCode, null, codes);
   }
@@ -37,7 +37,13 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
  * One reusable array for each short length. Engines spread a plain array into arguments much faster than a
  * `Uint8Array`.
  */
-const CODES = Array.from({ length: 65 }, (_, length) => [...new Uint8Array(length)]);
+const CODES = Array.from<number[] | undefined>({ length: 257 });
+
+function addCodes(length: number): number[] {
+  const codes = [...new Uint8Array(length)];
+  CODES[length] = codes;
+  return codes;
+}
 
 /** Bytes converted per call of `String.fromCharCode`, safely below the argument limit of any engine. */
 const CHUNK_BYTES = 4096;

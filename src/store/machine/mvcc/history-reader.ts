@@ -29,6 +29,13 @@ const LEAF_ROWS = 4;
  */
 const NONE_WRITTEN: ReadonlyMap<string, Version> = new Map();
 
+/** The first `writes` writes of a revision, by key. */
+interface PartialRevision {
+  readonly revision: number;
+  readonly writes: number;
+  readonly versions: Map<string, Version>;
+}
+
 /** The revision being read has been compacted. */
 export class CompactedError extends Error {
   readonly code = 'compacted';
@@ -43,6 +50,8 @@ export class HistoryReader {
   private writes = 0;
   private rows = 0;
   private bytes = 0;
+  /** The last result of `readWritten`. A transaction's later reads extend it, so that each row is read only once. */
+  private written: PartialRevision | null = null;
 
   constructor(versions: Versions, compaction: Compaction) {
     this.versions = versions;
@@ -79,8 +88,9 @@ export class HistoryReader {
     }
     if (found.length > keysMax) found.length = keysMax;
     if (written.size === 0) return found;
-    const own = [...written.values()].filter(
-      (version) => version.version !== 0 && includes(span, version.key) && passes(version),
+    const own = [...(span.single ? [written.get(span.from)] : written.values())].filter(
+      (version): version is Version =>
+        version !== undefined && version.version !== 0 && includes(span, version.key) && passes(version),
     );
     if (own.length === 0) return found;
     const direction = backward ? -1 : 1;
@@ -90,9 +100,12 @@ export class HistoryReader {
 
   /** Returns the versions written by the first `writes` writes of the next revision, by key. */
   private *readWritten(): Slices<ReadonlyMap<string, Version>> {
-    const written = new Map<string, Version>();
-    const end = rowKey(this.revision + 1, this.writes);
-    for (let from = rowKey(this.revision + 1, 0); ; yield* this.pause()) {
+    const revision = this.revision + 1;
+    const known = this.written?.revision === revision && this.written.writes <= this.writes ? this.written : null;
+    const written = known?.versions ?? new Map<string, Version>();
+    this.written = { revision, writes: this.writes, versions: written };
+    const end = rowKey(revision, this.writes);
+    for (let from = rowKey(revision, known?.writes ?? 0); ; yield* this.pause()) {
       let rows = 0;
       for (const [at, row] of this.versions.storage.entries(from, end)) {
         const { key: bytes, value: _, ...version } = KeyValue.decode(row);

@@ -107,7 +107,13 @@ export class KeyIndex {
   }
 
   /** Yields the versions in a span that are visible at `revision`, in ascending or descending key order. */
-  *within(span: Span, revision: number, backward = false): Iterable<Version> {
+  within(span: Span, revision: number, backward = false): Iterable<Version> {
+    if (!span.single) return this.scan(span, revision, backward);
+    const version = this.find(span.from, revision);
+    return version === undefined ? [] : [version];
+  }
+
+  private *scan(span: Span, revision: number, backward: boolean): Iterable<Version> {
     for (let rest: Span | null = span; rest !== null; ) {
       const found: Version[] = [];
       rest = this.findSome(rest, revision, backward, found);

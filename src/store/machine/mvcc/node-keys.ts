@@ -1,3 +1,6 @@
+import { afterPrefix, MAX_KEY } from '../../../kernel/storage.ts';
+import { fromByteString, toByteString } from '../byte-string.ts';
+
 interface Keyed {
   readonly key: string;
 }
@@ -9,6 +12,8 @@ interface Keyed {
  */
 export class NodeKeys {
   private common = '';
+  /** Exclusive upper bound of the keys that begin with `common`. */
+  private commonEnd: string = MAX_KEY;
   private heads: number[] = [];
 
   constructor(items: readonly Keyed[]) {
@@ -18,7 +23,7 @@ export class NodeKeys {
   /** Returns the number of items whose key is less than or equal to `key`. */
   countThrough(key: string, items: readonly Keyed[]): number {
     const { heads, common } = this;
-    if (!begins(key, common)) return key < common ? 0 : heads.length;
+    if (!this.hasCommon(key)) return key < common ? 0 : heads.length;
     const head = headOf(key, common.length);
     const count = countHeads(heads, head);
     // Equal heads (six-byte key abbreviations) require comparing full keys. They usually belong to versions of one key,
@@ -30,7 +35,7 @@ export class NodeKeys {
   /** Returns the number of items whose key is less than `key`, without visiting each version of `key`. */
   countBelow(key: string, items: readonly Keyed[]): number {
     const { heads, common } = this;
-    if (!begins(key, common)) return key < common ? 0 : heads.length;
+    if (!this.hasCommon(key)) return key < common ? 0 : heads.length;
     const head = headOf(key, common.length);
     let count = countHeads(heads, head - 1);
     while (count < heads.length && heads[count] === head && (items[count] as Keyed).key < key) count += 1;
@@ -68,6 +73,7 @@ export class NodeKeys {
     if ((heads.at(-1) ?? 0) - (heads[0] ?? 0) < SPREAD_MIN) return new NodeKeys(part);
     const keys = new NodeKeys([]);
     keys.common = this.common;
+    keys.commonEnd = this.commonEnd;
     keys.heads = heads;
     return keys;
   }
@@ -75,7 +81,7 @@ export class NodeKeys {
   insert<Item extends Keyed>(at: number, item: Item, items: Item[]): void {
     if (at === items.length) items.push(item);
     else items.splice(at, 0, item);
-    if (begins(item.key, this.common)) insertHead(this.heads, at, headOf(item.key, this.common.length));
+    if (this.hasCommon(item.key)) insertHead(this.heads, at, headOf(item.key, this.common.length));
     else this.readHeads(items);
   }
 
@@ -86,19 +92,23 @@ export class NodeKeys {
     return items.splice(at, 1)[0];
   }
 
+  /** Two comparisons take a sixth of the time of `startsWith` for a prefix of 40 bytes. */
+  private hasCommon(key: string): boolean {
+    return this.common.length === 0 || (this.common <= key && key < this.commonEnd);
+  }
+
   private readHeads(items: readonly Keyed[]): void {
     const first = items[0]?.key ?? '';
-    this.common = first.slice(0, commonBytes(first, items.at(-1)?.key ?? ''));
+    this.common = copyOf(first.slice(0, commonBytes(first, items.at(-1)?.key ?? '')));
+    this.commonEnd = afterPrefix(this.common);
     this.heads = [];
     for (const { key } of items) this.heads.push(headOf(key, this.common.length));
   }
 }
 
-/** For a short prefix, this loop is faster than `startsWith`. */
-function begins(key: string, common: string): boolean {
-  if (key.length < common.length) return false;
-  for (let at = 0; at < common.length; at += 1) if (key.charCodeAt(at) !== common.charCodeAt(at)) return false;
-  return true;
+/** V8 keeps a slice of a string as a reference to the whole, which is slow to compare. */
+function copyOf(slice: string): string {
+  return toByteString(fromByteString(slice));
 }
 
 /** For an array this short, a loop is faster than `splice`. */

@@ -12,7 +12,36 @@ import { isUnbounded, type Span, spanOf } from '../span.ts';
  *   key. Users can therefore clear the store and refill it in one transaction.
  */
 export function writesAKeyTwice({ success, failure }: TxnRequest): boolean {
-  return collectWrites(success) === null || collectWrites(failure) === null;
+  return writesTwiceIn(success) || writesTwiceIn(failure);
+}
+
+function writesTwiceIn(operations: readonly Operation[]): boolean {
+  return !hasDistinctKeys(operations, new Set()) && collectWrites(operations) === null;
+}
+
+/**
+ * A cheap test for the usual case, in which every write has one key and no two have the same. It compares hashes, so
+ * false proves nothing.
+ */
+function hasDistinctKeys(operations: readonly Operation[], hashes: Set<number>): boolean {
+  for (const operation of operations) {
+    if (operation.type === 'range') continue;
+    if (operation.type === 'txn') {
+      if (!hasDistinctKeys(operation.success, hashes) || !hasDistinctKeys(operation.failure, hashes)) return false;
+      continue;
+    }
+    if (operation.type === 'delete' && operation.end.length > 0) return false;
+    const { size } = hashes;
+    if (hashes.add(hashOf(operation.key)).size === size) return false;
+  }
+  return true;
+}
+
+/** FNV-1a, cut to the 30 bits that V8 stores without an allocation. */
+function hashOf(key: Uint8Array): number {
+  let hash = 0x811c_9dc5 | 0;
+  for (let at = 0; at < key.length; at += 1) hash = Math.imul(hash ^ (key[at] as number), 0x0100_0193);
+  return hash >>> 2;
 }
 
 interface Writes {

@@ -2,6 +2,7 @@ import type { Outcome } from '../../../protocols/state-machine.ts';
 import type {
   DeleteRequest,
   DeleteResponse,
+  KeyValue,
   Operation,
   OperationResponse,
   PutRequest,
@@ -71,6 +72,12 @@ export class ResponseBuilder {
     }
   }
 
+  /** Returns null if the operation reads keys. Most writes do not, and need no generator. */
+  private buildAtOnce(operation: Operation): OperationResponse | null {
+    if (operation.type === 'put' && !operation.previous) return this.putResponse(null);
+    return operation.type === 'delete' && !operation.previous ? this.deleteResponse(this.take(), []) : null;
+  }
+
   private range(request: RangeRequest): Slices<RangeResponse> {
     const { current, revision, written } = this;
     if (request.revision > 0) return this.read(request, request.revision, 0, current);
@@ -81,14 +88,22 @@ export class ResponseBuilder {
 
   private *put({ key, previous }: PutRequest): Slices<PutResponse> {
     const [before = null] = previous ? (yield* this.range(range(key))).kvs : [];
+    return this.putResponse(before);
+  }
+
+  private putResponse(previous: KeyValue | null): PutResponse {
     this.written += 1;
-    return { type: 'put', revision: this.current, previous: before };
+    return { type: 'put', revision: this.current, previous };
   }
 
   private *delete(request: DeleteRequest): Slices<DeleteResponse> {
     const deleted = this.take();
     const isRead = request.previous && deleted > 0;
     const previous = isRead ? (yield* this.range(range(request.key, { end: request.end }))).kvs : [];
+    return this.deleteResponse(deleted, previous);
+  }
+
+  private deleteResponse(deleted: number, previous: readonly KeyValue[]): DeleteResponse {
     this.written += deleted;
     return { type: 'delete', revision: this.current, deleted, previous };
   }
@@ -96,7 +111,8 @@ export class ResponseBuilder {
   private *txn({ success, failure }: TxnRequest): Slices<TxnResponse> {
     const succeeded = this.take() === 1;
     const responses: OperationResponse[] = [];
-    for (const operation of succeeded ? success : failure) responses.push(yield* this.build(operation));
+    for (const operation of succeeded ? success : failure)
+      responses.push(this.buildAtOnce(operation) ?? (yield* this.build(operation)));
     return { type: 'txn', revision: this.current, succeeded, responses };
   }
 

@@ -2,15 +2,9 @@ import { assert } from '../../../kernel/assert.ts';
 import { SortedMap } from '../../../kernel/data/sorted-map.ts';
 import type { Outcome } from '../../../protocols/state-machine.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
-import {
-  type DeleteRequest,
-  KeyValue,
-  type Operation,
-  type PutRequest,
-  type RangeRequest,
-  type TxnRequest,
-} from '../../api/kv_pb.ts';
+import type { DeleteRequest, KeyValue, Operation, PutRequest, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { EventType } from '../../api/watch_pb.ts';
+import { NO_BYTES } from '../../api/wire.ts';
 import { fromByteString, toByteString } from '../byte-string.ts';
 import type { Leases } from '../lease/leases.ts';
 import { LATEST, type Version } from '../mvcc/index-nodes.ts';
@@ -160,7 +154,8 @@ export class Transaction {
     if (this.from === null) this.outcome.push(0);
     this.from = next;
     for (const before of found) {
-      const kv = KeyValue.of({ key: fromByteString(before.key), modRevision: versions.revision + 1 });
+      const key = step.type === 'delete' && step.end.length === 0 ? step.key : fromByteString(before.key);
+      const kv = { key, createRevision: 0, modRevision: versions.revision + 1, version: 0, value: NO_BYTES, lease: 0n };
       this.write(before.key, { type: 'delete', kv }, before, versions, changes);
     }
     const deletedBefore = this.outcome.pop();

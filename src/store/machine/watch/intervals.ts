@@ -43,7 +43,7 @@ export class Intervals<X> {
 
   /** Calls `each` for every stored value whose key range includes `key`. */
   visit(key: string, each: (member: X) => void): void {
-    this.byKey.get(key)?.forEach(each);
+    if (this.byKey.size > 0) this.byKey.get(key)?.forEach(each);
     if (this.maxEnds === null) {
       this.maxEnds = [];
       this.computeMaxEnds(0, this.inOrder.length, this.maxEnds);
