@@ -1,4 +1,5 @@
 import { isBytes } from '../../kernel/realms.ts';
+import { toByteString } from '../machine/byte-string.ts';
 import { InvalidArgumentError } from './errors.ts';
 
 /** A key or value. A string is encoded as UTF-8. */
@@ -20,16 +21,29 @@ export function toBytes(bytes: Bytes, what: string): Uint8Array {
   throw new InvalidArgumentError(`${what} must be a string or a Uint8Array: got ${describe(bytes)}`);
 }
 
-/**
- * V8 allocates typed arrays up to this size on its own heap, which is faster than the off-heap buffer that
- * `TextEncoder` returns. Most keys fit.
- */
-const SHORT_BYTES_MAX = 64;
+/** V8 allocates typed arrays up to this size on its own heap. A larger one with its own buffer costs five times as much. */
+const HEAP_BYTES_MAX = 64;
+/** Longer strings go to `TextEncoder`. Up to this length they share a buffer, as Node's small `Buffer`s do. */
+const SHORT_BYTES_MAX = 256;
+const POOL_BYTES = 8 * 1024;
+let pool = new ArrayBuffer(0);
+let poolBytesLeft = 0;
+
+function allocateShort(length: number): Uint8Array {
+  if (length <= HEAP_BYTES_MAX) return new Uint8Array(length);
+  if (length > poolBytesLeft) {
+    pool = new ArrayBuffer(POOL_BYTES);
+    poolBytesLeft = POOL_BYTES;
+  }
+  poolBytesLeft -= length;
+  return new Uint8Array(pool, poolBytesLeft, length);
+}
 
 function shortAscii(text: string): Uint8Array | null {
-  if (text.length > SHORT_BYTES_MAX) return null;
-  const bytes = new Uint8Array(text.length);
-  for (let at = 0; at < text.length; at += 1) {
+  const { length } = text;
+  if (length > SHORT_BYTES_MAX) return null;
+  const bytes = allocateShort(length);
+  for (let at = 0; at < length; at += 1) {
     const unit = text.charCodeAt(at);
     if (unit >= 0x80) return null;
     bytes[at] = unit;
@@ -45,7 +59,13 @@ export function toKey(key: Bytes, what = 'a key'): Uint8Array {
 }
 
 export function toText(bytes: Uint8Array): string {
-  return decoder.decode(bytes);
+  // `TextDecoder` would first move a short array off the heap.
+  return bytes.length <= HEAP_BYTES_MAX && isAscii(bytes) ? toByteString(bytes) : decoder.decode(bytes);
+}
+
+function isAscii(bytes: Uint8Array): boolean {
+  for (let at = 0; at < bytes.length; at += 1) if ((bytes[at] as number) >= 0x80) return false;
+  return true;
 }
 
 /**

@@ -1,4 +1,5 @@
-import { Compare, DeleteRequest, type Operation, type PutRequest, RangeRequest, TxnRequest } from '../api/kv_pb.ts';
+import type { Compare, DeleteRequest, Operation, PutRequest, RangeRequest, TxnRequest } from '../api/kv_pb.ts';
+import { NO_BYTES } from '../api/wire.ts';
 import type { KeyRange } from '../machine/span.ts';
 import { type Bytes, describe, toBytes, toKey } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
@@ -73,14 +74,14 @@ export const op: {
   delete(keys: Selection | Bytes, shape?: DeleteShape): DeleteRequest;
   txn(txn: Txn): TxnRequest;
 } = {
-  get(keys, shape = {}) {
+  get(keys, shape) {
     warnOfUnknownOptions('op.get', shape, READ_SHAPE);
-    return rangeRequest(toKeyRange(keys), shape, false);
+    return rangeRequest(toKeyRange(keys), shape ?? {}, false);
   },
   count: (keys) => rangeRequest(toKeyRange(keys), {}, true),
-  put(key, value, shape = {}) {
+  put(key, value, shape) {
     warnOfUnknownOptions('put', shape, PUT_OPTIONS);
-    const { lease = 0n, previous = false, ttlMs } = shape;
+    const { lease = 0n, previous = false, ttlMs } = shape ?? {};
     const put: PutRequest = {
       type: 'put',
       key: toKey(key),
@@ -92,17 +93,18 @@ export const op: {
     };
     return ttlMs === undefined ? put : expiring(put, ttlMs);
   },
-  delete(keys, shape = {}) {
+  delete(keys, shape) {
     warnOfUnknownOptions('delete', shape, DELETE_OPTIONS);
     refuseMisnamedBound(keys);
-    return DeleteRequest.of({ ...shape, ...toKeyRange(keys) });
+    const { key, end } = toKeyRange(keys);
+    return { type: 'delete', key, end, previous: shape?.previous ?? false };
   },
   txn(txn) {
     // Callers may also pass an already built `TxnRequest`, recognized by its `type` field. Check only plain objects for
     // unknown fields.
     if (!('type' in txn)) warnOfUnknownOptions('commit', txn, TXN_FIELDS);
     const { compares = [], success = [], failure = [] } = txn;
-    return TxnRequest.of({ compares, success, failure });
+    return { type: 'txn', compares, success, failure };
   },
 };
 
@@ -121,20 +123,23 @@ function leaseId(lease: bigint | Pick<Lease, 'id'>): bigint {
 
 export function rangeRequest(range: KeyRange, shape: ReadShape, countOnly: boolean): RangeRequest {
   const { sortBy = 'key', order = sortBy === 'key' ? 'none' : 'ascend', keysOnly = false } = shape;
-  return RangeRequest.of({
+  return {
+    type: 'range',
     key: range.key,
     end: range.end,
+    limit: wholeNumber(shape.limit, 'limit'),
+    revision: wholeNumber(shape.revision, 'revision'),
     order,
     sortBy,
+    stale: false,
     keysOnly,
     countOnly,
-    revision: wholeNumber(shape.revision, 'revision'),
-    limit: wholeNumber(shape.limit, 'limit'),
     minModRevision: wholeNumber(shape.minModRevision, 'minModRevision'),
     maxModRevision: wholeNumber(shape.maxModRevision, 'maxModRevision'),
     minCreateRevision: wholeNumber(shape.minCreateRevision, 'minCreateRevision'),
     maxCreateRevision: wholeNumber(shape.maxCreateRevision, 'maxCreateRevision'),
-  });
+    uncounted: false,
+  };
 }
 
 /**
@@ -191,11 +196,13 @@ function comparison<V>(
   target: Compare['target'],
   operand: (value: V) => Partial<Compare>,
 ): Comparison<V> {
-  const range = toKeyRange(keys);
+  const { key, end } = toKeyRange(keys);
   const withRelation =
     (relation: Compare['relation']) =>
-    (value: V): Compare =>
-      Compare.of({ ...range, target, relation, ...operand(value) });
+    (given: V): Compare => {
+      const { version = 0, createRevision = 0, modRevision = 0, value = NO_BYTES, lease = 0n } = operand(given);
+      return { relation, target, key, version, createRevision, modRevision, value, lease, end };
+    };
   return {
     equals: withRelation('equal'),
     notEquals: withRelation('notEqual'),

@@ -58,7 +58,12 @@ function toOperationResult(response: OperationResponse): OperationResult {
         previous: toKeyValues(response.previous),
       };
     case 'txn':
-      return { type: 'txn', ...toTxnResult(response) };
+      return {
+        type: 'txn',
+        revision: response.revision,
+        succeeded: response.succeeded,
+        results: response.responses.map(toOperationResult),
+      };
     default:
       return response satisfies never;
   }
