@@ -160,8 +160,8 @@ test(`each job of a backlog completes once, in ${BACKLOG_SEEDS} seeds`, async ()
 
 test('simulation catches a batch that drops the result of a job', async (t) => {
   const { commit } = CompletionBatches.prototype;
-  t.mock.method(CompletionBatches.prototype, 'commit', function (txn) {
-    return commit.call(this, { ...txn, success: txn.success.slice(-1) });
+  t.mock.method(CompletionBatches.prototype, 'commit', function (condition, writes) {
+    return commit.call(this, condition, writes.slice(-1));
   });
   assert.match(await firstViolation(drainBacklog, BACKLOG_SEEDS), /completed exactly once/);
 });

@@ -54,10 +54,37 @@ export class QueueKeys {
 
   /** Splits a state key, `STATE/OWNER_OR_TIME/ID`. */
   parse(key: string): { readonly state: JobState; readonly ownerOrTime: string; readonly id: string } {
-    const [state = '', ownerOrTime = '', ...id] = key.slice(this.prefix.length).split('/');
-    return { state: state as JobState, ownerOrTime, id: id.join('/') };
+    const [state = '', ownerOrTime = ''] = key.slice(this.prefix.length).split('/', 2);
+    const id = key.slice(this.prefix.length + state.length + ownerOrTime.length + 2);
+    return { state: state as JobState, ownerOrTime, id };
   }
 }
+
+/** Returns the index, among the sorted workers, of the one that is first in line for a job. It must match that of 0.2. */
+export function preferredWorker(id: string, workerCount: number): number {
+  let hash = 0;
+  for (let at = 0; at < id.length; at += 1) {
+    const point = id.codePointAt(at) as number;
+    if (point > 0xffff) at += 1;
+    hash = (Math.imul(31, hash) + point) | 0;
+  }
+  return (hash >>> 0) % workerCount;
+}
+
+/**
+ * Returns a test for the state keys, as byte strings, in a range of one state that starts at `from`. The test fails only
+ * for a job for which another worker is first in line.
+ */
+export function workerFilter(from: string, workerIndex: number, workerCount: number): (key: string) => boolean {
+  const statePrefixLength = from.split('/', 3).join('/').length + 1; // `queue/NAME/STATE/`
+  return (key) => {
+    const id = key.slice(key.indexOf('/', statePrefixLength) + 1);
+    return preferredWorker(id, workerCount) === workerIndex || NOT_ASCII.test(id);
+  };
+}
+
+/** Workers hash an id's characters, which equal its bytes only in ASCII. */
+const NOT_ASCII = /[\x80-\xff]/;
 
 /** Returns the `RANK_` with which a waiting job's position starts, or '' if the job has the default priority. */
 export function rankOf(position: string): string {

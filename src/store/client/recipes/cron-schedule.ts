@@ -195,7 +195,7 @@ export class CronSchedule implements CompletionPolicy {
     return parseDueMs(schedule.valueText) > dueMs ? hasRun : dedications.includes('');
   }
 
-  async done(job: StateKey, body: string): Promise<Operation[]> {
+  done(job: StateKey, body: string): Operation[] {
     const skipped = this.#skipped.get(job.revision);
     this.#skipped.delete(job.revision);
     const advance = this.#advance(job.id, body, { attempts: 0 });

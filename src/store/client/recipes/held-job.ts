@@ -2,9 +2,9 @@ import type { Compare, Operation } from '../../api/kv_pb.ts';
 import { InvalidArgumentError, JobError, LeaseLostError, RefusedError } from '../errors.ts';
 import { toJson } from '../json-value.ts';
 import type { Lease } from '../lease.ts';
-import { compare, op, type Txn } from '../operations.ts';
-import type { TxnResult } from '../results.ts';
+import { compare, op } from '../operations.ts';
 import type { Store } from '../store.ts';
+import type { CompletionBatches } from './completion-batches.ts';
 import type { JobFailure } from './job-failure.ts';
 import { type JobKeys, type StateKey, waitingPosition } from './job-keys.ts';
 import { UnstorableResult } from './job-outcomes.ts';
@@ -45,7 +45,7 @@ export interface CompletionPolicy {
   /** Maximum number of attempts per job. */
   readonly attempts: number;
   /** @param body  the job's value as stored, in JSON */
-  done(job: StateKey, body: string, result: unknown): Promise<Operation[]>;
+  done(job: StateKey, body: string, result: unknown): Operation[];
   /** @param isFinal  whether the job must not be retried */
   failed(job: StateKey, body: string, failure: JobFailure, isFinal: boolean): Operation[];
 }
@@ -56,6 +56,7 @@ export interface JobContext {
   readonly keys: JobKeys;
   readonly lease: Lease;
   readonly completion: CompletionPolicy;
+  readonly batches: CompletionBatches;
 }
 
 export interface ClaimedJob {
@@ -66,21 +67,21 @@ export interface ClaimedJob {
   readonly previous: StateKey | null;
 }
 
-type Commit = (txn: Txn) => Promise<TxnResult>;
-
 const PROGRESS_BYTES_MAX = 16 * 1024;
 
 export class HeldJob<T> implements Job<T> {
   readonly id: string;
   readonly attempt: number;
-  readonly signal: AbortSignal;
   readonly holds: Compare;
   readonly token: number;
   readonly #context: JobContext;
   readonly #body: string;
   readonly #previous: StateKey | null;
   readonly #lost: AbortController = new AbortController();
-  readonly #interrupted: PromiseWithResolvers<JobError> = Promise.withResolvers();
+  /** Whether `#lost` has aborted. Node creates a controller's signal on first use, which most jobs can do without. */
+  #isLost = false;
+  /** Called with the reason when the worker should stop waiting for the handler. */
+  #onInterrupt: ((reason: JobError) => void) | null = null;
   #stateKey: StateKey;
   #value: T | undefined;
   #isFinished = false;
@@ -88,7 +89,7 @@ export class HeldJob<T> implements Job<T> {
   /** Why the handler may no longer write. A cancellation replaces any other reason. */
   #fence: JobError | null = null;
   /** The last of the job's writes. They are sent one at a time, so that each knows what became of the earlier ones. */
-  #lastWrite: Promise<unknown> = Promise.resolve();
+  #lastWrite: Promise<unknown> | null = null;
   /** Number of unsettled calls that would end the attempt. */
   #pendingEnds = 0;
   /** Notices a timeout whose timer could not fire, because the handler blocked the event loop. */
@@ -103,9 +104,12 @@ export class HeldJob<T> implements Job<T> {
     this.#previous = previous;
     this.id = stateKey.id;
     this.attempt = stateKey.progress.attempts;
-    this.signal = this.#lost.signal;
     this.token = stateKey.revision;
     this.holds = compare.createRevision(stateKey.key).equals(stateKey.revision);
+  }
+
+  get signal(): AbortSignal {
+    return this.#lost.signal;
   }
 
   get value(): T {
@@ -139,9 +143,9 @@ export class HeldJob<T> implements Job<T> {
     return this.#completed;
   }
 
-  /** Resolves with the reason when the worker should stop waiting for the handler. */
-  get interrupted(): Promise<JobError> {
-    return this.#interrupted.promise;
+  /** Whether the handler has started a write. */
+  get hasWritten(): boolean {
+    return this.#lastWrite !== null;
   }
 
   toJSON(): object {
@@ -150,11 +154,11 @@ export class HeldJob<T> implements Job<T> {
   }
 
   async done(...operations: Operation[]): Promise<void> {
-    await this.finish(undefined, operations);
+    await this.#complete(undefined, operations, false);
   }
 
   async doneWith(result: unknown, ...operations: Operation[]): Promise<void> {
-    await this.finish(result, operations);
+    await this.#complete(result, operations, false);
   }
 
   async progress(value: unknown): Promise<void> {
@@ -164,7 +168,7 @@ export class HeldJob<T> implements Job<T> {
       throw new InvalidArgumentError(
         `a job's progress must be at most ${PROGRESS_BYTES_MAX} bytes of JSON: got ${bytes}`,
       );
-    if (this.signal.aborted) return;
+    if (this.#isLost) return;
     this.#stateKey = { ...this.#stateKey, progress: { ...this.#stateKey.progress, reported: JSON.parse(json) } };
     this.#nextReport ??= this.#inOrder(() => this.#writeProgress());
     await this.#nextReport;
@@ -174,19 +178,25 @@ export class HeldJob<T> implements Job<T> {
     this.#requireUnfenced();
     const { store, keys } = this.#context;
     const progress = { ...this.#stateKey.progress, attempts: 0 };
-    await this.#ending(() => this.#end([keys.putWaiting(distinctMicros(store.clock), this.id, progress)]));
+    await this.#ending(async () => this.#end([keys.putWaiting(distinctMicros(store.clock), this.id, progress)]));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.#isFinished && this.#fence === null) await this.release();
   }
 
-  /** Like `doneWith`. If `commit` is given, it sends the transaction. */
-  async finish(result: unknown, operations: readonly Operation[], commit?: Commit): Promise<void> {
+  /** Completes the job after its handler has returned. */
+  finish(result: unknown): Promise<void> {
+    return this.#complete(result, [], true);
+  }
+
+  /** @param isSlotFree  whether the worker no longer waits for the handler, so that it may claim another job */
+  #complete(result: unknown, operations: readonly Operation[], isSlotFree: boolean): Promise<void> {
     this.#requireUnfenced();
-    const complete = async (stored: unknown): Promise<void> =>
-      this.#end([...operations, ...(await this.#context.completion.done(this.#stateKey, this.#body, stored))], commit);
-    await this.#ending(async () => {
+    const { completion } = this.#context;
+    const complete = (stored: unknown): Promise<void> =>
+      this.#end([...operations, ...completion.done(this.#stateKey, this.#body, stored)], isSlotFree);
+    return this.#ending(async () => {
       try {
         await complete(result);
       } catch (error) {
@@ -199,7 +209,7 @@ export class HeldJob<T> implements Job<T> {
 
   async failed(failure: JobFailure, isFinal: boolean): Promise<void> {
     const { completion } = this.#context;
-    await this.#ending(() => this.#end(completion.failed(this.#stateKey, this.#body, failure, isFinal)));
+    await this.#ending(async () => this.#end(completion.failed(this.#stateKey, this.#body, failure, isFinal), true));
   }
 
   /** Undoes the claim: the job keeps its place in the queue, and this attempt does not count. */
@@ -210,7 +220,7 @@ export class HeldJob<T> implements Job<T> {
       this.#previous?.state === 'waiting'
         ? this.#previous.ownerOrTime
         : waitingPosition(distinctMicros(store.clock), progress.priority);
-    await this.#ending(() => this.#end([keys.put('waiting', position, this.id, progress)]));
+    await this.#ending(async () => this.#end([keys.put('waiting', position, this.id, progress)]));
   }
 
   /** Resolves when the writes that the handler has started have succeeded or failed. */
@@ -220,6 +230,7 @@ export class HeldJob<T> implements Job<T> {
 
   /** Aborts the job's signal, because another worker may have the job now. */
   lose(reason: unknown): void {
+    this.#isLost = true;
     this.#lost.abort(reason);
   }
 
@@ -228,6 +239,15 @@ export class HeldJob<T> implements Job<T> {
     if (this.isCancelled) return;
     this.#fence = new JobError('jobCancelled', this.id, 'was cancelled');
     this.lose(this.#fence);
+  }
+
+  /** Calls the handler. Rejects as soon as the job is interrupted, because the handler may ignore its signal. */
+  run(handler: () => Promise<unknown>): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      if (this.#isLost) throw this.signal.reason;
+      this.#onInterrupt = reject;
+      Promise.resolve(handler()).then(resolve, reject);
+    });
   }
 
   /** Interrupts the attempt after `timeoutMs`. Returns a function to call when the handler has returned. */
@@ -255,7 +275,7 @@ export class HeldJob<T> implements Job<T> {
   interrupt(reason: JobError): void {
     this.#fence ??= reason;
     this.lose(reason);
-    this.#interrupted.resolve(reason);
+    this.#onInterrupt?.(reason);
   }
 
   #requireUnfenced(): void {
@@ -264,23 +284,25 @@ export class HeldJob<T> implements Job<T> {
   }
 
   #inOrder<R>(write: () => Promise<R>): Promise<R> {
-    const written = this.#lastWrite.then(write);
+    const written = (this.#lastWrite ?? Promise.resolve()).then(write);
     this.#lastWrite = written.catch(() => {});
     return written;
   }
 
-  #ending<R>(end: () => Promise<R>): Promise<R> {
+  /** @param end  must not throw synchronously */
+  #ending(end: () => Promise<void>): Promise<void> {
     this.#pendingEnds += 1;
-    return this.#inOrder(() =>
-      end().finally(() => {
-        this.#pendingEnds -= 1;
-      }),
-    );
+    const ended = this.#lastWrite === null ? end() : this.#lastWrite.then(end);
+    const onSettled = (): void => {
+      this.#pendingEnds -= 1;
+    };
+    this.#lastWrite = ended.then(onSettled, onSettled);
+    return ended;
   }
 
   async #writeProgress(): Promise<void> {
     this.#nextReport = null;
-    if (this.#isFinished || this.signal.aborted) return;
+    if (this.#isFinished || this.#isLost) return;
     const { store, keys } = this.#context;
     const { ownerOrTime: worker, progress } = this.#stateKey;
     // A dead worker must leave the key alone, or it would make the claim of the worker that takes over fail.
@@ -288,27 +310,19 @@ export class HeldJob<T> implements Job<T> {
     await store.commit({ compares, success: [keys.put('active', worker, this.id, progress)] }).catch(() => {});
   }
 
-  async #end(
-    operations: readonly Operation[],
-    commit: Commit = (txn) => this.#context.store.commit(txn),
-  ): Promise<void> {
+  /** @param isBatched  whether the writes may share a transaction with those of other jobs, and with new claims */
+  async #end(operations: readonly Operation[], isBatched: boolean = false): Promise<void> {
     if (this.#isFinished)
       throw new InvalidArgumentError(
         `job '${this.id}' was already completed or released: call done() or release() only once`,
       );
-    const { store, keys, lease } = this.#context;
-    const worker = this.#stateKey.ownerOrTime;
-    const cancellation = keys.cancellation(worker, this);
-    const txn = {
-      compares: [this.holds],
-      success: [...operations, op.delete(this.holds.key)],
-      // Built on demand, because a batch of completions leaves it out.
-      get failure(): Operation[] {
-        return [op.count(keys.worker(worker)), op.count(cancellation)];
-      },
-    };
+    const { store, keys, lease, batches } = this.#context;
+    const success = [...operations, op.delete(this.holds.key)];
     await retryTransient(store.clock, lease.signal, async (earlierAttempts) => {
-      const result = await commit(txn);
+      if (isBatched && earlierAttempts === 0 && (await batches.commit(this.holds, success))) return;
+      const worker = this.#stateKey.ownerOrTime;
+      const failure = [op.count(keys.worker(worker)), op.count(keys.cancellation(worker, this))];
+      const result = await store.commit({ compares: [this.holds], success, failure });
       if (result.succeeded) return;
       const [isAlive, isCancelled] = result.results.map((each) => each.type === 'get' && each.count > 0);
       if (isCancelled) this.cancel();

@@ -8,7 +8,8 @@ const calm = (program) => simulate({ seed: 1, faults: [] }, program);
 const forever = () => new Promise(() => {});
 const numbers = (length) => Array.from({ length }, (_, value) => value);
 const fill = (queue, count) => queue.addMany(numbers(count).map((value) => ({ value })));
-const isBatch = ({ success }) => success.length > 2 && success.every(({ type }) => type === 'txn');
+const isBatch = ({ success }) =>
+  success[0].type === 'txn' && success[0].compares.length > 1 && success[0].success[0].type === 'delete';
 
 function completions(worker, count) {
   const values = [];
@@ -138,4 +139,16 @@ test('a worker that has read past the jobs of a stuck worker comes back for them
     await using worker = queue.work(async () => {}, { concurrency: 20 });
     assert.equal(new Set(await completions(worker, 300)).size, 300);
     await stuck.close({ timeoutMs: 0 });
+  }));
+
+test('jobs that fail together share a transaction', (t) =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q', { attempts: 1 });
+    await fill(queue, 60);
+    const commit = t.mock.method(store, 'commit');
+    await using worker = queue.work(() => Promise.reject(new Error('no')), { concurrency: 20, onError: () => {} });
+    const allFailed = barrier(60);
+    await new Promise((resolve) => worker.on('failed', () => allFailed().then(resolve)));
+    assert.ok(commit.mock.callCount() < 10, `${commit.mock.callCount()} transactions`);
+    assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, failed: 60 });
   }));

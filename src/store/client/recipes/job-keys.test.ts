@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { preferredWorker } from '../../api/queue-keys.ts';
 import { JobKeys } from './job-keys.ts';
 
 const keys = new JobKeys('q/');
@@ -19,4 +20,12 @@ test('a malformed job state key is an error that names the key and the field', (
     ['{"attempts":1,"tries":1}', 'tries'],
   ])
     assert.throws(() => read(json), { code: 'badStoredFormat', field, message: /job state key "q\/failed\/1\/id"/ });
+});
+
+test('a job has the same preferred worker as in 0.2', () => {
+  for (const id of ['a', 'order/7', 'é😀x', 'z'.repeat(100)]) {
+    let hash = 0;
+    for (const character of id) hash = (31 * hash + character.codePointAt(0)) >>> 0;
+    for (const workers of [2, 7, 1_000]) assert.equal(preferredWorker(id, workers), hash % workers);
+  }
 });

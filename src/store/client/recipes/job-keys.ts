@@ -132,13 +132,10 @@ export class JobKeys extends QueueKeys {
   }
 
   read(kv: KeyValue): StateKey {
-    const progress = loadStored(progressV1, `job state key ${JSON.stringify(kv.keyText)}`, kv.json());
-    return {
-      key: kv.keyText,
-      ...this.parse(kv.keyText),
-      progress,
-      revision: kv.modRevision,
-    };
+    const key = kv.keyText;
+    const { state, ownerOrTime, id } = this.parse(key);
+    const progress = loadStored(progressV1, `job state key ${JSON.stringify(key)}`, kv.json());
+    return { key, state, ownerOrTime, id, progress, revision: kv.modRevision };
   }
 }
 

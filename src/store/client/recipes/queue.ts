@@ -186,7 +186,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     const { concurrency = 1, ttlSeconds = 10, onError } = options;
     const completion: CompletionPolicy = {
       attempts: this.#attempts,
-      done: async (job, _, result) => this.#outcomes.complete(job, result),
+      done: (job, _, result) => this.#outcomes.complete(job, result),
       failed: (job, _, failure, isFinal) => [this.#failed(job, failure, isFinal)],
     };
     const worker: Worker<T> = new QueueWorker<T>(this.#store, this.#keys, {

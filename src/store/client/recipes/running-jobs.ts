@@ -12,8 +12,7 @@ export class RunningJobs<T> {
   readonly #keys: JobKeys;
   readonly #lease: Lease;
   readonly #worker: string;
-  /** By the key that would cancel them. */
-  readonly #jobs: Map<string, HeldJob<T>> = new Map();
+  readonly #jobs: Set<HeldJob<T>> = new Set();
   /** The cancellation keys that exist. One can arrive before the response to the claim. */
   readonly #cancellations: Set<string> = new Set();
   #watching: Promise<void> | null = null;
@@ -24,21 +23,23 @@ export class RunningJobs<T> {
     this.#lease = lease;
     this.#worker = worker;
     lease.signal.addEventListener('abort', () => {
-      for (const job of this.#jobs.values()) job.lose(lease.signal.reason);
+      for (const job of this.#jobs) job.lose(lease.signal.reason);
     });
   }
 
   add(job: HeldJob<T>): void {
-    const key = this.#keys.cancellation(this.#worker, job);
-    this.#jobs.set(key, job);
-    if (this.#cancellations.has(key)) job.cancel();
+    this.#jobs.add(job);
+    if (this.#cancellations.size > 0 && this.#cancellations.has(this.#cancellationOf(job))) job.cancel();
   }
 
   /** Call this once the job has no write in flight, because a write needs the cancellation key to learn its outcome. */
   delete(job: HeldJob<T>): void {
-    const key = this.#keys.cancellation(this.#worker, job);
-    this.#jobs.delete(key);
-    if (job.isCancelled) this.#store.delete(key).catch(() => {}); // otherwise it ends with the lease
+    this.#jobs.delete(job);
+    if (job.isCancelled) this.#store.delete(this.#cancellationOf(job)).catch(() => {}); // otherwise it ends with the lease
+  }
+
+  #cancellationOf(job: HeldJob<T>): string {
+    return this.#keys.cancellation(this.#worker, job);
   }
 
   /** Watches until the lease ends. The watch has no events unless a job of this worker is cancelled. */
@@ -56,7 +57,8 @@ export class RunningJobs<T> {
             this.#cancellations.delete(keyText);
           } else {
             this.#cancellations.add(keyText);
-            this.#jobs.get(keyText)?.cancel();
+            for (const job of this.#jobs)
+              if (keyText.endsWith(job.id) && this.#cancellationOf(job) === keyText) job.cancel();
           }
         }
       } catch (error) {

@@ -1,3 +1,4 @@
+import { preferredWorker } from '../../api/queue-keys.ts';
 import type { JobState, StateKey } from './job-keys.ts';
 
 interface Candidate {
@@ -96,6 +97,11 @@ export class WaitingJobs {
     return this.#rank(id) === 0;
   }
 
+  /** The fields of a range request that let the store leave out the jobs for which another worker is first in line. */
+  get share(): { readonly workerCount: number; readonly workerIndex: number } {
+    return { workerCount: this.#workers.length, workerIndex: this.#position };
+  }
+
   /** Number of jobs in the `waiting` state for which this worker is first in line. */
   get preferredWaiting(): number {
     return this.#preferredWaiting;
@@ -174,9 +180,7 @@ export class WaitingJobs {
    */
   #rank(id: string): number {
     const { length } = this.#workers;
-    let hash = 0; // must match the hash of 0.2 workers
-    for (const character of id) hash = (31 * hash + (character.codePointAt(0) ?? 0)) >>> 0;
-    return (this.#position - (hash % length) + length) % length;
+    return length === 1 ? 0 : (this.#position - preferredWorker(id, length) + length) % length;
   }
 }
 

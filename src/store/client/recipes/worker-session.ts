@@ -10,7 +10,7 @@ import type { Selection } from '../selection.ts';
 import type { Store } from '../store.ts';
 import { BATCH_JOBS_MAX, CompletionBatches } from './completion-batches.ts';
 import { DueJobs } from './due-jobs.ts';
-import { type ClaimedJob, type CompletionPolicy, HeldJob } from './held-job.ts';
+import { type ClaimedJob, type CompletionPolicy, HeldJob, type JobContext } from './held-job.ts';
 import { type Claim, claimedJobs, claimOperation, isUnchanged } from './job-claims.ts';
 import { type JobKeys, type JobState, type StateKey, timeMs } from './job-keys.ts';
 import { sortableTimestamp } from './names.ts';
@@ -26,8 +26,10 @@ const POLL_LIMIT = 128;
  * watching and reads the queue afresh.
  */
 const CANDIDATES_MAX = 1_024;
-/** Maximum number of waiting jobs in one page that is read ahead. Larger responses tend to need a second request. */
-const READ_AHEAD_MAX = 256;
+/** Maximum number of waiting jobs in one page that is read ahead. A larger response tends to need a second request. */
+const READ_AHEAD_MAX = 224;
+/** For the store, leaving this many jobs out of a page is about as much work as returning one. */
+const SKIPS_PER_READ = 8;
 const RETRY_DELAY_MS = 100;
 /**
  * A poll's result is trusted for this long. After that a busy worker polls again, because older jobs may have become
@@ -42,6 +44,8 @@ interface Poll {
   readonly atMs: number;
   readonly wallMs: number;
   readonly isPaused: boolean;
+  /** Whether all workers had passed the point to which this one had read ahead by the poll before. */
+  readonly areOthersClose: boolean;
   /** For each state of which the worker has read only a part, the last key that it has read. */
   readonly lastKeys: ReadonlyMap<JobState, string>;
 }
@@ -94,7 +98,7 @@ export class WorkerSession<T> {
   /** The running jobs that were taken under this lease. */
   readonly #jobs: RunningJobs<T>;
   readonly #dueJobs: DueJobs;
-  readonly #completions: CompletionBatches;
+  readonly #jobContext: JobContext;
   /** The transactions with a claim that are in flight. */
   readonly #claimsInFlight: Set<Promise<unknown>> = new Set();
   /** True while the worker registers or polls. */
@@ -103,6 +107,13 @@ export class WorkerSession<T> {
   #preferredSincePoll = 0;
   /** If true, the in-memory list lacks other workers' jobs, so a watch must not start from it. */
   #hasReadAhead = false;
+  /** The key of the last job that this worker has claimed after reading ahead: now, and as of the last poll. */
+  #lastClaimedAhead = '';
+  #lastClaimedBeforePoll = '';
+  /** Whether the store left other workers' jobs out of the last page that was read ahead. */
+  #isShareKnownToStore = true;
+  /** Whether the last poll found jobs of dead workers. */
+  #hasOrphans = false;
   /**
    * For each live worker, the id of the job that it is dedicated to, or '' if it takes any job, as of the last poll.
    */
@@ -117,7 +128,14 @@ export class WorkerSession<T> {
    * a claim transaction whose outcome is unknown.
    */
   #mustRegister = true;
-  #lastPoll: Poll = { revision: 0, atMs: Number.NEGATIVE_INFINITY, wallMs: 0, isPaused: false, lastKeys: new Map() };
+  #lastPoll: Poll = {
+    revision: 0,
+    atMs: Number.NEGATIVE_INFINITY,
+    wallMs: 0,
+    isPaused: false,
+    areOthersClose: false,
+    lastKeys: new Map(),
+  };
   /** The revision of the last poll or watch event. */
   #seenRevision = 0;
   #stop: AbortSignal | null = null;
@@ -133,10 +151,8 @@ export class WorkerSession<T> {
     this.#waiting = new WaitingJobs(this.#name, (id) => this.#mayClaim(id));
     this.#jobs = new RunningJobs(store, keys, lease, this.#name);
     this.#dueJobs = new DueJobs(store, keys);
-    this.#completions = new CompletionBatches({
-      commitBatch: (completions) => this.#commitCompletions(completions),
-      commitAlone: (txn) => store.commit(txn),
-    });
+    const batches = new CompletionBatches((completions, count) => this.#commitCompletions(completions, count));
+    this.#jobContext = { store, keys, lease, completion: options.completion, batches };
   }
 
   /** Revokes the lease, so that all jobs taken under it become available again. */
@@ -162,6 +178,7 @@ export class WorkerSession<T> {
         }
         const freeSlots = this.#options.freeSlots();
         if (freeSlots > 0 && (await this.#claim(Math.min(freeSlots, BATCH_JOBS_MAX)))) continue;
+        if (this.#shouldReadAhead()) continue; // after a poll that found none of this worker's jobs
         if (freeSlots > 0 && this.#hasReadAhead) this.#requestPoll();
         // A poll was requested while the worker was deciding what to claim.
         if (freeSlots > 0 && this.#lastPoll.atMs === Number.NEGATIVE_INFINITY) continue;
@@ -174,17 +191,12 @@ export class WorkerSession<T> {
     }
   }
 
-  /** Completes a job, in one transaction with the others that end now. */
-  finish(job: HeldJob<T>, result: unknown): Promise<void> {
-    return job.finish(result, [], (txn) => this.#completions.commit(txn));
-  }
-
   /** If jobs are ready for this worker, claims one for each completion in the same transaction. */
-  #commitCompletions(completions: readonly Operation[]): Promise<TxnResult> {
+  #commitCompletions(completions: Operation, count: number): Promise<TxnResult> {
     const mayClaim =
       !this.#stop?.aborted && !this.#mustRegister && !this.#areClaimsSuspended && this.#hasPreferredJob();
-    const claim = mayClaim ? this.#prepareClaim(completions.length, false) : null;
-    return claim === null ? this.#store.commit({ success: completions }) : this.#commitClaim(claim, completions);
+    const claim = mayClaim ? this.#prepareClaim(count, false) : null;
+    return claim === null ? this.#store.commit({ success: [completions] }) : this.#commitClaim(claim, [completions]);
   }
 
   /** Commits `operations` and a claim, and starts the claimed jobs before it resolves. */
@@ -220,9 +232,9 @@ export class WorkerSession<T> {
   }
 
   async #waitForWork(): Promise<void> {
+    if (this.#options.freeSlots() <= 0) return this.#wakeUp.promise;
     const { clock } = this.#store;
-    const sleepMs =
-      this.#options.freeSlots() > 0 ? Math.max(this.#waiting.nextMs - clock.now(), this.#throttledMs()) : SLEEP_MS_MAX;
+    const sleepMs = Math.max(this.#waiting.nextMs - clock.now(), this.#throttledMs());
     const stopTimer = clock.after(Math.min(sleepMs, SLEEP_MS_MAX), () => this.wake());
     await this.#wakeUp.promise;
     stopTimer();
@@ -311,15 +323,18 @@ export class WorkerSession<T> {
       compare.version(keys.paused).equals(0),
       ...(hasJustPolled ? [] : this.#nothingOutranks(first.progress.priority ?? 0)),
     ];
+    // Under a rate limit a lost race must use no permit. Without a watch, it leads to a poll anyway.
+    const isAllOrNone = permits !== null || (this.#watch === null && !hasJustPolled);
     const preferredBefore = this.#waiting.preferredWaiting;
     for (const { key } of jobs) this.#waiting.delete(key);
     this.#preferredSincePoll += preferredBefore - this.#waiting.preferredWaiting;
+    if (this.#hasReadAhead) this.#lastClaimedAhead = first.key;
     const { lastKeys } = this.#lastPoll;
     const needsPoll = (state: JobState): boolean =>
       !this.#waiting.has(state) && !(state === 'waiting' && this.#mayReadAhead());
     if (lastKeys.keys().some(needsPoll)) this.#requestPoll();
     else if (lastKeys.size > 0) this.#stopWatching();
-    return { worker: this.#name, jobs, conditions, permits };
+    return { worker: this.#name, jobs, conditions, isAllOrNone, permits };
   }
 
   /** Requires that no waiting job has a higher priority, and that no delayed job is due that this worker has not seen. */
@@ -337,20 +352,21 @@ export class WorkerSession<T> {
   /** Starts the jobs whose claim succeeded. Other workers claimed the rest first. */
   #startClaimed(claim: Claim, { revision, results }: TxnResult, sentAtMs: number): void {
     const jobs = claimedJobs(this.#keys, claim, results.at(-1), revision);
-    if (jobs === null) this.#requestPoll();
-    else claim.permits?.committed(revision);
+    if (jobs !== null) claim.permits?.committed(revision);
+    // Without a watch, a lost race is the only sign that a worker has joined, or is helping this one.
+    if (jobs === null || (jobs.length < claim.jobs.length && this.#watch === null)) this.#requestPoll();
     for (const job of jobs ?? []) this.#start(job, sentAtMs);
   }
 
   /** @param sentAtMs  when the claim was sent */
   #start(claimed: ClaimedJob, sentAtMs: number): void {
-    const { completion, limiter, isRunning, start } = this.#options;
+    const { limiter, isRunning, start } = this.#options;
     // If the lease is lost, the job is available to every worker again.
     if (isRunning(claimed.stateKey.id) || this.#lease.signal.aborted) return;
-    const job = new HeldJob<T>({ store: this.#store, keys: this.#keys, lease: this.#lease, completion }, claimed);
+    const job = new HeldJob<T>(this.#jobContext, claimed);
     const needsPermit = limiter !== null && this.#store.clock.now() - sentAtMs > limiter.lateMs;
     this.#jobs.add(job);
-    void start(job, needsPermit).finally(() => this.#jobs.delete(job));
+    void start(job, needsPermit).then(() => this.#jobs.delete(job));
   }
 
   #mayClaim(id: string): boolean {
@@ -364,10 +380,11 @@ export class WorkerSession<T> {
     const keys = this.#keys;
     const { clock } = this.#store;
     const permits = this.#options.limiter?.permits;
+    const keysOnly = !this.#hasOrphans;
     const success = [
       op.get(keys.paused),
       op.get({ prefix: keys.worker() }),
-      op.get(keys.stateKeys('active')),
+      op.get(keys.stateKeys('active'), { keysOnly }),
       firstKeys(keys.stateKeys('delayed'), POLL_LIMIT),
       firstKeys(keys.stateKeys('waiting'), POLL_LIMIT),
       ...(permits === undefined ? [] : [permits.query]),
@@ -384,29 +401,37 @@ export class WorkerSession<T> {
     const lastOfPages = pages.flatMap((page) => page.slice(POLL_LIMIT - 1));
     const isBacklogDue = lastOfPages.some((last) => last.state === 'delayed' && timeMs(last) <= wallMs);
     if (isBacklogDue && (await this.#retrying(() => this.#dueJobs.promote()))) return this.#poll();
-    const orphans = read(active.filter(({ keyText }) => !names.includes(keys.parse(keyText).ownerOrTime)));
+    const orphans = active.filter(({ keyText }) => !names.includes(keys.parse(keyText).ownerOrTime));
+    this.#hasOrphans = orphans.length > 0;
+    if (this.#hasOrphans && keysOnly) return this.#poll();
     this.#dedications = workers.map(({ valueText }) => valueText);
     this.#waiting.replace(
       names.filter((_, index) => this.#dedications[index] === this.#options.dedicatedTo),
-      [...orphans, ...pages.flat()].map((stateKey) => [stateKey, this.#dueMs(stateKey)]),
+      [...read(orphans), ...pages.flat()].map((stateKey) => [stateKey, this.#dueMs(stateKey)]),
     );
     const lastKeys = new Map(lastOfPages.map(({ state, key }) => [state, key]));
-    this.#lastPoll = { revision, atMs: clock.now(), wallMs, isPaused, lastKeys };
+    const areOthersClose = this.#hasReadAhead && (waiting[0]?.keyText ?? '') > this.#lastClaimedBeforePoll;
+    this.#lastClaimedBeforePoll = this.#lastClaimedAhead;
+    this.#lastPoll = { revision, atMs: clock.now(), wallMs, isPaused, areOthersClose, lastKeys };
     this.#seenRevision = revision;
     this.#preferredSincePoll = 0;
     this.#hasReadAhead = false;
   }
 
-  /** A worker that found none of its own jobs at the head of the queue is ahead of the others, and helps them instead. */
+  /**
+   * A worker that found none of its own jobs at the head of the queue is ahead of the others. Unless they are close
+   * behind, it helps them instead.
+   */
   #mayReadAhead(): boolean {
-    const { lastKeys, atMs } = this.#lastPoll;
-    if (this.#options.limiter !== null || this.#preferredSincePoll === 0 || !lastKeys.has('waiting')) return false;
+    const { lastKeys, atMs, areOthersClose } = this.#lastPoll;
+    if (this.#options.limiter !== null || !lastKeys.has('waiting')) return false;
+    if (this.#preferredSincePoll === 0 && !areOthersClose) return false;
     return this.#store.clock.now() - atMs < POLL_FRESH_MS;
   }
 
   /** A worker keeps enough of its own jobs in memory to fill its slots twice, unless its jobs are too slow to need them. */
   #shouldReadAhead(): boolean {
-    const wanted = Math.min(this.#preferredSincePoll, 2 * this.#options.concurrency, READ_AHEAD_MAX);
+    const wanted = Math.min(Math.max(1, this.#preferredSincePoll), 2 * this.#options.concurrency, READ_AHEAD_MAX);
     return this.#watch === null && this.#waiting.preferredWaiting < wanted && this.#mayReadAhead();
   }
 
@@ -415,14 +440,18 @@ export class WorkerSession<T> {
     const lastKeys = new Map(this.#lastPoll.lastKeys);
     const after = lastKeys.get('waiting');
     assert(after !== undefined, 'a worker reads ahead only after a full page of waiting jobs');
-    const success = [firstKeys(keys.waitingAfter(after), READ_AHEAD_MAX)];
+    const { share } = this.#waiting;
+    const skipsPerJob = this.#isShareKnownToStore ? share.workerCount - 1 : 0;
+    const limit = Math.ceil(READ_AHEAD_MAX / (1 + skipsPerJob / SKIPS_PER_READ));
+    const success = [{ ...firstKeys(keys.waitingAfter(after), limit), ...share }];
     const page = keysRead((await this.#retrying(() => this.#store.commit({ success }))).results[0]);
     if (!this.#hasReadAhead) this.#waiting.dropOthersWaiting();
     this.#hasReadAhead = true;
     const nowMs = this.#store.clock.now();
-    for (const kv of page)
-      if (this.#waiting.isPreferred(keys.idIn(kv.keyText))) this.#waiting.add(keys.read(kv), nowMs);
-    const last = page[READ_AHEAD_MAX - 1];
+    const own = page.filter(({ keyText }) => this.#waiting.isPreferred(keys.idIn(keyText)));
+    for (const kv of own) this.#waiting.add(keys.read(kv), nowMs);
+    this.#isShareKnownToStore = own.length === page.length;
+    const last = page[limit - 1];
     if (last === undefined) lastKeys.delete('waiting');
     else lastKeys.set('waiting', last.keyText);
     this.#lastPoll = { ...this.#lastPoll, lastKeys };

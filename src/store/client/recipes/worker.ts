@@ -76,7 +76,9 @@ export class QueueWorker<T> implements Worker<T> {
   readonly #stopping: AbortController = new AbortController();
   readonly #stopped: AbortController = new AbortController();
   /** Running jobs by id. A handler may outlive the lease under which it began. */
-  readonly #running: Map<string, { readonly job: HeldJob<T>; readonly ended: Promise<void> }> = new Map();
+  readonly #running: Map<string, HeldJob<T>> = new Map();
+  /** Resolves when no job is running. Null unless the worker waits for that. */
+  #whenIdle: PromiseWithResolvers<void> | null = null;
   readonly #events: JobEvents<T>;
   readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
   #isPastDeadline = false;
@@ -142,7 +144,7 @@ export class QueueWorker<T> implements Worker<T> {
   #abandonJobs(): void {
     if (this.#isPastDeadline) return;
     this.#isPastDeadline = true;
-    for (const { job } of this.#running.values()) job.interrupt(workerClosed(job));
+    for (const job of this.#running.values()) job.interrupt(workerClosed(job));
     const stopTimer = this.#store.clock.after(HAND_BACK_MS, () => {
       void this.#session?.endLease();
       this.#stopped.abort();
@@ -160,7 +162,11 @@ export class QueueWorker<T> implements Worker<T> {
 
   /** Waits until no job is running. It loops because a job that finishes can claim the next one. */
   async #idle(): Promise<void> {
-    while (this.#running.size > 0) await Promise.all(this.#running.values().map(({ ended }) => ended));
+    while (this.#running.size > 0) {
+      this.#whenIdle ??= Promise.withResolvers();
+      await this.#whenIdle.promise;
+      this.#whenIdle = null;
+    }
   }
 
   async #workUnderLease(): Promise<void> {
@@ -175,7 +181,7 @@ export class QueueWorker<T> implements Worker<T> {
         dedicatedTo,
         freeSlots: () => concurrency - this.#running.size,
         isRunning: (id) => this.#running.has(id),
-        start: (job, needsPermit) => this.#start(job, session, needsPermit),
+        start: (job, needsPermit) => this.#process(job, session, needsPermit),
       });
       this.#session = session;
       await session.run(AbortSignal.any([stopping, lease.signal]));
@@ -187,33 +193,26 @@ export class QueueWorker<T> implements Worker<T> {
     }
   }
 
-  #start(job: HeldJob<T>, session: WorkerSession<T>, needsPermit: boolean): Promise<void> {
-    const { promise: ended, resolve } = Promise.withResolvers<void>();
-    this.#running.set(job.id, { job, ended });
-    void this.#process(job, session, needsPermit).finally(() => {
-      this.#running.delete(job.id);
-      this.#session?.wake();
-      resolve();
-    });
-    return ended;
-  }
-
   async #process(job: HeldJob<T>, session: WorkerSession<T>, needsPermit: boolean): Promise<void> {
     const { attempts } = this.#config.completion;
+    this.#running.set(job.id, job);
     if (job.wasStalled) this.#events.emit('stalled', job);
     try {
       if (job.attempt > attempts)
         throw new Error(`the job's worker died during attempt ${attempts}, which was the last one allowed`);
       if (this.#isPastDeadline || (needsPermit && !(await this.#acquirePermit(job)))) job.interrupt(workerClosed(job));
-      job.signal.throwIfAborted();
       const result = await this.#runHandler(job);
-      await job.settled();
-      if (!job.isFinished) await session.finish(job, result);
+      if (job.hasWritten) await job.settled();
+      if (!job.isFinished) await job.finish(result);
     } catch (error) {
       await job.settled();
       await this.#handleError(job, job.fence ?? error, session);
+    } finally {
+      if (job.completed !== null) this.#events.emit('completed', job, job.completed.result);
+      this.#running.delete(job.id);
+      this.#session?.wake();
+      if (this.#running.size === 0) this.#whenIdle?.resolve();
     }
-    if (job.completed !== null) this.#events.emit('completed', job, job.completed.result);
   }
 
   /** Resolves with false if the worker stops first. */
@@ -227,17 +226,11 @@ export class QueueWorker<T> implements Worker<T> {
     }
   }
 
-  /** Rejects as soon as the job is interrupted, because the handler may ignore its signal. */
-  async #runHandler(job: HeldJob<T>): Promise<unknown> {
+  #runHandler(job: HeldJob<T>): Promise<unknown> {
     const { timeoutMs = this.#config.timeoutMs } = job;
     const stopTimer = timeoutMs === undefined ? undefined : job.limitTime(timeoutMs);
-    try {
-      const interrupted = job.interrupted.then((reason) => Promise.reject(reason));
-      const handled = (async () => inNewTrace(() => this.#config.handler(job)))();
-      return await Promise.race([interrupted, handled]);
-    } finally {
-      stopTimer?.();
-    }
+    const handled = job.run(() => inNewTrace(() => this.#config.handler(job)));
+    return stopTimer === undefined ? handled : handled.finally(stopTimer);
   }
 
   async #handleError(job: HeldJob<T>, error: unknown, session: WorkerSession<T>): Promise<void> {

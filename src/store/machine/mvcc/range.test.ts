@@ -4,9 +4,10 @@ import { MemoryStorage } from '../../../kernel/memory-storage.ts';
 import { Random } from '../../../kernel/random.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import type { RangeRequest, RangeResponse } from '../../api/kv_pb.ts';
-import { read as ask } from '../execute.fixture.ts';
+import { preferredWorker } from '../../api/queue-keys.ts';
+import { apply, read as ask, execute } from '../execute.fixture.ts';
 import { StoreMachine } from '../machine.ts';
-import { EVERYTHING, put, range, remove } from '../requests.ts';
+import { EVERYTHING, put, range, remove, txn } from '../requests.ts';
 import { etcdRanges, HISTORY, tableOfRanges } from './etcd-ranges.fixture.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -147,4 +148,39 @@ test('the count at a past revision is the same whether all is fetched or not', (
     assert.ok(all.type === 'range' && one.type === 'range');
     assert.deepEqual([one.count, one.more], [all.kvs.length, true]);
   }
+});
+
+test('reads between the writes of a transaction see the earlier ones, and read each written row once', (t) => {
+  const store = new StoreMachine(new MemoryStorage());
+  const keys = Array.from({ length: 40 }, (_, key) => bytes(String(key + 10)));
+  const operations = keys.flatMap((key) => [range(key), put(key, key), range(key), range(EVERYTHING.key, EVERYTHING)]);
+  const command = StoreRequest.encode(txn([], operations));
+  const outcome = apply(store, command);
+  const entries = t.mock.method(store.versions.storage, 'entries');
+  const response = store.answer(command, outcome);
+  assert.ok(response.type === 'txn');
+  assert.deepEqual(
+    response.responses.flatMap((each) => (each.type === 'range' ? [each.kvs.length] : [])),
+    keys.flatMap((_, index) => [0, 1, index + 1]),
+  );
+  const spans = entries.mock.calls.map((call) => call.arguments);
+  assert.equal(spans.flatMap(([from, to]) => [...store.versions.storage.entries(from, to)]).length, keys.length - 1);
+});
+
+test("a worker's range leaves out other workers' jobs, except those whose id is not ASCII", () => {
+  const store = new StoreMachine(new MemoryStorage());
+  const ids = ['a', 'b', 'c', 'd/e', 'f/', 'é', '😀', 'g', 'h', 'i'];
+  const prefix = 'queue/q/waiting/';
+  for (const [at, id] of ids.entries()) execute(store, put(bytes(`${prefix}!1_${at}/${id}`), bytes(id)));
+  const idsFor = (options: Partial<RangeRequest>) => {
+    const response = ask(store, range(bytes(`${prefix}!1_0\0`), { end: bytes('queue/q/waiting0'), ...options }));
+    assert.ok(response.type === 'range');
+    return response.kvs.map(({ value }) => text(value));
+  };
+  for (const workerIndex of [0, 1, 2]) {
+    const expected = ids.filter((id) => preferredWorker(id, 3) === workerIndex || id === 'é' || id === '😀');
+    assert.deepEqual(idsFor({ workerCount: 3, workerIndex }), expected);
+    assert.deepEqual(idsFor({ workerCount: 3, workerIndex, limit: 2 }), expected.slice(0, 2));
+  }
+  for (const workerCount of [-1, 0, 1]) assert.deepEqual(idsFor({ workerCount, workerIndex: 5 }), ids);
 });

@@ -1,5 +1,6 @@
 import type { KeyValue, RangeRequest, RangeResponse, SortTarget } from '../../api/kv_pb.ts';
-import { compareBytes } from '../byte-string.ts';
+import { workerFilter } from '../../api/queue-keys.ts';
+import { compareBytes, toByteString } from '../byte-string.ts';
 import { spanOf } from '../span.ts';
 import type { HistoryReader, Slices } from './history-reader.ts';
 import type { Version } from './index-nodes.ts';
@@ -16,7 +17,7 @@ export function* readRange(request: RangeRequest, reader: HistoryReader, revisio
   const count = isCounted(request) ? (reader.countFromIndex(span) ?? (yield* reader.countByScan(span))) : null;
   if (countOnly) return { type: 'range', revision, kvs: [], more: false, count: count ?? 0 };
   const keysFetched = keysToFetch(request);
-  const found = yield* reader.find(span, isBackward(request), keysFetched, revisionFilter(request));
+  const found = yield* reader.find(span, isBackward(request), keysFetched, keyFilter(request));
   const sorted = sortBy === 'key' ? found : yield* sort(found, sortBy, order, reader);
   const more = limit > 0 && sorted.length > limit;
   if (more) sorted.length = limit;
@@ -51,13 +52,17 @@ export function isFiltered(request: RangeRequest): boolean {
     request.minModRevision !== 0 ||
     request.maxModRevision !== 0 ||
     request.minCreateRevision !== 0 ||
-    request.maxCreateRevision !== 0
+    request.maxCreateRevision !== 0 ||
+    (request.workerCount ?? 0) > 1
   );
 }
 
-export function revisionFilter(request: RangeRequest): (found: Version) => boolean {
+export function keyFilter(request: RangeRequest): (found: Version) => boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
-  return ({ modRevision, createRevision }) =>
+  const { workerCount = 0, workerIndex = 0 } = request;
+  const isForWorker = workerCount > 1 ? workerFilter(toByteString(request.key), workerIndex, workerCount) : null;
+  return ({ key, modRevision, createRevision }) =>
+    (isForWorker === null || isForWorker(key)) &&
     (maxModRevision === 0 || modRevision <= maxModRevision) &&
     (minModRevision === 0 || modRevision >= minModRevision) &&
     (maxCreateRevision === 0 || createRevision <= maxCreateRevision) &&

@@ -3,7 +3,7 @@
 import { MAX_KEY } from '../../../kernel/index.ts';
 import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
 import { finish, HistoryReader } from '../../machine/mvcc/history-reader.ts';
-import { isBackward, isFiltered, revisionFilter } from '../../machine/mvcc/range.ts';
+import { isBackward, isFiltered, keyFilter } from '../../machine/mvcc/range.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import { withoutValue } from '../../machine/mvcc/versions.ts';
 import { justAfter, type Span } from '../../machine/span.ts';
@@ -160,7 +160,7 @@ function readKeysPage(
 ): QueryReplies['keys'] {
   const request = RangeRequest.decode(range);
   const visitsMax = isFiltered(request) ? pageRowsMax : Math.min(keysMax, pageRowsMax);
-  const isWanted = revisionFilter(request);
+  const isWanted = keyFilter(request);
   const kvs: KeyValue[] = [];
   let bytes = 0;
   let rest: Span | null = null;
