@@ -1,7 +1,7 @@
 /**
  * Measures how long a restarted follower takes to catch up under continuing writes, in Coterie and in etcd.
  *
- *     node bench/lag.ts [--megabytes 1000] [--writes 1.5] [--bytes 100000]
+ *     node bench/lag.ts [--megabytes 1000] [--writes 1.5] [--bytes 100000] [--quick]
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -13,16 +13,15 @@ import { drive, type Workload, workloads } from './etcd/load.ts';
 
 const { values: flags } = parseArgs({
   options: {
-    megabytes: { type: 'string', default: '1000' },
+    megabytes: { type: 'string' },
+    quick: { type: 'boolean' },
     writes: { type: 'string', default: '1.5' },
     bytes: { type: 'string', default: '100000' },
   },
 });
-const [megabytes, megabytesPerSecond, valueBytes] = [flags.megabytes, flags.writes, flags.bytes].map(Number) as [
-  number,
-  number,
-  number,
-];
+const megabytes = Number(flags.megabytes ?? (flags.quick ? 300 : 1_000));
+const megabytesPerSecond = Number(flags.writes);
+const valueBytes = Number(flags.bytes);
 const WRITERS = { inFlight: 32, connections: 2 };
 const TIMEOUT_MS = 300_000;
 
@@ -30,13 +29,17 @@ const directory = await mkdtemp(join(tmpdir(), 'coterie-lag-'));
 try {
   const [put] = await workloads(directory, valueBytes);
   if (put === undefined) throw new Error('puts are among the workloads');
+  const times: (number | null)[] = [];
   for (const system of etcdVersion() === null ? [COTERIE] : [COTERIE, ETCD]) {
     const seconds = await measure(system, put);
+    times.push(seconds);
     const outcome = seconds === null ? `not in ${TIMEOUT_MS / 1_000} s` : `in ${seconds.toFixed(1)} s`;
     console.log(
       `${system.name}: a member ${megabytes} MB behind, with ${megabytesPerSecond} MB/s written, caught up ${outcome}`,
     );
   }
+  const [ours, theirs] = times;
+  if (ours && theirs) console.log(`catching up takes ${(ours / theirs).toFixed(2)} times as long as in etcd`);
 } finally {
   await rm(directory, { recursive: true, force: true });
 }

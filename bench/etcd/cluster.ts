@@ -252,6 +252,14 @@ export class Member {
     return Number(kilobytes) / 1024;
   }
 
+  /** Resident memory in MB: the process's own (heap and buffers), and the mapped files' pages, which the kernel can drop. */
+  memory(): { readonly ownMb: number; readonly mappedMb: number } {
+    const status = readFileSync(`/proc/${this.#child.pid}/status`, 'utf8');
+    const megabytes = (field: string): number =>
+      (Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(status)?.[1]) * 1024) / 1e6;
+    return { ownMb: megabytes('RssAnon'), mappedMb: megabytes('RssFile') };
+  }
+
   async stop(): Promise<void> {
     this.#client.close();
     if (this.hasEnded) return;
