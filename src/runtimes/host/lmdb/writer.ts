@@ -17,11 +17,16 @@ import { packWrites, type Write, type WriterInput, type WriterOutput } from './w
 const FULL_BELOW_BYTES = 64 * 1024 * 1024;
 /** Free space that a flush needs beyond its own data, for LMDB's copy-on-write pages. */
 const PAGES_BYTES = 1024 * 1024;
+/**
+ * Time for which a flush packs writes in one turn of the event loop. A turn can bring megabytes of new writes, so a flush
+ * that packed one buffer per turn would fall behind.
+ */
+const TURN_MS = 2;
 
 /**
  * Commits flushes to LMDB on a worker thread, so that neither the many small puts nor the sync blocks the event loop.
  * lmdb-js's own asynchronous writes would block the calling thread for 1 to 3 microseconds per key, without yielding.
- * Here the calling thread only packs the writes into buffers, and yields to the event loop after each buffer.
+ * Here the calling thread only packs the writes into buffers, and yields to the event loop in between.
  */
 export class LmdbWriter {
   readonly #directory: string;
@@ -41,10 +46,13 @@ export class LmdbWriter {
   async write(storage: string, writes: Iterable<Write>): Promise<void> {
     const worker = this.#start();
     let neededBytes = PAGES_BYTES;
+    let turnEndMs = performance.now() + TURN_MS;
     for (const bytes of packWrites(writes)) {
       neededBytes += FLUSH_SPACE_PER_BYTE * bytes.length;
       post(worker, { type: 'slice', storage, bytes }, bytes);
+      if (performance.now() < turnEndMs) continue;
       await nextTurn();
+      turnEndMs = performance.now() + TURN_MS;
     }
     for (let attempt = 1; ; attempt += 1) {
       // Check the free space first: running out of it during a commit can corrupt memory in lmdb 3.5.6 and crash the
