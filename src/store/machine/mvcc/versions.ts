@@ -150,7 +150,14 @@ export class Versions {
     const { indexClearNodesPerStep, indexBuildRowsPerStep, indexUnsavedRowsMax } = this.limits;
     if (clearedBelow !== null)
       return { clearedBelow: clearNodes(this.storage, clearedBelow, indexClearNodesPerStep), after };
-    const page = firstOf(this.storage.entries(`${after}\0`, afterPrefix(ROWS)), indexBuildRowsPerStep);
+    const page: (readonly [string, Uint8Array])[] = [];
+    let bytes = 0;
+    const isFull = (): boolean => page.length === indexBuildRowsPerStep || bytes >= INDEX_BUILD_BYTES_PER_STEP;
+    for (const entry of this.storage.entries(`${after}\0`, afterPrefix(ROWS))) {
+      page.push(entry);
+      bytes += entry[1].length;
+      if (isFull()) break;
+    }
     for (const [at, row] of page) {
       const kv = KeyValue.decode(row);
       const key = toByteString(kv.key);
@@ -158,7 +165,7 @@ export class Versions {
       this.indexRow(before?.key ?? key, kv, rowPosition(at).sub, row, before);
     }
     const last = page.at(-1);
-    if (last === undefined || page.length < indexBuildRowsPerStep) return null;
+    if (last === undefined || !isFull()) return null;
     if (
       this.rows > indexUnsavedRowsMax &&
       this.rows % (STEPS_BETWEEN_SAVES * indexBuildRowsPerStep) < indexBuildRowsPerStep
@@ -311,6 +318,9 @@ function leasedKey(lease: bigint, version?: Pick<Version, 'modRevision' | 'sub'>
  * data rows. The letter `l` cannot collide with the key index's node ids, which are hexadecimal.
  */
 const LEASED = `${INDEX}l`;
+
+/** A step of a rebuild ends after this many bytes of rows, which it holds in memory together. */
+const INDEX_BUILD_BYTES_PER_STEP = 4 * 2 ** 20;
 
 /** A large rebuild saves the index once in this many steps. */
 const STEPS_BETWEEN_SAVES = 20;
