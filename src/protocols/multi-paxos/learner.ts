@@ -8,6 +8,7 @@ import { commandsOf } from './batch.ts';
 import { NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
 import { isSound, type Membership, membershipOf, quorumSizes } from './membership.ts';
 import type { Command, Flushed, PaxosMessage } from './messages.ts';
+import type { Limits } from './options.ts';
 import type { Replica, ReplicaOptions } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 import { ballotV4, membershipV4, slotV4 } from './schema.ts';
@@ -287,6 +288,14 @@ export class Learner extends Role {
   }
 
   /**
+   * Returns whether so many writes wait for the running flush that the leader must hold back clients' commands until it
+   * ends. Those writes are in memory, and the storage may be slower than the log.
+   */
+  isFlushBehind({ flushBytes, queueBytesMax }: Limits): boolean {
+    return this.flushing && this.bytesSinceFlush >= 2 * flushBytes + queueBytesMax;
+  }
+
+  /**
    * Executes a batch. The leader replies without waiting for its own disk, because chosen values are durable on a
    * quorum. Returns null when the batch is done, or else the index of the command that needs another step.
    */
@@ -369,6 +378,7 @@ export class Learner extends Role {
       this.adopting || chosen >= this.lowWater,
       () => `the last flushed slot must not decrease (went from ${this.lowWater} to ${chosen})`,
     );
+    if (replica.isLeader && this.isFlushBehind(replica.limits)) this.setTimer('propose', 0);
     this.flushing = false;
     this.adopting = false;
     if (chosen === this.lowWater) return;
