@@ -21,6 +21,7 @@ import { checkServeDirectory } from '../etcd/etcd-data.ts';
 import { CONSOLE_FLAG, parseConsoleMode } from '../flags/console.ts';
 import { parseCluster, parseHostPort, parseMemberName, refuseHttps } from '../flags/host-port.ts';
 import { MAINTENANCE_FLAGS, parseMaintenance } from '../flags/maintenance.ts';
+import { MEMORY_FLAG, parseMemory } from '../flags/memory.ts';
 import {
   ADVERTISE_FLAG,
   advertisedHost,
@@ -75,6 +76,7 @@ export const serve: Command = {
     join: { value: 'HOST:PORT', help: 'Join an existing cluster through the client address of one of its members' },
     domain: { value: 'NAME', help: 'Failure domain (rack or zone); a sharded store spreads replicas across domains' },
     ...MAINTENANCE_FLAGS,
+    ...MEMORY_FLAG,
     'watch-progress-interval': {
       value: 'TIME',
       help: 'Interval of progress notifications for idle watches that ask for them (default: 60s)',
@@ -116,6 +118,7 @@ Example:
     const tokenTtlMs = parseTokenTtlMs(given);
     const watchProgressIntervalMs = given.duration('watch-progress-interval', WATCH_PROGRESS_INTERVAL);
     const maintenance = parseMaintenance(given);
+    const memoryBytes = parseMemory(given.text('memory'), '--memory', terminal);
     const console = memberConsole(parseConsoleMode(given));
     const security = readSecurity(given);
     const { tls, allowedHosts } = security;
@@ -151,6 +154,7 @@ Example:
       ...recording,
       ...maintenance,
       ...security,
+      memoryBytes,
       tokenTtlMs,
       watchProgressIntervalMs,
       domain: given.text('domain'),

@@ -18,6 +18,7 @@ import { type Listener, type ServerParts, startServer } from '../../store/server
 import { listen } from '../../store/server/transport/listener.ts';
 import { CommandFailure, UsageError } from '../command.ts';
 import { consoleModeFromEnvironment } from '../flags/console.ts';
+import { parseMemory } from '../flags/memory.ts';
 import { runUntilStopped, tuneGarbageCollector } from '../processes/member-process.ts';
 import type { Terminal } from '../terminal.ts';
 import { bootstrap } from './bootstrap.ts';
@@ -34,6 +35,7 @@ import { formatUrl, type Url } from './urls.ts';
 export async function runMember(values: FlagValues, terminal: Terminal): Promise<void> {
   const config = parseConfig(values);
   const console = memberConsole(consoleModeFromEnvironment(terminal.env));
+  const memoryBytes = parseMemory(terminal.env['COTERIE_MEMORY'] || undefined, 'COTERIE_MEMORY', terminal);
   const { name, directory, clientListeners, peerListeners, metricsListeners, peerScheme } = config;
   const advertised = {
     name,
@@ -65,6 +67,7 @@ export async function runMember(values: FlagValues, terminal: Terminal): Promise
     ...initial,
     ...config.member,
     directory,
+    memoryBytes,
     announces: false,
     tls: dialTls ?? undefined,
     clientTls,

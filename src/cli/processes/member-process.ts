@@ -3,8 +3,11 @@ import { setFlagsFromString } from 'node:v8';
 import type { Log } from '../../runtimes/host/log.ts';
 import { RemovedAsLostError, RemovedError } from '../../store/server/member/errors.ts';
 import { wasDrained } from '../../store/server/member/removal.ts';
+import { realEnvironment } from '../../store/server/real-environment.ts';
 import type { Server } from '../../store/server/start.ts';
 import { EXIT } from '../command.ts';
+import { MemoryGovernor } from './memory-governor.ts';
+import { NodeProcessMemory } from './process-memory.ts';
 
 /** Shutdown timeout, after which the process exits anyway: 1.5 s to transfer leadership, and 10 s to drain and flush. */
 const CLOSE_MS_MAX = 11_500;
@@ -29,7 +32,9 @@ export function tuneGarbageCollector(): void {
  */
 export async function runUntilStopped(server: Server, stopped: Promise<unknown>, onLog: Log): Promise<Error | null> {
   const { member } = server;
+  const stopGovernor = governMemory(server, onLog);
   const cause = await stopped;
+  stopGovernor();
   const hasLeftShards = member.isSharded && cause instanceof RemovedError;
   const isDrained = hasLeftShards && wasDrained(member.core);
   const why = hasLeftShards && !isDrained ? new RemovedAsLostError(member.name) : cause;
@@ -39,6 +44,18 @@ export async function runUntilStopped(server: Server, stopped: Promise<unknown>,
   await closeInTime(server);
   onLog('has stopped', { level: 'info', event: 'stopped' });
   return why instanceof Error && !isDrained ? why : null;
+}
+
+/** Applies the member's memory setting to the whole process. Returns a function that stops doing so. */
+function governMemory({ member }: Server, onLog: Log): () => void {
+  const limitBytes = member.memoryBytes;
+  const memory = new NodeProcessMemory(limitBytes);
+  const governor = new MemoryGovernor({ limitBytes, member, memory, environment: realEnvironment, onLog });
+  const stopObserving = memory.observe(() => governor.onActivity());
+  return () => {
+    stopObserving();
+    governor.close();
+  };
 }
 
 /** Waits for in-flight calls to finish, and exits the process if that takes longer than `CLOSE_MS_MAX`. */

@@ -39,6 +39,10 @@ export interface HostOptions extends PeerOptions {
    * `Host.sendAsGuest`.
    */
   readonly onGuest?: (name: string, from: Address, message: Message) => void;
+  /** Maximum size of each peer's send queue. Further messages are dropped. Default: 64 MiB. @internal */
+  readonly queueBytesMax?: number;
+  /** Called after each synced write to the write-ahead log. @internal */
+  readonly onLogWritten?: () => void;
   /** Called once if the node stops because a process threw or the disk failed. You must still call `close`. */
   readonly onFatal: (error: Error) => void;
   /** Whether this node's pending timers keep the Node.js process alive. Default: true. */

@@ -97,7 +97,10 @@ export class Host {
   static async #openIn(path: string, options: HostOptions): Promise<Host> {
     let host: Host | null = null;
     const { data, records } = await openNodeData(path, options, {
-      onWritten: (ms) => host?.logWrites.observe(ms),
+      onWritten: (ms) => {
+        host?.logWrites.observe(ms);
+        options.onLogWritten?.();
+      },
       onDurable: (position) => {
         if (host !== null) host.#onDurable(position);
       },

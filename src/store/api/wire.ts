@@ -155,9 +155,23 @@ function reserve(count: number): void {
   if (first < count) moveToNewPool(count);
 }
 
+/** Size of the message being written, if its writer knows it. Otherwise 0. */
+let expectedBytes = 0;
+
+/** Encodes a large message of at most about `bytes` into one buffer, instead of doubling the buffer as it fills. */
+export function withExpectedSize(bytes: number, encode: () => Uint8Array): Uint8Array {
+  expectedBytes = bytes;
+  try {
+    return encode();
+  } finally {
+    expectedBytes = 0;
+  }
+}
+
 function moveToNewPool(count: number): void {
   const before = pool.subarray(first, last);
-  const bytes = 2 * before.length + count + HEADROOM_BYTES;
+  const isExpected = before.length + count <= expectedBytes;
+  const bytes = (isExpected ? expectedBytes : 2 * before.length + count) + HEADROOM_BYTES;
   switchPool(new Uint8Array(Math.max(POOL_BYTES, bytes)));
   if (bytes <= POOL_BYTES) shared = pool;
   last = pool.length;

@@ -40,6 +40,7 @@ export interface InstanceOptions {
   /** TLS and credentials, both for this instance's port and for its requests to the other instances. */
   readonly access: ConnectOptions & SecurityOptions;
   readonly keepHistory?: MemberOptions['keepHistory'];
+  readonly memoryBytes?: MemberOptions['memoryBytes'];
   readonly console?: ConsoleSettings;
   /** Receives the URL of the console's own port, if it has one. */
   readonly onConsole: (url: string) => void;
@@ -92,6 +93,7 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
     peerAddress: advertised,
     clientAddress: formatEndpoint(advertised),
     keepHistory: options.keepHistory,
+    memoryBytes: options.memoryBytes,
     onFailed: (cause) => {
       const error = withInstanceAdvice(cause, directory);
       failed.reject(error);

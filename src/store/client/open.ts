@@ -9,6 +9,7 @@ import { type ConnectOptions, connectNatively, toEndpoint } from './connect.ts';
 import { type OpenConsoleOptions, toConsoleSettings } from './console/open-option.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { toRetentionPolicy } from './keep-history.ts';
+import { toMemoryBytes } from './memory-option.ts';
 import type { CallOptions, Store } from './store.ts';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 import { warnOnce } from './warnings.ts';
@@ -36,6 +37,11 @@ export interface OpenOptions
    */
   readonly keepHistory?: string | { readonly revisions: number } | { readonly seconds: number } | undefined;
   /**
+   * The memory from which the store sizes its caches and buffers: a size such as `'256MiB'`, or a number of bytes. At
+   * least 64 MiB. It does not limit the process's heap. Default: 2 GiB, or half of the container's limit if that is less.
+   */
+  readonly memory?: string | number | undefined;
+  /**
    * Serves the web console on this port of 127.0.0.1, read-only. Pass an object for another address or to allow
    * writes. Default: no port, but an instance of a `cluster` serves the console on its own port unless this is false.
    */
@@ -47,6 +53,7 @@ const OPEN_OPTIONS: OptionNames<OpenOptions> = {
   cluster: true,
   listen: true,
   keepHistory: true,
+  memory: true,
   console: true,
   ca: true,
   cert: true,
@@ -93,12 +100,22 @@ const CLIENT_IGNORES_CONSOLE = `open() ignores "console" in a client: mount crea
  */
 export async function open(directory: string, options: OpenOptions = {}): Promise<Store> {
   warnOfIgnoredOptions(options);
-  const { name = 'a', cluster, listen, signal, keepHistory: retention, console: consoleOption, ...access } = options;
+  const {
+    name = 'a',
+    cluster,
+    listen,
+    signal,
+    keepHistory: retention,
+    memory,
+    console: consoleOption,
+    ...access
+  } = options;
   if (typeof directory !== 'string' || directory === '') {
     throw new InvalidArgumentError(`directory must be a path or ":memory:": got ${describe(directory)}`);
   }
   const keepHistory = toRetentionPolicy(retention);
   const consoleSettings = toConsoleSettings(consoleOption, cluster !== undefined);
+  const memoryBytes = toMemoryBytes(memory);
   const onConsole = (typeof consoleOption === 'object' && consoleOption.onListening) || (() => {});
   const hostsProblem = allowedHostsProblem(access.allowedHosts ?? []);
   if (hostsProblem !== null) throw new InvalidArgumentError(`allowedHosts ${hostsProblem}`);
@@ -114,7 +131,12 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
       listeners.push(await listener.catch((error) => Promise.reject(openFailure(error))));
     }
     return new BackedStore(
-      await EmbeddedBackend.start(directory === MEMORY ? null : directory, name, keepHistory, listeners),
+      await EmbeddedBackend.start(
+        directory === MEMORY ? null : directory,
+        name,
+        { keepHistory, memoryBytes },
+        listeners,
+      ),
     );
   }
   const members = new Map(Object.entries(cluster).map(([member, at]) => [member, toEndpoint(at)]));
@@ -149,7 +171,11 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   signal?.throwIfAborted();
   const config = { directory, name, access, cluster: members, listen: listen === undefined ? own : toEndpoint(listen) };
   const { ThreadedBackend } = await import('./backends/threaded.ts');
-  const backend = await ThreadedBackend.start({ ...config, keepHistory, console: consoleSettings }, signal, onConsole);
+  const backend = await ThreadedBackend.start(
+    { ...config, keepHistory, memoryBytes, console: consoleSettings },
+    signal,
+    onConsole,
+  );
   if (access.cert === undefined) process.emitWarning(printable(`instance "${name}" ${WITHOUT_TLS}`), 'Coterie');
   return new BackedStore(backend);
 }

@@ -52,6 +52,8 @@ export interface Member {
   readonly tokenTtlMs?: number | undefined;
   /** Limits on the requests that this member accepts, or undefined for the defaults. */
   readonly requestLimits?: RequestLimits | undefined;
+  /** The memory from which caches and buffers are sized, or undefined for the default. */
+  readonly memoryBytes?: number | undefined;
   /** Interval of the progress notifications for idle watches, or undefined for the default. */
   readonly watchProgressIntervalMs?: number | undefined;
   /**

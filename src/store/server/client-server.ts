@@ -1,3 +1,4 @@
+import { type MemoryPlan, planMemory } from './memory/plan.ts';
 import type { Services } from './services/assemble.ts';
 import { MethodTable } from './transport/call.ts';
 import { ConnectionSet } from './transport/connections.ts';
@@ -14,15 +15,20 @@ import { NativeServer } from './transport/native/server.ts';
  * protocol, and the pages of `site` over HTTP.
  * @param checkHost  applies to the JSON gateway. Null turns the gateway off
  */
-export function createClientServer(services: Services, site: Site, checkHost: HostCheck | null): ConnectionServer {
-  const httpConnections = new HttpConnections();
+export function createClientServer(
+  services: Services,
+  site: Site,
+  checkHost: HostCheck | null,
+  memory: MemoryPlan = planMemory(),
+): ConnectionServer {
+  const httpConnections = new HttpConnections(memory.httpBytes);
   const http = new HttpServer(
     site,
     httpConnections,
     checkHost === null ? undefined : jsonGateway(services.methods, checkHost),
   );
   const grpc = new GrpcServer(services.methods, { http, connections: httpConnections });
-  const native = services.native && new NativeServer(services.native);
+  const native = services.native && new NativeServer(services.native, memory.nativeBytes);
   const connections = new ConnectionSet({ http, grpc, ...(native && { native }) });
   let closed: Promise<void> | null = null;
 

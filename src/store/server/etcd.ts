@@ -7,6 +7,7 @@ import type { ServerTls } from '../../runtimes/host/tls/tls.ts';
 import { acceptAnyHost, type HostCheck, hostCheck } from '../api/security/host-check.ts';
 import type { Member } from './api.ts';
 import { createClientServer, createSiteServer } from './client-server.ts';
+import { planMemory } from './memory/plan.ts';
 import { realEnvironment } from './real-environment.ts';
 import { ALLOWED_HOSTS_SETTING, hostCheckFor } from './security.ts';
 import { createPlaceholderServices, createServices } from './services/assemble.ts';
@@ -53,6 +54,7 @@ export function createMemberServer(
     services,
     clientSite(member, checkHost, monitor, console),
     servesGateway ? checkHost : null,
+    planMemory(member.memoryBytes),
   );
 }
 

@@ -17,6 +17,8 @@ const GROUP_LIMITS = { flushBytes: 8 << 20, retainedBytes: 16 << 20 };
 
 export interface ShardableNodeOptions extends StoreNodeOptions {
   readonly limits?: StoreNodeOptions['limits'] & Partial<ShardingLimits>;
+  /** Overrides `limits` for the replicas of shards. */
+  readonly groupLimits?: StoreNodeOptions['limits'];
   /** The node's failure domain, such as a rack or a zone. Default: the node's name. */
   readonly domain?: string | undefined;
   /**
@@ -36,7 +38,7 @@ export interface ShardableNodeOptions extends StoreNodeOptions {
  */
 export function shardableNode(options: ShardableNodeOptions): NodeDefinition {
   const timing = { ...DEFAULT_TIMING, ...options.timing };
-  const limits = { ...DEFAULT_LIMITS, ...GROUP_LIMITS, ...options.limits };
+  const limits = { ...DEFAULT_LIMITS, ...GROUP_LIMITS, ...options.limits, ...options.groupLimits };
   const core = storeNode({ replica: CoreReplica, machine: CoreMachine, ...options });
   const definition = (boot: Boot) =>
     new Map<string, AnyProcess>([

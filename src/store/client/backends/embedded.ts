@@ -3,11 +3,10 @@ import { loadLmdb } from '../../../runtimes/host/installation.ts';
 import { fireMissedTimeouts } from '../../../runtimes/host/time.ts';
 import { CertificateError } from '../../../runtimes/host/tls/certificates.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
-import type { RetentionPolicy } from '../../api/member-status.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
-import type { Listener, Member, ServerParts } from '../../server/index.ts';
+import type { Listener, Member, MemberOptions, ServerParts } from '../../server/index.ts';
 import { type Clock, localClock } from '../clock.ts';
 import { DirectoryError, type DirectoryErrorCode, InUseError, MemberError, type MemberErrorCode } from '../errors.ts';
 import { warn } from '../warnings.ts';
@@ -42,7 +41,7 @@ export class EmbeddedBackend implements Backend {
   static async start(
     directory: string | null,
     name: string,
-    keepHistory?: RetentionPolicy,
+    settings: Pick<MemberOptions, 'keepHistory' | 'memoryBytes'> = {},
     listeners: readonly ((parts: ServerParts) => Promise<Listener>)[] = [],
   ): Promise<EmbeddedBackend> {
     // Load LMDB before anything is written to the directory, because loading fails if a bundler has inlined this
@@ -59,7 +58,7 @@ export class EmbeddedBackend implements Backend {
         directory,
         cluster: null,
         keepProcess: false,
-        keepHistory,
+        ...settings,
         onFailed,
         listeners,
         onLog: (line, fields) => {

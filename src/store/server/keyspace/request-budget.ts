@@ -3,14 +3,13 @@ import type { StoreRequest } from '../../api/command_pb.ts';
 import { LEASES, type StoreMap, shardsForSpan } from '../../sharding/map.ts';
 import { readWriteSetOf } from '../../sharding/txn/read-write-set.ts';
 
+// These are shares of the budget. Keep-alives may use all of it, so that overload does not make leases expire.
 /** Memory that the requests in flight in the router share. */
-const SHARED_BYTES_MAX = 128 << 20;
+const SHARED = 1 / 2;
 /** Memory that the requests for one set of groups may use even if the shared memory is full. */
-const RESERVED_BYTES_PER_SET = 4 << 20;
+const RESERVED_PER_SET = 1 / 64;
 /** Limit on the shared and the reserved memory together. */
-const TOTAL_BYTES_MAX = 224 << 20;
-/** Keep-alives have a higher limit, so that overload does not make leases expire. */
-const KEEP_ALIVE_BYTES_MAX = 256 << 20;
+const TOTAL = 7 / 8;
 
 /**
  * Limits the memory of the requests in flight in a member's router. A burst of requests for a shard that is slow, or
@@ -18,9 +17,14 @@ const KEEP_ALIVE_BYTES_MAX = 256 << 20;
  * knows that a shard is down, it applies a lower limit; see `sharding/router/blocked-requests.ts`.
  */
 export class RequestBudget {
+  readonly #bytesMax: number;
   #bytes = 0;
   /** Memory by the set of groups that the requests need. A transaction does not use the reserve of any one of its groups. */
   readonly #bytesBySet = new Map<string, number>();
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
 
   get isEmpty(): boolean {
     return this.#bytes === 0;
@@ -32,12 +36,12 @@ export class RequestBudget {
    */
   reserve(request: StoreRequest, bytes: number, map: StoreMap): () => void {
     const set = groupSetOf(request, map);
-    const hasReserve = (this.#bytesBySet.get(set) ?? 0) < RESERVED_BYTES_PER_SET;
-    const ordinaryMax = hasReserve ? TOTAL_BYTES_MAX : SHARED_BYTES_MAX;
-    const bytesMax = request.type === 'leaseKeepAlive' ? KEEP_ALIVE_BYTES_MAX : ordinaryMax;
+    const hasReserve = (this.#bytesBySet.get(set) ?? 0) < RESERVED_PER_SET * this.#bytesMax;
+    const ordinaryMax = (hasReserve ? TOTAL : SHARED) * this.#bytesMax;
+    const bytesMax = request.type === 'leaseKeepAlive' ? this.#bytesMax : ordinaryMax;
     if (this.#bytes >= bytesMax) {
       throw new OverloadedError(
-        `the requests waiting in this member have reached its limit of ${bytesMax / 2 ** 20} MiB of memory for pending requests; retry later`,
+        `the requests waiting in this member have reached its limit of ${Math.round(bytesMax / 2 ** 20)} MiB of memory for pending requests; retry later`,
       );
     }
     this.#add(set, bytes);

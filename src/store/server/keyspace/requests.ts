@@ -10,6 +10,7 @@ import type { CallOptions } from '../api.ts';
 import { clusterFormat, requireRequestSupport } from './cluster-format.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { Execution, KeyspaceRequests, MemberContext } from './keyspace.ts';
+import { ResponseTooLargeError } from './time-slicer.ts';
 
 /**
  * The steps of a request that are the same for every keyspace: validate it, execute it, and build its response.
@@ -79,6 +80,10 @@ export class Requests {
         // A single-member store has no peer from which to repair the damaged row, so report an error that is not
         // retried.
         if (thrown instanceof DamagedRowError && isRead && this.#context.core.isAlone) return refuseDamaged(thrown);
+        if (thrown instanceof ResponseTooLargeError) {
+          if (isRead) return { ...refuse('requestTooLarge'), message: `coterie: ${thrown.message}` };
+          throw new AnswerGoneError(result.outcome[0] ?? 0, thrown.message);
+        }
         const error = thrown instanceof DamagedRowError ? this.#startRepair(thrown) : thrown;
         if (isRead || options.signal?.aborted || !(error instanceof UnavailableError)) throw error;
         reason = error.why;

@@ -68,14 +68,15 @@ export class ShardedKeyspace implements Keyspace {
   readonly #dispatcher: Dispatcher;
   readonly #responseSlicer: TimeSlicer;
   readonly #watches: ShardedWatches;
-  readonly #budget = new RequestBudget();
+  readonly #budget: RequestBudget;
   /**
    * Ends the keep-alive that stops Node from exiting while requests are in flight in the router. Null while there are
    * no such requests.
    */
   #releaseProcess: (() => void) | null = null;
 
-  constructor(context: MemberContext, dispatcher: Dispatcher, responseSlicer: TimeSlicer) {
+  constructor(context: MemberContext, dispatcher: Dispatcher, responseSlicer: TimeSlicer, budgetBytes: number) {
+    this.#budget = new RequestBudget(budgetBytes);
     this.#context = context;
     this.#dispatcher = dispatcher;
     this.#responseSlicer = responseSlicer;

@@ -45,10 +45,10 @@ export class SwitchingKeyspace implements Keyspace {
   readonly #singleGroup: SingleGroupKeyspace;
   readonly #context: MemberContext;
 
-  constructor(context: MemberContext, dispatcher: Dispatcher, responseSlicer: TimeSlicer) {
+  constructor(context: MemberContext, dispatcher: Dispatcher, responseSlicer: TimeSlicer, routerBytes: number) {
     this.#context = context;
     this.#singleGroup = new SingleGroupKeyspace(context, dispatcher, responseSlicer);
-    this.sharded = new ShardedKeyspace(context, dispatcher, responseSlicer);
+    this.sharded = new ShardedKeyspace(context, dispatcher, responseSlicer, routerBytes);
   }
 
   get isSharded(): boolean {

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { OverloadedError } from '../../api/calls/errors.ts';
 import type { Slices } from '../../machine/mvcc/history-reader.ts';
+import { ManualTimers } from '../memory/timers.fixture.ts';
 import { realEnvironment } from '../real-environment.ts';
 import { TimeSlicer } from './time-slicer.ts';
 
@@ -35,4 +36,19 @@ test('each turn of the event loop runs at most one task', async () => {
     assert.ok(seen.length <= before + 1);
   }
   assert.deepEqual(await Promise.all(both), ['a', 'b']);
+});
+
+test('a task waits for memory beyond the timeout as long as the tasks before it complete', async () => {
+  const timers = new ManualTimers();
+  const environment = { ...realEnvironment, setTimer: timers.setTimer.bind(timers) };
+  const slicer = new TimeSlicer({ bytesMax: 25, memoryTimeoutMs: 100, environment });
+  const releases = [await slicer.reserve(1), await slicer.reserve(1), await slicer.reserve(25)];
+  const waiting = slicer.reserve(10);
+  for (const release of releases) {
+    timers.advance(90);
+    await setImmediate();
+    release();
+  }
+  await waiting;
+  assert.deepEqual([slicer.bytes, timers.pending], [10, 0]);
 });

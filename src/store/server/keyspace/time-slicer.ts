@@ -12,9 +12,23 @@ const TURN_MS = 2;
 export interface TimeSlicerOptions {
   /** Memory budget shared by all tasks. The oldest task may exceed it. Default: unlimited. */
   readonly bytesMax?: number;
-  /** How long a task waits for memory before it fails. Default: 0. */
+  /** Memory beyond which a single task fails. Default: unlimited. */
+  readonly taskBytesMax?: number;
+  /** How long a task waits for memory, while no other task releases any, before it fails. Default: 0. */
   readonly memoryTimeoutMs?: number;
   readonly environment: Environment;
+}
+
+/** A single response needs more memory than the member's setting allows. A retry cannot help. */
+export class ResponseTooLargeError extends Error {
+  readonly code = 'responseTooLarge';
+
+  constructor(bytesMax: number) {
+    super(
+      `the response is larger than ${Math.round(bytesMax / 2 ** 20)} MiB, half of this member's memory setting: ` +
+        'read in pages with a limit, or raise the setting (--memory)',
+    );
+  }
 }
 
 /** The memory that one task holds, from its first slice until its result has been delivered. */
@@ -25,6 +39,7 @@ interface Reservation {
 /** Runs long tasks, such as building large responses, without blocking the event loop and within a memory budget. */
 export class TimeSlicer {
   readonly #bytesMax: number;
+  readonly #taskBytesMax: number;
   readonly #memoryTimeoutMs: number;
   readonly #environment: Environment;
   /** The memory reservations of all tasks, oldest first. */
@@ -36,6 +51,7 @@ export class TimeSlicer {
 
   constructor(options: TimeSlicerOptions) {
     this.#bytesMax = options.bytesMax ?? Number.POSITIVE_INFINITY;
+    this.#taskBytesMax = options.taskBytesMax ?? Number.POSITIVE_INFINITY;
     this.#memoryTimeoutMs = options.memoryTimeoutMs ?? 0;
     this.#environment = options.environment;
   }
@@ -49,6 +65,7 @@ export class TimeSlicer {
    * Runs a task to completion. Each slice yields the number of bytes that it allocated.
    * @param delivered  resolves when the result has been sent and its memory is free. Default: when this call returns
    * @throws OverloadedError  if no memory becomes available in time
+   * @throws ResponseTooLargeError
    */
   async run<T>(slices: Slices<T>, signal?: AbortSignal, delivered?: Promise<void>): Promise<T> {
     const reservation: Reservation = { bytes: 0 };
@@ -97,6 +114,7 @@ export class TimeSlicer {
         if (done) return value;
         reservation.bytes += value;
         this.#bytes += value;
+        if (reservation.bytes > this.#taskBytesMax) throw new ResponseTooLargeError(this.#taskBytesMax);
       } while (environment.realNow() < endMs && this.#mayAllocate(reservation));
       if (!this.#mayAllocate(reservation)) await this.#waitForMemory(reservation, signal);
     }
@@ -111,11 +129,18 @@ export class TimeSlicer {
   async #waitForMemory(reservation: Reservation, signal: AbortSignal | undefined): Promise<void> {
     let isTimedOut = false;
     let wake = (): void => {};
-    const waiter = (): void => wake();
-    const cancelTimer = this.#environment.setTimer(this.#memoryTimeoutMs, () => {
-      isTimedOut = true;
+    const startTimer = (): (() => void) =>
+      this.#environment.setTimer(this.#memoryTimeoutMs, () => {
+        isTimedOut = true;
+        wake();
+      });
+    let cancelTimer = startTimer();
+    // The queue is moving, so the timeout starts again.
+    const waiter = (): void => {
+      cancelTimer();
+      cancelTimer = startTimer();
       wake();
-    });
+    };
     const stopListening = signal && onAbort(signal, waiter);
     this.#waiters.add(waiter);
     try {

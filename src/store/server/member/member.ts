@@ -12,6 +12,7 @@ import { withLeaseId } from '../../api/calls/pending-calls.ts';
 import type { StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../../api/kv_pb.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
+import { MEMORY_BYTES_DEFAULT } from '../../api/memory-setting.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { GATEWAY, REPLICA } from '../../machine/process-names.ts';
 import { needsSpace } from '../../machine/validate.ts';
@@ -32,6 +33,7 @@ import type { Lifecycle } from '../lifecycle.ts';
 import type { AdminHost } from '../maintenance/admin-host.ts';
 import type { DataDisk, DiskSpaceMonitor } from '../maintenance/disk-space.ts';
 import { Maintenance } from '../maintenance/maintenance.ts';
+import { planMemory } from '../memory/plan.ts';
 import type { MemberNode } from '../node.ts';
 import { LocalClientConnection } from './client-connection.ts';
 import { logCoreEvent, logTransferEvent } from './describe-event.ts';
@@ -47,9 +49,7 @@ import { upgradeClusterWhenReady } from './upgrade.ts';
 
 const CATCH_UP_TIMEOUT_DEFAULT_MS = 1_000;
 const ADMIN_STEP_TIMEOUT_MS = 15_000;
-/** Memory budget for all large responses that are being built or sent. */
-const RESPONSE_BYTES_MAX = 512 * 1024 * 1024;
-/** How long a large response waits for memory before its request fails as overloaded. */
+/** How long a large response waits for memory, while no other response is completed, before its request fails as overloaded. */
 const RESPONSE_MEMORY_TIMEOUT_MS = 10_000;
 
 /** The node and the disk that a member runs on. `startMember` supplies real ones, and the simulator its own node. */
@@ -73,6 +73,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   readonly tokenTtlMs: number | undefined;
   readonly watchProgressIntervalMs: number | undefined;
   readonly requestLimits: Member['requestLimits'];
+  readonly memoryBytes: number;
   readonly node: Node;
   /**
    * This member's replica of the core, the Paxos group that every member belongs to. Only the replica's own handlers
@@ -96,9 +97,11 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   readonly #maintenance: Maintenance;
   readonly #thriftyQuorum = new ThriftyQuorum();
   readonly #clients = new Map<string, ClientListener>();
-  readonly #observers: MemberObserver[] = [];
+  readonly #observers: Partial<MemberObserver>[] = [];
   readonly #stopUpgrade: () => void;
   #isAuthLoaded = false;
+  /** Whether the next `trimmed` event starts a new file of the flight recording. */
+  #awaitsRecordingFile = false;
   #closed: Promise<void> | null = null;
 
   constructor(options: MemberOptions, { node, lifecycle, environment, disk }: MemberRuntime<Node>) {
@@ -110,6 +113,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.tokenTtlMs = options.tokenTtlMs;
     this.watchProgressIntervalMs = options.watchProgressIntervalMs;
     this.requestLimits = options.requestLimits;
+    this.memoryBytes = options.memoryBytes ?? MEMORY_BYTES_DEFAULT;
     this.node = node;
     this.core = core;
     this.environment = environment;
@@ -118,14 +122,16 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.#disk = disk;
 
     this.#dispatcher = new Dispatcher(context, () => {
-      for (const observer of this.#observers) observer.onFailedWrite();
+      for (const observer of this.#observers) observer.onFailedWrite?.();
     });
+    const memory = planMemory(this.memoryBytes);
     this.#responseSlicer = new TimeSlicer({
-      bytesMax: RESPONSE_BYTES_MAX,
+      bytesMax: memory.responsesBytes,
+      taskBytesMax: memory.responseBytesMax,
       memoryTimeoutMs: RESPONSE_MEMORY_TIMEOUT_MS,
       environment,
     });
-    const keyspace = new SwitchingKeyspace(context, this.#dispatcher, this.#responseSlicer);
+    const keyspace = new SwitchingKeyspace(context, this.#dispatcher, this.#responseSlicer, memory.routerBytes);
     this.keyspace = keyspace;
     this.watches = keyspace;
     this.#requests = new Requests(context, this.#dispatcher, keyspace, options.requestLimits);
@@ -170,7 +176,21 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     return this.#requests.pendingWrites;
   }
 
-  subscribe(observer: MemberObserver): void {
+  get isSendingResponses(): boolean {
+    return this.#responseSlicer.bytes > 0;
+  }
+
+  /** Size of the log that the replicas keep in memory. */
+  get logBytes(): number {
+    return this.#replicas.logBytes;
+  }
+
+  /** Drops the replicas' caches, and most of the log that they keep in memory. */
+  trim(): Promise<void> {
+    return this.#replicas.trim();
+  }
+
+  subscribe(observer: Partial<MemberObserver>): void {
     this.#observers.push(observer);
   }
 
@@ -282,7 +302,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.#stopUpgrade();
     this.diskSpace?.close();
     this.#maintenance.close();
-    for (const observer of this.#observers) observer.onClose();
+    for (const observer of this.#observers) observer.onClose?.();
     // Transfer leadership before stopping, so that the peers need not wait for the leader lease to expire.
     await this.transferLeadership();
     await this.#replicas.flush();
@@ -305,7 +325,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
    */
   onExternalMessage(to: string, from: Address, message: Message): void {
     if (to !== this.#options.sideChannel?.name) return this.#clients.get(to)?.onMessage(from, message as PaxosMessage);
-    for (const observer of this.#observers) observer.onSideMessage(nodeOf(from), message);
+    for (const observer of this.#observers) observer.onSideMessage?.(nodeOf(from), message);
   }
 
   onDisconnected(peer: NodeId): void {
@@ -329,12 +349,18 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
    * all replicas, so they are first asked to drop their caches to keep it small. They report `trimmed` when done.
    */
   startRecordingFile(): void {
+    this.#awaitsRecordingFile = true;
     this.#replicas.broadcast({ type: 'trim' });
   }
 
+  #onTrimmed(): void {
+    if (this.#awaitsRecordingFile) this.node.record();
+    this.#awaitsRecordingFile = false;
+  }
+
   #onCoreEvent(event: ReplicaOutput): void {
-    if (event.type === 'trimmed') return this.node.record();
-    for (const observer of this.#observers) observer.onCoreEvent(event);
+    if (event.type === 'trimmed') return this.#onTrimmed();
+    for (const observer of this.#observers) observer.onCoreEvent?.(event);
     logCoreEvent(event, this.core.learner.membership, this.#options);
     if (event.type === 'following') this.#announceLeader(address(event.leader, REPLICA));
     if (event.type !== 'leading') this.#syncMembership();

@@ -10,6 +10,7 @@ import { membershipOf } from '../../../protocols/index.ts';
 import { FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { shardableNode } from '../../sharding/node.ts';
+import { planMemory } from '../memory/plan.ts';
 import { MEMBERSHIP_CLIENT, MembershipClient } from './membership-client.ts';
 import type { MemberOptions } from './options.ts';
 
@@ -33,7 +34,16 @@ export function defineMemberNode(options: MemberOptions, clusterExists: boolean)
   const addresses = new Map(voters.map((node) => [node, { peer: cluster?.get(node) ?? null, client: '' }]));
   addresses.set(name, own);
   const initial = clusterExists ? null : { ...membershipOf(voters, null, addresses), format: FORMAT };
-  const store = shardableNode({ initial, domain, timing, forceNewCluster, defersLongResponses: true });
+  const { core: limits, group: groupLimits } = planMemory(options.memoryBytes);
+  const store = shardableNode({
+    initial,
+    domain,
+    timing,
+    forceNewCluster,
+    limits,
+    groupLimits,
+    defersLongResponses: true,
+  });
   const to = options.announces === false ? { peer: null, client: '' } : own; // omitted addresses keep their values
   const client = new MembershipClient(address(name, REPLICA), { type: 'move', node: name, to });
   const definition = (boot: Boot): ReadonlyMap<string, AnyProcess> =>

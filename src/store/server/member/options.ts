@@ -50,6 +50,8 @@ export interface MemberOptions extends Security, MaintenanceOptions {
   readonly watchProgressIntervalMs?: number | undefined;
   /** Limits on the requests that this member accepts. Default: etcd's defaults. */
   readonly requestLimits?: RequestLimits;
+  /** The memory from which caches and buffers are sized; see `memory/plan.ts`. Default: 2 GiB. */
+  readonly memoryBytes?: number | undefined;
   /** Records this member's inputs for replay, keeping the newest `bytesMax` bytes. Default: no recording. */
   readonly recording?: { readonly directory: string; readonly bytesMax: number };
   /** Whether the member keeps the process alive until it stops. An open peer port always does. Default: true. */

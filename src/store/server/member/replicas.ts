@@ -26,6 +26,7 @@ const FLUSH_TIMEOUT_MS = 3_000;
 /** Operations on all Paxos replicas of a member: the core's, and those of the groups that it currently hosts. */
 export class Replicas {
   readonly #context: MemberContext;
+  #trimmed: Promise<void> | null = null;
 
   constructor(context: MemberContext) {
     this.#context = context;
@@ -42,6 +43,10 @@ export class Replicas {
   /** Size of the log entries whose effects have not been flushed to storage yet. */
   get unflushedBytes(): number {
     return this.#all.reduce((sum, [, { acceptor, learner }]) => sum + acceptor.log.bytesAbove(learner.lowWater), 0);
+  }
+
+  get logBytes(): number {
+    return this.#all.reduce((sum, [, { acceptor }]) => sum + acceptor.log.bytes, 0);
   }
 
   /** The stores of the replicas that can be read: a replica that is receiving its state from a peer is left out. */
@@ -91,6 +96,23 @@ export class Replicas {
       for (const { name } of remaining) node.deliver(name, { type: 'settle' });
       return remaining.length === 0;
     }, FLUSH_TIMEOUT_MS);
+  }
+
+  /** Makes each replica flush, and drop its caches and most of its log. A call during another joins that one. */
+  trim(): Promise<void> {
+    this.#trimmed ??= this.#trim().finally(() => {
+      this.#trimmed = null;
+    });
+    return this.#trimmed;
+  }
+
+  async #trim(): Promise<void> {
+    const { environment, lifecycle } = this.#context;
+    if (lifecycle.isClosing || lifecycle.failure !== null) return;
+    this.broadcast({ type: 'trim' });
+    await environment.yieldToEventLoop();
+    const isDone = (): boolean => this.#all.every(([, { learner }]) => learner.flushesToTrim === 0);
+    await this.#waitFor(() => lifecycle.isClosing || isDone(), FLUSH_TIMEOUT_MS);
   }
 
   #waitFor(condition: () => boolean, timeoutMs: number): Promise<boolean> {

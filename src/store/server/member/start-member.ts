@@ -15,6 +15,8 @@ import { ownerAfterMigration } from '../../migrations/index.ts';
 import { isReplica } from '../../sharding/map.ts';
 import { Lifecycle } from '../lifecycle.ts';
 import { dataDisk } from '../maintenance/disk-space.ts';
+import { IdleTrim } from '../memory/idle-trim.ts';
+import { planMemory } from '../memory/plan.ts';
 import { realEnvironment } from '../real-environment.ts';
 import { checkPeerPort } from '../security.ts';
 import { ForeignClusterError, LostDataError, RemovedError } from './errors.ts';
@@ -37,6 +39,7 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
   const clusterExists = options.joins !== undefined || (owner !== null && owner.clusterId !== '');
   // Null until `Host.open` has returned. The host can invoke its callbacks before that, so they must handle null.
   let member: HostedMember | null = null;
+  let idleTrim: IdleTrim | null = null;
   const lifecycle = new Lifecycle(name, (error) => {
     member?.onFailure(error);
     options.onFailed?.(error);
@@ -54,8 +57,16 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     peers: new Map([...(cluster ?? [])].filter(([node]) => node !== name)),
     accepts: (message, to) => (to === sideChannel?.name ? sideChannel.accepts(message) : isPeerMessage(message)),
     mayWait: (to, message) => member?.mayDelay(to, message) ?? false,
-    onOutput: (process, output) => member?.onOutput(process, output),
-    onGuest: (to, from, message) => member?.onExternalMessage(to, from, message),
+    queueBytesMax: planMemory(options.memoryBytes).peerQueueBytes,
+    onOutput: (process, output) => {
+      idleTrim?.onActivity();
+      member?.onOutput(process, output);
+    },
+    onGuest: (to, from, message) => {
+      if (to !== sideChannel?.name) idleTrim?.onActivity();
+      member?.onExternalMessage(to, from, message);
+    },
+    onLogWritten: () => idleTrim?.onActivity(),
     onDisconnected: (peer) => member?.onDisconnected(peer),
     onFatal: (error) => lifecycle.fail(error),
     onRefused: ({ verdict, by, reason, door }) =>
@@ -80,6 +91,8 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
   });
   const disk = directory === null ? null : dataDisk(directory, host.activity);
   member = new RunningMember(options, { node: host, lifecycle, environment: realEnvironment, disk });
+  idleTrim = new IdleTrim(member, realEnvironment);
+  member.subscribe({ onClose: () => idleTrim.close() });
   if (recording !== undefined) member.startRecordingFile();
   if (options.keepProcess !== false) host.keepProcessUntilStopped(); // an idle member may have no timer
   try {

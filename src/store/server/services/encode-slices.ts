@@ -12,10 +12,14 @@ import {
   RangeResponse,
   TxnResponse,
 } from '../../api/kv_pb.ts';
+import { withExpectedSize } from '../../api/wire.ts';
 import type { Slices } from '../../machine/mvcc/history-reader.ts';
 
 /** Protobuf field number of `TxnResponse.responses`. */
 const RESPONSES = 3;
+
+/** Upper bound of the tags, lengths and numbers of an encoded `KeyValue`. */
+const KEY_VALUE_OVERHEAD_BYTES = 56;
 
 const SLICE_KEYS = 250;
 const SLICE_BYTES = 1024 * 1024;
@@ -89,7 +93,9 @@ function* encodeKeyValues(
   const left = kvs as KeyValue[]; // safe to modify: the response is not shared
   const chunks: Uint8Array[] = [];
   while (left.length > 0) {
-    chunks.push(encode(left.splice(lastSliceStart(left))));
+    const slice = left.splice(lastSliceStart(left));
+    const bytes = slice.reduce((sum, { key, value }) => sum + key.length + value.length + KEY_VALUE_OVERHEAD_BYTES, 0);
+    chunks.push(withExpectedSize(bytes, () => encode(slice)));
     yield 0;
   }
   return chunks.reverse();

@@ -1,9 +1,15 @@
+/** Share of the budget for the large messages that are only partly received. */
+const ARRIVING_SHARE = 1 / 4;
+
 /** The memory charged to one connection. */
 export interface MemoryAccount<Connection> {
   readonly connection: Connection;
   heldBytes: number;
-  /** Total size of this connection's large messages that are only partly received. */
-  arrivingBytes: number;
+  /**
+   * Counts `bytes` of a large message that is only partly received, or releases them if `bytes` is negative. Returns
+   * false, and counts nothing, if too many are arriving. A connection may always receive one message.
+   */
+  reserveArriving(bytes: number): boolean;
   /**
    * Counts `bytes` of memory against this connection, or releases memory if `bytes` is negative. If the shared budget
    * is exceeded, the connection that holds the most memory is closed, which may be this one.
@@ -18,10 +24,13 @@ export interface MemoryAccount<Connection> {
 export class MemoryBudget<Connection> {
   readonly accounts: Set<MemoryAccount<Connection>> = new Set();
   readonly #disconnect: (connection: Connection) => void;
+  readonly #arrivingBytesMax: number;
+  #arrivingBytes = 0;
   #freeBytes: number;
 
   constructor(bytesMax: number, disconnect: (connection: Connection) => void) {
     this.#disconnect = disconnect;
+    this.#arrivingBytesMax = ARRIVING_SHARE * bytesMax;
     this.#freeBytes = bytesMax;
   }
 
@@ -31,7 +40,14 @@ export class MemoryBudget<Connection> {
       this.#freeBytes -= bytes;
       if (bytes > 0 && this.#freeBytes < 0) this.#disconnectLargest();
     };
-    const account: MemoryAccount<Own> = { connection, heldBytes: 0, arrivingBytes: 0, hold };
+    let arrivingBytes = 0;
+    const reserveArriving = (bytes: number): boolean => {
+      if (bytes > 0 && arrivingBytes > 0 && this.#arrivingBytes + bytes > this.#arrivingBytesMax) return false;
+      arrivingBytes += bytes;
+      this.#arrivingBytes += bytes;
+      return true;
+    };
+    const account: MemoryAccount<Own> = { connection, heldBytes: 0, reserveArriving, hold };
     this.accounts.add(account);
     return account;
   }

@@ -19,8 +19,7 @@ import type { Connection } from './http2/connection.ts';
 import { encodeHeaders, type Headers } from './http2/headers.ts';
 import type { Stream, StreamListener } from './http2/stream.ts';
 
-/** Per-connection limit on the total size of partly received messages. Messages up to `SHORT_BYTES_MAX` are exempt. */
-const ARRIVING_BYTES_MAX = 256 * 1024 * 1024;
+/** Messages up to this size are exempt from the limit on partly received messages. */
 const SHORT_BYTES_MAX = 64 * 1024;
 /**
  * Limits zip bombs: each time this many bytes are decompressed, the connection pays one credit from its
@@ -66,7 +65,7 @@ export class GrpcCall implements Call, StreamListener {
   /** Memory currently charged to the connection's account for this call. */
   #heldBytes = 0;
   /**
-   * Size of the partly received message, as counted against `ARRIVING_BYTES_MAX`. 0 if no large message is arriving.
+   * Size of the partly received message, as reserved in the connection's account. 0 if no large message is arriving.
    */
   #reservedBytes = 0;
   /**
@@ -238,12 +237,10 @@ export class GrpcCall implements Call, StreamListener {
 
   /**
    * Reserves `bytes` for the message that this call is receiving, replacing its previous reservation. Returns false if
-   * the connection's total would exceed `ARRIVING_BYTES_MAX`.
+   * too many large messages are arriving.
    */
   #reserve(bytes: number): boolean {
-    const more = bytes - this.#reservedBytes;
-    if (more > 0 && this.#account.arrivingBytes + more > ARRIVING_BYTES_MAX) return false;
-    this.#account.arrivingBytes += more;
+    if (!this.#account.reserveArriving(bytes - this.#reservedBytes)) return false;
     this.#reservedBytes = bytes;
     return true;
   }

@@ -11,7 +11,7 @@ const read = (id: number, bytes = new Uint8Array(0)): ToMember => ['read', id, b
 const refused = (why: RefusalReason): number => refusalCounts().find(({ reason }) => reason === why)?.count ?? 0;
 
 function serve(queuedMax = Number.POSITIVE_INFINITY) {
-  const limits = new NativeLimits();
+  const limits = new NativeLimits(512 * 2 ** 20);
   const queue: ToMember[] = [];
   const connections: NativeConnection[] = [];
   const listener = {

@@ -5,8 +5,6 @@ import { FRAME_BYTES_MAX, isToMember, type ToClient, type ToMember } from '../..
 import { type MemoryAccount, MemoryBudget } from '../memory-budget.ts';
 import type { NativeHandler, NativeLink } from './link.ts';
 
-/** Memory budget for partly received frames and unsent responses, shared by all native connections. */
-const HELD_BYTES_MAX = 512 * 1024 * 1024;
 /**
  * While a client has this many unsent bytes, its requests are not read and further responses are dropped. It retries,
  * as after any lost message.
@@ -42,13 +40,16 @@ const SILENT_SECONDS_MAX = 30;
  * State shared by all native connections: the memory budget, and the queue in which they wait while the member is busy.
  */
 export class NativeLimits {
-  readonly budget: MemoryBudget<NativeConnection> = new MemoryBudget(HELD_BYTES_MAX, (connection) =>
-    connection.disconnect('tooMuchMemory'),
-  );
+  readonly budget: MemoryBudget<NativeConnection>;
   readonly waiting: Set<NativeConnection> = new Set();
   /** Reads received in the current second and not yet answered, over all connections. */
   pendingReads = 0;
   #isScheduled = false;
+
+  /** @param heldBytesMax  memory budget for partly received frames and unsent responses */
+  constructor(heldBytesMax: number) {
+    this.budget = new MemoryBudget(heldBytesMax, (connection) => connection.disconnect('tooMuchMemory'));
+  }
 
   wait(connection: NativeConnection): void {
     this.waiting.add(connection);

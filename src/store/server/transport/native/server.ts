@@ -8,10 +8,11 @@ const TICK_MS = 1_000;
 /** Carries the native protocol over sockets, within limits that all its connections share. */
 export class NativeServer {
   readonly #service: NativeAcceptor;
-  readonly #limits = new NativeLimits();
+  readonly #limits: NativeLimits;
   readonly #ticker: NodeJS.Timeout;
 
-  constructor(service: NativeAcceptor) {
+  constructor(service: NativeAcceptor, heldBytesMax: number) {
+    this.#limits = new NativeLimits(heldBytesMax);
     this.#service = service;
     this.#ticker = setInterval(() => {
       for (const { connection } of this.#limits.budget.accounts) connection.onSecond();

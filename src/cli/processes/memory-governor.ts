@@ -1,0 +1,146 @@
+/**
+ * Keeps a server process within its memory setting, and returns memory to the system when the load ends.
+ *
+ * The member bounds what it holds (`store/server/memory/plan.ts`). The rest of a process's memory is garbage that V8 has
+ * not collected, and freed memory that V8 and malloc keep for reuse. Neither is released while the process is idle.
+ *
+ *     resting    No timer. A garbage collection, which only activity causes, checks whether memory has grown.
+ *     watching   A one-shot timer, armed again until the process has been quiet for a while. Near the limit, it collects.
+ *     releasing  Drops the member's caches, shrinks the heap and returns free memory. Then the governor rests again.
+ */
+import type { Log } from '../../runtimes/host/log.ts';
+import type { Environment } from '../../store/server/environment.ts';
+
+export const CHECK_MS = 100;
+export const QUIET_MS = 3_000;
+/** The process is quiet while its event loop works for less than this share of the time. */
+const QUIET_UTILIZATION = 0.15;
+/** Growth since the last release that is worth another. */
+const GROWTH_BYTES_MIN = 32 * 2 ** 20;
+/** Share of the limit at which garbage is collected. The rest is for what is allocated until the next check. */
+const PRESSURE_SHARE = 0.75;
+/** Share of the limit above which the member's caches are dropped, if a collection leaves that much. */
+const TRIM_SHARE = 0.9;
+/** Growth since the last forced collection that is worth another, as a share of the limit. */
+const GARBAGE_SHARE_MIN = 1 / 16;
+/**
+ * Share of the time that forced collections may take. They slow the load down, which is the intended backpressure, unless
+ * they fail to get below the limit.
+ */
+const COLLECTION_TIME_SHARE = { withinLimit: 0.5, overLimit: 0.1 };
+const WARNING_INTERVAL_MS = 600_000;
+
+/** The memory of this process. `process-memory.ts` implements it. */
+export interface ProcessMemory {
+  /** Resident memory without the pages of mapped files. */
+  ownBytes(): number;
+  /** Total time for which the event loop has worked. */
+  busyMs(): number;
+  /** Collects garbage, and returns free memory to the system. */
+  collect(): void;
+  /** Like `collect`, but also shrinks the heap, which takes longer and has to grow again under load. */
+  shrink(): void;
+}
+
+export interface GovernedMember {
+  /** Whether large responses are being built or sent. */
+  readonly isSendingResponses: boolean;
+  /** Drops the caches. */
+  trim(): Promise<void>;
+}
+
+export interface GovernorOptions {
+  readonly limitBytes: number;
+  readonly member: GovernedMember;
+  readonly memory: ProcessMemory;
+  readonly environment: Pick<Environment, 'setTimer' | 'realNow'>;
+  readonly onLog: Log;
+}
+
+export class MemoryGovernor {
+  readonly #options: GovernorOptions;
+  #state: 'resting' | 'watching' | 'releasing' | 'closed' = 'resting';
+  /** Lowest memory seen at rest since the last release. */
+  #restingBytes: number;
+  /** Start of the period whose load is being measured. */
+  #period = { startMs: 0, busyMs: 0 };
+  /** Lowest memory seen since the last forced collection. */
+  #collectedBytes = 0;
+  #nextCollectionMs = 0;
+  #nextWarningMs = 0;
+  #cancelTimer: () => void = () => undefined;
+
+  constructor(options: GovernorOptions) {
+    this.#options = options;
+    this.#restingBytes = options.memory.ownBytes();
+  }
+
+  /** Called after each garbage collection. */
+  onActivity(): void {
+    if (this.#state === 'watching') return this.#relievePressure();
+    if (this.#state !== 'resting') return;
+    const bytes = this.#options.memory.ownBytes();
+    this.#restingBytes = Math.min(this.#restingBytes, bytes);
+    if (bytes < this.#restingBytes + GROWTH_BYTES_MIN) return;
+    this.#state = 'watching';
+    this.#beginPeriod();
+    this.#check();
+  }
+
+  close(): void {
+    this.#state = 'closed';
+    this.#cancelTimer();
+  }
+
+  #beginPeriod(): void {
+    const { environment, memory } = this.#options;
+    this.#period = { startMs: environment.realNow(), busyMs: memory.busyMs() };
+  }
+
+  #check(): void {
+    const { environment, memory, member } = this.#options;
+    this.#relievePressure();
+    const isBusy = memory.busyMs() - this.#period.busyMs > QUIET_UTILIZATION * QUIET_MS;
+    if (isBusy || member.isSendingResponses) this.#beginPeriod();
+    if (environment.realNow() - this.#period.startMs >= QUIET_MS) void this.#release();
+    else this.#cancelTimer = environment.setTimer(CHECK_MS, () => this.#check());
+  }
+
+  #relievePressure(): void {
+    const { environment, memory, member, limitBytes } = this.#options;
+    const startMs = environment.realNow();
+    if (startMs < this.#nextCollectionMs) return;
+    const before = memory.ownBytes();
+    this.#collectedBytes = Math.min(this.#collectedBytes, before);
+    if (before < Math.max(PRESSURE_SHARE * limitBytes, this.#collectedBytes + GARBAGE_SHARE_MIN * limitBytes)) return;
+    memory.collect();
+    const tookMs = environment.realNow() - startMs;
+    this.#period.busyMs += tookMs; // collections are not load, or they could postpone the release forever
+    const bytes = memory.ownBytes();
+    this.#collectedBytes = bytes;
+    this.#nextCollectionMs = startMs + tookMs / COLLECTION_TIME_SHARE[bytes > limitBytes ? 'overLimit' : 'withinLimit'];
+    if (bytes > TRIM_SHARE * limitBytes) void member.trim();
+    if (bytes > limitBytes) this.#warn(bytes, startMs);
+  }
+
+  #warn(bytes: number, nowMs: number): void {
+    if (nowMs < this.#nextWarningMs) return;
+    this.#nextWarningMs = nowMs + WARNING_INTERVAL_MS;
+    const { limitBytes, onLog } = this.#options;
+    const [used, limit] = [bytes, limitBytes].map((each) => Math.round(each / 2 ** 20));
+    onLog(
+      `uses ${used} MiB of memory after collecting garbage, more than its setting of ${limit} MiB: raise --memory, or reduce the connections, watches and leases`,
+      { level: 'warn', event: 'memoryExceeded', bytes, limitBytes },
+    );
+  }
+
+  async #release(): Promise<void> {
+    const { memory, member } = this.#options;
+    this.#state = 'releasing';
+    await member.trim();
+    if (this.#state !== 'releasing') return;
+    memory.shrink();
+    this.#restingBytes = memory.ownBytes();
+    this.#state = 'resting';
+  }
+}

@@ -1,0 +1,63 @@
+import { DEFAULT_LIMITS, type Limits } from '../../../protocols/index.ts';
+import { MEMORY_BYTES_DEFAULT } from '../../api/memory-setting.ts';
+import { DEFAULT_STORE_LIMITS, type StoreLimits } from '../../machine/limits.ts';
+
+/**
+ * How a member divides its memory setting. The shares overlap, because a request is the same bytes in a connection, the
+ * leader's queue and the log, and they leave space for garbage that is not yet collected. Nothing here affects
+ * replicated state, so each member may have its own setting.
+ */
+export interface MemoryPlan {
+  /** The log, the unflushed writes and the index cache of the core's replica. */
+  readonly core: ReplicaMemory;
+  /** The same for each replica of a shard. */
+  readonly group: ReplicaMemory;
+  /** Large responses that are being built or sent. Further ones wait. */
+  readonly responsesBytes: number;
+  /** A single response of a store that is not sharded. A larger one is refused. */
+  readonly responseBytesMax: number;
+  /** The calls of all gRPC and HTTP connections of a port. */
+  readonly httpBytes: number;
+  /** The buffers of all native connections of a port. */
+  readonly nativeBytes: number;
+  /** The requests that wait in the router of a sharded store. */
+  readonly routerBytes: number;
+  /** The send queue of each peer. */
+  readonly peerQueueBytes: number;
+}
+
+type ReplicaMemory = Pick<
+  Limits & StoreLimits,
+  'flushBytes' | 'retainedBytes' | 'queueBytesMax' | 'indexCacheNodes' | 'indexUnsavedRowsMax'
+>;
+
+/** A smaller queue would drop the messages of a full pipeline and one page of catch-up. */
+const PEER_QUEUE_BYTES_MIN = 16 * 2 ** 20;
+/** A node hosts many groups, so each gets this part of the core's log. */
+const GROUP_SHARE = 1 / 4;
+
+export function planMemory(bytes: number = MEMORY_BYTES_DEFAULT): MemoryPlan {
+  const share = (fraction: number): number => Math.floor(bytes * fraction);
+  // A longer log or queue than the default gains nothing, and makes restarts and overload last longer.
+  const core: ReplicaMemory = {
+    flushBytes: Math.min(share(1 / 64), DEFAULT_LIMITS.flushBytes),
+    retainedBytes: Math.min(share(1 / 32), DEFAULT_LIMITS.retainedBytes),
+    queueBytesMax: Math.min(share(1 / 8), DEFAULT_LIMITS.queueBytesMax),
+    indexCacheNodes: share(DEFAULT_STORE_LIMITS.indexCacheNodes / MEMORY_BYTES_DEFAULT),
+    indexUnsavedRowsMax: share(DEFAULT_STORE_LIMITS.indexUnsavedRowsMax / MEMORY_BYTES_DEFAULT),
+  };
+  return {
+    core,
+    group: {
+      ...core,
+      flushBytes: Math.floor(core.flushBytes * GROUP_SHARE),
+      retainedBytes: Math.floor(core.retainedBytes * GROUP_SHARE),
+    },
+    responsesBytes: share(1 / 8),
+    responseBytesMax: share(1 / 2),
+    httpBytes: share(1 / 2),
+    nativeBytes: share(1 / 4),
+    routerBytes: share(1 / 8),
+    peerQueueBytes: Math.max(share(1 / 32), PEER_QUEUE_BYTES_MIN),
+  };
+}
