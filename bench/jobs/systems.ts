@@ -70,7 +70,7 @@ function coterieQueue(name: string, producer: Store, newClient: (() => Store) | 
   };
 }
 
-/** Counts a client's transactions, and the nested ones that fail. In this benchmark those are lost claims. */
+/** Counts a client's transactions, and the nested ones that fail. In this benchmark those are lost claims, of one or more jobs. */
 function counted(store: Store, counts: Counts): Store {
   const countFailed = (results: readonly OperationResult[]): void => {
     for (const each of results) {

@@ -72,14 +72,13 @@ const PROGRESS_BYTES_MAX = 16 * 1024;
 export class HeldJob<T> implements Job<T> {
   readonly id: string;
   readonly attempt: number;
+  readonly signal: AbortSignal;
   readonly holds: Compare;
   readonly token: number;
   readonly #context: JobContext;
   readonly #body: string;
   readonly #previous: StateKey | null;
   readonly #lost: AbortController = new AbortController();
-  /** Whether `#lost` has aborted. Node creates a controller's signal on first use, which most jobs can do without. */
-  #isLost = false;
   /** Called with the reason when the worker should stop waiting for the handler. */
   #onInterrupt: ((reason: JobError) => void) | null = null;
   #stateKey: StateKey;
@@ -104,12 +103,9 @@ export class HeldJob<T> implements Job<T> {
     this.#previous = previous;
     this.id = stateKey.id;
     this.attempt = stateKey.progress.attempts;
+    this.signal = this.#lost.signal;
     this.token = stateKey.revision;
     this.holds = compare.createRevision(stateKey.key).equals(stateKey.revision);
-  }
-
-  get signal(): AbortSignal {
-    return this.#lost.signal;
   }
 
   get value(): T {
@@ -168,7 +164,7 @@ export class HeldJob<T> implements Job<T> {
       throw new InvalidArgumentError(
         `a job's progress must be at most ${PROGRESS_BYTES_MAX} bytes of JSON: got ${bytes}`,
       );
-    if (this.#isLost) return;
+    if (this.signal.aborted) return;
     this.#stateKey = { ...this.#stateKey, progress: { ...this.#stateKey.progress, reported: JSON.parse(json) } };
     this.#nextReport ??= this.#inOrder(() => this.#writeProgress());
     await this.#nextReport;
@@ -230,7 +226,6 @@ export class HeldJob<T> implements Job<T> {
 
   /** Aborts the job's signal, because another worker may have the job now. */
   lose(reason: unknown): void {
-    this.#isLost = true;
     this.#lost.abort(reason);
   }
 
@@ -244,7 +239,7 @@ export class HeldJob<T> implements Job<T> {
   /** Calls the handler. Rejects as soon as the job is interrupted, because the handler may ignore its signal. */
   run(handler: () => Promise<unknown>): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      if (this.#isLost) throw this.signal.reason;
+      this.signal.throwIfAborted();
       this.#onInterrupt = reject;
       Promise.resolve(handler()).then(resolve, reject);
     });
@@ -302,7 +297,7 @@ export class HeldJob<T> implements Job<T> {
 
   async #writeProgress(): Promise<void> {
     this.#nextReport = null;
-    if (this.#isFinished || this.#isLost) return;
+    if (this.#isFinished || this.signal.aborted) return;
     const { store, keys } = this.#context;
     const { ownerOrTime: worker, progress } = this.#stateKey;
     // A dead worker must leave the key alone, or it would make the claim of the worker that takes over fail.

@@ -1,6 +1,7 @@
 /** Workers that complete and claim jobs in batches, and read ahead. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { preferredWorker } from '../../api/queue-keys.ts';
 import { simulate } from '../../simulated/index.ts';
 import { open, RefusedError, UnknownOutcomeError } from '../index.ts';
 
@@ -151,4 +152,25 @@ test('jobs that fail together share a transaction', (t) =>
     await new Promise((resolve) => worker.on('failed', () => allFailed().then(resolve)));
     assert.ok(commit.mock.callCount() < 10, `${commit.mock.callCount()} transactions`);
     assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, failed: 60 });
+  }));
+
+test('a worker that finds none of its own jobs ahead takes those of a stuck worker', (t) =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q');
+    await store.put('queue/q/workers/z', ''); // sorts after the real worker
+    const idsOf = (worker) =>
+      numbers(400)
+        .map(String)
+        .filter((id) => preferredWorker(id, 2) === worker);
+    await queue.addMany([idsOf(0)[0], ...idsOf(1)].map((id) => ({ id, value: id })));
+    const commit = store.commit.bind(store);
+    let transactions = 0;
+    t.mock.method(store, 'commit', (txn) =>
+      ++transactions < 100 ? commit(txn) : Promise.reject(new Error('too many')),
+    );
+    await using worker = queue.work(async () => {}, { concurrency: 32, onError: () => {} });
+    await Promise.race([completions(worker, 1 + idsOf(1).length), store.clock.wait(5_000)]);
+    t.mock.restoreAll();
+    assert.ok(transactions < 100, 'the worker polls without a pause');
+    assert.equal((await queue.counts()).waiting, 0);
   }));

@@ -44,7 +44,7 @@ interface Poll {
   readonly atMs: number;
   readonly wallMs: number;
   readonly isPaused: boolean;
-  /** Whether all workers had passed the point to which this one had read ahead by the poll before. */
+  /** Whether this worker has claimed jobs that it read ahead, and the others have reached where it was one poll earlier. */
   readonly areOthersClose: boolean;
   /** For each state of which the worker has read only a part, the last key that it has read. */
   readonly lastKeys: ReadonlyMap<JobState, string>;
@@ -81,9 +81,10 @@ export interface WorkerSessionOptions<T> {
  *    job is known from an earlier poll, it checks that no job has appeared that may have a higher priority.
  * 4. With free slots and nothing to claim, watch the queue. A busy worker does not watch, so it adds no load; it polls
  *    when a slot frees up.
- * 5. Complete: jobs whose handlers return together share a transaction, which also claims as many new jobs.
+ * 5. Complete: jobs whose handlers return or throw together share a transaction, which also claims as many new jobs.
  * 6. Read ahead: while the poll is fresh, read on from its last waiting job, and keep only the jobs for which this worker
- *    is first in line. The next poll starts at the head of the queue again, and finds what slower workers have left.
+ *    is first in line. Coterie leaves the others out of its response, and etcd does not. The next poll starts at the head
+ *    of the queue again, and finds what slower workers have left.
  *
  * If the outcome of a claim is unknown, the worker registers again. Rewriting its key makes any delayed copy of the
  * claim fail, and reading its active jobs shows which claims succeeded.
@@ -410,7 +411,8 @@ export class WorkerSession<T> {
       [...read(orphans), ...pages.flat()].map((stateKey) => [stateKey, this.#dueMs(stateKey)]),
     );
     const lastKeys = new Map(lastOfPages.map(({ state, key }) => [state, key]));
-    const areOthersClose = this.#hasReadAhead && (waiting[0]?.keyText ?? '') > this.#lastClaimedBeforePoll;
+    const hasClaimedAhead = this.#lastClaimedAhead !== this.#lastClaimedBeforePoll;
+    const areOthersClose = hasClaimedAhead && (waiting[0]?.keyText ?? '') > this.#lastClaimedBeforePoll;
     this.#lastClaimedBeforePoll = this.#lastClaimedAhead;
     this.#lastPoll = { revision, atMs: clock.now(), wallMs, isPaused, areOthersClose, lastKeys };
     this.#seenRevision = revision;
