@@ -1,7 +1,7 @@
 /**
  * Measures the built package's start-up time and idle cost: a CLI command, an import, an embedded store and a server.
  *
- *     node bench/startup.ts [--rounds 11] [--idle-seconds 5]
+ *     node bench/startup.ts [--rounds 11] [--idle-seconds 5] [--skip-idle]
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -13,7 +13,11 @@ import { Cluster, COTERIE, ETCD, etcdVersion, MAIN, type System } from './etcd/c
 import { median } from './etcd/quantile.ts';
 
 const { values: flags } = parseArgs({
-  options: { rounds: { type: 'string', default: '11' }, 'idle-seconds': { type: 'string', default: '5' } },
+  options: {
+    rounds: { type: 'string', default: '11' },
+    'idle-seconds': { type: 'string', default: '5' },
+    'skip-idle': { type: 'boolean', default: false },
+  },
 });
 const rounds = Number(flags.rounds);
 const idleSeconds = Number(flags['idle-seconds']);
@@ -33,14 +37,19 @@ try {
   node(join(ROOT, 'scripts/build.js'), join(directory, 'dist'));
   for (const file of ['bin', 'package.json']) cpSync(join(ROOT, file), join(directory, file), { recursive: true });
   measureLibrary();
-  measureIdleStore();
-  for (const system of etcdVersion() === null ? [BUILT] : [BUILT, ETCD]) await measureServer(system);
+  await measureCommands();
+  if (!flags['skip-idle']) {
+    measureIdleStore();
+    for (const system of etcdVersion() === null ? [BUILT] : [BUILT, ETCD]) await measureServer(system);
+  }
 } finally {
   rmSync(directory, { recursive: true, force: true });
 }
 
 function node(...words: readonly string[]): string {
-  return execFileSync(process.execPath, words, { encoding: 'utf8' });
+  // Reading extra certificates can double the time of a bare Node, which would flatter the ratios.
+  const { NODE_EXTRA_CA_CERTS: _, ...env } = process.env;
+  return execFileSync(process.execPath, words, { encoding: 'utf8', env });
 }
 
 /** Runs a program in a new process, and returns the numbers that it prints. */
@@ -56,11 +65,14 @@ function measureLibrary(): void {
       const { open } = await import(${library});
       const imported = cpuMs();
       const store = await open(${JSON.stringify(join(directory, `open-${round}`))});
-      console.log('%d %d', imported - start, cpuMs() - imported);
+      console.log('%d %d %d', start, imported - start, cpuMs() - imported);
       await store.close();`),
   );
-  const column = (index: number): string => median(runs.flatMap((run) => run[index] ?? [])).toFixed(0);
-  console.log(`import: ${column(0)} ms of CPU; then open(): ${column(1)} ms`);
+  const column = (index: number): number => median(runs.flatMap((run) => run[index] ?? []));
+  for (const [index, name] of ["import 'coterie'", 'then open()'].entries()) {
+    const cpuMs = column(index + 1);
+    console.log(`${name}: ${cpuMs.toFixed(0)} ms of CPU, ${(cpuMs / column(0)).toFixed(1)} times Node's own start`);
+  }
 }
 
 function measureIdleStore(): void {
@@ -79,29 +91,39 @@ function measureIdleStore(): void {
 async function measureServer(system: System): Promise<void> {
   const cluster = await Cluster.start(system, directory, 1);
   try {
-    const endpoints = `--endpoints=${await cluster.leader()}`;
+    await cluster.leader();
     await delay(2_000);
     const before = cluster.cpuSeconds();
     await delay(1_000 * idleSeconds);
     const cpuMs = (1_000 * (cluster.cpuSeconds() - before)) / idleSeconds;
     console.log(`idle ${system.name} server: ${cpuMs.toFixed(0)} ms of CPU per second`);
-    if (system === BUILT) measureCommand(endpoints);
   } finally {
     await cluster.stop();
   }
 }
 
-function measureCommand(endpoints: string): void {
+async function measureCommands(): Promise<void> {
+  const cluster = await Cluster.start(BUILT, join(directory, 'commands'), 1);
+  try {
+    const endpoints = `--endpoints=${await cluster.leader()}`;
+    measureCommand('put', 'key', 'value', endpoints);
+    measureCommand('get', 'key', endpoints);
+    measureCommand('del', 'key', endpoints);
+    measureCommand('--help');
+    measureCommand('--version');
+  } finally {
+    await cluster.stop();
+  }
+}
+
+function measureCommand(command: string, ...rest: readonly string[]): void {
   const timed = (...words: readonly string[]): number => {
     const startMs = performance.now();
     node(...words);
     return performance.now() - startMs;
   };
-  node(cli, 'put', 'key', 'value', endpoints);
-  const runs = Array.from({ length: rounds }, () => ({
-    bare: timed('-e', '0'),
-    get: timed(cli, 'get', 'key', endpoints),
-  }));
-  const [bareMs, getMs] = [median(runs.map(({ bare }) => bare)), median(runs.map(({ get }) => get))];
-  console.log(`coterie get: ${getMs.toFixed(0)} ms, ${(getMs / bareMs).toFixed(1)} times a bare node -e 0`);
+  // Each run is compared with a bare one just before it, because the machine's speed drifts.
+  const runs = Array.from({ length: rounds }, () => ({ bareMs: timed('-e', '0'), ms: timed(cli, command, ...rest) }));
+  const [ms, ratio] = [median(runs.map((run) => run.ms)), median(runs.map((run) => run.ms / run.bareMs))];
+  console.log(`coterie ${command}: ${ms.toFixed(0)} ms, ${ratio.toFixed(1)} times a bare node -e 0`);
 }
