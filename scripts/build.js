@@ -5,6 +5,8 @@
  *   2. Remove the declarations that no entry point reaches, and the modules that held only types.
  *   3. Bundle the studio's page with its UI libraries, which are development dependencies.
  *   4. Archive the TypeScript of the protocols, which the studio displays.
+ *   5. For a fast start, save the CLI's overview, bundle its client commands, and merge the modules of the store.
+ *   6. Compact the white space.
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -20,6 +22,9 @@ import {
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
+import { bundleCli } from './bundle-cli.js';
+import { compactCode } from './compact-code.js';
+import { mergeModules } from './merge-modules.js';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const PAGE = join(ROOT, 'src/studio/page');
@@ -35,6 +40,11 @@ await bundlePage();
 removePrivateDeclarations();
 removeEmptyModules();
 await addSources();
+addOverview();
+await bundleCli(realpathSync(output));
+await mergeModules(realpathSync(output));
+for (const file of [...builtFiles('.js'), ...builtFiles('.cjs')])
+  writeFileSync(file, compactCode(readFileSync(file, 'utf8')));
 
 function tsc(flags) {
   const compiler = join(ROOT, 'node_modules/typescript/bin/tsc');
@@ -83,6 +93,12 @@ function removeEmptyModules() {
 async function addSources() {
   const { ARCHIVE, archiveSources } = await import(pathToFileURL(join(output, 'cli/studio/packaged-sources.js')).href);
   writeFileSync(join(output, ARCHIVE), archiveSources(join(ROOT, 'src')));
+}
+
+/** The overview is the first page of the golden file, which a test keeps equal to what the sources print. */
+function addOverview() {
+  const [overview] = readFileSync(join(ROOT, 'src/cli/golden/help.txt'), 'utf8').split(/^-{80}$/m);
+  writeFileSync(join(output, 'cli/overview.txt'), overview.replaceAll('npm run -s coterie --', 'npx coterie'));
 }
 
 async function bundlePage() {

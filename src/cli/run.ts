@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { nearest } from '../kernel/nearest.ts';
 import { VERSION } from '../kernel/version.ts';
 import type { ErrorCode } from '../store/client/index.ts';
@@ -66,7 +67,7 @@ async function dispatch(
   }
   if (first === '--help' || first === '-h' || first === 'help') {
     const about = typed.slice(1).filter((word) => !word.startsWith('-'));
-    await terminal.write(first === 'help' && about.length > 0 ? await helpAbout(about) : overview(await allSections()));
+    await terminal.write(first === 'help' && about.length > 0 ? await helpAbout(about) : await overviewText());
     return EXIT.ok;
   }
   if (isGroup(await commandsOf(first)) && second.startsWith('-')) return runGroup(first, typed, terminal);
@@ -77,6 +78,12 @@ async function dispatch(
     return EXIT.ok;
   }
   return execute(command, given);
+}
+
+/** Composing the overview loads every command, so the build saves it as a file. */
+async function overviewText(): Promise<string> {
+  if (import.meta.url.endsWith('.ts')) return overview(await allSections());
+  return readFileSync(new URL('./overview.txt', import.meta.url), 'utf8');
 }
 
 async function helpAbout(about: readonly string[]): Promise<string> {

@@ -10,15 +10,14 @@ const INSTALL = 'npm ci --prefix test/clients --ignore-scripts';
 export const lacksPackages = existsSync(join(TOOLS, 'jest')) ? false : `needs: ${INSTALL}`;
 if (lacksPackages && process.env['CI'] === 'true') throw new Error(`the test tools are missing: ${INSTALL}`);
 
-/** A user's project in a temporary directory, with the compiled package in its node_modules. */
+/** A user's project in a temporary directory, with the built package in its node_modules. */
 export class Project {
   readonly path = mkdtempSync(join(tmpdir(), 'coterie-project-'));
 
   constructor() {
     const installed = join(this.path, 'node_modules/coterie');
     for (const file of ['bin', 'package.json']) cpSync(join(ROOT, file), join(installed, file), { recursive: true });
-    const tsc = join(ROOT, 'node_modules/.bin/tsc');
-    execFileSync(tsc, ['-p', 'tsconfig.build.json', '--noCheck', '--outDir', join(installed, 'dist')], { cwd: ROOT });
+    execFileSync(process.execPath, [join(ROOT, 'scripts/build.js'), join(installed, 'dist')]);
     symlinkSync(join(ROOT, 'node_modules'), join(installed, 'node_modules'));
     for (const tool of readdirSync(TOOLS)) symlinkSync(join(TOOLS, tool), join(this.path, 'node_modules', tool));
     this.write('package.json', '{ "private": true }');

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { access, cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { access, cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { TestCluster } from './cluster.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc');
@@ -16,6 +18,14 @@ const packed = await run('npm', ['pack', '--dry-run', '--ignore-scripts', '--jso
 const shipped: readonly string[] = JSON.parse(packed.stdout)[0]
   .files.map(({ path }: { readonly path: string }) => path)
   .filter((path: string) => !path.startsWith('dist/'));
+
+const TRACE = `
+  const loaded = new Set();
+  require('node:module').registerHooks({ load: (url, context, next) => (loaded.add(url), next(url, context)) });
+  process.on('exit', () => {
+    for (const name of process.moduleLoadList) loaded.add(name.replace('NativeModule ', 'node:'));
+    require('node:fs').writeSync(2, JSON.stringify([...loaded]));
+  });`;
 
 describe('an installed package', () => {
   let directory = '';
@@ -83,6 +93,76 @@ describe('an installed package', () => {
       cwd: directory,
     });
     assert.deepEqual(required, { stdout, stderr: '' });
+  });
+
+  /** Runs Node, and returns the URL of each module that it loads, built-in ones included. */
+  async function loadedBy(...words: readonly string[]): Promise<string[]> {
+    const trace = join(directory, 'trace.cjs');
+    await writeFile(trace, TRACE);
+    const { stderr } = await run(process.execPath, ['--require', trace, ...words], { cwd: directory });
+    return JSON.parse(stderr);
+  }
+  const ownFiles = (loaded: readonly string[]): string[] => loaded.filter((url) => url.includes('/coterie/dist/'));
+
+  test('runs a client command from one file, without packages or the built-in modules of other commands', async (t) => {
+    const cluster = await TestCluster.start(1);
+    t.after(() => cluster.close());
+    const endpoints = `--endpoints=${(await cluster.leader()).client}`;
+    for (const words of [['put', 'a', 'b', endpoints], ['get', 'a', endpoints], ['del', 'a', endpoints], ['--help']]) {
+      const loaded = await loadedBy('node_modules/coterie/bin/coterie.cjs', ...words);
+      assert.equal(ownFiles(loaded).length, 1, words[0]);
+      const unneeded = /node_modules\/(?!coterie\/)|^node:(?:child_process|dgram|fs\/promises|http2?|tls)$/;
+      assert.deepEqual(
+        loaded.filter((url) => unneeded.test(url)),
+        [],
+      );
+    }
+  });
+
+  test('imports the client and opens a store from a few files, without the packages of other features', async () => {
+    const imported = await loadedBy('-e', "import('coterie')");
+    const opened = await loadedBy('-e', "import('coterie').then(({ open }) => open('data'))");
+    assert.ok(ownFiles(imported).length <= 10, ownFiles(imported).join());
+    assert.ok(ownFiles(opened).length <= 20, ownFiles(opened).join());
+    assert.deepEqual(
+      imported.filter((url) => /member\.bundle|lmdb/.test(url)),
+      [],
+    );
+    assert.deepEqual(
+      opened.filter((url) => /\/(?:@grpc|@bufbuild|@peculiar|yaml|bcryptjs)\/|^node:(?:http2?|tls)$/.test(url)),
+      [],
+    );
+  });
+
+  test('keeps the exports and the class names of each merged module', async () => {
+    const built = join(directory, 'node_modules/coterie/dist');
+    const exportsOf = async (file: string): Promise<string[]> =>
+      Object.entries(await import(pathToFileURL(file).href)).map(([name, value]) =>
+        typeof value === 'function' && /^class\b/.test(String(value)) ? `${name}: class ${value.name}` : name,
+      );
+    let merged = 0;
+    for (const path of await readdir(built, { recursive: true })) {
+      if (!/^[^.]*\.js$/.test(path) || !(await readFile(join(built, path), 'utf8')).includes(".bundle.js'")) continue;
+      assert.deepEqual(
+        await exportsOf(join(built, path)),
+        await exportsOf(join(ROOT, 'src', path.replace(/js$/, 'ts'))),
+      );
+      merged += 1;
+    }
+    assert.ok(merged > 300, `${merged} modules`);
+  });
+
+  test('prints the same help from the bundle as from the modules', async () => {
+    const program = `
+      const { allSections } = await import('./cli/commands/index.js');
+      process.stdout.write((await import('./cli/help.js')).overview(await allSections()));`;
+    const cwd = join(directory, 'node_modules/coterie/dist');
+    const composed = await run(process.execPath, ['--input-type=module', '-e', program], { cwd });
+    assert.equal((await typed('npx coterie --help')).stdout, composed.stdout);
+    for (const command of ['txn', 'queue work', 'help serve']) {
+      const modules = await typed(`'${process.execPath}' node_modules/coterie/dist/cli/main.js ${command} --help`);
+      assert.deepEqual(await typed(`npx coterie ${command} --help`), modules);
+    }
   });
 
   test('has types that need no skipLibCheck', async () => {

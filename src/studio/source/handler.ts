@@ -87,7 +87,8 @@ function definitionOf(
       .map((syntax) => ({ file, syntax })),
   );
   if (named.length < 2) return named[0] ?? null;
-  const running = wordsOf(withoutText(String(method)));
+  // Where the build has merged modules, it has added a suffix such as `$1` to names that collided.
+  const running = wordsOf(withoutText(String(method))).map((word) => word.replace(/\$\d+$/, ''));
   const [best] = named
     .map((each) => ({ ...each, words: wordsOf(codeOf(each.file, each.syntax)) }))
     .filter(({ words }) => isSubsequence(running, words))
