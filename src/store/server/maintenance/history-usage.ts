@@ -7,6 +7,11 @@ import type { KeyspaceStats, MemberContext } from '../keyspace/keyspace.ts';
 const HISTORY_BYTES_MIN = 10_000_000;
 /** An estimate is reused until the rows, keys or bytes have changed by this fraction. */
 const CHANGE_MAX = 1 / 32;
+/**
+ * The periodic check reuses an estimate for this long if only the number of rows has changed. An estimate reads
+ * megabytes, and a stream of small writes beside a few large values would otherwise cause one every second.
+ */
+const ROWS_CHECK_MS = 60_000;
 /** A client counts as compacting regularly if it compacted twice in this time. Kubernetes does every five minutes. */
 const REGULAR_COMPACTION_MS = 15 * 60_000;
 
@@ -18,6 +23,7 @@ interface Parts extends Pick<MemberContext, 'environment'> {
 interface Estimate {
   readonly counts: readonly number[];
   readonly share: number;
+  readonly atMs: number;
 }
 
 /**
@@ -39,8 +45,16 @@ export class HistoryUsage {
 
   /** Estimated size of the history in bytes. */
   get bytes(): number {
+    return this.#estimateBytes(0);
+  }
+
+  /** @param reuseMs  age up to which an estimate is reused although the number of rows has changed */
+  #estimateBytes(reuseMs: number): number {
     const { stores } = this.#parts.replicas;
-    const localHistoryBytes = stores.reduce((sum, store) => sum + this.#shareOf(store) * store.versions.bytes, 0);
+    const localHistoryBytes = stores.reduce(
+      (sum, store) => sum + this.#shareOf(store, reuseMs) * store.versions.bytes,
+      0,
+    );
     return Math.round((localHistoryBytes / Math.max(1, this.#localBytes)) * this.#totalBytes);
   }
 
@@ -50,7 +64,7 @@ export class HistoryUsage {
     const totalBytes = this.#totalBytes;
     if (totalBytes < HISTORY_BYTES_MIN) return false;
     if (this.#parts.replicas.stores.some(({ compaction }) => compaction.isSweeping)) return false;
-    return this.bytes >= Math.max(HISTORY_BYTES_MIN, totalBytes / 2);
+    return this.#estimateBytes(ROWS_CHECK_MS) >= Math.max(HISTORY_BYTES_MIN, totalBytes / 2);
   }
 
   get #localBytes(): number {
@@ -72,16 +86,18 @@ export class HistoryUsage {
     return this.#compactedAtMs.filter((atMs) => nowMs - atMs < REGULAR_COMPACTION_MS).length === 2;
   }
 
-  #shareOf(store: StoreMachine<unknown>): number {
+  #shareOf(store: StoreMachine<unknown>, reuseMs: number): number {
     const { rows, keys, bytes, compactRevision } = store.stats();
-    const counts = [rows, keys, bytes];
+    const counts = [keys, bytes, rows];
+    const atMs = this.#parts.environment.now();
     const last = this.#estimates.get(store);
     const isClose = (count: number, at: number): boolean => Math.abs(count - (counts[at] ?? 0)) <= count * CHANGE_MAX;
     if (rows <= keys) return 0;
-    if (last?.counts.every(isClose)) return last.share;
+    const isRecent = last !== undefined && atMs - last.atMs < reuseMs;
+    if (last?.counts.slice(0, isRecent ? -1 : undefined).every(isClose)) return last.share;
     try {
       const share = estimateHistoryBytes(store.versions, compactRevision) / Math.max(1, bytes);
-      this.#estimates.set(store, { counts, share });
+      this.#estimates.set(store, { counts, share, atMs });
       return share;
     } catch (error) {
       // A damaged row must not make the status fail. It is repaired when a request reads it.
