@@ -10,6 +10,7 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Client, credentials } from '@grpc/grpc-js';
 import { kvService } from '../src/store/api/kv_pb.ts';
@@ -17,15 +18,18 @@ import { connect } from '../src/store/client/index.ts';
 import { put, range, txn } from '../src/store/machine/requests.ts';
 import { bytes, call, LARGE_PREFIX, LARGE_VALUE_BYTES, largeKey, putLargeValues } from './etcd/calls.ts';
 import { Cluster, COTERIE, ETCD, etcdVersion, type System } from './etcd/cluster.ts';
+import { median } from './etcd/quantile.ts';
 
 const TRANSACTION_KEYS = 150;
 const WARM_UP_PUTS = 200;
+/** Time for both systems to write the loaded values to disk, so that only the reads delay the puts. */
+const SETTLE_MS = 12_000;
 
 const { values: flags } = parseArgs({
   options: {
     megabytes: { type: 'string', default: '205' },
     transactions: { type: 'string', default: '160' },
-    /** Leaves out the transactions. */
+    /** Runs one round instead of three, and leaves out the transactions. */
     quick: { type: 'boolean' },
     /** Makes this process the client that runs `--load`, against the leader at this address. */
     reader: { type: 'string' },
@@ -63,11 +67,17 @@ async function measure(system: System, directory: string): Promise<Map<Load, num
   try {
     await using store = await connect(address);
     await putLargeValues(client, keys);
+    await delay(SETTLE_MS);
     const { round } = await cluster.status();
     const putOverGrpc = () => call(client, kvService.put, put(bytes('small'), bytes('value')));
     const slowest = new Map<Load, number>();
-    slowest.set('range', await slowestPut(cluster, 'range', putOverGrpc));
-    slowest.set('connect', await slowestPut(cluster, 'connect', () => store.put('small', 'value')));
+    const medianOfRounds = async (load: Load, putOne: () => Promise<unknown>): Promise<void> => {
+      const rounds = new Float64Array(flags.quick ? 1 : 3);
+      for (const round of rounds.keys()) rounds[round] = await slowestPut(cluster, load, putOne);
+      slowest.set(load, median(rounds));
+    };
+    await medianOfRounds('range', putOverGrpc);
+    await medianOfRounds('connect', () => store.put('small', 'value'));
     if (!flags.quick) slowest.set('transactions', await slowestPut(cluster, 'transactions', putOverGrpc));
     const { round: after } = await cluster.status();
     console.log(
