@@ -25,7 +25,7 @@ function setUp() {
       ownBytes: () => (state.live + state.garbage) * MIB,
       busyMs: () => state.busyMs,
       collect: () => collect('collect'),
-      shrink: () => collect('shrink'),
+      shrink: async () => collect('shrink'),
     },
     environment: timers,
     onLog: (_line, fields) => steps.push(String(fields?.event)),

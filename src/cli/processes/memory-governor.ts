@@ -14,7 +14,7 @@ import type { Environment } from '../../store/server/environment.ts';
 export const CHECK_MS = 100;
 export const QUIET_MS = 3_000;
 /** The process is quiet while its event loop works for less than this share of the time. */
-const QUIET_UTILIZATION = 0.15;
+const QUIET_UTILIZATION = 0.08;
 /** Growth since the last release that is worth another. */
 const GROWTH_BYTES_MIN = 32 * 2 ** 20;
 /** Share of the limit at which garbage is collected. The rest is for what is allocated until the next check. */
@@ -38,8 +38,8 @@ export interface ProcessMemory {
   busyMs(): number;
   /** Collects garbage, and returns free memory to the system. */
   collect(): void;
-  /** Like `collect`, but also shrinks the heap, which takes longer and has to grow again under load. */
-  shrink(): void;
+  /** Like `collect`, but also shrinks the heap and unmaps the pages of the data file, which the next load has to undo. */
+  shrink(): Promise<void>;
 }
 
 export interface GovernedMember {
@@ -139,7 +139,8 @@ export class MemoryGovernor {
     this.#state = 'releasing';
     await member.trim();
     if (this.#state !== 'releasing') return;
-    memory.shrink();
+    await memory.shrink();
+    if (this.#state !== 'releasing') return;
     this.#restingBytes = memory.ownBytes();
     this.#state = 'resting';
   }
