@@ -48,6 +48,8 @@ export interface NativeChannel {
   /** Bytes that are queued but not sent yet. */
   readonly backlogBytes: number;
   send(message: ToMember): void;
+  /** Sends the queued messages now, if the channel holds them until the end of the tick. */
+  flush?(): void;
   /** Sends a keep-alive. */
   ping(): void;
   /** Disconnects, and calls `onClosed` before it returns. Does nothing if already closed. */
@@ -194,6 +196,10 @@ export class Links {
   send(to: Address, message: ToMember): void {
     const channel = this.#reachable.get(to)?.channel;
     if (channel && channel.backlogBytes < BACKLOG_BYTES_MAX) channel.send(message);
+  }
+
+  flush(): void {
+    for (const { channel } of this.#reachable.values()) channel?.flush?.();
   }
 
   close(): void {

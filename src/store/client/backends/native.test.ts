@@ -28,6 +28,20 @@ test('writes made in one tick are logged together', async () => {
   assert.equal(served.member.status().chosenSlot, before + 1);
 });
 
+test('a transaction with many operations is sent without waiting for the end of the tick', async (t) => {
+  await using served = await serveMember();
+  await using store = connect(served.address);
+  await store.put('k', 'v');
+  const flushes = t.mock.method(Channel.prototype, 'flush').mock;
+  const commit = (length: number) =>
+    store.commit({ success: [op.txn({ success: Array.from({ length }, (_, key) => op.put(`${key}`, '')) })] });
+  const small = commit(99);
+  assert.equal(flushes.callCount(), 0);
+  const large = commit(100);
+  assert.equal(flushes.callCount(), 1);
+  await Promise.all([small, large]);
+});
+
 test('a write whose answer is lost with its connection is answered by the next, and executed once', async (t) => {
   await using served = await serveMember();
   let losses = 0;

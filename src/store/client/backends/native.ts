@@ -28,6 +28,11 @@ const WINDOW_BYTES = 8 * 1024 * 1024;
  * 2,000.
  */
 const CALL_OVERHEAD_BYTES = 4 * 1024;
+/**
+ * A transaction with this many operations is sent at once, so that the member executes it while the client builds the
+ * next one. Other requests of one tick share a frame.
+ */
+const SEND_AT_ONCE_OPERATIONS = 100;
 
 /** One attempt of a call, from its admission to the window until its outcome. */
 interface Flight {
@@ -222,6 +227,7 @@ export class NativeBackend implements Backend {
         session.give(
           isQuery ? { type: 'query', id, query: body, consistency, timeoutMs } : { type: 'call', id, body, timeoutMs },
         );
+        if (countOperations(request) >= SEND_AT_ONCE_OPERATIONS) this.#links.flush();
       },
       (id) => {
         this.#flights.delete(id);
@@ -317,6 +323,11 @@ export class NativeBackend implements Backend {
     this.#blocked.endAll();
     this.#calls.failAll(why);
   }
+}
+
+/** Counts the operations of the branches that usually run. */
+function countOperations(request: StoreRequest): number {
+  return request.type === 'txn' ? request.success.reduce((count, each) => count + countOperations(each), 0) : 1;
 }
 
 /** Client-side backpressure: admits calls in FIFO order while those in flight total less than `WINDOW_BYTES`. */
