@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { op, open, type Store } from '../src/store/client/index.ts';
 import { median } from './etcd/quantile.ts';
+import { positiveInteger } from './flags.ts';
 
 const { values: flags } = parseArgs({
   options: { history: { type: 'string', default: '20000' }, rounds: { type: 'string', default: '5' } },
@@ -109,9 +110,4 @@ async function costOf(call: Call, round: number, calls: number): Promise<Cost> {
   for (let done = 0; done < calls; done += 1) await call(round);
   const { user, system } = process.cpuUsage(cpuBefore);
   return { wallMs: (performance.now() - beganAt) / calls, cpuMs: (user + system) / 1_000 / calls };
-}
-
-function positiveInteger(flag: string, text: string): number {
-  if (!/^[1-9]\d*$/.test(text)) throw new Error(`${flag} must be a positive integer (got "${text}")`);
-  return Number(text);
 }

@@ -1,0 +1,133 @@
+/**
+ * Measures what sharding costs in CPU: a put in a sharded store against one in a single group, and a transaction that
+ * puts keys of two shards against a sharded put. Each workload has its own cluster of three members, and the clusters
+ * take turns. A figure is the CPU time of all threads of all members, from the end of the warm-up to the end of the run,
+ * so it includes the flushes and commits that follow a turn.
+ *
+ *     node bench/sharded.ts [--quick] [--rounds 5] [--shards 3] [--in-flight 768] [--value-bytes 256]
+ *
+ * Each member has one `connect()` client, and the clients share the --in-flight requests. A transaction
+ * counts as two. Keys are uniform over 100,000 per shard.
+ */
+
+import { execFileSync } from 'node:child_process';
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { connect, op, type Store } from '../src/store/client/index.ts';
+import { Cluster, COTERIE, MAIN } from './etcd/cluster.ts';
+import { positiveInteger } from './flags.ts';
+
+const { values: flags } = parseArgs({
+  options: {
+    quick: { type: 'boolean', default: false },
+    rounds: { type: 'string', default: '5' },
+    shards: { type: 'string', default: '3' },
+    'in-flight': { type: 'string', default: '768' },
+    'value-bytes': { type: 'string', default: '256' },
+  },
+});
+const rounds = flags.quick ? 2 : positiveInteger('--rounds', flags.rounds);
+const shards = positiveInteger('--shards', flags.shards);
+const inFlight = positiveInteger('--in-flight', flags['in-flight']);
+const value = new Uint8Array(positiveInteger('--value-bytes', flags['value-bytes']));
+if (shards < 2) throw new Error(`--shards must be at least 2 (got ${shards})`);
+
+const KEYS_PER_SHARD = 100_000;
+/** Keys that a workload writes in one turn. */
+const TURN_KEYS = 40 * inFlight;
+/** V8 takes about this many turns to compile the hot code of three members. */
+const WARM_UP_TURNS = 2;
+
+interface Workload {
+  readonly name: string;
+  readonly cluster: Cluster;
+  readonly clients: readonly Store[];
+  readonly send: (client: Store) => Promise<unknown>;
+  readonly keysPerRequest: number;
+  requests: number;
+  elapsedMs: number;
+}
+
+await using started = new AsyncDisposableStack();
+const directory = started.use(await mkdtempDisposable(join(tmpdir(), 'coterie-bench-'))).path;
+const workloads = [
+  await start('put, single group', false, put, 1),
+  await start('put, sharded', true, put, 1),
+  await start('two-shard transaction', true, transact, 2),
+];
+
+for (const workload of workloads) await run(workload, WARM_UP_TURNS * TURN_KEYS);
+const before = workloads.map(({ cluster }) => cluster.cpuSeconds());
+for (let round = 0; round < rounds; round += 1) {
+  for (const workload of workloads) {
+    const beganMs = performance.now();
+    workload.requests += await run(workload, TURN_KEYS);
+    workload.elapsedMs += performance.now() - beganMs;
+  }
+}
+const costsUs = workloads.map(
+  ({ cluster, requests }, index) => (1e6 * (cluster.cpuSeconds() - (before[index] ?? 0))) / requests,
+);
+
+printRow('', ['per second', 'CPU, µs', 'ratio to the row above']);
+for (const [index, { name, requests, elapsedMs }] of workloads.entries()) {
+  const [us = 0, aboveUs] = [costsUs[index], costsUs[index - 1]];
+  const ratio = aboveUs === undefined ? '' : `${(us / aboveUs).toFixed(2)}×`;
+  printRow(name, [((1_000 * requests) / elapsedMs).toFixed(0), us.toFixed(1), ratio]);
+}
+
+function printRow(name: string, [perSecond = '', us = '', ratio = '']: readonly string[]): void {
+  console.log(`${name.padEnd(24)}${perSecond.padStart(12)}${us.padStart(10)}${ratio.padStart(25)}`);
+}
+
+async function start(name: string, isSharded: boolean, send: Workload['send'], keysPerRequest: number): Promise<Workload> {
+  const system = { ...COTERIE, name: name.replaceAll(/\W+/g, '-') };
+  const cluster = started.adopt(await Cluster.start(system, directory), (running) => running.stop());
+  const { leader, others } = await cluster.roles();
+  if (isSharded) {
+    const bounds = Array.from({ length: shards - 1 }, (_, index) => prefixOf(index + 1));
+    // Splits by load would change the number of shards during the run.
+    const settings = ['--at', bounds.join(), '--split-load', '1000000'];
+    execFileSync(process.execPath, [MAIN, 'shards', 'grow', ...settings, '--endpoints', leader.address]);
+  }
+  const clients = [leader, ...others].map(({ address }) => started.use(connect(address)));
+  return { name, cluster, clients, send, keysPerRequest, requests: 0, elapsedMs: 0 };
+}
+
+/** Returns the number of requests that completed. */
+async function run({ clients, send, keysPerRequest }: Workload, keys: number): Promise<number> {
+  let requests = 0;
+  const caller = async (client: Store): Promise<void> => {
+    while (requests * keysPerRequest < keys) {
+      requests += 1;
+      await send(client);
+    }
+  };
+  const callers = Array.from({ length: Math.ceil(inFlight / keysPerRequest) }, (_, index) => clients[index % clients.length] ?? []).flat();
+  await Promise.all(callers.map(caller));
+  return requests;
+}
+
+function put(client: Store): Promise<unknown> {
+  return client.put(keyIn(randomBelow(shards)), value);
+}
+
+function transact(client: Store): Promise<unknown> {
+  const first = randomBelow(shards);
+  const second = (first + 1 + randomBelow(shards - 1)) % shards;
+  return client.commit({ success: [op.put(keyIn(first), value), op.put(keyIn(second), value)] });
+}
+
+function keyIn(shard: number): string {
+  return prefixOf(shard) + randomBelow(KEYS_PER_SHARD);
+}
+
+function prefixOf(shard: number): string {
+  return String(shard).padStart(4, '0');
+}
+
+function randomBelow(count: number): number {
+  return Math.floor(Math.random() * count);
+}
