@@ -170,8 +170,8 @@ export interface ClientConnection {
  */
 export interface RoutedRequest extends Pick<Execute, 'session' | 'sequence' | 'acknowledged' | 'principal'> {
   readonly request: StoreRequest;
-  /** Encoded size of the request. */
-  readonly bytes: number;
+  /** The request as the client encoded it. */
+  readonly encoded: Uint8Array;
 }
 
 export interface ClientListener {

@@ -7,9 +7,10 @@ import { fromByteString, toByteString } from '../machine/byte-string.ts';
 import { range } from '../machine/requests.ts';
 import { NODES, SimulatedCluster } from './cluster.fixture.ts';
 import { CoreReplica } from './core/replica.ts';
+import { decodeBatch } from './formats/command-batch.ts';
 import { commandV6 } from './formats/requests.ts';
 import { type GroupId, replicaName } from './map.ts';
-import { decodeEnvelope, type GroupCommand, type RequestId } from './messages.ts';
+import { type CoreCommand, decodeEnvelope, type GroupCommand, type RequestId } from './messages.ts';
 import { type ShardableNodeOptions, shardableNode } from './node.ts';
 import { Router, type RouterMessage } from './router/router.ts';
 import { GroupReplica } from './shard/replica.ts';
@@ -105,10 +106,16 @@ export function keysIn(response: StoreResponse): string {
   return response.kvs.map(({ key }) => toByteString(key)).join('');
 }
 
+/** Returns the commands that a message carries: one, or those of a batch. */
+export function commandsIn(message: RouterMessage): readonly (GroupCommand | CoreCommand)[] {
+  if (message.type !== 'request' || message.command.type !== 'execute') return [];
+  const single = decodeEnvelope(commandV6, message.command.body);
+  return single === null ? (decodeBatch(message.command.body) ?? []) : [single];
+}
+
+/** Returns the type of a message, or that of its first command. */
 export function typeOf(message: RouterMessage): string | undefined {
-  return message.type === 'request' && message.command.type === 'execute'
-    ? decodeEnvelope(commandV6, message.command.body)?.type
-    : message.type;
+  return commandsIn(message)[0]?.type ?? message.type;
 }
 
 function withHolds(

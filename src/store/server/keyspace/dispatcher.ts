@@ -1,3 +1,4 @@
+import { renewed } from '../../../kernel/data/renewed.ts';
 import type { Blocker } from '../../api/calls/blocker.ts';
 import { PendingCalls } from '../../api/calls/pending-calls.ts';
 import type { GatewayMessage } from '../../machine/node.ts';
@@ -24,7 +25,7 @@ const READ_BARRIER = { type: 'query', query: range(EVERYTHING.key), consistency:
 export class Dispatcher {
   readonly #calls = new PendingCalls<Execution>();
   /** The `onBlocked` callbacks of the calls in flight, by call id. */
-  readonly #blockedListeners = new Map<number, (blocker: Blocker) => void>();
+  #blockedListeners = new Map<number, (blocker: Blocker) => void>();
   readonly #node: MemberNode;
   readonly #lifecycle: Lifecycle;
 
@@ -64,7 +65,7 @@ export class Dispatcher {
       job.type === 'request' ? isIdempotent(job.request) : job.type !== 'order',
       signal,
       (id) => {
-        if (onBlocked !== undefined) this.#blockedListeners.set(id, onBlocked);
+        if (onBlocked !== undefined) this.#blockedListeners = renewed(this.#blockedListeners, id).set(id, onBlocked);
         this.#node.deliver(ROUTER, { type: 'route', id, job, timeoutMs });
       },
       (id) => {

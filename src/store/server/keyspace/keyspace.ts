@@ -46,7 +46,10 @@ export interface MemberContext {
  */
 export type Execution = StoreResult | Unfinished;
 
-export type RequestJob = Job & { readonly type: 'request' };
+/** A request for the router, with its encoding. */
+export type EncodedRequest = Pick<Job & { readonly type: 'request' }, 'request' | 'principal' | 'requestId'> & {
+  readonly encoded: Uint8Array;
+};
 
 export interface KeyspaceRequests {
   /**
@@ -72,10 +75,9 @@ export interface KeyspaceRequests {
   isRouted(read: StoreRequest): boolean;
   /**
    * Executes a native client's valid request through the router.
-   * @param bytes  encoded size of the request
    * @param onBlocked  called if the request was sent to a group that is now down, and goes on waiting for it
    */
-  route(job: RequestJob, bytes: number, onBlocked: (blocker: Blocker) => void): Promise<Execution>;
+  route(routed: EncodedRequest, onBlocked: (blocker: Blocker) => void): Promise<Execution>;
 }
 
 export type JobRunner = Pick<KeyspaceRequests, 'runJob'>;

@@ -1,7 +1,7 @@
 import { OverloadedError } from '../../api/calls/errors.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
-import { LEASES, type StoreMap, shardsForSpan } from '../../sharding/map.ts';
-import { readWriteSetOf } from '../../sharding/txn/read-write-set.ts';
+import { LEASES, type StoreMap } from '../../sharding/map.ts';
+import { leasesOf, shardsForRequest } from '../../sharding/txn/read-write-set.ts';
 
 // These are shares of the budget. Keep-alives may use all of it, so that overload does not make leases expire.
 /** Memory that the requests in flight in the router share. */
@@ -58,8 +58,7 @@ export class RequestBudget {
 
 function groupSetOf(request: StoreRequest, map: StoreMap): string {
   if (map.shards.length === 0) return '';
-  const { keys, leases } = readWriteSetOf(request);
-  const groups = new Set(leases.length > 0 ? [LEASES.group] : []);
-  for (const { span } of keys) for (const { group } of shardsForSpan(map, span)) groups.add(group);
-  return [...groups].sort((a, b) => a - b).join();
+  let set = leasesOf(request).length > 0 ? `${LEASES.group},` : '';
+  for (const { group } of shardsForRequest(map, request)) set += `${group},`;
+  return set;
 }

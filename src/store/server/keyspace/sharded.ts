@@ -21,11 +21,11 @@ import type { Dispatcher } from './dispatcher.ts';
 import type {
   CompactionPolicy,
   CorePin,
+  EncodedRequest,
   Execution,
   Keyspace,
   KeyspaceTotals,
   MemberContext,
-  RequestJob,
 } from './keyspace.ts';
 import { RequestBudget } from './request-budget.ts';
 import { snapshotGroups } from './sharded-snapshot.ts';
@@ -85,13 +85,13 @@ export class ShardedKeyspace implements Keyspace {
   }
 
   execute(request: StoreRequest, message: GatewayMessage, options: CallOptions): Promise<Execution> {
-    const { length } = message.type === 'call' ? message.body : (options.encoded ?? StoreRequest.encode(request));
-    // The router re-encodes the request for every retry, and by then an in-process caller may have overwritten its key
+    const encoded = message.type === 'call' ? message.body : (options.encoded ?? StoreRequest.encode(request));
+    // The router reads the request again for every retry, and by then an in-process caller may have overwritten its key
     // and value buffers. So for a write, give the router a request decoded from `message.body`, which is a private
     // copy.
     const stable =
       message.type === 'call' && options.encoded === undefined ? StoreRequest.decode(message.body) : request;
-    return this.#route({ type: 'request', request: stable, principal: options.principal ?? TRUSTED }, length, options);
+    return this.#route({ request: stable, encoded, principal: options.principal ?? TRUSTED }, options);
   }
 
   async buildResponse(request: StoreRequest, outcome: Outcome, options: CallOptions): Promise<StoreResult> {
@@ -132,21 +132,21 @@ export class ShardedKeyspace implements Keyspace {
     return isIdempotent(read) && validate(read) === null;
   }
 
-  route(job: RequestJob, bytes: number, onBlocked: (blocker: Blocker) => void): Promise<Execution> {
-    const options =
-      job.request.type === 'put' || isIdempotent(job.request) ? {} : { timeoutMs: NATIVE_WRITE_TIMEOUT_MS };
-    return this.#route({ ...job, retriesWhenBlocked: true }, bytes, options, onBlocked);
+  route(routed: EncodedRequest, onBlocked: (blocker: Blocker) => void): Promise<Execution> {
+    const { request } = routed;
+    const options = request.type === 'put' || isIdempotent(request) ? {} : { timeoutMs: NATIVE_WRITE_TIMEOUT_MS };
+    return this.#route(routed, options, onBlocked);
   }
 
+  /** @param onBlocked  given if the client retries a blocked request by itself */
   async #route(
-    job: RequestJob,
-    encodedBytes: number,
+    { request, encoded, principal, requestId }: EncodedRequest,
     options: CallOptions,
     onBlocked?: (blocker: Blocker) => void,
   ): Promise<Execution> {
     this.#throwIfRestoring();
-    const bytes = JOB_OVERHEAD_BYTES + encodedBytes;
-    const release = this.#budget.reserve(job.request, bytes, this.#context.core.machine.state.map);
+    const bytes = JOB_OVERHEAD_BYTES + encoded.length;
+    const release = this.#budget.reserve(request, bytes, this.#context.core.machine.state.map);
     // Keep Node from exiting while the request is in flight. The request may be waiting only on the router's timers,
     // and in an embedded member timers do not keep the process alive.
     this.#releaseProcess ??= this.#context.environment.keepProcess();
@@ -154,7 +154,9 @@ export class ShardedKeyspace implements Keyspace {
       // Cap the timeout, so that retries stop before the shards drop the request's deduplication record. A later retry
       // could execute the request twice.
       const limited = (options.timeoutMs ?? 0) > RETRY_MS_MAX ? { ...options, timeoutMs: RETRY_MS_MAX } : options;
-      return await this.#dispatcher.sendToRouter({ ...job, bytes }, limited, onBlocked);
+      const retriesWhenBlocked = onBlocked !== undefined;
+      const job = { type: 'request', request, encoded, principal, requestId, bytes, retriesWhenBlocked } as const;
+      return await this.#dispatcher.sendToRouter(job, limited, onBlocked);
     } finally {
       release();
       if (this.#budget.isEmpty) {

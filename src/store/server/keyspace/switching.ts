@@ -28,11 +28,11 @@ import type { Dispatcher } from './dispatcher.ts';
 import type {
   CompactionPolicy,
   CorePin,
+  EncodedRequest,
   Execution,
   Keyspace,
   KeyspaceTotals,
   MemberContext,
-  RequestJob,
 } from './keyspace.ts';
 import { ShardedKeyspace } from './sharded.ts';
 import { SingleGroupKeyspace } from './single-group.ts';
@@ -119,8 +119,8 @@ export class SwitchingKeyspace implements Keyspace {
     return this.#current.isRouted(read);
   }
 
-  route(job: RequestJob, bytes: number, onBlocked: (blocker: Blocker) => void): Promise<Execution> {
-    return this.#current.route(job, bytes, onBlocked);
+  route(routed: EncodedRequest, onBlocked: (blocker: Blocker) => void): Promise<Execution> {
+    return this.#current.route(routed, onBlocked);
   }
 
   fetchWatchPosition(): Promise<SequencerReply> | null {

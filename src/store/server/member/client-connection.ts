@@ -64,7 +64,7 @@ export class LocalClientConnection implements ClientConnection {
     }
   }
 
-  async route({ request, bytes, principal, session, sequence, acknowledged }: RoutedRequest): Promise<void> {
+  async route({ request, encoded, principal, session, sequence, acknowledged }: RoutedRequest): Promise<void> {
     const { core, keyspace, quota } = this.#parts;
     const isRead = session === NO_SESSION;
     const inFlight = isRead ? this.#inFlight.reads : this.#inFlight.writes;
@@ -77,7 +77,7 @@ export class LocalClientConnection implements ClientConnection {
       if (!isRead && core.election.leader === null) throw new UnavailableError('no leader');
       if (quota.needsAlarm && needsSpace(request)) await quota.raiseAlarm();
       const requestId = { client: String(session), sequence, acknowledged };
-      const reply = await keyspace.route({ type: 'request', request, principal, requestId }, bytes, (blocker) =>
+      const reply = await keyspace.route({ request, encoded, principal, requestId }, (blocker) =>
         this.#reportBlocked(refusal, blocker),
       );
       this.#reply(isRead ? { type: 'readReply', id: sequence, reply } : { type: 'reply', session, sequence, reply });

@@ -1,3 +1,4 @@
+import { batchLength, decodeBatch } from '../formats/command-batch.ts';
 import { groupCommandV6, groupQueryV6 } from '../formats/requests.ts';
 import { owns, type Shard } from '../map.ts';
 import { decodeEnvelope, decodeRequest, type GroupCommand, type GroupQuery } from '../messages.ts';
@@ -32,18 +33,20 @@ export class LoadSampler {
   load = 0;
   splitPoint: GroupUsage['splitPoint'] = null;
 
-  count(envelope: Uint8Array, shard: Shard): void {
-    this.requests += 1;
-    if (
-      this.sampleRate === 0 ||
-      (this.requests * GOLDEN_RATIO) % 1 >= this.sampleRate ||
-      this.keys.length >= 4 * SAMPLES_PER_PERIOD
-    )
-      return;
-    const key = requestedKeys(decodeEnvelope(groupCommandV6, envelope) ?? decodeEnvelope(groupQueryV6, envelope)).find(
-      (one) => owns(shard, one),
-    );
-    if (key !== undefined) this.keys.push(key);
+  /** Counts an encoded query, a command, or each command of a batch. */
+  count(encoded: Uint8Array, shard: Shard): void {
+    const first = this.requests + 1;
+    this.requests += Math.max(1, batchLength(encoded));
+    if (this.sampleRate === 0) return;
+    let messages: readonly (GroupCommand | GroupQuery | null)[] | null = null;
+    for (let request = first; request <= this.requests && this.keys.length < 4 * SAMPLES_PER_PERIOD; request += 1) {
+      if ((request * GOLDEN_RATIO) % 1 >= this.sampleRate) continue;
+      messages ??= decodeBatch(encoded) ?? [
+        decodeEnvelope(groupCommandV6, encoded) ?? decodeEnvelope(groupQueryV6, encoded),
+      ];
+      const key = requestedKeys(messages[request - first] ?? null).find((one) => owns(shard, one));
+      if (key !== undefined) this.keys.push(key);
+    }
   }
 
   /** Ends a measuring period, and updates `load` and `splitPoint`. */

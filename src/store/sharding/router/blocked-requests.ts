@@ -44,8 +44,9 @@ type Cause = Omit<Blocker, 'shard'>;
 
 /** Returns the blocked requests, oldest first. */
 export function findBlockedRequests(router: Router, nowMs: number): BlockedRequest[] {
-  const { causes, inFlight } = findCauses(router, nowMs);
+  const causes = findCauses(router, nowMs);
   if (causes.size === 0) return [];
+  const inFlight = findCommandsInFlight(router);
   const shards = new Map(router.map.shards.map((shard) => [shard.group, shard]));
   const blocked: BlockedRequest[] = [];
   const groupBytes = new Map<GroupId, number>();
@@ -67,11 +68,20 @@ export function findBlockedRequests(router: Router, nowMs: number): BlockedReque
   return blocked;
 }
 
-/** Returns the cause of each blocked request, and the requests with a command in flight, by top-level task. */
-function findCauses(router: Router, nowMs: number): { causes: Map<number, Cause>; inFlight: Set<number> } {
+/** Returns the top-level tasks that have sent a command which is still unanswered. */
+function findCommandsInFlight(router: Router): Set<number> {
+  const roots = new Set<number>();
+  for (const id of router.links.calls.keys()) {
+    const frame = router.findWaiter(id)?.frame;
+    if (frame !== undefined && router.links.isSentCommand(id)) roots.add(frame.root);
+  }
+  return roots;
+}
+
+/** Returns the cause of each blocked request, by top-level task. */
+function findCauses(router: Router, nowMs: number): Map<number, Cause> {
   const { health, links, timing } = router;
   const causes = new Map<number, Cause>();
-  const inFlight = new Set<number>();
   const checked = new Map<GroupId, Cause | null>();
   const check = (group: GroupId): Cause | null => {
     if (health.check(group, router)) return { group, isBehindLock: false };
@@ -86,10 +96,10 @@ function findCauses(router: Router, nowMs: number): { causes: Map<number, Cause>
     }
   }
   for (const [id, { group, isStale, sendCount, replyType }] of links.calls) {
+    if (group === CORE || checked.get(group) === null) continue;
     const frame = router.findWaiter(id)?.frame;
     if (frame === undefined || router.roots.get(frame.root)?.caller === null) continue;
-    if (links.isSentCommand(id)) inFlight.add(frame.root);
-    if (group === CORE || causes.get(frame.root)?.isBehindLock === false) continue;
+    if (causes.get(frame.root)?.isBehindLock === false) continue;
     const isSlow = nowMs - frame.sinceMs >= SLOW_HEARTBEATS * timing.heartbeatMs;
     if (!isSlow && !health.isDown(group, router)) continue;
     if (!checked.has(group)) checked.set(group, check(group));
@@ -99,7 +109,7 @@ function findCauses(router: Router, nowMs: number): { causes: Map<number, Cause>
     const applies = cause.isBehindLock ? replyType !== 'verdict' : !isStale || sendCount > STALE_SENDS_MAX;
     if (applies) causes.set(frame.root, cause);
   }
-  return { causes, inFlight };
+  return causes;
 }
 
 /** The bounds of a shard are derived from its keys, so they are shown only to a caller who may read the whole shard. */

@@ -35,8 +35,10 @@ export type Job =
   | {
       readonly type: 'request';
       readonly request: StoreRequest;
+      /** The request's encoding, if the caller has it. It must not change afterwards. */
+      readonly encoded?: Uint8Array;
       readonly principal: string;
-      readonly requestId?: RequestId;
+      readonly requestId?: RequestId | undefined;
       /** Memory that the request takes while it waits. Default: 0. */
       readonly bytes?: number;
       /** Whether the client waits and retries by itself while a group is down. Default: false. */
@@ -65,7 +67,7 @@ export function isBackupStep(job: Job): boolean {
   );
 }
 
-export function createTask(job: Job, requestId: RequestId): Task<unknown> {
+export function createTask(job: Job, router: { nextRequestId(): RequestId }): Task<unknown> {
   if (job.type === 'feed') return new ChangesTask(job.shard, job.query);
   if (job.type === 'history') return new HistoryTask(job);
   if (job.type === 'reprieve') return new CompactionHoldTask(job.reprieve);
@@ -79,12 +81,12 @@ export function createTask(job: Job, requestId: RequestId): Task<unknown> {
   if (job.type !== 'request') return new EffectsTask([job]);
   const { request, principal } = job;
   if (countOperations(request) > OPERATIONS_MAX) return new OversizedTask();
-  if (request.type === 'compact') return new CompactTask(request, principal, job.requestId ?? requestId);
+  if (request.type === 'compact') return new CompactTask(request, principal, job.requestId ?? router.nextRequestId());
   if (request.type === 'range' && isSpecial(request)) return new SpecialKeysTask(request, principal);
   if (isLeaseQuery(request)) return new LeaseQueryTask(request, principal);
   return isReadOnly(request)
     ? new ReadTask(request, principal)
-    : new WriteTask(request, principal, job.requestId ?? requestId);
+    : new WriteTask(request, principal, job.requestId ?? router.nextRequestId(), job.encoded);
 }
 
 /** Counts the compares and operations of a transaction, including nested ones. */

@@ -1,7 +1,15 @@
+import { assert } from '../../../kernel/assert.ts';
 import { type Address, address, type NodeId, nodeOf, Part } from '../../../kernel/index.ts';
 import { NO_SESSION, type PaxosMessage } from '../../../protocols/index.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
+import {
+  BATCH_COMMANDS_MAX,
+  type BatchedCommand,
+  COMMAND_BATCH_FORMAT,
+  encodeBatch,
+  isBatchable,
+} from '../formats/command-batch.ts';
 import { isReply, type Replies } from '../formats/replies.ts';
 import { commandV6, queryV6 } from '../formats/requests.ts';
 import { CORE, type GroupId, replicaName } from '../map.ts';
@@ -11,10 +19,18 @@ import type { Router } from './router.ts';
 import type { GroupCall } from './task.ts';
 
 const BACKOFF_DOUBLINGS_MAX = 2;
+/** A batch is full once the client requests in it have this size. */
+const BATCH_BYTES = 128 << 10;
 
 interface PendingCall {
   readonly group: GroupId;
-  readonly message: PaxosMessage;
+  readonly content: GroupCall;
+  /** The message that carries only this call. Null until it is needed, which it never is for a batched command. */
+  message: PaxosMessage | null;
+  /** Id of the batch in which the command was last sent, or null if there is none. */
+  batch: number | null;
+  /** Whether the command is in `unbatched`. */
+  isQueued: boolean;
   readonly isStale: boolean;
   readonly replyType: keyof Replies;
   /** The reply to use if a merge deletes the group; see `merge/retired.ts`. */
@@ -23,6 +39,13 @@ interface PendingCall {
   sentTo: NodeId | null;
   sentAtMs: number;
   sendCount: number;
+}
+
+/** Commands that were sent to a group as one message; see `formats/command-batch.ts`. */
+interface SentBatch {
+  readonly calls: readonly number[];
+  /** Null once a call has ended, and the others have been queued for a new batch. A reply may still arrive. */
+  message: PaxosMessage | null;
 }
 
 interface Link {
@@ -37,33 +60,27 @@ interface Link {
  * Tracks the leader of each group, and resends unanswered calls with exponential backoff. While a group's leader is
  * unknown, calls for it wait and all its replicas are probed. A probe is an empty query with the group's id as its id,
  * and only a confirmed leader answers it.
+ *
+ * The commands for a group from one turn of the event loop are sent as one batch. Each remains a call of its own, which
+ * can be cancelled. A retry repeats the whole batch, so that a leader that is merely slow recognizes it, unless one of
+ * the calls has ended.
  */
-export class GroupLinks extends Part<PaxosMessage> {
-  readonly calls: Map<number, PendingCall> = new Map();
+export class GroupLinks extends Part<PaxosMessage, 'batch'> {
+  calls: Map<number, PendingCall> = new Map();
   readonly links: Map<GroupId, Link> = new Map();
+  /** Ids of the commands that wait for the `batch` timer, by group. */
+  unbatched: Map<GroupId, number[]> = new Map();
+  readonly batches: Map<number, SentBatch> = new Map();
 
   begin(id: number, groupCall: GroupCall, router: Router): void {
-    const client = this.self;
-    const message: PaxosMessage =
-      groupCall.type === 'question'
-        ? { type: 'consult', client, id, question: encodeEnvelope(queryV6, groupCall.query) }
-        : {
-            type: 'request',
-            command: {
-              type: 'execute',
-              client,
-              session: NO_SESSION,
-              sequence: id,
-              acknowledged: 0,
-              principal: TRUSTED,
-              body: encodeEnvelope(commandV6, groupCall.command),
-            },
-          };
     const isStale = groupCall.type === 'question' && groupCall.isStale;
     const replyType = groupCall.type === 'question' ? groupCall.query.type : 'verdict';
     const call: PendingCall = {
       group: groupCall.group,
-      message,
+      content: groupCall,
+      message: null,
+      batch: null,
+      isQueued: false,
       isStale,
       replyType,
       retiredReply: replyOfRetiredGroup(groupCall),
@@ -72,7 +89,70 @@ export class GroupLinks extends Part<PaxosMessage> {
       sendCount: 0,
     };
     this.calls.set(id, call);
-    this.transmit(call, router);
+    this.transmit(id, call, router);
+  }
+
+  private queue(id: number, call: PendingCall): void {
+    call.isQueued = true;
+    if (this.unbatched.size === 0) this.setTimer('batch', 0);
+    if (this.unbatched.get(call.group)?.push(id) === undefined) this.unbatched.set(call.group, [id]);
+  }
+
+  onBatchTimer(router: Router): void {
+    const { unbatched } = this;
+    this.unbatched = new Map();
+    for (const [group, ids] of unbatched) {
+      const { leader } = this.linkTo(group);
+      let batch = new Map<number, PendingCall>();
+      let bytes = 0;
+      for (const id of ids) {
+        const call = this.calls.get(id);
+        if (call === undefined) continue; // cancelled, or answered meanwhile
+        call.isQueued = false;
+        if (leader === null) continue;
+        const command = batchedCommand(call);
+        batch.set(id, call);
+        if (command !== null && 'body' in command) bytes += command.body.length;
+        if (batch.size < BATCH_COMMANDS_MAX && bytes < BATCH_BYTES) continue;
+        this.sendBatch(batch, group, leader, router);
+        [batch, bytes] = [new Map(), 0];
+      }
+      if (leader === null) this.probe(group, router);
+      else if (batch.size > 0) this.sendBatch(batch, group, leader, router);
+    }
+  }
+
+  private sendBatch(calls: ReadonlyMap<number, PendingCall>, group: GroupId, leader: NodeId, router: Router): void {
+    const batch: SentBatch = { calls: [...calls.keys()], message: null };
+    const commands: BatchedCommand[] = [];
+    for (const call of calls.values()) {
+      const command = batchedCommand(call);
+      assert(command !== null, 'only commands that a batch can hold may wait for one');
+      commands.push(command);
+      call.batch = router.lastId + 1;
+      this.markSent(call, leader);
+    }
+    router.lastId += 1;
+    batch.message = this.commandMessage(router.lastId, encodeBatch(commands));
+    this.batches.set(router.lastId, batch);
+    this.send(address(leader, replicaName(group)), batch.message);
+  }
+
+  private commandMessage(sequence: number, body: Uint8Array): PaxosMessage {
+    const client = this.self;
+    return {
+      type: 'request',
+      command: { type: 'execute', client, session: NO_SESSION, sequence, acknowledged: 0, principal: TRUSTED, body },
+    };
+  }
+
+  private messageOf(id: number, call: PendingCall): PaxosMessage {
+    const { content } = call;
+    call.message ??=
+      content.type === 'question'
+        ? { type: 'consult', client: this.self, id, question: encodeEnvelope(queryV6, content.query) }
+        : this.commandMessage(id, encodeEnvelope(commandV6, content.command));
+    return call.message;
   }
 
   /** A malformed reply is treated as lost, so the call is resent. */
@@ -84,7 +164,7 @@ export class GroupLinks extends Part<PaxosMessage> {
   /** Whether the call is a command that may have reached its group. */
   isSentCommand(id: number): boolean {
     const call = this.calls.get(id);
-    return call?.message.type === 'request' && call.sendCount > 0;
+    return call?.content.type === 'order' && call.sendCount > 0;
   }
 
   /**
@@ -103,16 +183,18 @@ export class GroupLinks extends Part<PaxosMessage> {
     link.heardAtMs = this.now();
     if (link.leader === leader) return;
     link.leader = leader;
-    for (const call of this.calls.values())
-      if (call.group === group && (call.sentTo !== leader || this.isOverdue(call, router))) this.transmit(call, router);
+    for (const [id, call] of this.calls)
+      if (call.group === group && (call.sentTo !== leader || this.isOverdue(call, router)))
+        this.transmit(id, call, router);
   }
 
   /**
-   * Marks a call as lost, so that it is resent on the next tick.
+   * Marks a call, or all calls of a batch, as lost, so that it is resent on the next tick.
    *
    * @param leaderless  a node that has replied that it is not the leader, or null
    */
   onLost(id: number, leaderless: NodeId | null): void {
+    for (const member of this.batches.get(id)?.calls ?? []) this.onLost(member, leaderless);
     const call = this.calls.get(id);
     if (call === undefined) return;
     call.sentTo = null;
@@ -121,12 +203,15 @@ export class GroupLinks extends Part<PaxosMessage> {
   }
 
   onTick(router: Router): void {
-    for (const call of this.calls.values()) {
+    for (const [id, { calls }] of this.batches)
+      if (!calls.some((call) => this.calls.has(call))) this.batches.delete(id);
+    const nowMs = this.now();
+    for (const [id, call] of this.calls) {
       const link = this.linkTo(call.group);
-      const isSilent = this.now() - Math.max(link.heardAtMs, call.sentAtMs) >= router.timing.retryMs;
+      const isSilent = nowMs - Math.max(link.heardAtMs, call.sentAtMs) >= router.timing.retryMs;
       if (isSilent && call.sentTo !== null && !call.isStale) link.leader = null;
       const isUnsent = call.sentTo === null || (link.leader === null && !call.isStale);
-      if (isUnsent || this.isOverdue(call, router)) this.transmit(call, router);
+      if (isUnsent || this.isOverdue(call, router)) this.transmit(id, call, router);
     }
   }
 
@@ -137,21 +222,44 @@ export class GroupLinks extends Part<PaxosMessage> {
   repeat(id: number, { timing }: Router): void {
     const call = this.calls.get(id);
     if (call === undefined || call.sentTo === null || this.now() - call.sentAtMs < timing.heartbeatMs) return;
-    this.send(address(call.sentTo, replicaName(call.group)), call.message);
+    this.send(address(call.sentTo, replicaName(call.group)), this.messageOf(id, call));
   }
 
   private isOverdue({ sentAtMs, sendCount }: PendingCall, { timing }: Router): boolean {
     return this.now() - sentAtMs >= timing.retryMs * 2 ** Math.min(sendCount - 1, BACKOFF_DOUBLINGS_MAX);
   }
 
-  private transmit(call: PendingCall, router: Router): void {
-    const { group, message, isStale, sendCount } = call;
+  private transmit(id: number, call: PendingCall, router: Router): void {
+    if (call.isQueued) return;
+    const { group, isStale, sendCount } = call;
     const to = isStale ? this.chooseReplica(group, sendCount, router) : this.linkTo(group).leader;
     if (to === null) return this.probe(group, router);
+    if (router.clusterFormat >= COMMAND_BATCH_FORMAT && batchedCommand(call) !== null) {
+      if (!this.resendBatch(call, to)) this.queue(id, call);
+      return;
+    }
+    this.markSent(call, to);
+    this.send(address(to, replicaName(group)), this.messageOf(id, call));
+  }
+
+  /** Returns false unless the call has been sent in a batch, none of whose calls has ended. */
+  private resendBatch({ batch: id, group }: PendingCall, to: NodeId): boolean {
+    const batch = id === null ? undefined : this.batches.get(id);
+    if (batch === undefined || batch.message === null) return false;
+    const calls = batch.calls.flatMap((member) => this.calls.get(member) ?? []);
+    if (calls.length < batch.calls.length) {
+      batch.message = null;
+      return false;
+    }
+    for (const call of calls) this.markSent(call, to);
+    this.send(address(to, replicaName(group)), batch.message);
+    return true;
+  }
+
+  private markSent(call: PendingCall, to: NodeId): void {
     call.sentTo = to;
     call.sentAtMs = this.now();
     call.sendCount += 1;
-    this.send(address(to, replicaName(group)), message);
   }
 
   /**
@@ -183,13 +291,15 @@ export class GroupLinks extends Part<PaxosMessage> {
   }
 
   private linkTo(group: GroupId): Link {
-    const link = this.links.get(group) ?? {
-      leader: null,
-      lastResponder: null,
-      heardAtMs: 0,
-      probedAtMs: Number.NEGATIVE_INFINITY,
-    };
-    this.links.set(group, link);
+    let link = this.links.get(group);
+    if (link === undefined) {
+      link = { leader: null, lastResponder: null, heardAtMs: 0, probedAtMs: Number.NEGATIVE_INFINITY };
+      this.links.set(group, link);
+    }
     return link;
   }
+}
+
+function batchedCommand({ content }: PendingCall): BatchedCommand | null {
+  return content.type === 'order' && isBatchable(content.command) ? content.command : null;
 }

@@ -1,9 +1,11 @@
 import { assert } from '../../../kernel/assert.ts';
 import { hash } from '../../../kernel/data/hash.ts';
+import { renewed } from '../../../kernel/data/renewed.ts';
 import { type Address, address, type Boot, type NodeId, nodeOf, Process } from '../../../kernel/index.ts';
 import type { CallOutcome, Cancel, PaxosMessage, Timing } from '../../../protocols/index.ts';
 import { Auth } from '../../machine/auth/auth.ts';
 import type { StoreMachineOptions } from '../../machine/machine.ts';
+import { readBatchReply } from '../formats/command-batch.ts';
 import { resolveShardingLimits, type ShardingLimits, type ShardingOptions } from '../limits.ts';
 import { CORE, type GroupId, isRetired, NO_MAP, replicaName, type Shard, type StoreMap } from '../map.ts';
 import {
@@ -52,6 +54,8 @@ export type RouterMessage =
   | GroupRequest
   | RevisionsAssigned
   | PaxosMessage;
+
+type RouterTimer = 'tick' | 'pause' | 'fetch' | 'batch';
 
 /**
  * Each incarnation (process start) of a node uses its own block of request ids, so a late reply to an earlier
@@ -118,10 +122,7 @@ type RevisionFetch = { readonly id: number; readonly count: number; readonly gro
  * that a crashed router left unfinished, and batches the node's requests to the sequencer. It has no durable state, and
  * correctness never depends on its survival.
  */
-export class Router
-  extends Process<RouterMessage, 'tick' | 'pause' | 'fetch', never, RouterOutput>
-  implements TaskContext
-{
+export class Router extends Process<RouterMessage, RouterTimer, never, RouterOutput> implements TaskContext {
   map: StoreMap = NO_MAP;
   auth: Auth = new Auth();
   hasAlarm = false;
@@ -135,14 +136,14 @@ export class Router
   readonly health: GroupHealth = new GroupHealth();
   readonly heartbeats: CoordinatorHeartbeats = new CoordinatorHeartbeats();
   /** Top-level tasks by id, oldest first. */
-  readonly roots: Map<number, RootTask> = new Map();
-  readonly named: Map<RootTask['name'], number> = new Map();
-  readonly frames: Map<number, Frame> = new Map();
+  roots: Map<number, RootTask> = new Map();
+  named: Map<RootTask['name'], number> = new Map();
+  frames: Map<number, Frame> = new Map();
   /**
    * Maps the id of an effect (a call to a group, a subtask or a pause) to the id of the suspended task that waits for
    * it.
    */
-  readonly waiters: Map<number, number> = new Map();
+  waiters: Map<number, number> = new Map();
   /** Maps the id of each pause to the number of times that the pause timer has yet to fire for it. */
   readonly paused: Map<number, number> = new Map();
   /**
@@ -198,9 +199,7 @@ export class Router
       case 'expired':
         return this.leaseExpiry.onReport(message.leases, this, this.now());
       case 'reply':
-        return this.links.isSentCommand(message.sequence) && !this.links.isMalformed(message.sequence, message.reply)
-          ? this.onCommandResult(from, message.sequence, message.reply as CommandResult)
-          : undefined;
+        return this.onCommandReply(from, message.sequence, message.reply);
       case 'readReply':
         return this.onQueryReply(from, message.id, message.reply);
       case 'refused':
@@ -210,10 +209,12 @@ export class Router
     }
   }
 
-  override onTimer(timer: 'tick' | 'pause' | 'fetch'): void {
+  override onTimer(timer: RouterTimer): void {
+    if (timer === 'batch') return this.links.onBatchTimer(this);
     if (timer === 'pause') return this.onPauseTimer();
     if (timer === 'fetch') return this.querySequencer();
     this.isTicking = false;
+    this.renewMaps();
     for (const { name, deadlineMs, blocker } of this.roots.values())
       if (this.now() >= deadlineMs) this.fail(name, this.stop(name), blocker);
     this.queuedFetches = this.queuedFetches.filter(({ id, group }) => group !== null || this.waiters.has(id));
@@ -227,6 +228,15 @@ export class Router
     this.leaseExpiry.advance(this, this.now());
     for (const frame of this.frames.values()) this.sendNextQueued(frame);
     if (this.roots.size > 0 || this.fetching !== null || this.health.probes.size > 0) this.tick();
+  }
+
+  /** Replaces the maps that every request passes through; see `renewed`. No loop over one of them may be running. */
+  private renewMaps(): void {
+    this.roots = renewed(this.roots);
+    this.named = renewed(this.named);
+    this.frames = renewed(this.frames);
+    this.waiters = renewed(this.waiters);
+    this.links.calls = renewed(this.links.calls);
   }
 
   private tick(): void {
@@ -293,8 +303,9 @@ export class Router
    */
   nextRequestId(): RequestId {
     const sequence = this.lastId + 1;
-    const [oldest = sequence] = this.roots.entries().find(([, { deadlineMs }]) => Number.isFinite(deadlineMs)) ?? [];
-    return { client: this.self, sequence, acknowledged: oldest - 1 };
+    for (const [id, { deadlineMs }] of this.roots)
+      if (Number.isFinite(deadlineMs)) return { client: this.self, sequence, acknowledged: id - 1 };
+    return { client: this.self, sequence, acknowledged: sequence - 1 };
   }
 
   // -------------------------------------------------------------------------------------------------------- tasks
@@ -304,7 +315,7 @@ export class Router
   }
 
   private onRoute({ id, job, timeoutMs }: Route): void {
-    const task = createTask(job, this.nextRequestId());
+    const task = createTask(job, this);
     if (isBackupStep(job)) return this.start(id, task, timeoutMs, backupCaller(this.now()));
     if (job.type !== 'request') return this.start(id, task, timeoutMs);
     const { principal, bytes = 0, retriesWhenBlocked = false } = job;
@@ -349,11 +360,14 @@ export class Router
     this.lastId += effects.length;
     this.frames.set(id, frame);
     if (effects.length === 0) return this.runHandler(id, frame);
-    for (const [at, effect] of effects.entries()) {
-      this.waiters.set(frame.first + at, id);
+    let at = 0;
+    for (const effect of effects) {
+      const effectId = frame.first + at;
+      this.waiters.set(effectId, id);
       if ((effect.type === 'order' || effect.type === 'leader') && at >= this.limits.parallelCommandsMax)
-        frame.queued.push([frame.first + at, effect]);
-      else this.dispatch(frame.first + at, root, effect);
+        frame.queued.push([effectId, effect]);
+      else this.dispatch(effectId, root, effect);
+      at += 1;
     }
   }
 
@@ -406,15 +420,40 @@ export class Router
     else this.settle(id, reply);
   }
 
-  private onCommandResult(from: Address, id: number, result: CommandResult): void {
-    if (result.type === 'skipped') return this.links.onLost(id, null);
-    const group = this.links.calls.get(id)?.group;
-    this.links.onReply(id, from, this);
-    if (group !== undefined) this.health.onHeard(group, this);
-    const waiting = this.findWaiter(id);
-    if (waiting !== null) this.rootTask(waiting.frame.root).hasCommandResult = true;
-    this.knownRevision = Math.max(this.knownRevision, revisionInResult(result));
-    this.settle(id, result);
+  /** Handles the reply to a command or to a batch. A malformed reply is treated as lost. */
+  private onCommandReply(from: Address, id: number, reply: unknown): void {
+    const { links } = this;
+    const batch = links.batches.get(id);
+    if (batch === undefined) {
+      if (!links.isSentCommand(id) || links.isMalformed(id, reply)) return;
+      const result = reply as CommandResult;
+      return result.type === 'skipped' ? links.onLost(id, null) : this.onCommandResults(from, [id], [result]);
+    }
+    const results = readBatchReply(reply, batch.calls.length);
+    if (results === null) return links.onLost(id, null); // the group has skipped the batch
+    links.batches.delete(id);
+    this.onCommandResults(from, batch.calls, results);
+  }
+
+  /** Completes calls to one group. Those that have ended meanwhile are ignored. */
+  private onCommandResults(from: Address, ids: readonly number[], results: readonly CommandResult[]): void {
+    const { links } = this;
+    let isFirst = true;
+    for (const [index, id] of ids.entries()) {
+      const result = results[index];
+      assert(result !== undefined, 'each command must have a result');
+      const group = links.calls.get(id)?.group;
+      if (group === undefined) continue;
+      if (isFirst) {
+        links.onReply(id, from, this);
+        this.health.onHeard(group, this);
+        isFirst = false;
+      } else links.calls.delete(id);
+      const waiting = this.findWaiter(id);
+      if (waiting !== null) this.rootTask(waiting.frame.root).hasCommandResult = true;
+      this.knownRevision = Math.max(this.knownRevision, revisionInResult(result));
+      this.settle(id, result);
+    }
   }
 
   private rootTask(id: number): RootTask {
@@ -457,7 +496,8 @@ export class Router
 
   private complete(root: number, reply: unknown): void {
     const { name, phase, blocker } = this.rootTask(root);
-    this.stop(name);
+    this.named.delete(name);
+    this.roots.delete(root);
     if (phase === 'fencing') return this.fail(name, reply !== true, blocker);
     if (typeof name === 'number') this.output({ type: 'answered', id: name, reply });
     else this.leaseExpiry.onTaskEnded(name, reply, this, this.now());

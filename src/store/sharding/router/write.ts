@@ -6,7 +6,7 @@ import { isOperation, needsSpace } from '../../machine/validate.ts';
 import { LEASES, type Shard, shardsForSpan, successorsOf, uniqueInMapOrder } from '../map.ts';
 import type { Attempt, CommandResult, RequestId } from '../messages.ts';
 import { deleteLimit, hasRangeDelete } from '../txn/large-deletes.ts';
-import { readWriteSetOf } from '../txn/read-write-set.ts';
+import { leasesOf, readWriteSetOf, shardsForRequest } from '../txn/read-write-set.ts';
 import { CoordinatorTask, type ShardResult, waitBeforeRetry } from './commit.ts';
 import { FenceTask } from './fence.ts';
 import { findViolation, type LeaseHolders, LeaseHoldersTask } from './leases.ts';
@@ -19,6 +19,8 @@ import { type Continuation, done, NEVER, PAUSE, sendCommand, subtask, Task, type
  */
 export class WriteTask extends Task<RouterReply> {
   readonly request: StoreRequest;
+  /** The request's encoding, or null until it is needed. */
+  encoded: Uint8Array | null;
   readonly principal: string;
   readonly requestId: RequestId;
   /**
@@ -38,8 +40,9 @@ export class WriteTask extends Task<RouterReply> {
   /** Whether the task has just waited for a sign of life from `target`. */
   hasAwaitedLeader = false;
 
-  constructor(request: StoreRequest, principal: string, requestId: RequestId) {
+  constructor(request: StoreRequest, principal: string, requestId: RequestId, encoded: Uint8Array | null = null) {
     super();
+    this.encoded = encoded;
     this.request = request;
     this.principal = principal;
     this.requestId = requestId;
@@ -77,15 +80,15 @@ export class WriteTask extends Task<RouterReply> {
   ): Continuation<RouterReply> {
     const { map, knownRevision } = context;
     const { request, requestId, authRevision, rejection, conditions } = this;
-    const { keys, leases } = readWriteSetOf(request);
-    const shards = uniqueInMapOrder(keys.flatMap(({ span }) => shardsForSpan(map, span)));
+    const shards = shardsForRequest(map, request);
     this.age ??= knownRevision + context.ageFraction;
-    const routed = { requestId, age: this.age, authRevision };
+    const { age } = this;
     if (
       rejection === null &&
       (request.type === 'leaseRevoke' || (isOperation(request) && (shards.length > 1 || this.needsLeases)))
     ) {
-      const leaseShards = leases.length > 0 ? [LEASES, ...holders.flatMap((shard) => successorsOf(map, shard))] : [];
+      const leaseShards =
+        leasesOf(request).length > 0 ? [LEASES, ...holders.flatMap((shard) => successorsOf(map, shard))] : [];
       const participants = uniqueInMapOrder([...shards, ...leaseShards]);
       const attempt = {
         id: context.uniqueName(),
@@ -98,7 +101,9 @@ export class WriteTask extends Task<RouterReply> {
         subtask(
           new CoordinatorTask(request, {
             type: 'prepare',
-            ...routed,
+            requestId,
+            age,
+            authRevision,
             attempt,
             leaseReferences: references,
             conditions,
@@ -113,17 +118,10 @@ export class WriteTask extends Task<RouterReply> {
     const [leader] = this.hasAwaitedLeader ? [] : context.awaitLeaders([this.target]);
     this.hasAwaitedLeader = leader !== undefined;
     if (leader !== undefined) return this.after(leader, 'begin');
-    return this.after(
-      sendCommand(group, {
-        type: 'write',
-        ...routed,
-        epoch,
-        rejection,
-        ...(hasRangeDelete(request) && deleteLimit(context)),
-        body: StoreRequest.encode(request),
-      }),
-      'onResult',
-    );
+    this.encoded ??= StoreRequest.encode(request);
+    const write = { type: 'write', requestId, age, authRevision, epoch, rejection, body: this.encoded } as const;
+    const command = hasRangeDelete(request) ? { ...write, ...deleteLimit(context) } : write;
+    return this.after(sendCommand(group, command), 'onResult');
   }
 
   onResult(context: TaskContext, result: CommandResult): Continuation<RouterReply> {
@@ -165,9 +163,13 @@ export class WriteTask extends Task<RouterReply> {
    * contains keys.
    */
   private respond(outcome: Outcome): Continuation<RouterReply> {
-    const mayNotRead = this.rejection !== null && readsKeys(this.request) && refusalIn(outcome) === null;
+    const { request } = this;
+    // Fast path for the most common request.
+    if (request.type === 'put' && !request.previous)
+      return done(refusalIn(outcome) ?? { type: 'put', revision: outcome[0] ?? 0, previous: null });
+    const mayNotRead = this.rejection !== null && readsKeys(request) && refusalIn(outcome) === null;
     return mayNotRead
       ? done({ type: 'answerGone', revision: outcome[0] ?? 0 })
-      : this.after(subtask(new ResponseTask(this.request, outcome)), 'end');
+      : this.after(subtask(new ResponseTask(request, outcome)), 'end');
   }
 }

@@ -17,7 +17,7 @@ import { isRestoring } from '../restore/commands.ts';
 import { countDeletedKeys } from '../txn/large-deletes.ts';
 import { findingsOf, ownedLeaseKeys, requiredLocks } from '../txn/local-evaluation.ts';
 import { isOlder, type LockRequest, lockHolderName } from '../txn/participant.ts';
-import { readWriteSetOf } from '../txn/read-write-set.ts';
+import { leasesOf } from '../txn/read-write-set.ts';
 import { prepareLeases } from './lease-group.ts';
 import { readLeaseReferences } from './lease-references.ts';
 import type { GroupMachine } from './machine.ts';
@@ -55,9 +55,7 @@ export class Admission {
     if (request.type === 'leaseGrant') return null;
     if (write.deleteKeysMax !== undefined && countDeletedKeys(request, group) > write.deleteKeysMax)
       return { type: 'unlent' };
-    return readWriteSetOf(request).leases.every((lease) => this.hasKeyWithLease(group, lease))
-      ? null
-      : { type: 'unlent' };
+    return leasesOf(request).every((lease) => this.hasKeyWithLease(group, lease)) ? null : { type: 'unlent' };
   }
 
   /**
@@ -103,7 +101,8 @@ export class Admission {
 
     const vote = this.vote(group, prepare, revision);
     if (vote === null) return null;
-    participant.lock({ ...lockRequest, prepare, vote });
+    const { holder, age, locks, sinceMs } = lockRequest;
+    participant.lock({ holder, age, locks, sinceMs, prepare, vote });
     return { type: 'prepared', vote };
   }
 
@@ -144,10 +143,12 @@ export class Admission {
     const request = decodeRequest(prepare.body);
     const evaluation = group.evaluate(request, prepare);
     if (evaluation === null) return null;
+    const { compares, counts } = findingsOf(evaluation);
     return {
       number: revision,
       compacted: group.state.compacted,
-      ...findingsOf(evaluation),
+      compares,
+      counts,
       missingLeases: group.shard.group === LEASES.group ? prepareLeases(group, request, prepare) : [],
       refusal: evaluation.isDenied ? 'permissionDenied' : checkSpace(group, request),
     };

@@ -56,7 +56,8 @@ export function beginCommit(
 
   const { revision, outcome, writes } = decide(request, shard, votes);
   const { writes: next, isLast } = nextWrites(writes, { versions, shard }, deleteKeysMax);
-  const steps = next.flatMap((write) => toSteps(shard, write));
+  const steps: TxnStep[] = [];
+  for (const write of next) steps.push(...toSteps(shard, write));
   const revoked = revokedLeases(request, prepare.otherLeases);
   if (shard.group === LEASES.group && refusalIn(outcome) === null)
     for (const lease of revoked) removeLease(group, lease);
@@ -84,7 +85,7 @@ export function finishCommit(group: GroupMachine, { attemptId, outcome }: Commit
 function toSteps(shard: Shard, { sub, request }: Decision['writes'][number]): TxnStep[] {
   const place = { type: 'place', sub } as const;
   if (request.type === 'leaseRevoke') return [place, new LeasedKeys(request.id)];
-  const span = clip(requestSpan(request), shard);
+  const span = request.type === 'put' ? null : clip(requestSpan(request), shard);
   if (request.type === 'put' || span === null || span.single) return [place, request];
   return [
     place,

@@ -11,7 +11,7 @@ import type { Moment } from '../../../protocols/index.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { decodeCommand } from '../../machine/decode.ts';
 import type { GroupRequest, PrepareCommand, QueryReplies } from '../messages.ts';
-import { readWriteSetOf } from '../txn/read-write-set.ts';
+import { leasesOf } from '../txn/read-write-set.ts';
 import { addLeaseReferences, deleteLeaseReferences, readLeaseReferences, referencesKey } from './lease-references.ts';
 import type { GroupMachine } from './machine.ts';
 
@@ -34,7 +34,7 @@ export function prepareLeases(
     );
     return leases.isRevocable(request) && areOthersRevocable ? [] : [request.id];
   }
-  const ids = readWriteSetOf(request).leases;
+  const ids = leasesOf(request);
   for (const id of ids) if (leases.has(id)) addLeaseReferences(versions.storage, id, participants);
   return ids.filter((id) => !leases.has(id));
 }

@@ -10,7 +10,7 @@ import {
   type Outcome,
   type StateMachine,
 } from '../../../protocols/index.ts';
-import type { StoreRequest } from '../../api/command_pb.ts';
+import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import type { StepResult } from '../../machine/execute.ts';
 import type { Leases } from '../../machine/lease/leases.ts';
@@ -21,6 +21,7 @@ import type { Versions } from '../../machine/mvcc/versions.ts';
 import { readsKeys, refusalIn } from '../../machine/outcome.ts';
 import type { Change, TxnRules } from '../../machine/txn/transaction.ts';
 import { executeGroupRecovery } from '../disaster-recovery/commands.ts';
+import { batchReply, decodeBatch } from '../formats/command-batch.ts';
 import { groupCommandV6, stampedV6 } from '../formats/requests.ts';
 import { reloadGroup, saveGroup } from '../formats/state.ts';
 import { resolveShardingLimits, type ShardingLimits, type ShardingOptions } from '../limits.ts';
@@ -47,7 +48,22 @@ import { CompactionHolds } from './compaction-holds.ts';
 import { openShard } from './inherited-state.ts';
 import { executeLeaseCommand } from './lease-group.ts';
 import { widenLeaseReferences } from './lease-references.ts';
-import { type GroupState, initialGroupState } from './state.ts';
+import { type GroupState, initialGroupState, type StampedCommand } from './state.ts';
+
+/**
+ * A stamped log entry: one command, or a batch of them. The commands have consecutive revisions from `firstRevision`.
+ */
+interface StampedEntry {
+  readonly firstRevision: number;
+  readonly commands: readonly GroupCommand[];
+  readonly isBatch: boolean;
+  /** Results of the commands that have been executed. */
+  readonly results: CommandResult[];
+  /** Indexes of the single-shard writes that have succeeded, and whose responses contain keys. */
+  readonly readers: number[];
+  /** A damaged row that a command has found. */
+  damaged: string | null;
+}
 
 /**
  * A command that writes rows, which may take several calls of `apply`. `revision` is the revision that the leader
@@ -84,13 +100,13 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   private work: Work | null = null;
   /** The partly computed vote on a `prepare` command, or null between commands. */
   private evaluation: Evaluation | null = null;
+  /** The partly executed entry, or null between entries. */
+  private running: StampedEntry | null = null;
   /**
-   * Result of the last command. Older results are never needed: group commands do not use Multi-Paxos client sessions,
-   * so `answer` is called only right after `apply`.
+   * The last entry, or null if it was skipped. Older results are never needed: group commands do not use Multi-Paxos
+   * client sessions, so `answer` is called only right after `apply`.
    */
-  private lastResult: CommandResult = { type: 'done', number: 0 };
-  /** The encoded request of the last command if it was a successful single-shard write, and otherwise null. */
-  private written: Uint8Array | null = null;
+  private executed: StampedEntry | null = null;
 
   /** @param router  the router on this node, which recovers transactions and revokes leases for the group */
   constructor(storage: Storage, group: GroupId, router: Address, options: StoreMachineOptions & ShardingOptions = {}) {
@@ -127,27 +143,55 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   // ---------------------------------------------------------------------------------------------------- commands
 
   apply(body: Uint8Array, at: Moment): Executed | null {
-    if (this.work !== null) return this.continueWork(this.work, at);
-    const { evaluation } = this;
-    if (evaluation !== null && !this.store.withIndexRepair(() => continueEvaluation(evaluation, this, LATEST)))
-      return null;
     const stamped = decodeEnvelope(stampedV6, body);
     if (stamped === null) return { outcome: [], messages: this.toRouter(executeLeaseCommand(this, body, at)) };
-    const [revision, ballot, authRevision, compacted, isFull, envelope] = stamped;
-    const command = decodeEnvelope(groupCommandV6, envelope);
-    this.written = null;
-    this.lastResult = { type: 'skipped' };
-    if (command === null || this.isSuperseded(revision, ballot)) return NO_EFFECT;
+    this.executed = null;
+    const entry = this.running?.firstRevision === stamped[0] ? this.running : this.beginEntry(stamped);
+    if (entry === null) return NO_EFFECT;
+    this.running = entry;
+    const { firstRevision, commands, results } = entry;
+    for (let command = commands[results.length]; command !== undefined; command = commands[results.length]) {
+      const revision = firstRevision + results.length;
+      const result = this.step(entry, command, revision, at);
+      if (result === null) return null;
+      results.push(result);
+      this.finishCommand(revision);
+    }
+    this.finishEntry(at);
+    this.running = null;
+    this.executed = entry;
+    return entry.damaged === null ? NO_EFFECT : { ...NO_EFFECT, damaged: entry.damaged };
+  }
+
+  /** Returns null if the entry must be skipped. */
+  private beginEntry([
+    revision,
+    ballot,
+    authRevision,
+    compacted,
+    isFull,
+    envelope,
+  ]: StampedCommand): StampedEntry | null {
+    const single = decodeEnvelope(groupCommandV6, envelope);
+    const commands = single === null ? decodeBatch(envelope) : [single];
+    if (commands === null || this.isSuperseded(revision, ballot)) return null;
     this.state.ballot = ballot;
     this.state.authRevision = authRevision;
     this.state.compacted = compacted;
     this.state.isFull = isFull;
+    return { firstRevision: revision, commands, isBatch: single === null, results: [], readers: [], damaged: null };
+  }
+
+  /** Runs the next step of a command. Returns null if another step is needed. */
+  private step(entry: StampedEntry, command: GroupCommand, revision: number, at: Moment): CommandResult | null {
+    if (this.work !== null) return this.continueWork(entry, this.work, at);
+    const { evaluation } = this;
+    if (evaluation !== null && !this.store.withIndexRepair(() => continueEvaluation(evaluation, this, LATEST)))
+      return null;
     const next = this.store.withIndexRepair(() => this.dispatch(command, revision, at));
     if (next === null) return null;
     this.evaluation = null;
-    if (next.type === 'write' || next.type === 'commit') return this.continueWork(next, at);
-    this.finishCommand(next, revision, at);
-    return NO_EFFECT;
+    return next.type === 'write' || next.type === 'commit' ? this.continueWork(entry, next, at) : next;
   }
 
   /**
@@ -221,7 +265,7 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   }
 
   /** Runs the next step of a write or a commit in the store. Returns null if another step is needed. */
-  private continueWork(work: Work, at: Moment): Executed | null {
+  private continueWork(entry: StampedEntry, work: Work, at: Moment): CommandResult | null {
     const { revision } = work;
     this.work = work;
     if (work.type === 'commit' && !this.store.withIndexRepair(() => continueSearch(this, work.commit))) return null;
@@ -231,17 +275,16 @@ export class GroupMachine implements StateMachine, CommandExecutor {
     const executed = this.store.apply(body, { ...at, slot: revision }, this);
     if (executed === null) return null;
     this.work = null;
-    if (work.type === 'commit' && !work.commit.isLast) {
-      this.finishCommand({ type: 'waiting', number: revision, behind: null }, revision, at);
-    } else if (work.type === 'commit') {
+    entry.damaged ??= executed.damaged ?? null;
+    if (work.type === 'commit') {
+      if (!work.commit.isLast) return { type: 'waiting', number: revision, behind: null };
       finishCommit(this, work.commit, at);
-      this.finishCommand({ type: 'done', number: revision }, revision, at);
-    } else {
-      if (this.versions.revision === revision) this.state.revisionCount += 1;
-      if (refusalIn(executed.outcome) === null) this.written = body;
-      this.finishCommand(this.recordOutcome(work.write, executed.outcome, at), revision, at);
+      return { type: 'done', number: revision };
     }
-    return executed;
+    if (this.versions.revision === revision) this.state.revisionCount += 1;
+    if (refusalIn(executed.outcome) === null && readsKeys(decodeRequest(body)))
+      entry.readers.push(entry.results.length);
+    return this.recordOutcome(work.write, executed.outcome, at);
   }
 
   /** Called by the store for each step of `work`. */
@@ -261,28 +304,38 @@ export class GroupMachine implements StateMachine, CommandExecutor {
     return { type: 'executed', outcome, response: null };
   }
 
-  private finishCommand(result: CommandResult, revision: number, { timeMs }: Moment): void {
+  private finishCommand(revision: number): void {
     const { state } = this;
     assert(
       revision > state.revision,
       () => `revision ${revision} must be above the last executed one, ${state.revision}`,
     );
-    this.lastResult = result;
-    this.deduplication.expire(timeMs);
     state.revision = revision;
     this.store.setRevision(revision);
+  }
+
+  private finishEntry({ timeMs }: Moment): void {
+    this.deduplication.expire(timeMs);
     if (!this.participant.isIdle) this.scheduleReview(timeMs);
     this.advanceCompaction(timeMs);
   }
 
-  /** Returns the last command's result. It includes the response if that reads keys and can be built in one step. */
-  answer(): CommandResult {
-    const { lastResult, written } = this;
-    if (lastResult.type !== 'executed' || written === null) return lastResult;
-    const request = decodeRequest(written);
-    if (!readsKeys(request)) return lastResult;
-    const response = this.store.beginResponse(request, lastResult.outcome);
-    return response.type === 'unfinished' || response.type === 'answerGone' ? lastResult : { ...lastResult, response };
+  /** Returns the reply to the last entry: a `CommandResult`, or the results of a batch. */
+  answer(): unknown {
+    const { executed } = this;
+    if (executed === null) return { type: 'skipped' } satisfies CommandResult;
+    if (executed.isBatch) return batchReply(executed.results, (index) => this.responseTo(executed, index));
+    const [result] = executed.results;
+    return result?.type === 'executed' ? { ...result, response: this.responseTo(executed, 0) } : result;
+  }
+
+  /** Returns the client's response to a command, if it contains keys and can be built in one step. */
+  private responseTo({ commands, results, readers }: StampedEntry, index: number): StoreResponse | null {
+    if (!readers.includes(index)) return null;
+    const [command, result] = [commands[index], results[index]];
+    assert(command?.type === 'write' && result?.type === 'executed', 'only an executed write may have a response');
+    const response = this.store.beginResponse(decodeRequest(command.body), result.outcome);
+    return response.type === 'unfinished' || response.type === 'answerGone' ? null : response;
   }
 
   // --------------------------------------------------------------------------------------------- background work
@@ -365,6 +418,7 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   reload(): boolean {
     if (!this.store.reload()) return false;
     reloadGroup(this.versions.storage, this);
+    this.running = null;
     this.work = null;
     this.evaluation = null;
     this.store.setRevision(this.state.revision);

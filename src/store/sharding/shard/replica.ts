@@ -16,6 +16,7 @@ import {
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { type ForceQuorum, forceGroupQuorum } from '../disaster-recovery/force-quorum.ts';
+import { batchLength } from '../formats/command-batch.ts';
 import { groupCommandV6, groupQueryV6, stampedV6 } from '../formats/requests.ts';
 import { LocalSender } from '../local-sender.ts';
 import { ROUTER } from '../map.ts';
@@ -59,6 +60,11 @@ interface LeaderState {
    */
   confirmedSequence: number;
   confirmingSequence: number;
+}
+
+/** Each command in a batch gets a revision of its own. */
+function revisionsFor({ body }: Execute): number {
+  return Math.max(1, batchLength(body));
 }
 
 /**
@@ -212,7 +218,7 @@ export class GroupReplica extends Replica {
       type: 'needNumbers',
       group: this.machine.shard.group,
       id: this.lastSequence,
-      count: leaderState.unstamped.length,
+      count: leaderState.unstamped.reduce((sum, command) => sum + revisionsFor(command), 0),
     });
     leaderState.unstamped = [];
   }
@@ -223,15 +229,15 @@ export class GroupReplica extends Replica {
     if (term === null || leaderState?.fetch?.id !== id) return;
     leaderState.lastAssignedRevision = position;
     for (const command of leaderState.fetch.commands) {
-      leaderState.lastAssignedRevision += 1;
       const body = encodeEnvelope(stampedV6, [
-        leaderState.lastAssignedRevision,
+        leaderState.lastAssignedRevision + 1,
         leaderState.ballot,
         edition,
         compacted,
         this.isFull,
         command.body,
       ]);
+      leaderState.lastAssignedRevision += revisionsFor(command);
       term.queue.push({ ...command, body });
       term.queueBytes += body.length - command.body.length;
     }

@@ -4,7 +4,7 @@ import type { RestoreProgress } from '../restore/commands.ts';
 /**
  * A command as it appears in a group's log, with the leader's stamp: the revision from the sequencer, the leader's
  * ballot, and the outside state that affects execution (auth revision, compaction revision, low disk space). Logging
- * these makes all replicas execute the command alike.
+ * these makes all replicas execute the command alike. For a command batch, the revision is that of its first command.
  */
 export type StampedCommand = readonly [
   revision: number,

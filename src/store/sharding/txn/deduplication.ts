@@ -1,4 +1,5 @@
 import { assert } from '../../../kernel/assert.ts';
+import { renewed } from '../../../kernel/data/renewed.ts';
 import type { Outcome } from '../../../protocols/index.ts';
 import { outcomeBytes } from '../../../protocols/multi-paxos/sessions.ts';
 import type { ShardingLimits } from '../limits.ts';
@@ -13,7 +14,7 @@ interface ClientRecord {
   usedAtMs: number;
   acknowledged: number;
   bytes: number;
-  readonly outcomes: Map<number, Outcome>;
+  outcomes: Map<number, Outcome>;
 }
 
 /**
@@ -72,7 +73,7 @@ export class DeduplicationTable {
 
   private addOutcome(record: ClientRecord, sequence: number, outcome: Outcome): void {
     if (record.outcomes.has(sequence)) return;
-    record.outcomes.set(sequence, outcome);
+    record.outcomes = renewed(record.outcomes, sequence).set(sequence, outcome);
     this.addBytes(record, outcomeBytes(outcome));
   }
 

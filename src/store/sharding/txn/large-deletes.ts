@@ -53,6 +53,7 @@ export function nextWrites(
   own: ShardData,
   keysMax: number,
 ): { readonly writes: readonly Write[]; readonly isLast: boolean } {
+  if (writes.every(({ request }) => request.type === 'put')) return { writes, isLast: true };
   const { index } = own.versions;
   const spans = writes.flatMap(({ request }) => ('key' in request ? requestSpan(request) : []));
   const rest: Write[] = [];

@@ -11,7 +11,7 @@ import type { ShardingLimits } from '../limits.ts';
 import { ALL_KEYS, clip, owns, type Shard } from '../map.ts';
 import type { ExpiredLease, PrepareCommand, Vote } from '../messages.ts';
 import { splitAtWriteBounds } from './decision.ts';
-import { type Lock, leaseSpan, readWriteSetOf, revokedLeases, singleKeySpan } from './read-write-set.ts';
+import { type Lock, leaseSpan, leasesOf, readWriteSetOf, revokedLeases, singleKeySpan } from './read-write-set.ts';
 
 export interface ShardData {
   readonly versions: Versions;
@@ -29,7 +29,7 @@ export function requiredLocks(
   own: ShardData & { readonly shardingLimits: ShardingLimits },
   otherLeases: readonly ExpiredLease[] = [],
 ): Lock[] {
-  const { keys, leases } = readWriteSetOf(request);
+  const { keys } = readWriteSetOf(request);
   const isExclusive = request.type === 'leaseRevoke' || request.type === 'leaseGrant';
   const revoked = revokedLeases(request, otherLeases);
   const locksMax = own.shardingLimits.leaseKeyLocksMax * Math.min(revoked.length, BATCH_LOCKS_FACTOR);
@@ -43,7 +43,7 @@ export function requiredLocks(
           .map(([, key]) => singleKeySpan(key))
           .toArray();
   const spans = [
-    ...(revoked.length > 0 ? revoked : leases).map(leaseSpan),
+    ...(revoked.length > 0 ? revoked : leasesOf(request)).map(leaseSpan),
     ...(leased.length > locksMax ? [ALL_KEYS] : leased),
   ];
   return [

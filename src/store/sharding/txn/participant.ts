@@ -1,4 +1,5 @@
 import { assert } from '../../../kernel/assert.ts';
+import { renewed } from '../../../kernel/data/renewed.ts';
 import type { ShardingLimits } from '../limits.ts';
 import type { GroupId } from '../map.ts';
 import type { Attempt, PrepareCommand, RoutedRequest, Vote } from '../messages.ts';
@@ -118,7 +119,10 @@ export class Participant {
   lock(prepared: PreparedAttempt): void {
     const { id } = prepared.prepare.attempt;
     assert(!this.prepared.has(id), () => `attempt "${id}" must be prepared only once`);
-    this.prepared.set(id, prepared);
+    const { number } = prepared.vote;
+    this.prepared = renewed(this.prepared, number).set(id, prepared);
+    this.committed = renewed(this.committed, number);
+    this.lockCounts = renewed(this.lockCounts, number);
     this.updateLockCounts(prepared, 1);
   }
 
@@ -131,12 +135,15 @@ export class Participant {
 
   private updateLockCounts({ holder, locks, prepare }: PreparedAttempt, by: 1 | -1): void {
     this.bytes += by * prepare.body.length;
-    for (const name of [holder, ...locks.map(({ span }) => (span.single ? span.from : ANY_RANGE))]) {
-      const count = (this.lockCounts.get(name) ?? 0) + by;
-      assert(count >= 0, () => `request "${holder}" must hold a lock to release it`);
-      if (count === 0) this.lockCounts.delete(name);
-      else this.lockCounts.set(name, count);
-    }
+    this.updateLockCount(holder, by);
+    for (const { span } of locks) this.updateLockCount(span.single ? span.from : ANY_RANGE, by);
+  }
+
+  private updateLockCount(name: string, by: 1 | -1): void {
+    const count = (this.lockCounts.get(name) ?? 0) + by;
+    assert(count >= 0, 'a request must hold a lock to release it');
+    if (count === 0) this.lockCounts.delete(name);
+    else this.lockCounts.set(name, count);
   }
 
   private areFree(locks: readonly Lock[]): boolean {
@@ -156,6 +163,7 @@ export class Participant {
    */
   findConflicts(request: LockRequest, { preparedBytesMax }: ShardingLimits): LockRequest[] {
     const holders = this.bytes > preparedBytesMax ? [...this.prepared.values()] : this.conflictingHolders(request);
+    if (this.waiting.size === 0) return holders;
     return [
       ...holders,
       ...[...this.waiting.values()].filter(

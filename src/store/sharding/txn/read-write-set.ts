@@ -4,6 +4,7 @@ import type { Compare, DeleteRequest, PutRequest } from '../../api/kv_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { leaseDigits } from '../../machine/lease/leases.ts';
 import { justAfter, overlap, type Span, spanOf } from '../../machine/span.ts';
+import { type Shard, type StoreMap, shardsForSpan, uniqueInMapOrder } from '../map.ts';
 import type { ExpiredLease } from '../messages.ts';
 
 export interface Lock {
@@ -17,26 +18,42 @@ export interface Lock {
  */
 export interface ReadWriteSet {
   readonly keys: Lock[];
-  /** Leases to which the request attaches keys, or the lease that a lease request names. */
-  readonly leases: bigint[];
   readonly compares: Compare[];
   readonly writes: (PutRequest | DeleteRequest)[];
 }
 
 export function readWriteSetOf(
   request: StoreRequest,
-  into: ReadWriteSet = { keys: [], leases: [], compares: [], writes: [] },
+  into: ReadWriteSet = { keys: [], compares: [], writes: [] },
 ): ReadWriteSet {
   if ('key' in request) into.keys.push({ span: requestSpan(request), isExclusive: request.type !== 'range' });
-  if ('id' in request) into.leases.push(request.id);
-  if (request.type === 'put' && request.lease !== 0n) into.leases.push(request.lease);
   if (request.type === 'put' || request.type === 'delete') into.writes.push(request);
   if (request.type !== 'txn') return into;
   for (const compare of request.compares) {
     into.keys.push({ span: spanOf(compare), isExclusive: false });
     into.compares.push(compare);
   }
-  for (const operation of [...request.success, ...request.failure]) readWriteSetOf(operation, into);
+  for (const operation of request.success) readWriteSetOf(operation, into);
+  for (const operation of request.failure) readWriteSetOf(operation, into);
+  return into;
+}
+
+/** Returns the shards that may own the keys of a request, in map order. */
+export function shardsForRequest(map: StoreMap, request: StoreRequest): readonly Shard[] {
+  if ('key' in request) return shardsForSpan(map, requestSpan(request));
+  const shards: Shard[] = [];
+  for (const { span } of readWriteSetOf(request).keys) for (const shard of shardsForSpan(map, span)) shards.push(shard);
+  return uniqueInMapOrder(shards);
+}
+
+/** Returns the leases to which a request attaches keys, or the lease that a lease request names. */
+export function leasesOf(request: StoreRequest, into: bigint[] = []): bigint[] {
+  if (request.type === 'put') {
+    if (request.lease !== 0n) into.push(request.lease);
+  } else if (request.type === 'txn') {
+    for (const operation of request.success) leasesOf(operation, into);
+    for (const operation of request.failure) leasesOf(operation, into);
+  } else if ('id' in request) into.push(request.id);
   return into;
 }
 

@@ -4,7 +4,7 @@ import type { KeyValue } from '../../../../store/api/kv_pb.ts';
 import { toByteString } from '../../../../store/machine/byte-string.ts';
 import type { StoreResult } from '../../../../store/machine/outcome.ts';
 import { isLeaseQuery, isReadOnly, isStale } from '../../../../store/machine/validate.ts';
-import { readWriteSetOf } from '../../../../store/sharding/txn/read-write-set.ts';
+import { leasesOf } from '../../../../store/sharding/txn/read-write-set.ts';
 import { type Content, StoreSpecification } from './specification.ts';
 
 /**
@@ -184,7 +184,7 @@ export class History {
     if ('revision' in request && request.revision > 0)
       store.compacted = this.#compactedFor(exchange, codeOf(response) === 'compacted');
     if (request.type !== 'leaseGrant' && codeOf(response) !== 'leaseNotFound')
-      for (const lease of readWriteSetOf(request).leases) store.leases.add(lease);
+      for (const lease of leasesOf(request)) store.leases.add(lease);
     return store;
   }
 

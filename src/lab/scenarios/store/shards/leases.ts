@@ -1,4 +1,4 @@
-import { readWriteSetOf } from '../../../../store/sharding/txn/read-write-set.ts';
+import { leasesOf } from '../../../../store/sharding/txn/read-write-set.ts';
 import {
   checkLinearizability,
   describeLinearizability,
@@ -55,7 +55,7 @@ export function checkLeases(exchanges: readonly Exchange[]): string | null {
 type Access = readonly [input: KeyValueInput, output: unknown];
 
 function accessesOf({ request, response }: Exchange): Access[] {
-  const [lease = 0n] = readWriteSetOf(request).leases;
+  const [lease = 0n] = leasesOf(request);
   const code = codeOf(response);
   if (code !== null) return code === 'leaseNotFound' ? seen(lease, false) : [];
   if (request.type === 'leaseGrant') return [[{ type: 'put', key: `lease ${lease}`, value: 'granted' }, undefined]];

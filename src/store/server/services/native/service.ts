@@ -164,7 +164,7 @@ class NativeClient {
       case 'execute':
         return this.#onExecute(message[1], message[2], message[3], message[4]);
       case 'read':
-        return this.#onRead(message[1], StoreRequest.decode(message[2]), message[2].length);
+        return this.#onRead(message[1], message[2]);
       default:
         return message satisfies never;
     }
@@ -196,17 +196,25 @@ class NativeClient {
       throw new Error(
         `native client sent a write in session ${session}, but its connection already uses session ${this.#randomSession} and may use only one`,
       );
-    this.#replicaLink.route({ request, bytes: body.length, principal, session, sequence, acknowledged });
+    this.#replicaLink.route({ request, encoded: body, principal, session, sequence, acknowledged });
   }
 
-  #onRead(id: number, request: StoreRequest, bytes: number): void {
+  #onRead(id: number, encoded: Uint8Array): void {
+    const request = StoreRequest.decode(encoded);
     const { principal } = this.login;
     if (this.#replicaLink.isRouted(request)) {
-      this.reads.begin(id, request, bytes);
-      return this.#replicaLink.route({ request, bytes, principal, session: NO_SESSION, sequence: id, acknowledged: 0 });
+      this.reads.begin(id, request, encoded.length);
+      return this.#replicaLink.route({
+        request,
+        encoded,
+        principal,
+        session: NO_SESSION,
+        sequence: id,
+        acknowledged: 0,
+      });
     }
     const routed = toGatewayMessage(request, { principal });
-    if (routed.type !== 'call') this.reads.begin(id, request, bytes);
+    if (routed.type !== 'call') this.reads.begin(id, request, encoded.length);
     switch (routed.type) {
       case 'query':
         return this.#replicaLink.send({ type: 'read', id, query: routed.query, consistency: routed.consistency });
