@@ -481,11 +481,8 @@ export type GroupRequest =
   | { readonly type: 'recover'; readonly attempt: Attempt }
   | { readonly type: 'expired'; readonly leases: readonly ExpiredLease[] };
 
-/**
- * A coordinator's heartbeat to other routers, which postpone the recovery of this slow attempt. Members before format 7
- * ignore it.
- */
-export type Coordinating = { readonly type: 'coordinating'; readonly attemptId: string };
+/** A router's heartbeat to other routers, which postpone the recovery of these slow attempts. Since format 7. */
+export type Coordinating = { readonly type: 'coordinating'; readonly attemptIds: readonly string[] };
 
 /** The router's reply to `needNumbers`, with the revisions for a leader's commands. */
 export type RevisionsAssigned = { readonly type: 'numbered'; readonly id: number; readonly numbers: SequencerReply };

@@ -1,7 +1,7 @@
 /** Runs a member on this machine: opens a `Host`, with real sockets and a real disk, and connects it to a `RunningMember`. */
 import type { NodeId } from '../../../kernel/index.ts';
 import { isError } from '../../../kernel/realms.ts';
-import { isMember, isPeerMessage } from '../../../protocols/index.ts';
+import { isMember } from '../../../protocols/index.ts';
 import {
   type ClusterNames,
   describeCluster,
@@ -12,6 +12,7 @@ import {
 import { clusterLabel } from '../../../runtimes/host/net/handshake.ts';
 import { GATEWAY } from '../../machine/process-names.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
+import { isMemberMessage } from '../../sharding/formats/peer-messages.ts';
 import { isReplica } from '../../sharding/map.ts';
 import { Lifecycle } from '../lifecycle.ts';
 import { dataDisk } from '../maintenance/disk-space.ts';
@@ -55,7 +56,7 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     tls: options.tls,
     peersOnly: true,
     peers: new Map([...(cluster ?? [])].filter(([node]) => node !== name)),
-    accepts: (message, to) => (to === sideChannel?.name ? sideChannel.accepts(message) : isPeerMessage(message)),
+    accepts: (message, to) => (to === sideChannel?.name ? sideChannel.accepts(message) : isMemberMessage(message, to)),
     mayWait: (to, message) => member?.mayDelay(to, message) ?? false,
     queueBytesMax: planMemory(options.memoryBytes).peerQueueBytes,
     onOutput: (process, output) => {

@@ -191,6 +191,8 @@ export class FinishTask extends Task<unknown> {
   readonly votes: readonly Vote[] | null;
   /** The `commit` commands in flight. */
   commits: readonly Effect<CommandResult>[] = [];
+  /** Number of heartbeat intervals that have begun since the task started; see `coordinator-heartbeats.ts`. */
+  heartbeatIntervals = 0;
 
   constructor(attempt: Attempt, votes: readonly Vote[] | null) {
     super();

@@ -1,24 +1,38 @@
-import { address, Part } from '../../../kernel/index.ts';
-import { type GroupId, ROUTER } from '../map.ts';
+import { address, type NodeId, Part } from '../../../kernel/index.ts';
+import { type GroupId, ROUTER, type Shard } from '../map.ts';
 import type { Coordinating } from '../messages.ts';
-import { CoordinatorTask } from './commit.ts';
+import { CoordinatorTask, FinishTask } from './commit.ts';
 import type { Router } from './router.ts';
 
 const HEARTBEATS_PER_TIMEOUT = 4;
+/**
+ * A decided attempt gets heartbeats for this many intervals. Recovery cannot abort it, so after that another router may
+ * as well try to finish it.
+ */
+const FINISH_INTERVALS_MAX = 2 * HEARTBEATS_PER_TIMEOUT;
+/** First cluster format in which members accept heartbeats. */
+const HEARTBEAT_FORMAT = 7;
 
 /**
  * Keeps recovery from aborting a transaction that is slow but alive, as CockroachDB's transaction heartbeats do. Without
- * them, a transaction that needs longer than `recoveryTimeoutMs` to get all its locks would never commit. Heartbeats are
+ * them, a transaction that needs longer than `recoveryTimeoutMs` to get all its locks would never commit, and an
+ * overloaded store would add a recovery to every transaction that it has yet to finish. Heartbeats are
  * not logged and affect only liveness: recovery is safe at any time.
  */
 export class CoordinatorHeartbeats extends Part<Coordinating> {
-  /** When each attempt's last heartbeat arrived, by attempt id. */
+  /** When each attempt's last heartbeat arrived, by attempt id, oldest first. */
   readonly heardAtMs: Map<string, number> = new Map();
   sentAtMs: number = Number.NEGATIVE_INFINITY;
 
-  onHeartbeat({ attemptId }: Coordinating, router: Router): void {
-    for (const id of this.heardAtMs.keys()) if (!this.isAlive(id, router)) this.heardAtMs.delete(id);
-    this.heardAtMs.set(attemptId, this.now());
+  onHeartbeat({ attemptIds }: Coordinating, router: Router): void {
+    for (const id of this.heardAtMs.keys()) {
+      if (this.isAlive(id, router)) break;
+      this.heardAtMs.delete(id);
+    }
+    for (const id of attemptIds) {
+      this.heardAtMs.delete(id);
+      this.heardAtMs.set(id, this.now());
+    }
   }
 
   isAlive(attemptId: string, { limits }: Router): boolean {
@@ -27,8 +41,8 @@ export class CoordinatorHeartbeats extends Part<Coordinating> {
   }
 
   /**
-   * Sends a heartbeat for each slow attempt to the nodes of its participants. An attempt that a dead group blocks gets
-   * none, so that recovery can release its locks.
+   * Sends each node one heartbeat, for the slow attempts in which it has a participant. An attempt that a dead group
+   * blocks gets none, so that recovery can release its locks.
    *
    * An attempt that waits for locks also repeats its prepares. That renews its place in the participants' wait queues,
    * and applies wait-die again: the lock may have passed to an older attempt of the request that it waits for.
@@ -38,16 +52,29 @@ export class CoordinatorHeartbeats extends Part<Coordinating> {
     const intervalMs = limits.recoveryTimeoutMs / HEARTBEATS_PER_TIMEOUT;
     if (this.now() - this.sentAtMs < intervalMs) return;
     this.sentAtMs = this.now();
+    const attemptsByNode = new Map<NodeId, Set<string>>();
+    const blocking = new Map<GroupId, boolean>();
+    const blocks = ({ group }: Shard): boolean => {
+      if (!blocking.has(group)) blocking.set(group, isBlocking(group, router));
+      return blocking.get(group) === true;
+    };
     for (const [frameId, frame] of [...router.frames]) {
       const { task } = frame;
-      if (!(task instanceof CoordinatorTask) || task.votes === null) continue;
+      const isPreparing = task instanceof CoordinatorTask && task.votes !== null;
+      if (!isPreparing && !(task instanceof FinishTask)) continue;
       task.heartbeatIntervals += 1;
       if (task.heartbeatIntervals === 1) continue;
-      if (task.undecided().some(({ group }) => isBlocking(group, router))) continue;
-      const { id, participants } = task.prepare.attempt;
-      const nodes = new Set(participants.flatMap(({ group }) => map.groups.get(group)?.replicas ?? []));
-      for (const node of nodes) this.send(address(node, ROUTER), { type: 'coordinating', attemptId: id });
-      if (task.isWaitingForLocks && this.now() - frame.sinceMs >= intervalMs) router.interrupt(frameId, frame);
+      if (!isPreparing && task.heartbeatIntervals > FINISH_INTERVALS_MAX) continue;
+      const { id, participants } = task instanceof FinishTask ? task.attempt : task.prepare.attempt;
+      if ((isPreparing ? task.undecided() : participants).some(blocks)) continue;
+      for (const node of participants.flatMap(({ group }) => map.groups.get(group)?.replicas ?? []))
+        attemptsByNode.set(node, (attemptsByNode.get(node) ?? new Set<string>()).add(id));
+      if (isPreparing && task.isWaitingForLocks && this.now() - frame.sinceMs >= intervalMs)
+        router.interrupt(frameId, frame);
+    }
+    for (const [node, ids] of attemptsByNode) {
+      if (node === router.node || router.clusterFormat >= HEARTBEAT_FORMAT)
+        this.send(address(node, ROUTER), { type: 'coordinating', attemptIds: [...ids] });
     }
   }
 }

@@ -1,0 +1,12 @@
+/** The messages that the processes of a shardable node accept from other nodes. */
+import { list, text, union } from '../../../kernel/data/schema.ts';
+import { isPeerMessage } from '../../../protocols/index.ts';
+import { ROUTER } from '../map.ts';
+import type { Coordinating } from '../messages.ts';
+
+const coordinatingV7 = union<Coordinating>({ coordinating: { attemptIds: ['attemptIds', list(text)] } });
+
+/** Whether a message from another node to the process `to` is well formed. */
+export function isMemberMessage(message: unknown, to: string): boolean {
+  return isPeerMessage(message) || (to === ROUTER && coordinatingV7.check(message, 'ignore') === null);
+}

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { nodeOf, processOf } from '../../../kernel/index.ts';
+import { membershipOf } from '../../../protocols/index.ts';
+import { fromByteString as bytes } from '../../machine/byte-string.ts';
+import { put, txn } from '../../machine/requests.ts';
+import { ByHand, typeOf } from '../by-hand.fixture.ts';
+import { NODES } from '../cluster.fixture.ts';
+import { isMemberMessage } from '../formats/peer-messages.ts';
+
+const RIGHT = 3;
+
+/** Starts transactions on a node that leads neither shard, and delays their commands of one type to one shard. */
+function delay(type, format = 7) {
+  const store = new ByHand({ initial: { ...membershipOf(NODES), format } });
+  const node = NODES.find((name) => name !== store.leaderOf(2) && name !== store.leaderOf(RIGHT));
+  const sent = [];
+  store.holdAll((arrival) => void sent.push(arrival));
+  const hold = store.hold(RIGHT, type, node);
+  const responses = [1, 2, 3].map((n) =>
+    store.ask(txn([], [put(bytes(`a${n}`), bytes('')), put(bytes(`x${n}`), bytes(''))]), node),
+  );
+  store.wait(2_000);
+  const ofType = (wanted) => sent.filter(({ message }) => typeOf(message) === wanted);
+  return { store, node, hold, responses, ofType };
+}
+
+for (const type of ['prepare', 'commit', 'drop']) {
+  test(`a transaction whose ${type} is slow is not recovered at once`, () => {
+    const { hold, responses, ofType } = delay(type);
+    assert.deepEqual(ofType('inquire'), []);
+    hold.release();
+    for (const response of responses) assert.equal(response().type, 'txn');
+  });
+}
+
+test('a commit that never arrives is recovered, although its router lives', () => {
+  const { store, node } = delay('commit');
+  const other = NODES.find((name) => name !== node);
+  assert.equal(store.call(put(bytes('x1'), bytes('')), other).type, 'put');
+});
+
+test('a slow commit is recovered once its router has crashed', () => {
+  const { store, node } = delay('commit');
+  store.simulation.crash(node);
+  const other = NODES.find((name) => name !== node);
+  assert.equal(store.call(put(bytes('x1'), bytes('')), other).type, 'put');
+});
+
+test('one heartbeat names all slow attempts, and passes the check that a member makes of messages from its peers', () => {
+  const heartbeats = delay('commit').ofType('coordinating');
+  assert.equal(heartbeats.at(-1).message.attemptIds.length, 3);
+  for (const { to, message } of heartbeats) assert(isMemberMessage(message, processOf(to)));
+  assert(!isMemberMessage({ type: 'coordinating', attemptIds: [1] }, 'router'));
+});
+
+test('members that may be too old for heartbeats are sent none', () => {
+  const remote = ({ from, to }) => nodeOf(from) !== nodeOf(to);
+  assert.deepEqual(delay('commit', 6).ofType('coordinating').filter(remote), []);
+});
