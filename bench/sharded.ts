@@ -37,8 +37,8 @@ if (shards < 2) throw new Error(`--shards must be at least 2 (got ${shards})`);
 const KEYS_PER_SHARD = 100_000;
 /** Keys that a workload writes in one turn. */
 const TURN_KEYS = 40 * inFlight;
-/** V8 takes about this many turns to compile the hot code of three members. */
-const WARM_UP_TURNS = 2;
+/** In four turns, every group flushes once and V8 compiles most of the hot code. */
+const WARM_UP_TURNS = flags.quick ? 2 : 4;
 
 interface Workload {
   readonly name: string;
@@ -82,7 +82,12 @@ function printRow(name: string, [perSecond = '', us = '', ratio = '']: readonly 
   console.log(`${name.padEnd(24)}${perSecond.padStart(12)}${us.padStart(10)}${ratio.padStart(25)}`);
 }
 
-async function start(name: string, isSharded: boolean, send: Workload['send'], keysPerRequest: number): Promise<Workload> {
+async function start(
+  name: string,
+  isSharded: boolean,
+  send: Workload['send'],
+  keysPerRequest: number,
+): Promise<Workload> {
   const system = { ...COTERIE, name: name.replaceAll(/\W+/g, '-') };
   const cluster = started.adopt(await Cluster.start(system, directory), (running) => running.stop());
   const { leader, others } = await cluster.roles();
@@ -105,7 +110,10 @@ async function run({ clients, send, keysPerRequest }: Workload, keys: number): P
       await send(client);
     }
   };
-  const callers = Array.from({ length: Math.ceil(inFlight / keysPerRequest) }, (_, index) => clients[index % clients.length] ?? []).flat();
+  const callers = Array.from(
+    { length: Math.ceil(inFlight / keysPerRequest) },
+    (_, index) => clients[index % clients.length] ?? [],
+  ).flat();
   await Promise.all(callers.map(caller));
   return requests;
 }
