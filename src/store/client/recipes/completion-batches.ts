@@ -15,7 +15,7 @@ import type { TxnResult } from '../results.ts';
  * Maximum number of completions, and of claims, in one transaction. etcd allows 128 operations along any path of nested
  * lists. A completion has up to three, and a claim has two.
  */
-export const BATCH_JOBS_MAX = 32;
+const BATCH_JOBS_MAX = 32;
 /** Well below etcd's default limit of 1.5 MiB per request. A larger completion is a batch of its own. */
 const BATCH_BYTES_MAX = 512 * 1024;
 const IN_FLIGHT_MAX = 4;
@@ -32,6 +32,8 @@ interface Completion {
 type CommitBatch = (completions: Operation, count: number) => Promise<TxnResult>;
 
 export class CompletionBatches {
+  /** Maximum number of jobs in a batch of completions or claims. Less than the default if the store has a lower limit. */
+  jobsMax: number = BATCH_JOBS_MAX;
   readonly #commitBatch: CommitBatch;
   readonly #pending: Completion[] = [];
   #inFlight = 0;
@@ -49,6 +51,13 @@ export class CompletionBatches {
     });
   }
 
+  /** Halves the batch size if `error` says that a batch of `count` jobs had too many operations. Returns whether it did. */
+  shrinkAfter(error: unknown, count: number): boolean {
+    if (!(error instanceof RefusedError) || error.code !== 'tooManyOperations' || count === 1) return false;
+    this.jobsMax = Math.min(this.jobsMax, Math.floor(count / 2));
+    return true;
+  }
+
   #flush(): void {
     while (this.#pending.length > 0 && this.#inFlight < IN_FLIGHT_MAX) void this.#send(this.#takeBatch());
   }
@@ -58,7 +67,7 @@ export class CompletionBatches {
     let batchBytes = 0;
     for (const { bytes } of this.#pending) {
       batchBytes += bytes;
-      if (count === BATCH_JOBS_MAX || (count > 0 && batchBytes > BATCH_BYTES_MAX)) break;
+      if (count === this.jobsMax || (count > 0 && batchBytes > BATCH_BYTES_MAX)) break;
       count += 1;
     }
     return this.#pending.splice(0, count);
@@ -73,6 +82,7 @@ export class CompletionBatches {
       const [result] = (await this.#commitBatch(op.txn({ compares, success }), batch.length)).results;
       for (const { resolve } of batch) resolve(result?.type === 'txn' && result.succeeded);
     } catch (error) {
+      this.shrinkAfter(error, batch.length);
       for (const { resolve, reject } of batch) {
         if (error instanceof RefusedError) resolve(false);
         else reject(error);

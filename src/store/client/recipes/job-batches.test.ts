@@ -2,15 +2,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { preferredWorker } from '../../api/queue-keys.ts';
+import { DEFAULT_REQUEST_LIMITS, validate } from '../../machine/validate.ts';
 import { simulate } from '../../simulated/index.ts';
-import { open, RefusedError, UnknownOutcomeError } from '../index.ts';
+import { op, open, RefusedError, UnknownOutcomeError } from '../index.ts';
 
 const calm = (program) => simulate({ seed: 1, faults: [] }, program);
 const forever = () => new Promise(() => {});
 const numbers = (length) => Array.from({ length }, (_, value) => value);
 const fill = (queue, count) => queue.addMany(numbers(count).map((value) => ({ value })));
 const isBatch = ({ success }) =>
-  success[0].type === 'txn' && success[0].compares.length > 1 && success[0].success[0].type === 'delete';
+  success[0].type === 'txn' && success[0].success.length > 3 && success[0].success[0].type === 'delete';
 
 function completions(worker, count) {
   const values = [];
@@ -173,4 +174,24 @@ test('a worker that finds none of its own jobs ahead takes those of a stuck work
     t.mock.restoreAll();
     assert.ok(transactions < 100, 'the worker polls without a pause');
     assert.equal((await queue.counts()).waiting, 0);
+  }));
+
+test('a worker shrinks its batches to a store that allows few operations in a transaction', (t) =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q');
+    await fill(queue, 200);
+    const commit = store.commit.bind(store);
+    const limits = { ...DEFAULT_REQUEST_LIMITS, txnOperationsMax: 20 };
+    let refusals = 0;
+    t.mock.method(store, 'commit', (txn) => {
+      if (validate(op.txn(txn), limits) === null) return commit(txn);
+      refusals += 1;
+      return Promise.reject(new RefusedError('tooManyOperations', 'too many'));
+    });
+    const errors = [];
+    await using worker = queue.work(async () => {}, { concurrency: 32, onError: (error) => errors.push(error) });
+    await Promise.race([completions(worker, 200), store.clock.wait(30_000)]);
+    assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, failed: 0 });
+    assert.deepEqual(errors, []);
+    assert.ok(refusals > 0 && refusals < 10, `${refusals} refusals`);
   }));

@@ -8,7 +8,7 @@ import { compare, op } from '../operations.ts';
 import { keysRead, type TxnResult } from '../results.ts';
 import type { Selection } from '../selection.ts';
 import type { Store } from '../store.ts';
-import { BATCH_JOBS_MAX, CompletionBatches } from './completion-batches.ts';
+import { CompletionBatches } from './completion-batches.ts';
 import { DueJobs } from './due-jobs.ts';
 import { type ClaimedJob, type CompletionPolicy, HeldJob, type JobContext } from './held-job.ts';
 import { type Claim, claimedJobs, claimOperation, isUnchanged } from './job-claims.ts';
@@ -99,6 +99,7 @@ export class WorkerSession<T> {
   /** The running jobs that were taken under this lease. */
   readonly #jobs: RunningJobs<T>;
   readonly #dueJobs: DueJobs;
+  readonly #batches: CompletionBatches;
   readonly #jobContext: JobContext;
   /** The transactions with a claim that are in flight. */
   readonly #claimsInFlight: Set<Promise<unknown>> = new Set();
@@ -152,8 +153,8 @@ export class WorkerSession<T> {
     this.#waiting = new WaitingJobs(this.#name, (id) => this.#mayClaim(id));
     this.#jobs = new RunningJobs(store, keys, lease, this.#name);
     this.#dueJobs = new DueJobs(store, keys);
-    const batches = new CompletionBatches((completions, count) => this.#commitCompletions(completions, count));
-    this.#jobContext = { store, keys, lease, completion: options.completion, batches };
+    this.#batches = new CompletionBatches((completions, count) => this.#commitCompletions(completions, count));
+    this.#jobContext = { store, keys, lease, completion: options.completion, batches: this.#batches };
   }
 
   /** Revokes the lease, so that all jobs taken under it become available again. */
@@ -178,7 +179,7 @@ export class WorkerSession<T> {
           continue;
         }
         const freeSlots = this.#options.freeSlots();
-        if (freeSlots > 0 && (await this.#claim(Math.min(freeSlots, BATCH_JOBS_MAX)))) continue;
+        if (freeSlots > 0 && (await this.#claim(Math.min(freeSlots, this.#batches.jobsMax)))) continue;
         if (this.#shouldReadAhead()) continue; // after a poll that found none of this worker's jobs
         if (freeSlots > 0 && this.#hasReadAhead) this.#requestPoll();
         // A poll was requested while the worker was deciding what to claim.
@@ -292,7 +293,7 @@ export class WorkerSession<T> {
     } catch (error) {
       const mayRetry =
         isOutcomeUnknown(error) || (error instanceof UnavailableError && !(error instanceof StoppedError));
-      if (!mayRetry) throw error;
+      if (!mayRetry && !this.#batches.shrinkAfter(error, claim.jobs.length)) throw error;
     }
     return true;
   }
