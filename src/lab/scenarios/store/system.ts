@@ -42,6 +42,7 @@ import {
   theClients,
 } from './clients.ts';
 import { damagesLastCopy } from './last-copy.ts';
+import { isLeading } from './leading.ts';
 import { type AllLimits, drawLimits, drawTiming } from './limits.ts';
 import { drawLastingFaults, type Liveness, storeLivenessPhase } from './liveness.ts';
 import type { CoverageGoal, Property, StoreScenario } from './scenario.ts';
@@ -326,15 +327,15 @@ export function replicaAt(world: SimulatedWorld, node: NodeId): Replica | undefi
   return process instanceof Replica ? process : undefined;
 }
 
-/** Returns the nodes that hold the leader lease now. A correct store has at most one. */
+/** Returns the nodes that lead now. A correct store has at most one. */
 export function leaders(world: SimulatedWorld): NodeId[] {
   return world
     .all(Replica)
-    .filter(([, replica]) => replica.holdsLease(world.clockMs(replica.node)))
+    .filter(([, replica]) => isLeading(replica, world))
     .map(([, { node }]) => node);
 }
 
-/** Returns the running nodes that do not hold the leader lease. */
+/** Returns the running nodes that do not lead. */
 function followers(world: SimulatedWorld): NodeId[] {
   const leading = leaders(world);
   return world.all(Replica).flatMap(([, { node }]) => (leading.includes(node) ? [] : [node]));

@@ -1,4 +1,5 @@
 /** Invariants, liveness properties and coverage goals that span the groups of a sharded store. */
+
 import { address, equal, type NodeId, print } from '../../../../kernel/index.ts';
 import { everyone } from '../../../../protocols/index.ts';
 import type { SimulatedWorld } from '../../../../runtimes/sim/index.ts';
@@ -9,6 +10,7 @@ import { RecoveryTask } from '../../../../store/sharding/router/recovery.ts';
 import { Router } from '../../../../store/sharding/router/router.ts';
 import { GroupReplica } from '../../../../store/sharding/shard/replica.ts';
 import { CLIENTS } from '../../protocol.ts';
+import { isLeading } from '../leading.ts';
 import type { ShardCoverageGoal } from '../scenario.ts';
 import { ShardClients } from './clients.ts';
 import { groupIn } from './group-world.ts';
@@ -26,7 +28,7 @@ export function clientsIn(world: SimulatedWorld): ShardClients {
 }
 
 function coreLeader(world: SimulatedWorld): CoreReplica | undefined {
-  return world.all(CoreReplica).find(([, replica]) => replica.holdsLease(world.clockMs(replica.node)))?.[1];
+  return world.all(CoreReplica).find(([, replica]) => isLeading(replica, world))?.[1];
 }
 
 function membersIn(world: SimulatedWorld): NodeId[] {
