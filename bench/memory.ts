@@ -34,7 +34,7 @@ const SMALL_PUTS = flags.quick ? 150_000 : 600_000;
 const LARGE_PUTS = flags.quick ? 1_500 : 5_000;
 const READS = 40;
 const KEYS_PER_READ = flags.quick ? 150 : 500;
-const IDLE_SECONDS = Number(flags['idle-seconds'] ?? (flags.quick ? 10 : 25));
+const IDLE_SECONDS = Number(flags['idle-seconds'] ?? (flags.quick ? 20 : 25));
 const SAMPLE_MS = 20;
 
 const coterie: System = {

@@ -51,9 +51,9 @@ test('a process that has not grown gets no timer and no collection', async () =>
 
 test('memory is released once when the load ends, even if a little goes on, and then no timer is left', async () => {
   const { timers, steps, run } = setUp();
-  await run(3 * QUIET_MS, 1, 5);
+  await run(3 * QUIET_MS, 1, 1);
   assert.deepEqual(steps, []);
-  await run(3 * QUIET_MS, 0.05);
+  await run(3 * QUIET_MS, 0.03);
   assert.deepEqual([timers.pending, steps], [0, ['trim', 'shrink']]);
 });
 

@@ -12,9 +12,10 @@ import type { Log } from '../../runtimes/host/log.ts';
 import type { Environment } from '../../store/server/environment.ts';
 
 export const CHECK_MS = 100;
-export const QUIET_MS = 3_000;
+/** A release makes the next burst of load about a quarter slower, so it must not happen in every short pause. */
+export const QUIET_MS = 15_000;
 /** The process is quiet while its event loop works for less than this share of the time. */
-const QUIET_UTILIZATION = 0.08;
+const QUIET_UTILIZATION = 0.05;
 /** Growth since the last release that is worth another. */
 const GROWTH_BYTES_MIN = 32 * 2 ** 20;
 /** Share of the limit at which garbage is collected. The rest is for what is allocated until the next check. */

@@ -4,13 +4,17 @@ import { PerformanceObserver, performance } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { nextTurn } from '../../runtimes/host/time.ts';
+import { MEMORY_BYTES_DEFAULT } from '../../store/api/memory-setting.ts';
 import { releaseDataFilePages, trimMalloc } from './glibc.ts';
 import type { ProcessMemory } from './memory-governor.ts';
 
 /** Share of the limit for V8's young generation, and the size to which it grows by default. */
 const YOUNG_SHARE = 1 / 16;
 const YOUNG_BYTES_DEFAULT = 128 * 2 ** 20;
-/** Heap and buffers may grow by this much between V8's own full collections. Its default is up to 300%. */
+/**
+ * With less memory than the default, heap and buffers may grow by this much between V8's own full collections. V8's
+ * default, which costs less CPU, is up to 300%.
+ */
 const HEAP_GROWTH_PERCENT = 100;
 /** Shrinking a larger heap would block the event loop for long enough to cause an election. */
 const SHRUNK_HEAP_BYTES_MAX = 64 * 2 ** 20;
@@ -21,16 +25,18 @@ type Collector = (options?: { type: 'major' | 'minor'; execution?: 'sync'; flavo
 
 export class NodeProcessMemory implements ProcessMemory {
   readonly #youngBytesMax: number;
+  readonly #limitsGrowth: boolean;
   #youngMayGrow = true;
   #collector: Collector | null = null;
 
   constructor(limitBytes: number) {
     this.#youngBytesMax = YOUNG_SHARE * limitBytes;
+    this.#limitsGrowth = HAS_HEAP_FLAGS && limitBytes < MEMORY_BYTES_DEFAULT;
   }
 
   /** Limits the growth of the heap, and calls back after each garbage collection. Returns a function that stops the calls. */
   observe(onCollection: () => void): () => void {
-    if (HAS_HEAP_FLAGS) setFlagsFromString(`--heap-growing-percent=${HEAP_GROWTH_PERCENT}`);
+    if (this.#limitsGrowth) setFlagsFromString(`--heap-growing-percent=${HEAP_GROWTH_PERCENT}`);
     const observer = new PerformanceObserver(() => {
       this.#limitYoungGeneration();
       onCollection();

@@ -1,9 +1,9 @@
 import type { Environment } from '../environment.ts';
 
 /** The load has ended after a period of this length with at most `QUIET_EVENTS_MAX` requests and log writes. */
-export const QUIET_MS = 5_000;
+export const QUIET_MS = 15_000;
 /** Probes, lease renewals and the like do not count as load. */
-const QUIET_EVENTS_MAX = 100;
+const QUIET_EVENTS_MAX = 300;
 /** Caches are worth dropping after this many events, or with this much log in memory. */
 const TRIM_EVENTS_MIN = 1_000;
 const TRIM_LOG_BYTES_MIN = 4 * 2 ** 20;
