@@ -13,6 +13,9 @@ export async function start(): Promise<void> {
     process.exit(0);
   });
 
+  // A server must not stop because the reader of its log has gone, and there is nowhere to report that.
+  process.stderr.on('error', () => {});
+
   process.exitCode = await run(process.argv.slice(2), processTerminal);
 
   // An open IPC channel to the parent would keep this process alive.

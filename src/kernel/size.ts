@@ -22,8 +22,9 @@ export function readSize(
   { min }: { readonly min: number },
   Failure: new (message: string) => Error,
 ): number {
+  const examples = min >= MIB ? `${Math.ceil(min / MIB)}MiB or 2GB` : '65536, 64MiB or 2GB';
   const refuse = (why: string): Error =>
-    new Failure(`${what} must be a size, such as 65536, 64MiB or 2GB: got '${given}'; ${why}`);
+    new Failure(`${what} must be a size, such as ${examples}: got '${given}'; ${why}`);
   const [, number, unit = ''] = SIZE.exec(given.trim()) ?? [];
   if (number === undefined) throw refuse(commaProblem(given) ?? 'write a number without a sign, then the unit');
   const bytesPerUnit = UNITS.get(unit.toLowerCase());
