@@ -271,6 +271,7 @@ describe('the directory of a member of a sharded store', () => {
       served.member.node.record(); // a file begins while the member leads, and is watched
       if (isFirst) await enableSharding([served], ['m']);
       await store.txn().then(op.put('a', 'secret'), op.put('z', 'secret'), op.get('a')).commit();
+      await store.txn().then(op.put('a', 'secret'), op.get('a')).commit(); // the shard's reply carries the response
     }
   });
 

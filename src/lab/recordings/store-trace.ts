@@ -1,9 +1,10 @@
 import { anything } from '../../kernel/data/schema.ts';
 import { decode, type Effect, type Event, encode, type Trace, type TraceStep } from '../../kernel/index.ts';
 import { batchOf, commandsOf, type Value } from '../../protocols/index.ts';
-import { StoreRequest } from '../../store/api/command_pb.ts';
+import { StoreRequest, StoreResponse } from '../../store/api/command_pb.ts';
 import { KeyValue } from '../../store/api/kv_pb.ts';
 import { ROWS } from '../../store/machine/mvcc/row.ts';
+import { type BatchedCommand, decodeBatch, encodeBatch } from '../../store/sharding/formats/command-batch.ts';
 import { STATE_ROW } from '../../store/sharding/formats/state.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../store/sharding/messages.ts';
 
@@ -30,11 +31,18 @@ function blank(data: unknown): unknown {
   }
   return Object.fromEntries(
     Object.entries(data).map(([name, part]) => {
+      if (name === 'reply' && Array.isArray(part)) return [name, part.map(blankBatchReplyField)];
       if (!(part instanceof Uint8Array)) return [name, blank(part)];
       if (name === 'value') return [name, dashes(part)];
       return [name, name === 'body' || name === 'written' ? blankRequest(part) : blank(part)];
     }),
   );
+}
+
+/** The only bytes in the flat reply to a command batch are encoded responses. */
+function blankBatchReplyField(field: unknown): unknown {
+  if (!(field instanceof Uint8Array)) return blank(field);
+  return StoreResponse.encode(blank(StoreResponse.decode(field)) as StoreResponse);
 }
 
 function isPacked(data: object): data is Extract<Value, { type: 'packed' }> {
@@ -66,6 +74,8 @@ function unwrapEnvelope(data: unknown): unknown {
 
 function blankRequest(body: Uint8Array): unknown {
   if (unwrapEnvelope(body) !== null) return blank(body);
+  const batch = decodeBatch(body);
+  if (batch !== null) return encodeBatch(blank(batch) as BatchedCommand[]);
   return StoreRequest.encode(blank(StoreRequest.decode(body)) as StoreRequest);
 }
 
@@ -90,11 +100,13 @@ function readable(data: unknown): unknown {
   return Object.fromEntries(
     shown.map(([name, part]) => [
       name,
-      readable(
-        name === 'body' && part instanceof Uint8Array ? (unwrapEnvelope(part) ?? StoreRequest.decode(part)) : part,
-      ),
+      readable(name === 'body' && part instanceof Uint8Array ? decodeBody(part) : part),
     ]),
   );
+}
+
+function decodeBody(body: Uint8Array): unknown {
+  return unwrapEnvelope(body) ?? decodeBatch(body) ?? StoreRequest.decode(body);
 }
 
 const DEFAULT_VALUES: ReadonlySet<unknown> = new Set([0, 0n, false, '', null, 'none']);
