@@ -19,6 +19,8 @@ export function withoutValues(trace: Trace): Trace {
 function blank(data: unknown): unknown {
   const content = unwrapEnvelope(data);
   if (content !== null) return encodeEnvelope(anything, blank(content));
+  const batch = unwrapBatch(data);
+  if (batch !== null) return encodeBatch(blank(batch) as BatchedCommand[]);
   if (typeof data !== 'object' || data === null || data instanceof Uint8Array || data instanceof Set) return data;
   if (data instanceof Map) return new Map(Array.from(data, ([key, item]) => [key, blank(item)]));
   if (Array.isArray(data) && data[0] === STATE_ROW && data[1] instanceof Uint8Array)
@@ -72,10 +74,12 @@ function unwrapEnvelope(data: unknown): unknown {
   return data instanceof Uint8Array ? decodeEnvelope(anything, data) : null;
 }
 
+function unwrapBatch(data: unknown): BatchedCommand[] | null {
+  return data instanceof Uint8Array ? decodeBatch(data) : null;
+}
+
 function blankRequest(body: Uint8Array): unknown {
-  if (unwrapEnvelope(body) !== null) return blank(body);
-  const batch = decodeBatch(body);
-  if (batch !== null) return encodeBatch(blank(batch) as BatchedCommand[]);
+  if ((unwrapEnvelope(body) ?? unwrapBatch(body)) !== null) return blank(body);
   return StoreRequest.encode(blank(StoreRequest.decode(body)) as StoreRequest);
 }
 
@@ -90,7 +94,7 @@ export function readableStep(step: TraceStep): TraceStep {
 }
 
 function readable(data: unknown): unknown {
-  const content = unwrapEnvelope(data);
+  const content = unwrapEnvelope(data) ?? unwrapBatch(data);
   if (content !== null) return readable(content);
   if (typeof data !== 'object' || data === null || data instanceof Uint8Array || data instanceof Set) return data;
   if (data instanceof Map) return new Map(Array.from(data, ([key, item]) => [key, readable(item)]));
@@ -106,7 +110,7 @@ function readable(data: unknown): unknown {
 }
 
 function decodeBody(body: Uint8Array): unknown {
-  return unwrapEnvelope(body) ?? decodeBatch(body) ?? StoreRequest.decode(body);
+  return unwrapEnvelope(body) ?? unwrapBatch(body) ?? StoreRequest.decode(body);
 }
 
 const DEFAULT_VALUES: ReadonlySet<unknown> = new Set([0, 0n, false, '', null, 'none']);
