@@ -46,6 +46,8 @@ export interface Member {
   readonly isAuthLoaded: boolean;
   /** Whether this member knows a leader. In a sharded store, that is the leader of the core. */
   readonly hasLeader: boolean;
+  /** When this member last lost its leader, by `environment.now()`. Negative infinity if it never has. */
+  readonly leaderLostAtMs: number;
   /** True while this member copies the state from a peer because it is too far behind to catch up from the log. */
   readonly isReceivingState: boolean;
   /** How long an auth token stays valid after its last use at this member, or undefined for the default. */

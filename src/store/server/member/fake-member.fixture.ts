@@ -39,6 +39,7 @@ export class FakeMember implements Member {
     createWatchEngine: (stream) => new SingleGroupWatchEngine(stream, realEnvironment),
   };
   #slot = 0;
+  leaderLostAtMs: number = Number.NEGATIVE_INFINITY;
 
   get hasLeader(): boolean {
     return this.status().leader !== null;

@@ -99,6 +99,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   readonly #clients = new Map<string, ClientListener>();
   readonly #observers: Partial<MemberObserver>[] = [];
   readonly #stopUpgrade: () => void;
+  leaderLostAtMs: number = Number.NEGATIVE_INFINITY;
   #isAuthLoaded = false;
   /** Whether the next `trimmed` event starts a new file of the flight recording. */
   #awaitsRecordingFile = false;
@@ -362,6 +363,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     if (event.type === 'trimmed') return this.#onTrimmed();
     for (const observer of this.#observers) observer.onCoreEvent?.(event);
     logCoreEvent(event, this.core.learner.membership, this.#options);
+    if (event.type === 'leaderless' && event.before !== null) this.leaderLostAtMs = this.environment.now();
     if (event.type === 'following') this.#announceLeader(address(event.leader, REPLICA));
     if (event.type !== 'leading') this.#syncMembership();
     for (const client of this.#clients.values()) client.onChange();

@@ -73,3 +73,19 @@ test('streams with hasleader survive an election, and end when the member stays 
   patientWatch.send(WatchCreate.of({ key: KEY }));
   assert.equal((await patientWatch.read())?.created, true);
 });
+
+test('a watch with hasleader is accepted during an election, and ends if no leader follows', async (t) => {
+  const { member, check, methods } = serveWithManualChecks(t);
+  t.mock.method(member.environment, 'now', () => 5_000);
+  member.standing = { leader: null };
+  member.leaderLostAtMs = 4_900;
+  const client = new MemoryClient(methods, { hasleader: 'true' });
+  const watch = client.open(watchService.watch);
+  watch.send(WatchCreate.of({ key: KEY }));
+  assert.equal((await watch.read())?.created, true);
+  await assert.rejects(client.open(kvService.put).read(), NO_LEADER);
+  for (const leader of [null, null]) check(leader);
+  await assert.rejects(watch.read(), NO_LEADER);
+  member.leaderLostAtMs = 3_000;
+  await assert.rejects(client.open(watchService.watch).read(), NO_LEADER);
+});

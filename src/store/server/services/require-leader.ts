@@ -8,6 +8,7 @@
  * A request that has started may be a write, and "no leader" would tell its client that it had no effect. It times out
  * instead, however far off the client's deadline is, so that the client can try another member.
  */
+import { watchService } from '../../api/watch_pb.ts';
 import type { Member } from '../api.ts';
 import type { Interceptor } from '../transport/call.ts';
 import { NO_LEADER, timedOut } from './failure.ts';
@@ -15,6 +16,12 @@ import type { InFlightCall } from './in-flight-calls.ts';
 
 /** Streams end when two consecutive checks find no leader, so that they survive an ordinary election. */
 const CHECK_INTERVAL_MS = 1_500;
+
+/**
+ * A watch is still accepted for this long after the member lost its leader. Clients of a killed leader reconnect at
+ * once, in the middle of the election, and give up if they are refused. etcd takes this long to notice the loss.
+ */
+const WATCH_GRACE_MS = 1_000;
 
 /** A request times out after 6 to 7.5 s without a leader. etcd's request timeout is 7 s. */
 const TIMEOUT_CHECKS = 5;
@@ -29,9 +36,13 @@ export function requiresLeader(headers: ReadonlyMap<string, string>): boolean {
   return headers.get('hasleader') === 'true';
 }
 
-export function requireLeaderInterceptor(member: Pick<Member, 'hasLeader'>): Interceptor {
-  return (_path, next) => (call) => {
-    if (requiresLeader(call.headers) && !member.hasLeader) call.end(NO_LEADER);
+export function requireLeaderInterceptor(
+  member: Pick<Member, 'hasLeader' | 'leaderLostAtMs' | 'environment'>,
+): Interceptor {
+  const isInGracePeriod = (path: string): boolean =>
+    path === watchService.watch.path && member.environment.now() - member.leaderLostAtMs < WATCH_GRACE_MS;
+  return (path, next) => (call) => {
+    if (requiresLeader(call.headers) && !member.hasLeader && !isInGracePeriod(path)) call.end(NO_LEADER);
     else next(call);
   };
 }
