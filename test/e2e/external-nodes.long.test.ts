@@ -81,7 +81,8 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
   test(`${signal} during a step leaves no process behind`, { skip: process.platform !== 'linux' }, async () => {
     const file = join(directory, signal);
     writeFileSync(file, '');
-    const command = `sleep 1000 & echo $$ $! > ${file}; wait`;
+    // The step has begun once the request arrives. Before that, the process that cleans up may not have started.
+    const command = `read request; sleep 1000 & echo $$ $! > ${file}; wait`;
     const cli = spawn(process.execPath, ['src/cli/main.ts', 'check', LOCK, '--exec', command, '--exec-timeout', '1h']);
     while (readFileSync(file, 'utf8') === '') await setTimeout(20);
     cli.kill(signal);
