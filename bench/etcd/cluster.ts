@@ -243,21 +243,23 @@ export class Member {
   }
 
   memoryPeakMegabytes(): number {
-    const [, kilobytes] = /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${this.#child.pid}/status`, 'utf8')) ?? [];
-    return Math.round(Number(kilobytes) / 1_000);
+    return Math.round(this.#statusKibibytes('VmHWM') / 1_000);
   }
 
   residentMb(): number {
-    const [, kilobytes = '0'] = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${this.#child.pid}/status`, 'utf8')) ?? [];
-    return Number(kilobytes) / 1024;
+    return (this.#statusKibibytes('VmRSS') || 0) / 1024;
   }
 
   /** Resident memory in MB: the process's own (heap and buffers), and the mapped files' pages, which the kernel can drop. */
   memory(): { readonly ownMb: number; readonly mappedMb: number } {
-    const status = readFileSync(`/proc/${this.#child.pid}/status`, 'utf8');
-    const megabytes = (field: string): number =>
-      (Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(status)?.[1]) * 1024) / 1e6;
+    const megabytes = (field: string): number => (this.#statusKibibytes(field) * 1024) / 1e6;
     return { ownMb: megabytes('RssAnon'), mappedMb: megabytes('RssFile') };
+  }
+
+  /** Reads a field of proc(5)'s status. Returns NaN if it is missing, as it is for a process that has exited. */
+  #statusKibibytes(field: string): number {
+    const status = readFileSync(`/proc/${this.#child.pid}/status`, 'utf8');
+    return Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(status)?.[1]);
   }
 
   async stop(): Promise<void> {
