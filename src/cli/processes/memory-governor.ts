@@ -4,9 +4,9 @@
  * The member bounds what it holds (`store/server/memory/plan.ts`). The rest of a process's memory is garbage that V8 has
  * not collected, and freed memory that V8 and malloc keep for reuse. Neither is released while the process is idle.
  *
- *     resting    No timer. A garbage collection, which only activity causes, checks whether memory has grown.
+ *     idle       No timer. A garbage collection, which only activity causes, checks whether memory has grown.
  *     watching   A one-shot timer, armed again until the process has been quiet for a while. Near the limit, it collects.
- *     releasing  Drops the member's caches, shrinks the heap and returns free memory. Then the governor rests again.
+ *     releasing  Drops the member's caches, shrinks the heap and returns free memory. Then the governor is idle again.
  */
 import type { Log } from '../../runtimes/host/log.ts';
 import type { Environment } from '../../store/server/environment.ts';
@@ -60,9 +60,9 @@ export interface GovernorOptions {
 
 export class MemoryGovernor {
   readonly #options: GovernorOptions;
-  #state: 'resting' | 'watching' | 'releasing' | 'closed' = 'resting';
-  /** Lowest memory seen at rest since the last release. */
-  #restingBytes: number;
+  #state: 'idle' | 'watching' | 'releasing' | 'closed' = 'idle';
+  /** Lowest memory seen while idle, since the last release. */
+  #idleBytes: number;
   /** Start of the period whose load is being measured. */
   #period = { startMs: 0, busyMs: 0 };
   /** Lowest memory seen since the last forced collection. */
@@ -73,16 +73,16 @@ export class MemoryGovernor {
 
   constructor(options: GovernorOptions) {
     this.#options = options;
-    this.#restingBytes = options.memory.ownBytes();
+    this.#idleBytes = options.memory.ownBytes();
   }
 
   /** Called after each garbage collection. */
   onActivity(): void {
     if (this.#state === 'watching') return this.#relievePressure();
-    if (this.#state !== 'resting') return;
+    if (this.#state !== 'idle') return;
     const bytes = this.#options.memory.ownBytes();
-    this.#restingBytes = Math.min(this.#restingBytes, bytes);
-    if (bytes < this.#restingBytes + GROWTH_BYTES_MIN) return;
+    this.#idleBytes = Math.min(this.#idleBytes, bytes);
+    if (bytes < this.#idleBytes + GROWTH_BYTES_MIN) return;
     this.#state = 'watching';
     this.#beginPeriod();
     this.#check();
@@ -142,7 +142,7 @@ export class MemoryGovernor {
     if (this.#state !== 'releasing') return;
     await memory.shrink();
     if (this.#state !== 'releasing') return;
-    this.#restingBytes = memory.ownBytes();
-    this.#state = 'resting';
+    this.#idleBytes = memory.ownBytes();
+    this.#state = 'idle';
   }
 }

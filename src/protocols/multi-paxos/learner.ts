@@ -288,8 +288,8 @@ export class Learner extends Role {
   }
 
   /**
-   * Returns whether so many writes wait for the running flush that the leader must hold back clients' commands until it
-   * ends. Those writes are in memory, and the storage may be slower than the log.
+   * Returns whether the writes that wait for the running flush exceed their limit. The leader then holds back clients'
+   * commands until the flush ends. Those writes are in memory, and the storage may be slower than the log.
    */
   isFlushBehind({ flushBytes, queueBytesMax }: Limits): boolean {
     return this.flushing && this.bytesSinceFlush >= 2 * flushBytes + queueBytesMax;

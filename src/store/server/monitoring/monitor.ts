@@ -179,7 +179,7 @@ export class Monitor implements Monitoring {
     this.#warnings = new WarningLog((line, fields) => sources.onLog?.(line, fields));
   }
 
-  /** Logs the warnings that are due. It runs every second, which a short-lived process may not reach. */
+  /** Logs the warnings that are due. It runs with each sample, which a short-lived process may not reach. */
   checkWarnings(): void {
     this.#warnings.check(this.sources.status());
   }

@@ -2,8 +2,8 @@
  * Ends calls at a member without a leader, as etcd does.
  *
  * The `hasleader` metadata, which etcd's Go client sets with `WithRequireLeader`, asks for an error instead of a wait at
- * a member that may be cut off from the cluster. Such a call is refused if the member has no leader when it arrives. Such
- * a stream also ends if the member later stays without a leader.
+ * a member that may be cut off from the cluster. Such a call is refused if the member has no leader when it arrives,
+ * except for a watch just after the leader was lost. Such a stream also ends if the member stays without a leader.
  *
  * A request that has started may be a write, and "no leader" would tell its client that it had no effect. It times out
  * instead, however far off the client's deadline is, so that the client can try another member.
