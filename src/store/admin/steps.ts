@@ -27,7 +27,7 @@ export async function sendStep<Request, Reply>(
   }
 }
 
-export function isTemporary(error: unknown): boolean {
+export function isTemporary(error: unknown): error is UnavailableError | UnknownOutcomeError {
   return error instanceof UnavailableError || error instanceof UnknownOutcomeError;
 }
 

@@ -14,6 +14,11 @@ import type { Survivors } from './recover.ts';
 
 /** Without a quorum, a member waits a second before each of the login and the reply. */
 const INSPECT_TIMEOUT_MS = 6_000;
+/**
+ * A leader that has just lost its quorum still holds its lease, so it tries to replicate the login, which times out. By
+ * the second attempt the lease has expired, and the member issues a local token.
+ */
+const INSPECT_ATTEMPTS = 2;
 
 /** Connections to the members of a cluster that respond, each at its own client address. */
 export class SurvivorConnections implements Survivors, AsyncDisposable {
@@ -31,38 +36,48 @@ export class SurvivorConnections implements Survivors, AsyncDisposable {
    */
   async discover(endpoints: readonly string[]): Promise<NodeState[]> {
     const tried = new Set<string>();
+    const failures: string[] = [];
     for (let addresses = endpoints; addresses.length > 0; ) {
       for (const address of addresses) tried.add(address);
-      await Promise.all(addresses.map((address) => this.#inspect(address, endpoints.includes(address))));
+      const inspections = addresses.map(async (address) => {
+        const result = await this.#inspect(address);
+        if (result instanceof Error) failures.push(result instanceof UnavailableError ? result.why : result.message);
+        else this.#add(address, result, endpoints.includes(address));
+      });
+      await Promise.all(inspections);
       const others = this.#states.flatMap(({ members }) => members).filter(({ node }) => !this.#nodes.has(node));
       addresses = [...new Set(others.map(({ client }) => client))].filter((at) => at !== '' && !tried.has(at));
     }
     if (this.#states.length > 0) return this.#states;
-    throw new UnavailableError(
-      `no endpoint responded (tried ${endpoints.join(', ')}): start the surviving nodes first`,
-    );
+    throw new UnavailableError(`no endpoint responded (${failures.join('; ')}): start the surviving nodes first`);
   }
 
-  async #inspect(address: string, isGiven: boolean): Promise<void> {
-    const probe = connectBackend([address], { ...this.#options, timeoutMs: INSPECT_TIMEOUT_MS });
-    try {
-      const state = await sendStep<RecoveryStep, NodeState>(probe, shardsService.recover, recoveryStepV7, {
-        type: 'inspect',
-      });
-      const [first = state] = this.#states;
-      if (state.cluster !== first.cluster && isGiven)
-        throw new AdminError(
-          `${address} belongs to another cluster than ${first.node}: list the endpoints of only one`,
-        );
-      if (state.cluster !== first.cluster || this.#nodes.has(state.node)) return;
-      const backend = connectBackend([address], { ...this.#options, timeoutMs: STEP_TIMEOUT_MS });
-      this.#nodes.set(state.node, { address, backend });
-      this.#states = [...this.#states, state];
-    } catch (error) {
-      if (!isTemporary(error)) throw error;
-    } finally {
-      await probe.close();
+  /** Returns the state of the member at this address, or the last error if it does not respond. */
+  async #inspect(address: string): Promise<NodeState | Error> {
+    for (let attempt = 1; ; attempt += 1) {
+      const probe = connectBackend([address], { ...this.#options, timeoutMs: INSPECT_TIMEOUT_MS });
+      try {
+        return await sendStep<RecoveryStep, NodeState>(probe, shardsService.recover, recoveryStepV7, {
+          type: 'inspect',
+        });
+      } catch (error) {
+        if (!isTemporary(error)) throw error;
+        if (attempt === INSPECT_ATTEMPTS) return error;
+      } finally {
+        await probe.close();
+      }
     }
+  }
+
+  /** @param isGiven  whether the user listed this address, rather than another member */
+  #add(address: string, state: NodeState, isGiven: boolean): void {
+    const [first = state] = this.#states;
+    if (state.cluster !== first.cluster && isGiven)
+      throw new AdminError(`${address} belongs to another cluster than ${first.node}: list the endpoints of only one`);
+    if (state.cluster !== first.cluster || this.#nodes.has(state.node)) return;
+    const backend = connectBackend([address], { ...this.#options, timeoutMs: STEP_TIMEOUT_MS });
+    this.#nodes.set(state.node, { address, backend });
+    this.#states = [...this.#states, state];
   }
 
   /** @throws AdminError  if a node that the plan counts as lost shows any sign of running */
