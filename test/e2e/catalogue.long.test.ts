@@ -5,8 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { describe, type TestContext, test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
+import { after, before, describe, type TestContext, test } from 'node:test';
 import { entries } from '../../src/cli/commands/protocols.ts';
 import { protocolNamed } from '../../src/cli/modules/protocol-named.ts';
 import {
@@ -24,8 +23,10 @@ import {
 } from '../../src/kernel/index.ts';
 import { type Protocol, protocolTrial } from '../../src/lab/scenarios/index.ts';
 import { Host } from '../../src/runtimes/host/index.ts';
+import { sleep } from '../../src/runtimes/host/time.ts';
 import { MAIN } from './cluster.ts';
 import { freePorts } from './ports.ts';
+import { excludeStallsFromClock } from './stall-free-clock.ts';
 import { PATIENCE_MS, until } from './until.ts';
 
 interface Told {
@@ -73,6 +74,12 @@ class LiveWorld extends World {
   }
 }
 
+async function sleepOnClock(delayMs: number, signal: AbortSignal): Promise<void> {
+  const endMs = performance.now() + delayMs;
+  do await sleep(endMs - performance.now(), signal);
+  while (performance.now() < endMs);
+}
+
 /** Opens every node of a protocol on its own port and disk, and gives them what comes from outside. */
 async function opened(t: TestContext, protocol: Protocol<Spec>): Promise<LiveWorld> {
   const { nodes, name } = protocol;
@@ -99,7 +106,7 @@ async function opened(t: TestContext, protocol: Protocol<Spec>): Promise<LiveWor
     }),
   );
   for (const { to, message, atMs } of protocolTrial(protocol, null).plan(1).operations) {
-    setTimeout(atMs, undefined, over).then(
+    sleepOnClock(atMs, over.signal).then(
       () => hosts.get(nodeOf(to))?.deliver(processOf(to), message),
       () => {}, // the test is over
     );
@@ -112,6 +119,13 @@ const protocols = await Promise.all((await entries()).map(({ name }) => protocol
 const ports = (await freePorts(protocols.reduce((sum, { nodes }) => sum + nodes.size, 0))).values();
 
 describe('on real sockets and disks', { concurrency: 6 }, () => {
+  // Protocols such as Chord and bully assume that only a dead node times out. A stall of this process would break that.
+  let restoreClock = (): void => {};
+  before(() => {
+    restoreClock = excludeStallsFromClock();
+  });
+  after(() => restoreClock());
+
   for (const protocol of protocols) {
     test(`${protocol.name} reaches what it is for`, async (t) => {
       const world = await opened(t, protocol);
