@@ -78,8 +78,12 @@ function unwrapBatch(data: unknown): BatchedCommand[] | null {
   return data instanceof Uint8Array ? decodeBatch(data) : null;
 }
 
+function unwrap(data: unknown): unknown {
+  return unwrapEnvelope(data) ?? unwrapBatch(data);
+}
+
 function blankRequest(body: Uint8Array): unknown {
-  if ((unwrapEnvelope(body) ?? unwrapBatch(body)) !== null) return blank(body);
+  if (unwrap(body) !== null) return blank(body);
   return StoreRequest.encode(blank(StoreRequest.decode(body)) as StoreRequest);
 }
 
@@ -94,7 +98,7 @@ export function readableStep(step: TraceStep): TraceStep {
 }
 
 function readable(data: unknown): unknown {
-  const content = unwrapEnvelope(data) ?? unwrapBatch(data);
+  const content = unwrap(data);
   if (content !== null) return readable(content);
   if (typeof data !== 'object' || data === null || data instanceof Uint8Array || data instanceof Set) return data;
   if (data instanceof Map) return new Map(Array.from(data, ([key, item]) => [key, readable(item)]));
@@ -110,7 +114,7 @@ function readable(data: unknown): unknown {
 }
 
 function decodeBody(body: Uint8Array): unknown {
-  return unwrapEnvelope(body) ?? unwrapBatch(body) ?? StoreRequest.decode(body);
+  return unwrap(body) ?? StoreRequest.decode(body);
 }
 
 const DEFAULT_VALUES: ReadonlySet<unknown> = new Set([0, 0n, false, '', null, 'none']);
