@@ -74,6 +74,7 @@ class LiveWorld extends World {
   }
 }
 
+/** Sleeps by `performance.now()`, so that inputs keep their timing when that clock leaves out stalls. */
 async function sleepOnClock(delayMs: number, signal: AbortSignal): Promise<void> {
   const endMs = performance.now() + delayMs;
   do await sleep(endMs - performance.now(), signal);

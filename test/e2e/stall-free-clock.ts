@@ -1,9 +1,9 @@
-/** A round trip on loopback takes at most four turns of the event loop, so it appears to take at most 8 ms. */
+/** A round trip on loopback takes a few turns of the event loop, and must stay below Chord's timeout of 25 ms. */
 const STEP_MS_MAX = 2;
 
 /**
  * Makes `performance.now()`, which drives the timers of hosted processes, advance by at most two milliseconds in each
- * turn of the event loop. A busy machine then slows the nodes in this process down, but causes no false timeouts.
+ * turn of the event loop. A stall of this process then causes no false timeout. A slow disk still can.
  * @returns a function that restores the real clock
  */
 export function excludeStallsFromClock(): () => void {

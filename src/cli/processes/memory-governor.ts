@@ -4,7 +4,7 @@
  * The member bounds what it holds (`store/server/memory/plan.ts`). The rest of a process's memory is garbage that V8 has
  * not collected, and freed memory that V8 and malloc keep for reuse. Neither is released while the process is idle.
  *
- *     idle       No timer. A garbage collection, which only activity causes, checks whether memory has grown.
+ *     idle       No timer. Memory use is checked after each garbage collection, which an idle process does not have.
  *     watching   A one-shot timer, armed again until the process has been quiet for a while. Near the limit, it collects.
  *     releasing  Drops the member's caches, shrinks the heap and returns free memory. Then the governor is idle again.
  */
