@@ -166,7 +166,7 @@ test('data without an identity file is refused', async (t) => {
 test('a node that was stopped in the middle of its first start starts', async (t) => {
   const directory = await temporaryDirectory(t);
   const text = JSON.stringify({
-    format: 7,
+    format: 8,
     clusterId: '',
     node: 'a',
     cluster: 'test',
