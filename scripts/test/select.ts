@@ -1,0 +1,68 @@
+/** Chooses the test files for the paths and flags of `npm test`. */
+import { globSync, statSync } from 'node:fs';
+import { relative, resolve, sep } from 'node:path';
+
+export const SUITES = ['unit', 'e2e', 'long'] as const;
+export type Suite = (typeof SUITES)[number];
+
+const END_TO_END = /^test\/(e2e|clients)\//;
+/** Slow files start first, so that no file runs alone at the end. `node --test` would sort alphabetically. */
+const ORDER = [/e2e\/coordination\.|admin-fuzz|simulation\/seeds\./, END_TO_END, /^test\//, /^src\/store\//, /./];
+
+export interface Selection {
+  /** Paths relative to the project, in the order in which the files start. */
+  readonly files: string[];
+  /** Number of long files that the paths cover but the suites leave out. */
+  readonly omittedLong: number;
+}
+
+export function suiteOf(file: string): Suite {
+  return file.endsWith('.long.test.ts') ? 'long' : END_TO_END.test(file) ? 'e2e' : 'unit';
+}
+
+/**
+ * Selects the files of `suites` under `paths`, which are relative to `from`. A test file that is named is selected
+ * whatever its suite, and a source file stands for the tests of the same name. Throws if a path selects nothing.
+ */
+export function select(paths: readonly string[], from: string, suites: readonly Suite[]): Selection {
+  const all = globSync('**/*.test.ts', { exclude: ['**/node_modules', 'dist'] }).map(withSlashes);
+  const selected = new Set<string>();
+  const covered = new Set<string>();
+  for (const typed of paths) {
+    const path = withSlashes(relative('.', resolve(from, typed)));
+    const found = testsOf(path, all, typed);
+    const wanted = found.filter((file) => file === path || suites.includes(suiteOf(file)));
+    if (wanted.length === 0) {
+      throw new Error(
+        found.every((file) => suiteOf(file) === 'long')
+          ? `"${typed}" has only long tests; add --long to run them`
+          : `"${typed}" has no ${suites.join(' or ')} tests`,
+      );
+    }
+    for (const file of found) covered.add(file);
+    for (const file of wanted) selected.add(file);
+  }
+  const rank = (file: string): number => ORDER.findIndex((pattern) => pattern.test(file));
+  return {
+    files: [...selected].sort((a, b) => rank(a) - rank(b) || a.localeCompare(b)),
+    omittedLong: [...covered].filter((file) => !selected.has(file) && suiteOf(file) === 'long').length,
+  };
+}
+
+function testsOf(path: string, all: readonly string[], typed: string): string[] {
+  const stats = statSync(resolve(path), { throwIfNoEntry: false });
+  if (stats === undefined) throw new Error(`no such file or folder: "${typed}"`);
+  if (stats.isDirectory()) {
+    const found = all.filter((file) => path === '' || file.startsWith(`${path}/`));
+    if (found.length === 0) throw new Error(`"${typed}" holds no test files (*.test.ts) of this project`);
+    return found;
+  }
+  const stem = path.replace(/\.ts$/, '');
+  const found = all.filter((file) => [path, `${stem}.test.ts`, `${stem}.long.test.ts`].includes(file));
+  if (found.length === 0) throw new Error(`"${typed}" has no test file of the same name; name its folder instead`);
+  return found;
+}
+
+function withSlashes(path: string): string {
+  return path.replaceAll(sep, '/');
+}
