@@ -55,7 +55,7 @@ spec:
                   matchLabels: { app: coterie }
       containers:
         - name: coterie
-          image: coterie:0.3.0
+          image: coterie:0.4.0
           args: [serve, --json]
           # With these, `kubectl exec coterie-0 -- coterie status` needs no flags.
           env:

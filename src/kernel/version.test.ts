@@ -7,7 +7,12 @@ const read = (file: string): string => readFileSync(new URL(`../../${file}`, imp
 
 test('the package, the manual and the deployment files state the same version', () => {
   for (const file of ['package.json', 'package-lock.json']) assert.equal(JSON.parse(read(file)).version, VERSION, file);
-  for (const file of ['README.md', 'docs/operations/running.md', 'deploy/kubernetes.yaml']) {
-    assert.deepEqual(new Set(read(file).match(/(?<=coterie[:-])\d+\.\d+\.\d+/g)), new Set([VERSION]), file);
+  for (const file of [
+    'README.md',
+    'docs/operations/running.md',
+    'docs/operations/kubernetes.md',
+    'deploy/kubernetes.yaml',
+  ]) {
+    assert.deepEqual(new Set(read(file).match(/(?<=coterie(?:-etcd)?[:-])\d+\.\d+\.\d+/g)), new Set([VERSION]), file);
   }
 });
