@@ -64,6 +64,12 @@ export interface StateMachine {
    */
   apply(command: Uint8Array, at: Moment): Executed | null;
 
+  /**
+   * Whether the machine holds a partly executed command. The replica decides which command runs next, and uses this only
+   * to assert that the machine agrees. @internal
+   */
+  readonly isMidCommand?: boolean;
+
   /** Returns whether a command may increase disk usage. Such commands are refused while disk space is low. */
   takesRoom(command: Uint8Array): boolean;
 

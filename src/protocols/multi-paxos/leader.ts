@@ -10,6 +10,7 @@ import { untilBeatMs } from './node-heartbeat.ts';
 import { driftFactor, LEASE_MS_MAX } from './options.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
+import { acknowledgesItself } from './sessions.ts';
 
 /**
  * Digits of a cluster id. etcd clients expect a 64-bit id other than 0, which any 15 non-zero hexadecimal digits give.
@@ -248,6 +249,7 @@ export class Leader extends Role {
   // ----------------------------------------------------------------------------------------------- phase 2
 
   onRequest({ command }: Request, { election, limits, node }: Replica): void {
+    if (command.type === 'execute' && acknowledgesItself(command)) return this.refuse(command, 'acknowledged', false);
     const { term } = this;
     if (term === null) {
       const { leader } = election;

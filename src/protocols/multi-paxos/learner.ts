@@ -2,7 +2,7 @@ import { assert } from '../../kernel/assert.ts';
 import { finite, tuple } from '../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../kernel/data/stored.ts';
 import type { Storage } from '../../kernel/index.ts';
-import type { Consequences, Moment, StateMachine } from '../state-machine.ts';
+import type { Consequences, Moment, Outcome, StateMachine } from '../state-machine.ts';
 import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
 import { commandsOf } from './batch.ts';
 import { NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
@@ -36,7 +36,8 @@ export class Learner extends Role {
   chosen: Slot = NO_SLOT;
   /**
    * A long command, such as a large range delete, runs in several steps. While one does, this is its index in the batch
-   * of slot `chosen + 1`. Null if no slot is partly executed.
+   * of slot `chosen + 1`. Null if no slot is partly executed. This field alone decides whether a step begins a command
+   * or resumes one.
    */
   commandsExecuted: number | null = null;
   /** Slots that are known to be chosen and are being executed a page at a time, or null if there are none. */
@@ -238,6 +239,7 @@ export class Learner extends Role {
       default:
         value satisfies never;
     }
+    this.assertMidCommand(false);
     this.chosen = slot;
     this.noteWritten(sizeOf(value), replica);
     if (value.type === 'due') this.requestMoreDue(replica);
@@ -270,11 +272,27 @@ export class Learner extends Role {
   private executeDue(at: Moment, commands: readonly Uint8Array[], isLeader: boolean): number | null {
     for (const [index, command] of commands.entries()) {
       if (index < (this.commandsExecuted ?? 0)) continue;
-      const executed = this.machine.apply(command, at);
-      if (executed === null) return index;
-      this.emitConsequences(executed, isLeader);
+      if (this.step(command, index, at, isLeader) === null) return index;
     }
     return null;
+  }
+
+  /** Runs one step of the command at `index` of the current slot. Returns null if it needs another step. */
+  private step(command: Uint8Array, index: number, at: Moment, isLeader: boolean): Outcome | null {
+    this.assertMidCommand(index === this.commandsExecuted);
+    const executed = this.machine.apply(command, at);
+    if (executed === null) return null;
+    this.emitConsequences(executed, isLeader);
+    return executed.outcome;
+  }
+
+  /** A machine that disagrees would run the rest of one command in place of another, or one command twice. */
+  private assertMidCommand(expected: boolean): void {
+    const { isMidCommand = expected } = this.machine;
+    assert(
+      isMidCommand === expected,
+      expected ? 'a resumed command must be partly executed' : 'no command may be partly executed between commands',
+    );
   }
 
   /**
@@ -310,12 +328,9 @@ export class Learner extends Role {
       }
       const { client, session, sequence, principal } = command;
       if (principal !== moment.principal) moment = { ...at, principal };
-      const result = this.sessions.execute(command, at.timeMs, () => {
-        const executed = this.machine.apply(command.body, moment);
-        if (executed === null) return null;
-        this.emitConsequences(executed, isLeader);
-        return executed.outcome;
-      });
+      const run = () => this.step(command.body, index, moment, isLeader);
+      const isResumed = index === this.commandsExecuted;
+      const result = isResumed ? this.sessions.resume(command, run) : this.sessions.execute(command, at.timeMs, run);
       if (result.type === 'unfinished') return index;
       if (!isLeader) continue;
       if (result.type === 'refused') this.refuse(command, result.reason, result.reason === 'sessionExpired');

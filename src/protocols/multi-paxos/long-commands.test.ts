@@ -2,11 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Group, Journal } from '../../../test/simulation/group.ts';
 import { replicaWith } from '../../../test/simulation/replica-with.ts';
-import { decode } from '../../kernel/index.ts';
+import { address, decode, encode } from '../../kernel/index.ts';
 import type { Executed, Moment } from '../state-machine.ts';
+import { Replica } from './index.ts';
+import { Leader } from './leader.ts';
 import { Learner } from './learner.ts';
-import type { Slot } from './log.ts';
-import type { ReplicaTimer } from './messages.ts';
+import { commandBytes, type Slot } from './log.ts';
+import type { ReplicaTimer, Request } from './messages.ts';
+import type { Replica as CurrentReplica } from './replica.ts';
 
 const PARTS = 300;
 
@@ -114,4 +117,51 @@ test('a crash in the middle of a long command executes it once, from the beginni
     assert.ok(expected.length === 2 || expected.length === PARTS + 2, `${expected.length} rows, call ${call}`);
     for (const node of group.sim.nodes) assert.deepEqual(group.journal(node), expected);
   }
+});
+
+/** Proposes every command, as the leaders of version 0.3 do. */
+class UncheckedLeader extends Leader {
+  override onRequest(request: Request, replica: CurrentReplica): void {
+    if (this.term === null) return this.send(this.peer(replica.election.leader ?? ''), request);
+    this.term.queue.push(request.command);
+    this.term.queueBytes += commandBytes(request.command);
+    this.propose(replica);
+  }
+}
+
+/** Sends a long command that acknowledges itself through a follower, then a correct one, and returns all journals. */
+function journalsAfterSelfAcknowledged(replica: typeof Replica): unknown[][] {
+  const group = new Group('abc', { machine: Thinker, replica });
+  const leader = group.lead();
+  const [follower = ''] = group.others(leader);
+  group.execute(leader, 'first');
+  const [session = 0] = group.replica(leader).learner.sessions.sessions.keys();
+  const sender = { client: address(follower, 'asker'), session, sequence: 9, acknowledged: 9, principal: '' };
+  group.toReplica(follower, { type: 'request', command: { type: 'execute', ...sender, body: encode('long') } });
+  group.run(1_000);
+  group.execute(follower, 'after');
+  group.run(1_000);
+  return group.sim.nodes.map((node) => group.journal(node));
+}
+
+test('a forwarded command that acknowledges itself does not enter the log', () => {
+  for (const journal of journalsAfterSelfAcknowledged(Replica)) assert.deepEqual(journal, ['first', 'after']);
+});
+
+test('a long command that acknowledges itself and is already in the log runs to its end', () => {
+  for (const journal of journalsAfterSelfAcknowledged(replicaWith({ leader: UncheckedLeader })))
+    assert.deepEqual(journal, ['first', ...long, 'after']);
+});
+
+test('a replica stops if its state machine is still in the middle of a command that it has reported as finished', () => {
+  class Unfinished extends Journal {
+    isMidCommand = false;
+
+    override apply(command: Uint8Array, at: Moment): Executed | null {
+      this.isMidCommand = true;
+      return super.apply(command, at);
+    }
+  }
+  const group = new Group('a', { machine: Unfinished });
+  assert.throws(() => group.execute(group.lead(), 'first'), /no command may be partly executed/);
 });

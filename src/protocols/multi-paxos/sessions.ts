@@ -4,9 +4,10 @@ import { list, map, number, tuple } from '../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../kernel/data/stored.ts';
 import { afterPrefix, hash, type Storage } from '../../kernel/index.ts';
 import type { Outcome } from '../state-machine.ts';
+import type { Execute } from './messages.ts';
 import type { Limits } from './options.ts';
 
-/** Result of `Sessions.execute`. After `unfinished`, call it again with the same command. */
+/** Result of `Sessions.execute`. After `unfinished`, pass the same command to `resume`. */
 export type Execution =
   | { readonly type: 'executed'; readonly outcome: Outcome }
   | { readonly type: 'unfinished' }
@@ -20,6 +21,16 @@ export const SECRET_SESSION_MIN: number = 2 ** 52;
 
 /** Session id that turns deduplication off. The state machine must then detect retries itself. */
 export const NO_SESSION = 0;
+
+/**
+ * Returns whether a command acknowledges its own reply, or a later one. No correct client sends such a command. Members
+ * of version 0.3 abandon it after its first step, so it must be kept out of the log.
+ */
+export function acknowledgesItself({ session, sequence, acknowledged }: Numbering): boolean {
+  return session !== NO_SESSION && acknowledged >= sequence;
+}
+
+type Numbering = Pick<Execute, 'session' | 'sequence' | 'acknowledged'>;
 
 /** Stored row with the next session number and the time of the next scan for expired sessions. */
 const countersRowV4 = tuple(number, number);
@@ -80,10 +91,7 @@ export class Sessions {
     timeMs: number,
     run: () => Outcome | null,
   ): Execution {
-    if (command.session === NO_SESSION) {
-      const outcome = run();
-      return outcome === null ? { type: 'unfinished' } : { type: 'executed', outcome };
-    }
+    if (command.session === NO_SESSION) return this.resume(command, run);
     const session = this.sessions.get(command.session);
     if (session === undefined) return { type: 'refused', reason: 'sessionExpired' };
     this.unsaved.add(command.session);
@@ -92,8 +100,19 @@ export class Sessions {
     if (known !== undefined) return { type: 'executed', outcome: known };
     if (command.sequence <= session.acknowledged) return { type: 'refused', reason: 'acknowledged' };
     this.acknowledge(session, command.acknowledged);
+    return this.resume(command, run);
+  }
+
+  /**
+   * Runs the next step of a command that `execute` has admitted, and stores the outcome after the last step. Nothing is
+   * checked again, because a command that has begun to write must finish. @internal
+   */
+  resume(command: Numbering, run: () => Outcome | null): Execution {
     const outcome = run();
     if (outcome === null) return { type: 'unfinished' };
+    if (command.session === NO_SESSION) return { type: 'executed', outcome };
+    const session = this.sessions.get(command.session);
+    assert(session !== undefined, () => `session ${command.session} must not end between the steps of its command`);
     session.outcomes = renewed(session.outcomes, command.sequence).set(command.sequence, outcome);
     this.bytes += outcomeBytes(outcome);
     while (this.bytes > this.limits.outcomeBytesMax) this.evictIdlest();

@@ -104,6 +104,11 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
     return this.versions.limits;
   }
 
+  /** @internal */
+  get isMidCommand(): boolean {
+    return this.transaction !== null;
+  }
+
   stats(): StoreStats {
     return {
       revision: this.versions.revision,

@@ -78,6 +78,7 @@ export class CoreMachine extends StoreMachine<CommandResult | QueryReplies[keyof
   }
 
   override execute(body: Uint8Array, changes: Change[], at: Moment): Outcome | StoreRefusal | null {
+    if (this.isMidCommand) return super.execute(body, changes, at); // a resumed command is not checked again
     const command = at.principal === TRUSTED ? decodeEnvelope(coreCommandV6, body) : null;
     if (command?.type === 'compact') return this.compact(command);
     if (command !== null) {

@@ -63,6 +63,10 @@ interface StampedEntry {
   readonly readers: number[];
   /** A damaged row that a command has found. */
   damaged: string | null;
+  /** The partly executed write or commit, or null between commands. */
+  work: Work | null;
+  /** The partly computed vote on a `prepare` command, or null between commands. */
+  evaluation: Evaluation | null;
 }
 
 /**
@@ -96,10 +100,6 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   /** The cluster format as far as this node knows. Not replicated. */
   clusterFormat = 0;
   private readonly router: Address;
-  /** The partly executed command, or null between commands. */
-  private work: Work | null = null;
-  /** The partly computed vote on a `prepare` command, or null between commands. */
-  private evaluation: Evaluation | null = null;
   /** The partly executed entry, or null between entries. */
   private running: StampedEntry | null = null;
   /**
@@ -118,6 +118,10 @@ export class GroupMachine implements StateMachine, CommandExecutor {
 
   get shard(): Shard {
     return this.splitState.shard;
+  }
+
+  get isMidCommand(): boolean {
+    return this.running !== null;
   }
 
   get versions(): Versions {
@@ -146,7 +150,7 @@ export class GroupMachine implements StateMachine, CommandExecutor {
     const stamped = decodeEnvelope(stampedV6, body);
     if (stamped === null) return { outcome: [], messages: this.toRouter(executeLeaseCommand(this, body, at)) };
     this.executed = null;
-    const entry = this.running?.firstRevision === stamped[0] ? this.running : this.beginEntry(stamped);
+    const entry = this.running ?? this.beginEntry(stamped);
     if (entry === null) return NO_EFFECT;
     this.running = entry;
     const { firstRevision, commands, results } = entry;
@@ -154,6 +158,7 @@ export class GroupMachine implements StateMachine, CommandExecutor {
       const revision = firstRevision + results.length;
       const result = this.step(entry, command, revision, at);
       if (result === null) return null;
+      assert(entry.work === null && !this.store.isMidCommand, 'no command may be partly executed between commands');
       results.push(result);
       this.finishCommand(revision);
     }
@@ -179,18 +184,19 @@ export class GroupMachine implements StateMachine, CommandExecutor {
     this.state.authRevision = authRevision;
     this.state.compacted = compacted;
     this.state.isFull = isFull;
-    return { firstRevision: revision, commands, isBatch: single === null, results: [], readers: [], damaged: null };
+    const progress = { results: [], readers: [], damaged: null, work: null, evaluation: null };
+    return { firstRevision: revision, commands, isBatch: single === null, ...progress };
   }
 
   /** Runs the next step of a command. Returns null if another step is needed. */
   private step(entry: StampedEntry, command: GroupCommand, revision: number, at: Moment): CommandResult | null {
-    if (this.work !== null) return this.continueWork(entry, this.work, at);
-    const { evaluation } = this;
+    const { work, evaluation } = entry;
+    if (work !== null) return this.continueWork(entry, work, at);
     if (evaluation !== null && !this.store.withIndexRepair(() => continueEvaluation(evaluation, this, LATEST)))
       return null;
     const next = this.store.withIndexRepair(() => this.dispatch(command, revision, at));
     if (next === null) return null;
-    this.evaluation = null;
+    entry.evaluation = null;
     return next.type === 'write' || next.type === 'commit' ? this.continueWork(entry, next, at) : next;
   }
 
@@ -260,21 +266,23 @@ export class GroupMachine implements StateMachine, CommandExecutor {
    * steps, and dispatches the command again. Nothing changes in between, so the command gets here a second time.
    */
   evaluate(request: StoreRequest, prepare: PrepareCommand): Evaluation | null {
-    this.evaluation ??= beginEvaluation(request, this, prepare);
-    return continueEvaluation(this.evaluation, this, LATEST) ? this.evaluation : null;
+    const entry = this.running;
+    assert(entry !== null, 'a group must evaluate a request only as part of a log entry');
+    entry.evaluation ??= beginEvaluation(request, this, prepare);
+    return continueEvaluation(entry.evaluation, this, LATEST) ? entry.evaluation : null;
   }
 
   /** Runs the next step of a write or a commit in the store. Returns null if another step is needed. */
   private continueWork(entry: StampedEntry, work: Work, at: Moment): CommandResult | null {
     const { revision } = work;
-    this.work = work;
+    entry.work = work;
     if (work.type === 'commit' && !this.store.withIndexRepair(() => continueSearch(this, work.commit))) return null;
     // The store uses the slot number to tell apart different grants of the same lease ID. Pass the revision as the
     // slot, because this group's slot numbers overlap with those that the core used for grants before sharding.
     const body = work.type === 'write' ? work.write.body : NO_BYTES;
     const executed = this.store.apply(body, { ...at, slot: revision }, this);
     if (executed === null) return null;
-    this.work = null;
+    entry.work = null;
     entry.damaged ??= executed.damaged ?? null;
     if (work.type === 'commit') {
       if (!work.commit.isLast) return { type: 'waiting', number: revision, behind: null };
@@ -289,7 +297,8 @@ export class GroupMachine implements StateMachine, CommandExecutor {
 
   /** Called by the store for each step of `work`. */
   execute(body: Uint8Array, changes: Change[], at: Moment): StepResult {
-    const { work, store } = this;
+    const { store } = this;
+    const work = this.running?.work ?? null;
     assert(work !== null, 'a group must execute store commands only as part of a write or a commit');
     if (work.type === 'commit') return store.commitAt(work.commit.commitRevision, work.commit.steps, changes);
     return store.executeAt(work.revision, body, changes, at, {
@@ -419,8 +428,6 @@ export class GroupMachine implements StateMachine, CommandExecutor {
     if (!this.store.reload()) return false;
     reloadGroup(this.versions.storage, this);
     this.running = null;
-    this.work = null;
-    this.evaluation = null;
     this.store.setRevision(this.state.revision);
     this.store.setCompactionPaused(this.splitState.blocksCompaction);
     return true;

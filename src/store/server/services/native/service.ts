@@ -16,6 +16,7 @@
 import { type Address, isNodeId, nodeOf } from '../../../../kernel/index.ts';
 import { isBytes } from '../../../../kernel/realms.ts';
 import { NO_SESSION, type PaxosMessage, SECRET_SESSION_MIN } from '../../../../protocols/index.ts';
+import { acknowledgesItself } from '../../../../protocols/multi-paxos/sessions.ts';
 import type { Blocker } from '../../../api/calls/blocker.ts';
 import {
   type NativeReply,
@@ -174,6 +175,10 @@ class NativeClient {
     if (session < RANDOM_SESSION_MIN)
       throw new Error(
         `native client used session id ${session}, but ids below ${RANDOM_SESSION_MIN} are reserved for members`,
+      );
+    if (acknowledgesItself({ session, sequence, acknowledged }))
+      throw new Error(
+        `native client acknowledged reply ${acknowledged} in command ${sequence}, but may only acknowledge earlier commands`,
       );
     const request = StoreRequest.decode(body);
     if (!isOperation(request) && !COMMANDS.has(request.type))
