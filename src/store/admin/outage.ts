@@ -37,7 +37,7 @@ export async function findQuorumLoss(
   if (status === undefined) return null;
   const voters = status.members.filter(({ learner }) => !learner);
   const others = voters.map(({ clientAddress }) => clientAddress).filter((at) => at !== '' && !responses.has(at));
-  const up = new Set([...responses.values(), ...(await probe(others, options)).values()].map(({ name }) => name));
+  const up = new Set([...responses.values(), ...(await probe(others, options, true)).values()].map(({ name }) => name));
   const quorum = Math.floor(voters.length / 2) + 1;
   if (up.size >= quorum) return null;
   const down = voters.map(({ name }) => name).filter((name) => !up.has(name));

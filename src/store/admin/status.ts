@@ -1,4 +1,5 @@
 /** Collects the status of every member of a cluster. */
+import { isUnconfirmed } from '../client/backends/login.ts';
 import { type ConnectOptions, connect, RefusedError, type StoreStatus, UnavailableError } from '../client/index.ts';
 
 export const PROBE_TIMEOUT_MS = 3_000;
@@ -15,15 +16,30 @@ export interface MemberReport {
   readonly lag: number;
 }
 
-/** Returns the status of each endpoint that responds in time. Throws if one rejects the request, as for a wrong password. */
-export async function probe(endpoints: readonly string[], options: ConnectOptions): Promise<Map<string, StoreStatus>> {
-  const responses = await Promise.all(endpoints.map(async (at) => [at, await fetchStatus(at, options)] as const));
-  return new Map(responses.filter((response): response is [string, StoreStatus] => response[1] !== null));
-}
-
-async function fetchStatus(endpoint: string, options: ConnectOptions): Promise<StoreStatus | null> {
-  await using store = connect(endpoint, { ...options, timeoutMs: PROBE_TIMEOUT_MS });
-  return await store.status().catch((error) => (error instanceof RefusedError ? Promise.reject(error) : null));
+/**
+ * Returns the status of each endpoint that responds in time. Throws if one rejects the request, as for a wrong password.
+ * The rejection of a member without a leader counts only if no member has accepted the user.
+ * @param isUserAccepted  whether a member has already accepted the user
+ */
+export async function probe(
+  endpoints: readonly string[],
+  options: ConnectOptions,
+  isUserAccepted = false,
+): Promise<Map<string, StoreStatus>> {
+  let unconfirmed: unknown = null;
+  const fetchStatus = async (at: string): Promise<(readonly [string, StoreStatus])[]> => {
+    await using store = connect(at, { ...options, timeoutMs: PROBE_TIMEOUT_MS });
+    try {
+      return [[at, await store.status()]];
+    } catch (error) {
+      if (isUnconfirmed(error)) unconfirmed = error;
+      else if (error instanceof RefusedError) throw error;
+      return [];
+    }
+  };
+  const responses = new Map((await Promise.all(endpoints.map(fetchStatus))).flat());
+  if (responses.size === 0 && unconfirmed !== null && !isUserAccepted) throw unconfirmed;
+  return responses;
 }
 
 /**
@@ -39,11 +55,11 @@ export async function clusterStatus(endpoints: readonly string[], options: Conne
     .filter(({ id }) => !first.values().some(({ memberId }) => memberId === id))
     .map(({ clientAddress }) => clientAddress)
     .filter((at) => at !== '' && !endpoints.includes(at));
-  const all = new Map([...first, ...(await probe(remaining, options))]);
+  const all = new Map([...first, ...(await probe(remaining, options, true))]);
   // Under write load, the members that responded first appear to lag, so query them again.
   const revision = Math.max(...all.values().map((status) => status.revision));
   const behind = [...all].filter(([, status]) => status.revision < revision).map(([at]) => at);
-  const responses = [...new Map([...all, ...(await probe(behind, options))])];
+  const responses = [...new Map([...all, ...(await probe(behind, options, true))])];
   const isForeign = ({ clusterId }: StoreStatus): boolean => clusterId !== newest.clusterId && clusterId !== 0n;
   const members = newest.members.map(({ name, clientAddress, peerAddress, learner }) => {
     const response = responses.find(([, status]) => status.name === name && !isForeign(status));

@@ -10,7 +10,13 @@ export type CallFailure =
   /** A membership change was rejected, and the membership is unchanged. */
   | { readonly type: 'rejected'; readonly why: string }
   | { readonly type: 'answerGone'; readonly revision: number; readonly why: string }
-  | { readonly type: 'notExecuted'; readonly why: string; readonly isUnknownMethod?: true }
+  | {
+      readonly type: 'notExecuted';
+      readonly why: string;
+      readonly isUnknownMethod?: true;
+      /** The member has no leader, and its own copy of the users, which may be outdated, gave this auth error. */
+      readonly unconfirmed?: StoreErrorCode;
+    }
   | { readonly type: 'unknown'; readonly why: string };
 
 const OUTCOME = 'coterie-outcome';
@@ -28,6 +34,7 @@ export function toTrailers(failure: CallFailure): (readonly [name: string, value
   const outcome = [OUTCOME, failure.type] as const;
   if (failure.type === 'refused') return [outcome, [CODE, failure.refusal.code]];
   const why = [WHY, Buffer.from(failure.why).subarray(0, WHY_BYTES_MAX).toString('base64')] as const;
+  if (failure.type === 'notExecuted' && failure.unconfirmed) return [outcome, why, [CODE, failure.unconfirmed]];
   return failure.type === 'answerGone' ? [outcome, why, [REVISION, String(failure.revision)]] : [outcome, why];
 }
 
@@ -40,17 +47,17 @@ export function toTrailers(failure: CallFailure): (readonly [name: string, value
 export function fromTrailers(trailer: (name: string) => string | undefined, details: string): CallFailure | null {
   const type = trailer(OUTCOME);
   const why = trailer(WHY) ?? details;
+  const code = StoreErrorCode.find((known) => known === trailer(CODE));
   switch (type) {
-    case 'refused': {
-      const code = StoreErrorCode.find((known) => known === trailer(CODE));
+    case 'refused':
       return code === undefined ? null : { type, refusal: { type, code, message: details } };
-    }
+    case 'notExecuted':
+      return { type, why, ...(code !== undefined && { unconfirmed: code }) };
     case 'answerGone': {
       const revision = Number(trailer(REVISION));
       return Number.isSafeInteger(revision) ? { type, revision, why } : null;
     }
     case 'rejected':
-    case 'notExecuted':
     case 'unknown':
       return { type, why };
     default:

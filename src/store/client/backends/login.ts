@@ -1,7 +1,23 @@
 import type { AuthenticateResponse } from '../../api/auth_pb.ts';
-import { notExecuted } from '../../api/calls/errors.ts';
+import { notExecuted, UnavailableError } from '../../api/calls/errors.ts';
 import type { StoreErrorCode } from '../../api/command_pb.ts';
+import { MESSAGES } from '../../machine/refusal.ts';
 import { RefusedError } from '../errors.ts';
+
+/** An auth error from a member without a leader, whose copy of the users may be outdated. */
+export class UnconfirmedError extends RefusedError {
+  readonly address: string;
+
+  constructor(code: StoreErrorCode, address: string) {
+    super(code, MESSAGES[code]);
+    this.address = address;
+  }
+}
+
+/** Whether a call failed only because of an `UnconfirmedError`, so that other members may accept the same user. */
+export function isUnconfirmed(error: unknown): boolean {
+  return (error instanceof UnavailableError ? error.cause : error) instanceof UnconfirmedError;
+}
 
 /** Caches a user's auth token. Concurrent calls share the token, and share one login when it expires. */
 export class Login {
@@ -52,6 +68,10 @@ export class Login {
     try {
       this.#token = (await this.#authenticate()).token;
     } catch (error) {
+      if (error instanceof UnconfirmedError && error.code === 'wrongPassword') {
+        const why = `${error.address} has no leader, and its own copy of the users, which may be outdated, rejects the password`;
+        throw new UnavailableError(`cannot log in: ${why}`, { why, cause: error });
+      }
       if (!(error instanceof RefusedError && error.code === 'authOff')) throw error;
       this.#token = '';
     } finally {

@@ -10,6 +10,7 @@ import { maintenanceService, type StatusResponse } from '../../api/maintenance_p
 import type { MemberDescription } from '../../api/member-status.ts';
 import { nativeService } from '../../api/native_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
+import { isLocalToken } from '../../api/security/local-token.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { refuse } from '../../machine/refusal.ts';
 import { range } from '../../machine/requests.ts';
@@ -20,7 +21,7 @@ import { tryingStoredForms } from '../password.ts';
 import { warnOnce } from '../warnings.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
 import type { Call, CallOutcome, Endpoint } from './endpoint.ts';
-import { Login } from './login.ts';
+import { Login, UnconfirmedError } from './login.ts';
 
 const METHODS = {
   range: kvService.range,
@@ -95,7 +96,10 @@ export class RemoteBackend implements Backend {
       new Login(
         tryingStoredForms(credentials.password, (password) =>
           this.#tryEndpoints(
-            encodeCall(authService.authenticate, { ...credentials, password }),
+            {
+              ...encodeCall(authService.authenticate, { ...credentials, password }),
+              isLastResort: ({ token }) => isLocalToken(token),
+            },
             LOGIN_ATTEMPT_MS,
             undefined,
           ),
@@ -248,17 +252,21 @@ export class RemoteBackend implements Backend {
   }
 
   /**
-   * Sends a call to each endpoint in failover order until one gives a definite result.
+   * Sends a call to each endpoint in failover order until one gives a definite result. A member without a leader may be
+   * cut off from a healthy cluster, so its local token or auth error is used only if no other member gives one.
    * @param attemptTimeoutMs  time after which the next member is tried, or null for a write, which is never resent
    * after an unknown outcome
    */
   async #tryEndpoints<Reply>(
-    call: Call<Reply>,
+    call: Call<Reply> & { readonly isLastResort?: (reply: Reply) => boolean },
     attemptTimeoutMs: number | null,
     signal: AbortSignal | undefined,
-    deadline: number = this.clock.now() + this.#timeoutMs,
+    callDeadline: number = this.clock.now() + this.#timeoutMs,
   ): Promise<Reply> {
     const failures: string[] = [];
+    let deadline = callDeadline;
+    let lastResort: { readonly index: number; readonly reply: Reply } | null = null;
+    let unconfirmed: { readonly index: number; readonly error: UnconfirmedError } | null = null;
     const writeAttemptMsMin = Math.min(WRITE_ATTEMPT_MS_MIN, this.#timeoutMs / 2);
     await this.#waitForReconnect(this.#timeoutMs);
     for (const [index, endpoint] of this.#inFailoverOrder()) {
@@ -273,6 +281,12 @@ export class RemoteBackend implements Backend {
       const outcome = await this.#send(endpoint, call, waitMs, signal);
       switch (outcome.type) {
         case 'reply':
+          if (call.isLastResort?.(outcome.reply)) {
+            // Leave half of the remaining time for the call that waits for this reply.
+            if (lastResort === null) deadline = (this.clock.now() + deadline) / 2;
+            lastResort ??= { index, reply: outcome.reply };
+            break;
+          }
           this.#preferred = index;
           return outcome.reply;
         case 'refused':
@@ -293,6 +307,8 @@ export class RemoteBackend implements Backend {
             this.#lacksIncrementUntilMs = this.clock.now() + NO_INCREMENT_MS;
             throw new RefusedError('malformedRequest', outcome.why);
           }
+          if (outcome.unconfirmed !== undefined)
+            unconfirmed ??= { index, error: new UnconfirmedError(outcome.unconfirmed, endpoint.address) };
           failures.push(`${endpoint.address}: ${outcome.why}`);
           break;
         case 'unknown':
@@ -304,7 +320,9 @@ export class RemoteBackend implements Backend {
           outcome satisfies never;
       }
     }
-    throw noMember(failures, this.tlsFailure);
+    this.#preferred = (lastResort ?? unconfirmed)?.index ?? this.#preferred;
+    if (lastResort !== null) return lastResort.reply;
+    throw unconfirmed?.error ?? noMember(failures, this.tlsFailure);
   }
 
   async #send<Reply>(

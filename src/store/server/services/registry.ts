@@ -22,6 +22,8 @@ export interface Caller {
   /** The authenticated user, or the anonymous principal. */
   readonly principal: string;
   readonly origin: Origin;
+  /** Identifies the client's connection. */
+  readonly connection: object;
   /** Aborts when the client cancels or disconnects, when its deadline passes, and when shutdown stops waiting. */
   readonly signal: AbortSignal;
   /** Time left until the client's deadline, or undefined if it set none. */
@@ -172,6 +174,10 @@ class SingleRequestCall implements Caller, InFlightCall {
 
   get origin(): Origin {
     return this.#call.origin;
+  }
+
+  get connection(): object {
+    return this.#call.connection;
   }
 
   get signal(): AbortSignal {

@@ -4,13 +4,15 @@
  * A caller is identified by a token, or else by its TLS certificate. Users and tokens are replicated, and this member's
  * copy may lag. So only the common case, a known user calling a `user` method, is decided immediately. Before rejecting
  * a caller, and before granting root access, the member catches up with the leader and checks again. If no leader
- * responds, it decides from its own copy, except for methods that change the cluster.
+ * responds, it admits callers by its own copy, except for methods that change the cluster. It reports a rejection as
+ * unconfirmed, so that the client tries another member: this one may be cut off from a healthy cluster.
  */
 import { hash } from 'node:crypto';
 import { countRefusal, type ListenerKind } from '../../../../runtimes/host/net/refusals.ts';
 import type { Credentials } from '../../../api/auth_pb.ts';
 import { UnavailableError } from '../../../api/calls/errors.ts';
 import { AuthRequest, type StoreRefusal } from '../../../api/command_pb.ts';
+import { isLocalToken, LOCAL_TOKEN_PREFIX } from '../../../api/security/local-token.ts';
 import { toPrincipal } from '../../../machine/auth/principal.ts';
 import { isRefused, refuse } from '../../../machine/refusal.ts';
 import type { Member } from '../../api.ts';
@@ -20,10 +22,6 @@ import { verifyPassword } from './passwords.ts';
 import { type AccessRule, accessRule } from './rules.ts';
 import { TokenRenewals } from './token-renewals.ts';
 
-/**
- * Lifetime of a token issued while there is no leader. It is valid only on this member, and lets an operator diagnose
- * the outage.
- */
 const LOCAL_TOKEN_TTL_MS = 10_000;
 const CONFIRM_TIMEOUT_MS = 5_000;
 const UNCONFIRMED = new Failure(NO_LEADER.code, NO_LEADER.details, {
@@ -42,11 +40,19 @@ const AUTH_NOT_LOADED = errorFailure(
  */
 const STATUS_METHODS = ['/etcdserverpb.Maintenance/Status', '/etcdserverpb.Cluster/MemberList'];
 
+interface LocalToken {
+  readonly principal: string;
+  /** Whether a call to this member has carried the token. */
+  isUsed: boolean;
+}
+
 export class Authenticator {
   readonly #member: Member;
   readonly #renewals: TokenRenewals;
-  /** Principals of the tokens issued while there was no leader, by token digest. */
-  readonly #localTokens = new Map<string, string>();
+  /** The tokens issued while there was no leader, by digest. */
+  readonly #localTokens = new Map<string, LocalToken>();
+  /** The digest of the last local token that each client connection got. */
+  readonly #lastLocalTokens = new WeakMap<object, string>();
 
   constructor(member: Member) {
     this.#member = member;
@@ -72,10 +78,10 @@ export class Authenticator {
    * or expired token it is one that matches no user.
    */
   authenticate({ headers, origin }: Pick<Call, 'headers' | 'origin'>): string {
-    return this.#principalOf(
-      headers.get('token') ?? headers.get('authorization')?.replace(/^Bearer /, '') ?? '',
-      origin,
-    );
+    const token = tokenOf(headers);
+    const local = isLocalToken(token) ? this.#localTokens.get(tokenDigest(token)) : undefined;
+    if (local !== undefined) local.isUsed = true;
+    return this.#principalOf(token, origin);
   }
 
   isUser(principal: string): boolean {
@@ -83,32 +89,49 @@ export class Authenticator {
   }
 
   /**
-   * Resolves with the authenticated principal, or with the auth error. An empty token means that the client sent none.
+   * Resolves with the authenticated principal, or with the auth error, or with null if the token may be valid at other
+   * members. An empty token means that the client sent none.
    */
-  async identify(token: string, origin: Origin): Promise<string | StoreRefusal> {
-    if (!this.isUser(this.#principalOf(token, origin))) await this.#member.catchUp();
+  async identify(token: string, origin: Origin): Promise<string | StoreRefusal | null> {
+    const isDecided = this.isUser(this.#principalOf(token, origin)) || (await this.#member.catchUp());
     const principal = this.#principalOf(token, origin);
-    return this.#member.auth.authorize(principal, 'user') ?? principal;
+    const refusal = this.#member.auth.authorize(principal, 'user');
+    return !isDecided && refusal?.code === 'invalidToken' && !isLocalToken(token) ? null : (refusal ?? principal);
   }
 
   /** Verifies a password and resolves with a new token. Only the token's digest is replicated, never the password. */
-  async logIn({ name, password }: Credentials, { address }: Origin): Promise<string | StoreRefusal> {
+  async logIn(
+    { name, password }: Credentials,
+    { origin, connection }: Pick<Call, 'origin' | 'connection'>,
+  ): Promise<string | Failure> {
     const isUpToDate = await this.#member.catchUp();
+    const reject = isUpToDate ? refusalFailure : unconfirmedFailure;
     const { isEnabled, users } = this.#member.auth.state;
-    if (!isEnabled) return refuse('authOff');
+    if (!isEnabled) return reject(refuse('authOff'));
     const { passwordHash = '', stamp = 0 } = users.get(name) ?? {};
-    if (!(await verifyPassword(password, passwordHash, address)))
-      return countAuthRefusal('grpc', refuse('wrongPassword'));
-    const { environment } = this.#member;
-    const token = environment.randomBytes(24).toString('base64url');
+    if (!(await verifyPassword(password, passwordHash, origin.address)))
+      return reject(countAuthRefusal('grpc', refuse('wrongPassword')));
+    const token = this.#member.environment.randomBytes(24).toString('base64url');
+    if (!isUpToDate) return this.#grantLocally(LOCAL_TOKEN_PREFIX + token, toPrincipal(name, stamp), connection);
     const [digest, ttlMs] = [tokenDigest(token), this.#renewals.validMs];
-    if (isUpToDate) {
-      this.#renewals.onGrant(digest);
-      const done = await this.#member.call(AuthRequest.of({ action: 'logIn', user: name, stamp, hash: digest, ttlMs }));
-      return isRefused(done) ? done : token;
-    }
-    this.#localTokens.set(digest, toPrincipal(name, stamp));
-    environment.setTimer(Math.min(ttlMs, LOCAL_TOKEN_TTL_MS), () => this.#localTokens.delete(digest));
+    this.#renewals.onGrant(digest);
+    const done = await this.#member.call(AuthRequest.of({ action: 'logIn', user: name, stamp, hash: digest, ttlMs }));
+    return isRefused(done) ? refusalFailure(done) : token;
+  }
+
+  /**
+   * etcd's clients cannot recognize a local token. A client that logs in again, without having used its token here, has
+   * had it rejected by another member. That login fails, so that the client retries it there.
+   */
+  #grantLocally(token: string, principal: string, connection: object): string | Failure {
+    const last = this.#localTokens.get(this.#lastLocalTokens.get(connection) ?? '');
+    this.#lastLocalTokens.delete(connection);
+    if (last?.principal === principal && !last.isUsed) return NO_LEADER;
+    const digest = tokenDigest(token);
+    this.#localTokens.set(digest, { principal, isUsed: false });
+    this.#lastLocalTokens.set(connection, digest);
+    const ttlMs = Math.min(this.#renewals.validMs, LOCAL_TOKEN_TTL_MS);
+    this.#member.environment.setTimer(ttlMs, () => this.#localTokens.delete(digest));
     return token;
   }
 
@@ -120,7 +143,10 @@ export class Authenticator {
     if (rule === 'perRequest') return resume(() => next(call));
     const need = rule === 'user' ? 'user' : 'root';
     const refusal = this.#authorizeCall(call, need);
-    if (refusal !== null) return call.end(refusalFailure(countAuthRefusal('grpc', refusal)));
+    if (refusal !== null) {
+      const isCertain = isUpToDate || (refusal.code === 'invalidToken' && isLocalToken(tokenOf(call.headers)));
+      return call.end((isCertain ? refusalFailure : unconfirmedFailure)(countAuthRefusal('grpc', refusal)));
+    }
     if (!isUpToDate && rule === 'confirmedRoot') return call.end(UNCONFIRMED);
     // This member could not catch up, so it may wrongly believe that authentication is disabled. If it catches up
     // during the call, it receives protected data along with the user list. So authorize the caller again before each
@@ -145,7 +171,7 @@ export class Authenticator {
     if (token === '') return origin.principal;
     const digest = tokenDigest(token);
     const principal = this.#member.auth.tokens.principalOf(digest);
-    if (principal === undefined) return this.#localTokens.get(digest) ?? UNKNOWN_TOKEN;
+    if (principal === undefined) return this.#localTokens.get(digest)?.principal ?? UNKNOWN_TOKEN;
     if (this.isUser(principal)) this.#renewals.onUse(digest);
     return principal;
   }
@@ -182,6 +208,21 @@ export function countAuthRefusal(listener: ListenerKind, refusal: StoreRefusal):
   if (code === 'noUser' || code === 'invalidToken' || code === 'wrongPassword')
     countRefusal(listener, 'unauthenticated');
   return refusal;
+}
+
+/**
+ * Reports an auth error that no leader has confirmed. etcd's clients get "no leader" in place of an error about the
+ * password or token, which would make them give up, or log in again in vain.
+ */
+function unconfirmedFailure(refusal: StoreRefusal): Failure {
+  const keepsStatus = refusal.code === 'noUser' || refusal.code === 'permissionDenied';
+  const { code, details } = keepsStatus ? refusalFailure(refusal) : NO_LEADER;
+  const why = `the member has no leader, and by its own copy of the users: ${refusal.message}`;
+  return new Failure(code, details, { type: 'notExecuted', why, unconfirmed: refusal.code });
+}
+
+function tokenOf(headers: Call['headers']): string {
+  return headers.get('token') ?? headers.get('authorization')?.replace(/^Bearer /, '') ?? '';
 }
 
 function tokenDigest(token: string): string {

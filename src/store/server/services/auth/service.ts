@@ -38,9 +38,9 @@ type AuthChange = Partial<AuthRequest> | Failure;
 
 /** Serves etcd's Auth service. */
 export function serveAuth(registry: ServiceRegistry, member: Member, authenticator: Authenticator): void {
-  registry.unary(authService.authenticate, async (credentials, { origin }) => {
-    const token = await authenticator.logIn(credentials, origin);
-    return typeof token === 'string' ? { ...currentHeader(member), token } : refusalFailure(token);
+  registry.unary(authService.authenticate, async (credentials, caller) => {
+    const token = await authenticator.logIn(credentials, caller);
+    return typeof token === 'string' ? { ...currentHeader(member), token } : token;
   });
   serveChanges(registry, member);
   serveQueries(registry, member);

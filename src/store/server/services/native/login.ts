@@ -46,6 +46,7 @@ export class NativeLogin {
     this.#hasTried = true;
     this.#isAdmitted = false;
     const found = await this.#authenticator.identify(token, this.#origin);
+    if (found === null) return this.#connection.close(); // the client keeps its token, and connects again
     this.#connection.send(['verdict', typeof found === 'string' ? null : countAuthRefusal('native', found).code]);
     if (typeof found !== 'string') return this.#connection.close();
     this.principal = found;

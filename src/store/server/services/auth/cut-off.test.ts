@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, it } from 'node:test';
+import { clusterStatus } from '../../../admin/status.ts';
+import { authService, Credentials } from '../../../api/auth_pb.ts';
+import { AuthRequest } from '../../../api/command_pb.ts';
+import { Empty } from '../../../api/header_pb.ts';
+import { maintenanceService } from '../../../api/maintenance_pb.ts';
+import { connectBackend } from '../../../client/connect.ts';
+import { connect } from '../../../client/index.ts';
+import { fromByteString as bytes } from '../../../machine/byte-string.ts';
+import { put } from '../../../machine/requests.ts';
+import { LONG_TIMEOUT, type Served, serveMember } from '../../served.fixture.ts';
+import { TestClient } from '../../transport/grpc/test-client.fixture.ts';
+import { hashPassword } from './passwords.ts';
+
+const NO_LEADER = { details: 'etcdserver: no leader' };
+const root = (password: string) => ({ user: 'root', password, ...LONG_TIMEOUT });
+
+/** A member whose root user has this password, or that has no authentication. */
+async function serveWith(password: string | null): Promise<Served> {
+  const served = await serveMember();
+  if (password === null) return served;
+  const hash = await hashPassword(password, '');
+  for (const change of [
+    { action: 'addUser', user: 'root', hash },
+    { action: 'grantRole', user: 'root', role: 'root' },
+    { action: 'enable' },
+  ] as const)
+    await served.member.call(AuthRequest.of(change), LONG_TIMEOUT);
+  return served;
+}
+
+// A cut-off member has its own users and tokens, and cannot catch up. A store of its own stands in for it.
+describe('a member that is cut off', () => {
+  const healthy = new Map<string | null, Served>();
+  const cutOff = new Map<string | null, Served>();
+  const at = (members: Map<string | null, Served>, password: string | null) => members.get(password)?.address ?? '';
+  before(async () => {
+    for (const password of [null, 'old', 'new']) healthy.set(password, await serveWith(password));
+    for (const password of [null, 'old']) {
+      const served = await serveWith(password);
+      served.member.catchUp = async () => false;
+      cutOff.set(password, served);
+    }
+  });
+  after(() => Promise.all([...healthy.values(), ...cutOff.values()].map((one) => one[Symbol.asyncDispose]())));
+
+  for (const [what, outdated, current, options] of [
+    ['an unchanged password', 'old', 'old', root('old')],
+    ['a changed password', 'old', 'new', root('new')],
+    ['a changed password with a line end', 'old', 'new', root('new\n')],
+    ['authentication just enabled', null, 'new', root('new')],
+    ['authentication just disabled', 'old', null, root('old')],
+    ['authentication just disabled, and no user', 'old', null, LONG_TIMEOUT],
+  ] as const) {
+    it(`is passed over with ${what}`, async (t) => {
+      const backend = connectBackend([at(cutOff, outdated), at(healthy, current)], options);
+      t.after(() => backend.close());
+      await backend.call(put(bytes(what), bytes('v')), undefined);
+      await using store = connect(at(healthy, current), root(current ?? ''));
+      assert.equal((await store.get(what))?.valueText, 'v');
+    });
+  }
+
+  it('does not let in an old password while another member responds', async (t) => {
+    const backend = connectBackend([at(cutOff, 'old'), at(healthy, 'new')], root('old'));
+    t.after(() => backend.close());
+    await assert.rejects(backend.status(undefined), { code: 'wrongPassword' });
+  });
+
+  it('still reports its status if it is the only member that responds', async () => {
+    for (const [known, given] of [
+      ['old', 'old\n'],
+      [null, 'old'],
+    ] as const) {
+      await using store = connect(at(cutOff, known), root(given));
+      assert.equal((await store.status()).name, 'a');
+    }
+  });
+
+  it('says that it cannot confirm a wrong password, and asks for a missing one', async () => {
+    await using store = connect(at(cutOff, 'old'), root('new'));
+    await assert.rejects(store.status(), { code: 'unavailable', message: /no leader.*rejects the password/ });
+    await assert.rejects(clusterStatus([at(cutOff, 'old')], {}), { code: 'noUser' });
+  });
+
+  it('does not fail the status of the other members', async () => {
+    const [member] = await clusterStatus([at(cutOff, 'old'), at(healthy, null)], {});
+    assert.equal(member?.address, at(healthy, null));
+  });
+
+  it("sends etcd's clients to another member", async () => {
+    using client = new TestClient(at(cutOff, 'old'));
+    const logIn = (password: string) =>
+      client.call(authService.authenticate, Credentials.of({ name: 'root', password }));
+    const status = (token: string) => client.call(maintenanceService.status, Empty.of(), { token });
+    await assert.rejects(logIn('new'), NO_LEADER);
+    await assert.rejects(status('issued by another member'), NO_LEADER);
+    await status((await logIn('old')).token);
+    await logIn('old');
+    await assert.rejects(logIn('old'), NO_LEADER); // the last token was not used here
+    await status((await logIn('old')).token);
+  });
+});
