@@ -45,7 +45,7 @@ test('a copy from etcd into a new directory keeps revisions, and an old watcher 
   await using copy = await open(directory);
   assert.deepEqual(await everything(copy), await everything(source));
   await assert.rejects(firstChange(copy, revision + 1), { code: 'compacted' });
-  assert(startRevision > 1e15);
+  assert(startRevision > 1e12 && startRevision < 1e14);
   assert.equal((await copy.put('k7', 'fourth')).revision, startRevision + 1);
   assert.equal((await copy.get('k7')).version, 4);
 });

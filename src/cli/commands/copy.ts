@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import { type CopyResult, copyStore, copyToNewDirectory, hasUsers, isSameStore } from '../../store/admin/copy.ts';
 import { withOfflineStore } from '../../store/admin/offline-store.ts';
+import { LONG_REVISION } from '../../store/admin/start-revision.ts';
 import type { Backend, StoreStatus } from '../../store/client/backends/backend.ts';
 import { EmbeddedBackend } from '../../store/client/backends/embedded.ts';
 import { type ConnectOptions, connectNatively } from '../../store/client/connect.ts';
@@ -9,6 +10,7 @@ import { ownerAfterMigration } from '../../store/migrations/index.ts';
 import { Arguments } from '../arguments.ts';
 import { type Command, CommandFailure, UsageError } from '../command.ts';
 import { holdsEtcdData } from '../etcd/etcd-data.ts';
+import { parseStartRevision, REVISION_FLAGS, warnOfStartRevision } from '../flags/start-revision.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../flags/store-access.ts';
 import { counted } from '../output/columns.ts';
 import { diagnose } from '../output/diagnosis.ts';
@@ -37,7 +39,7 @@ export const copy: Command = {
   summary: 'Copy all keys and leases between data directories, clusters and etcd',
   arguments: ['FROM'],
   more: 'TO',
-  flags: { ...ENDPOINT_FLAGS, ...Object.fromEntries(SOURCE_FLAGS) },
+  flags: { ...REVISION_FLAGS, ...ENDPOINT_FLAGS, ...Object.fromEntries(SOURCE_FLAGS) },
   notes: `
 FROM and TO are each the client endpoints of a Coterie or etcd cluster (HOST:PORT,…), or the data directory of
 a stopped single-member store. A missing TO directory is created. TO defaults to --endpoints.
@@ -45,9 +47,10 @@ a stopped single-member store. A missing TO directory is created. TO defaults to
 The command copies the keys as of one revision, and the leases with their IDs and full TTLs. It does not copy
 history or users. An interrupted copy can be run again.
 
-In a new directory, keys keep their revisions and versions. The store starts far above FROM's revision with its
-history compacted, which forces watchers to read again. In an existing store or an etcd, keys get new revisions,
-keys that exist only there are kept, and nothing is compacted: restart the watchers, so that they list again.
+In a new directory, keys keep their revisions and versions. As after 'restore', the store starts above FROM's
+revision, or at --revision, with its history compacted, which forces watchers to read again. In an existing store
+or an etcd, keys get new revisions, keys that exist only there are kept, and nothing is compacted: restart the
+watchers, so that they list again.
 
 Both sides use the same TLS and user flags. If any --from-… flag is given, FROM uses only the --from-… flags.
 An address that starts with http:// is reached without TLS.
@@ -72,11 +75,23 @@ Example:
         `"${side}" holds etcd's data, which Coterie cannot open: start etcd, and give its HOST:PORT instead`,
       );
     }
+    const isNew = await isNewDirectory(to);
+    const revisionFlag = Object.keys(REVISION_FLAGS).find((flag) => given.has(flag));
+    if (!isNew && revisionFlag !== undefined)
+      throw new UsageError(
+        `--${revisionFlag} applies only to a copy into a new directory, but ${to} is an existing store`,
+      );
     const copyFrom = async ({ store: source, status: one }: Side): Promise<CopyResult> => {
       using progress = new ProgressLine(terminal, given.has('json'));
       const show = (keys: number, bytes: number): void =>
         progress.update(() => `copying: ${counted(keys, 'key')}, ${describeBytes(bytes, null)}`);
-      if (await isNewDirectory(to)) return await copyToNewDirectory(source, to, show);
+      if (isNew) {
+        const result = await copyToNewDirectory(source, to, show, (revision) => parseStartRevision(given, revision));
+        warnOfStartRevision(given, terminal, result.startRevision, {
+          isLongExpected: result.revision >= LONG_REVISION,
+        });
+        return result;
+      }
       return await withSide(to, access, ({ store: target, status: other }) => {
         if (isSameStore(one, other)) throw same;
         printWarning(

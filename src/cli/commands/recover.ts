@@ -10,9 +10,11 @@ import {
 import { recover as recoverStore } from '../../store/admin/recovery/recover.ts';
 import { SurvivorConnections } from '../../store/admin/recovery/survivors.ts';
 import { Shards } from '../../store/admin/shards.ts';
+import { LONG_REVISION } from '../../store/admin/start-revision.ts';
 import { isTemporary } from '../../store/admin/steps.ts';
 import type { Overview } from '../../store/sharding/placement/messages.ts';
 import { type Command, EXIT } from '../command.ts';
+import { warnOfStartRevision } from '../flags/start-revision.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../flags/store-access.ts';
 import { columns, counted } from '../output/columns.ts';
 import { printResult } from '../output/json.ts';
@@ -62,6 +64,7 @@ Example:
       await using shards = new Shards(endpoints, options, { onProgress: show, onObstacle: () => {} });
       overview = await shards.waitFor(describeRepair);
     }
+    warnOfStartRevision(given, terminal, revision, { isLongExpected: plan.highestRevision >= LONG_REVISION });
     const problems = overview.obstacles;
     const lines = [
       `recovered: the store serves again, above revision ${revision}`,

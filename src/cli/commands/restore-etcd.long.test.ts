@@ -78,7 +78,7 @@ test("an etcd snapshot keeps its keys, leases and users, also through Coterie's 
     new RegExp(`intact and contains revision ${REVISION} of etcd`),
   );
   const { revision } = JSON.parse(await printed('restore', file, '--data', data, '--json'));
-  assert(revision > 1e15);
+  assert(revision > 1e12 && revision < 1e14);
   assert.deepEqual(await readFile(file), SNAPSHOT);
   await using served = await serveMember({ directory: data });
   await assertMigrated(served);

@@ -1,7 +1,7 @@
 import { printable } from '../../kernel/printable.ts';
 import { shellLine } from '../../kernel/shell.ts';
 import { schemesOf, splitList } from '../../runtimes/host/net/endpoint.ts';
-import { checkRestoreFile } from '../../store/admin/restore/restore-file.ts';
+import { checkRestoreFile, type RestoreFile } from '../../store/admin/restore/restore-file.ts';
 import {
   connectDestination,
   type Restored,
@@ -9,18 +9,18 @@ import {
   restoreInto,
 } from '../../store/admin/restore/restore-into.ts';
 import type { RestoreSource } from '../../store/admin/restore/source.ts';
+import { LONG_REVISION, revisionClock, unseenRevision } from '../../store/admin/start-revision.ts';
 import type { ConnectOptions } from '../../store/client/index.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Command, CommandFailure, UsageError } from '../command.ts';
 import { holdsEtcdData } from '../etcd/etcd-data.ts';
 import { ETCDUTL_FLAGS, parseRestorePlan } from '../flags/restore-plan.ts';
+import { parseStartRevision, REVISION_FLAGS, warnOfStartRevision } from '../flags/start-revision.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, useStore } from '../flags/store-access.ts';
 import { printResult, printWarning } from '../output/json.ts';
 import { describeBytes, ProgressLine } from '../output/progress-line.ts';
 import { programName } from '../program-name.ts';
-
-/** Highest starting revision. It leaves half of the safe integer range for future writes. */
-const REVISION_MAX = 2 ** 52;
+import type { Terminal } from '../terminal.ts';
 
 const ACCESS_FLAGS = Object.fromEntries(Object.entries(ENDPOINT_FLAGS).filter(([flag]) => flag !== 'endpoints'));
 
@@ -40,7 +40,7 @@ export const restore: Command = {
       value: 'HOST:PORT,…',
       help: 'Stream the backup into this running cluster, which must be sharded and empty',
     },
-    revision: { value: 'N', help: 'Starting revision (default: the current time in microseconds)' },
+    ...REVISION_FLAGS,
     check: { help: 'Verify the backup and describe it, without restoring' },
     'skip-hash-check': { help: "Accept etcd's member/snap/db, which has no checksum and may lack recent writes" },
     ...ETCDUTL_FLAGS,
@@ -52,7 +52,8 @@ revisions and leases, and users keep their roles and passwords.
 
 The restored cluster has a new ID, so members of the old cluster cannot join it. It starts at a revision higher
 than any that clients have seen, with all earlier history compacted, which forces watchers to read again. To
-restore each member on its own machine, pass the same FILE, --cluster and --revision everywhere.
+restore each member on its own machine, pass the same FILE, --cluster and --revision everywhere. If a release
+before 0.4 restored or recovered the store after FILE was saved, pass a --revision above that store's.
 
 With --into, no node needs room for all the data. Start a new cluster and run 'shards grow' on it first. The
 cluster refuses reads and writes until the restore has finished. An interrupted restore can be run again.
@@ -86,14 +87,8 @@ Example:
     }
     const verdict = backup.hasChecksum ? 'intact' : 'readable';
     if (given.has('check')) return print(found, `${printable(file)} is ${verdict} and contains ${what}\n`);
-    // Imported lazily, so that other commands do not load the storage engine.
-    const server = await import('../../store/server/maintenance/restore.ts');
-    const revision = revisionOf(
-      given,
-      backup.revision,
-      server.unseenRevision(backup, Date.now()),
-      directories.size < members.size,
-    );
+    const revision = revisionOf(given, terminal, backup, directories.size < members.size);
+    const isLongExpected = backup.revision >= LONG_REVISION || backup.isBefore04;
     const into = given.text('into');
     if (into !== undefined) {
       const restored = await restoreIntoCluster(
@@ -105,6 +100,11 @@ Example:
           onProgress,
         },
       );
+      if (restored.revision < revision && (given.has('revision') || given.has('bump-revision'))) {
+        const why = `this run finished an interrupted restore, which had already chosen revision ${restored.revision}`;
+        printWarning(given, terminal, `${why}. To start at revision ${revision}, restore into a new cluster`);
+      }
+      warnOfStartRevision(given, terminal, restored.revision, { isLongExpected });
       const { isAuthEnabled } = restored;
       const users =
         isAuthEnabled === null
@@ -115,7 +115,10 @@ Example:
         `restored ${what} into ${printable(into)}, at revision ${restored.revision}\n${users}`,
       );
     }
+    // Imported lazily, so that other commands do not load the storage engine.
+    const server = await import('../../store/server/maintenance/restore.ts');
     const id = await server.restore(backup.state, { members, directories, revision, onProgress });
+    warnOfStartRevision(given, terminal, revision, { isLongExpected });
     const json = { clusterId: BigInt(`0x${id}`), revision, data: Object.fromEntries(directories), backup: found };
     const lines = starts.map((words) => `  ${programName()} ${shellLine(words)}\n`).join('');
     const start = 'Start it with this command, plus any other flags that you used before';
@@ -136,12 +139,20 @@ async function restoreIntoCluster(
   return await restoreInto(source, destination, options);
 }
 
-function revisionOf(given: Arguments, source: number, unseen: number, isOneOfSeveral: boolean): number {
-  if (given.has('revision') && given.has('bump-revision'))
-    throw new UsageError('--revision cannot be combined with --bump-revision');
-  const bump = given.number('bump-revision', { min: 1, max: REVISION_MAX - source });
-  const typed = bump === undefined ? given.number('revision', { min: source + 1, max: REVISION_MAX }) : source + bump;
-  if (typed !== undefined || !isOneOfSeveral) return typed ?? unseen;
+function revisionOf(given: Arguments, terminal: Terminal, backup: RestoreFile, isOneOfSeveral: boolean): number {
+  const typed = parseStartRevision(given, backup.revision);
+  if (backup.isBefore04 && backup.revision < LONG_REVISION && !given.has('revision')) {
+    printWarning(
+      given,
+      terminal,
+      'this backup is from a release before 0.4. If such a release restored, copied or recovered the store after the backup ' +
+        `was taken, clients have seen 16-digit revisions: then restore with --revision ${revisionClock(LONG_REVISION, Date.now())} ` +
+        'instead, or a higher one if they have seen more. Otherwise their fencing tokens go backwards, and their watches miss events',
+    );
+  }
+  if (typed !== undefined) return typed;
+  const unseen = unseenRevision(backup, Date.now());
+  if (!isOneOfSeveral) return unseen;
   const orCopy = given.has('cluster') ? ', or omit --name and copy the restored directories to them' : '';
   throw new UsageError(
     `all members must start at the same revision: add --revision ${unseen} here and on the other machines${orCopy}`,

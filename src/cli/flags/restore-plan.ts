@@ -14,8 +14,6 @@ export const ETCDUTL_FLAGS: Readonly<Record<string, Flag>> = {
   'initial-cluster': { value: 'NAME=URL,…', help: 'As for etcdutl: the members of the new cluster' },
   'initial-advertise-peer-urls': { value: 'URL,…', help: "As for etcdutl: this member's peer address" },
   'initial-cluster-token': { value: 'TOKEN', help: 'Ignored, because a restored cluster always has a new ID' },
-  'bump-revision': { value: 'N', help: "Start N revisions above FILE's revision, instead of at --revision" },
-  'mark-compacted': { help: 'Ignored, because the history is always compacted' },
 };
 
 interface Plan extends Omit<RestoreOptions, 'revision'> {

@@ -3,7 +3,7 @@ import type { Message } from './messages.ts';
 import { Replicated } from './replicated.ts';
 
 export const BLOCK = 100;
-/** Stands for the time in microseconds, which no revision can overtake. */
+/** Stands for the revision clock, which no revision can overtake. */
 export const CLOCK_REVISION = 1_000_000;
 
 /**

@@ -12,6 +12,7 @@ import { isRefused } from '../machine/refusal.ts';
 import { EVERYTHING, put } from '../machine/requests.ts';
 import { AdminError, quoteKey } from './errors.ts';
 import { type RestoreRecord, stateOf } from './restore/source.ts';
+import { unseenRevision } from './start-revision.ts';
 
 export interface CopyResult {
   /** Number of keys copied. */
@@ -72,15 +73,18 @@ async function putKey(to: Backend, { key, value, lease }: KeyValue): Promise<voi
 /**
  * Creates a single-member store from all keys at one revision, and all leases. As after a restore, the keys keep their
  * revisions and versions, and the store starts at `startRevision` with its history compacted.
+ * @param chooseStart  overrides the default `startRevision`
  */
 export async function copyToNewDirectory(
   from: Backend,
   directory: string,
   onProgress: OnCopied,
+  chooseStart: (sourceRevision: number) => number | undefined = () => undefined,
 ): Promise<CopyResult & { readonly startRevision: number }> {
   // Imported lazily, so that a copy between servers does not load the storage engine.
-  const { restore, unseenRevision } = await import('../server/maintenance/restore.ts');
+  const { restore } = await import('../server/maintenance/restore.ts');
   const revision = await currentRevision(from);
+  const startRevision = chooseStart(revision) ?? unseenRevision({ revision, takenAt: null }, Date.now());
   let [copied, bytes, leases] = [0, 0, 0];
   async function* records(): AsyncGenerator<RestoreRecord> {
     for await (const batch of readStore(from, revision)) {
@@ -97,7 +101,6 @@ export async function copyToNewDirectory(
       onProgress(copied, bytes);
     }
   }
-  const startRevision = unseenRevision({ revision, takenAt: null }, Date.now());
   await restore(stateOf({ id: randomUUID(), records }), {
     members: new Map([['a', null]]),
     directories: new Map([['a', directory]]),

@@ -4,7 +4,7 @@ import type { AdministeredCluster } from '../simulated-admin.fixture.ts';
 import { planRecovery, type RecoveryPlan } from './plan.ts';
 import type { Survivors } from './recover.ts';
 
-export const NOW_MS = 1_700_000_000_000;
+export const NOW_MS: number = Date.UTC(2027, 0, 1);
 
 /** @param interruptAt  the type of step at which the command is interrupted */
 export function survivorsOf(store: AdministeredCluster, interruptAt = ''): Survivors {

@@ -6,6 +6,7 @@ import { put, txn } from '../../machine/requests.ts';
 import { wasDrained } from '../../server/member/removal.ts';
 import { ALL_KEYS } from '../../sharding/map.ts';
 import { AdministeredCluster } from '../simulated-admin.fixture.ts';
+import { unseenRevision } from '../start-revision.ts';
 import { describeLosses, requireDisaster, withoutQuorum } from './plan.ts';
 import { lose, NOW_MS, plan, survivorsOf } from './recover.fixture.ts';
 import { recover } from './recover.ts';
@@ -208,6 +209,20 @@ test('a group without a surviving replica is named, and an older cluster format 
   lose(store, 'e');
   await assert.rejects(plan(store), /no replica survives.*group 3 \(keys from "m"\) was on d, e/);
 });
+
+for (const laterMs of [0, 5_000]) {
+  test(`a restore starts above a recovery that was resumed after ${laterMs} ms`, async () => {
+    const store = cluster(['abc', 'abc', 'ade']);
+    const backup = { revision: store.call(both('first')).revision, takenAt: new Date(NOW_MS - 1).toISOString() };
+    lose(store, 'de');
+    await assert.rejects(recover(survivorsOf(store, 'listLeases'), await plan(store), NOW_MS, () => {}));
+    const before = store.call(both('meanwhile')).revision;
+    const revision = await recover(survivorsOf(store), await plan(store), NOW_MS + laterMs, () => {});
+    const last = store.call(both('last')).revision;
+    const restored = unseenRevision(backup, NOW_MS + laterMs + 1_000);
+    assert(before < revision && revision < last && last < restored && restored < 1e14);
+  });
+}
 
 for (let seed = 1; seed <= SEEDS; seed += 1) {
   test(`transactions in flight leave no lock, and an interrupted recovery finishes (seed ${seed})`, async () => {

@@ -18,6 +18,7 @@ import type { LeasePage, NodeState, RecoveryStep, ReplicaState } from '../../ser
 import { isReshaping, type PlaceSurvivors } from '../../sharding/disaster-recovery/commands.ts';
 import { type GroupId, LEASES } from '../../sharding/map.ts';
 import { AdminError } from '../errors.ts';
+import { unseenRevision } from '../start-revision.ts';
 import { type GroupPlan, planRecovery, type RecoveryPlan } from './plan.ts';
 
 /** The nodes that still run. */
@@ -27,8 +28,7 @@ export interface Survivors {
   sleep(delayMs: number): Promise<void>;
 }
 
-const REVISIONS_PER_MS = 1_000;
-/** The jump if the clock is behind the store's revision. It covers hours of writes that no survivor has heard of. */
+/** The jump of a store that is ahead of the clock. It covers hours of revisions that no survivor has heard of. */
 const REVISION_MARGIN = 2 ** 32;
 /** The lost nodes may have used ballot rounds and map versions that no survivor has seen. */
 const COUNTER_MARGIN = 1_000;
@@ -37,17 +37,17 @@ const ADOPTED_TTL_SECONDS = 10;
 const POLL_INTERVAL_MS = 250;
 const POLLS_MAX = 2_400;
 
-/**
- * Returns the revision to which the store has jumped. As in a restore, that is the time in microseconds, which no
- * store can overtake by writing.
- */
+/** Returns the revision to which the store has jumped. */
 export async function recover(
   survivors: Survivors,
   plan: RecoveryPlan,
   nowMs: number,
   onProgress: (line: string) => void,
 ): Promise<number> {
-  const revision = Math.max(nowMs * REVISIONS_PER_MS, plan.highestRevision + REVISION_MARGIN);
+  // A core that still works, as in a resumed recovery, knows every revision that was reserved, and needs no margin.
+  const { hasQuorum, replicas } = plan.core;
+  const margin = hasQuorum && replicas.some(({ isLeader }) => isLeader) ? 1 : REVISION_MARGIN;
+  const revision = unseenRevision({ revision: plan.highestRevision, takenAt: null }, nowMs, margin);
   await new Recovery(survivors, plan, revision, onProgress).run();
   return revision;
 }

@@ -1,5 +1,6 @@
 /** Recognizes a Coterie backup or an etcd snapshot by its content, and presents both in the same way. */
 import { open } from 'node:fs/promises';
+import { FORMAT_0_3 } from '../../../runtimes/host/directory/format.ts';
 import { checkBackup, explainFileError, isBackup } from '../../server/maintenance/backup-file.ts';
 import { backupState, type InitialState } from '../../server/maintenance/initial-state.ts';
 import { isBbolt } from './etcd/bbolt.ts';
@@ -15,6 +16,8 @@ export interface RestoreFile {
   /** In ISO 8601. Null for an etcd snapshot, which does not record it. */
   readonly takenAt: string | null;
   readonly hasChecksum: boolean;
+  /** Whether a release of Coterie before 0.4 wrote the file. */
+  readonly isBefore04: boolean;
   /** The contents for a running cluster. */
   readonly source: RestoreSource;
   /** The contents for new data directories. */
@@ -26,14 +29,21 @@ export async function checkRestoreFile(file: string, options: SnapshotOptions): 
   try {
     if (await isEtcdSnapshot(file)) {
       const snapshot = await checkEtcdSnapshot(file, options);
-      return { ...snapshot, file, format: 'etcd', takenAt: null, state: stateOf(snapshot.source) };
+      return { ...snapshot, file, format: 'etcd', takenAt: null, isBefore04: false, state: stateOf(snapshot.source) };
     }
   } catch (error) {
     const remedy = "Give the path of a file written by 'coterie backup' or 'etcdctl snapshot save'";
     throw explainFileError(error, `cannot read "${file}"`, remedy);
   }
   const backup = await checkBackup(file, undefined, options.onProgress);
-  return { ...backup, format: 'coterie', hasChecksum: true, source: backupSource(backup), state: backupState(backup) };
+  return {
+    ...backup,
+    format: 'coterie',
+    hasChecksum: true,
+    isBefore04: backup.format <= FORMAT_0_3,
+    source: backupSource(backup),
+    state: backupState(backup),
+  };
 }
 
 async function isEtcdSnapshot(file: string): Promise<boolean> {

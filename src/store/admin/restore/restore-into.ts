@@ -37,8 +37,11 @@ export interface Restored {
 /** A batch is one step of a group's state machine, and must fit in a request. A larger row gets a batch of its own. */
 const BATCH_BYTES_MAX = 1024 * 1024;
 const BATCH_RECORDS_MAX = 2_000;
-/** More than the target can assign between the check and the start of the restore. */
-const REVISION_MARGIN = 100_000_000;
+/**
+ * More than an empty target can use between the check and the start of the restore. It is only ten seconds of the
+ * revision clock, so that a target that was itself restored or recovered does not end up ahead of that clock.
+ */
+const REVISION_MARGIN = 1_000_000;
 
 export async function restoreInto(
   source: RestoreSource,

@@ -6,6 +6,7 @@ import { after, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { until } from '../../../../test/e2e/until.ts';
 import { MemoryStorage } from '../../../kernel/index.ts';
+import { unseenRevision } from '../../admin/start-revision.ts';
 import { AuthRequest, type StoreRequest } from '../../api/command_pb.ts';
 import type { KeyValue } from '../../api/kv_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
@@ -21,7 +22,7 @@ import type { QueryReplies } from '../../sharding/messages.ts';
 import type { Member } from '../api.ts';
 import { saveBackup, streamBackup } from '../maintenance/backup-file.ts';
 import { backupState } from '../maintenance/initial-state.ts';
-import { restore, unseenRevision } from '../maintenance/restore.ts';
+import { restore } from '../maintenance/restore.ts';
 import { enableSharding, serveMember } from '../served.fixture.ts';
 
 const PATIENT = { timeoutMs: 60_000 };

@@ -26,7 +26,7 @@ export interface RestoreOptions {
   readonly members: ReadonlyMap<NodeId, Endpoint | null>;
   /** Data directories to create on this machine, by member name. */
   readonly directories: ReadonlyMap<NodeId, string>;
-  /** Revision at which the restored store starts. See `unseenRevision`. */
+  /** Revision at which the restored store starts. See `store/admin/start-revision.ts`. */
   readonly revision: number;
   /** Accepts a directory that has files of other programs, but no store. Default: it must be empty. */
   readonly allowsOtherFiles?: boolean;
@@ -34,29 +34,11 @@ export interface RestoreOptions {
   readonly onProgress?: OnProgress;
 }
 
-const REVISIONS_PER_MS = 1_000;
-/** Margin above a source of unknown age whose revision is ahead of the clock. etcd's docs suggest the same bump. */
-const REVISION_BUMP = 1_000_000_000;
 const BYTES_PER_FLUSH = 16 * 1024 * 1024;
 const ROWS_PER_FLUSH = 64_000;
 const INDEX_STEPS_PER_FLUSH = 128;
 const STORAGE = 'storage';
 const ID_DIGITS = 15;
-
-/**
- * Returns a starting revision for a restored store that is above any revision that a client has seen, so that revisions
- * and fencing tokens never go backwards. It uses the wall-clock time in microseconds: no store writes a million
- * revisions a second, so no revision can have overtaken that time. Adding a fixed amount to the backup's revision would
- * not do, because a second restore of the same backup would reuse the revisions of the first.
- */
-export function unseenRevision(
-  { revision, takenAt }: { readonly revision: number; readonly takenAt: string | null },
-  nowMs: number,
-): number {
-  const margin =
-    takenAt === null ? REVISION_BUMP : Math.max(1, Math.abs(nowMs - Date.parse(takenAt))) * REVISIONS_PER_MS;
-  return Math.max(nowMs * REVISIONS_PER_MS, revision + margin);
-}
 
 /**
  * Creates the data directories of a new cluster, and returns the cluster id. The id is a hash of the contents, the

@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { decode, encode } from '../../kernel/index.ts';
+import { FORMAT_0_3 } from '../../runtimes/host/directory/format.ts';
+import { open } from '../../store/client/index.ts';
+import { runRecorded } from '../recorded-terminal.fixture.ts';
+
+const root = await mkdtemp(join(tmpdir(), 'coterie-revision-'));
+after(() => rm(root, { recursive: true }));
+let paths = 0;
+const newPath = () => join(root, `${paths++}`);
+
+const [source, backup] = [newPath(), newPath()];
+await (await open(source)).close();
+await runRecorded(['backup', backup, '--from', source]);
+
+/** Runs a command that creates the directory given as its last argument. */
+async function create(...words) {
+  const directory = newPath();
+  const { code, stdout, stderr } = await runRecorded([...words, directory, '--json']);
+  assert.equal(code, 0, stderr);
+  const { revision, startRevision = revision } = JSON.parse(stdout);
+  return { directory, start: startRevision, warnings: stderr.match(/^\{"warning".*/gm)?.join('\n') ?? '' };
+}
+
+test('restores and copies in any order start ever higher, with at most 14 digits', async () => {
+  const first = await create('restore', backup, '--data');
+  const copied = await create('copy', first.directory);
+  const second = await create('restore', backup, '--data');
+  assert(first.start < copied.start && copied.start < second.start && second.start < 1e14);
+  assert.equal(first.warnings + copied.warnings + second.warnings, '');
+});
+
+test('copy takes the revision flags of restore, but only for a new directory', async () => {
+  const { directory, start } = await create('copy', '--revision', '500', source);
+  assert.equal(start, 500);
+  assert.equal((await create('copy', '--bump-revision', '20', '--mark-compacted', directory)).start, 520);
+  const unused = newPath();
+  assert.match((await runRecorded(['copy', directory, unused, '--revision', '500'])).stderr, /--revision must .*501/);
+  assert.equal(existsSync(unused), false);
+  assert.match((await runRecorded(['copy', directory, source, '--revision', '900'])).stderr, /only .* a new directory/);
+});
+
+test('a revision that is ahead of the clock, or too long for Lua, causes a warning', async () => {
+  const restoreAt = async (revision) =>
+    (await create('restore', backup, '--revision', `${revision}`, '--data')).warnings;
+  assert.match(await restoreAt(9e13), /ahead of the clock/);
+  assert.match(await restoreAt(1e15), /more than 14 digits/);
+});
+
+test('restore warns of a backup from before 0.4, unless it is given a revision', async () => {
+  const bytes = await readFile(backup);
+  const headAt = 'coterie backup\n'.length + 4;
+  const head = decode(bytes.subarray(headAt, headAt + bytes.readUInt32BE(headAt - 4)));
+  bytes.set(encode({ ...head, format: FORMAT_0_3 }), headAt);
+  bytes.set(hash('sha256', bytes.subarray(0, -32), 'buffer'), bytes.length - 32);
+  const old = newPath();
+  await writeFile(old, bytes);
+  const { warnings } = await create('restore', old, '--data');
+  const [, advised] = /before 0\.4.*--revision (\d{16})/.exec(warnings) ?? assert.fail(warnings);
+  assert.equal((await create('restore', old, '--revision', advised, '--data')).warnings, '');
+  const oneOfTwo = ['--name', 'a', '--cluster', 'a=127.0.0.1:1,b=127.0.0.1:2', '--data', newPath()];
+  assert.match((await runRecorded(['restore', old, ...oneOfTwo])).stderr, /before 0\.4.*must start at the same/s);
+});
