@@ -67,7 +67,7 @@ test('a member that lost its disk prints the command that replaces it', async (t
   await untilVoters(a.client, 'abc');
   await b.kill();
   await rm(b.directory, { recursive: true });
-  await b.start();
+  await assert.rejects(b.start(), /before it served/);
   const [, command] = / On this machine, run: (.*)/.exec(await b.complaint(/ On this machine, run: /)) ?? [];
   const pasted = new Program('sh', ['-c', `exec ${command}`]);
   t.after(() => pasted.kill());
@@ -78,8 +78,7 @@ test('a member that lost its disk prints the command that replaces it', async (t
 
   await coterie(['member', 'remove', 'b.2', '--endpoints', a.client]);
   await pasted.kill(); // it has b's ports until it has ended
-  await b.start();
-  await b.complaint(/ member "b" has stopped: it was removed from its cluster/);
+  await assert.rejects(b.start(), / member "b" has stopped: it was removed from its cluster/);
 });
 
 test('a member that never said where it serves clients is replaced at its address', async (t) => {
@@ -136,8 +135,7 @@ test('the one member that is left goes on with all that it had, and no member of
   await c.start();
   await load.verify([c.client]);
 
-  await Promise.all([a.start(), b.start()]);
-  await a.complaint(/"c".* belongs to cluster/);
+  await Promise.all([a, b].map((lost) => assert.rejects(lost.start(), /removed from its cluster.*member salvage/)));
   const [client = 0, calls = 0, peer] = await freePorts(3);
   const place = { name: 'a', client: `127.0.0.1:${client}`, calls };
   const d = new TestNode(place, join(directory, 'new'), ['--peer', `127.0.0.1:${peer}`, '--join', c.client]);

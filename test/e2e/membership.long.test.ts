@@ -61,9 +61,10 @@ describe('the members of a cluster', () => {
     assert.notEqual(known.clusterId, 0n);
     const longer = [...'abc'].map((name) => member(name, 'abcd'));
     const newcomer = member('d', 'abcd');
-    await during([...longer, newcomer], async (store) => {
-      await newcomer.complaint(
-        /^coterie: member "d" has stopped: peer "[abc]" in --cluster belongs to another cluster, and "d" does not/m,
+    await during(longer, async (store) => {
+      await assert.rejects(
+        newcomer.start(),
+        /coterie: member "d" has stopped: peer "[abc]" in --cluster belongs to another cluster, and "d" does not/,
       );
       assert.equal((await store.get('key'))?.valueText, 'value');
       const { clusterId, members: found } = await store.status();

@@ -37,7 +37,7 @@ import { diagnose } from '../output/diagnosis.ts';
 import { toJsonLine } from '../output/json.ts';
 import { createLogger } from '../output/logger.ts';
 import { nextSteps } from '../output/next-steps.ts';
-import { runUntilStopped, tuneGarbageCollector } from '../processes/member-process.ts';
+import { onStartError, runUntilStopped, tuneGarbageCollector } from '../processes/member-process.ts';
 import { programName } from '../program-name.ts';
 import type { Terminal } from '../terminal.ts';
 import { DAY_MS, type DurationRule } from '../values/duration.ts';
@@ -161,7 +161,8 @@ Example:
       onLog,
       onFailed: failed.resolve,
       listeners,
-    });
+    }).catch(onStartError(onLog, (error) => withRemedy(error, options, client, given)));
+    if (server === null) return EXIT.ok;
     if (tls === undefined) onLog(WITHOUT_TLS, { level: 'warn', event: 'insecure' });
     await announceReady(given, terminal, { options, client, requestReply });
     onLog('serving clients', { level: 'info', event: 'serving', client: formatEndpoint(client) });

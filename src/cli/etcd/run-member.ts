@@ -10,7 +10,13 @@ import { memberConsole } from '../../store/client/console/member.ts';
 import { checkAdvertised } from '../../store/machine/member-checks.ts';
 import { createSiteServer } from '../../store/server/client-server.ts';
 import { createMemberServer } from '../../store/server/etcd.ts';
-import { ForeignClusterError, LostDataError, RemovedError } from '../../store/server/member/errors.ts';
+import {
+  ForeignClusterError,
+  LostDataError,
+  RemovedAsLostError,
+  RemovedError,
+  salvageAdvice,
+} from '../../store/server/member/errors.ts';
 import { publish } from '../../store/server/member/publish.ts';
 import { membersSite } from '../../store/server/services/http/members.ts';
 import { type MemberConsole, publicSite } from '../../store/server/services/http/site.ts';
@@ -19,7 +25,7 @@ import { listen } from '../../store/server/transport/listener.ts';
 import { CommandFailure, UsageError } from '../command.ts';
 import { consoleModeFromEnvironment } from '../flags/console.ts';
 import { parseMemory } from '../flags/memory.ts';
-import { runUntilStopped, tuneGarbageCollector } from '../processes/member-process.ts';
+import { onStartError, runUntilStopped, tuneGarbageCollector } from '../processes/member-process.ts';
 import type { Terminal } from '../terminal.ts';
 import { bootstrap } from './bootstrap.ts';
 import { type EtcdConfig, parseConfig } from './config.ts';
@@ -79,7 +85,8 @@ export async function runMember(values: FlagValues, terminal: Terminal): Promise
     ],
     onLog,
     onFailed: failed.resolve,
-  });
+  }).catch(onStartError(onLog, (error) => withRemedy(error, config)));
+  if (server === null) return;
   if (initial.name !== name)
     onLog(`is called "${initial.name}" in Coterie's own logs and commands`, {
       level: 'info',
@@ -202,6 +209,8 @@ function withRemedy(error: Error, { name, directory }: EtcdConfig): Error {
   const failure = (message: string): Error =>
     new CommandFailure(`member "${name}" has stopped: ${message}`, { cause: error });
   if (error instanceof RemovedError) return failure(`it was removed from its cluster. To add it again, ${rejoin}`);
+  if (error instanceof RemovedAsLostError)
+    return failure(`it was removed from its cluster. To add it again, ${rejoin}. ${salvageAdvice(directory)}`);
   if (error instanceof LostDataError) {
     return failure(
       `its peers know it with data that "${directory}" lacks. Start it on its original data directory. If that is lost, run "etcdctl member remove", then ${rejoin}`,

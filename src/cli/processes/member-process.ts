@@ -1,8 +1,7 @@
 /** What the commands that run a member in this process have in common. */
 import { setFlagsFromString } from 'node:v8';
 import type { Log } from '../../runtimes/host/log.ts';
-import { RemovedAsLostError, RemovedError } from '../../store/server/member/errors.ts';
-import { wasDrained } from '../../store/server/member/removal.ts';
+import { DrainedError } from '../../store/server/member/errors.ts';
 import { realEnvironment } from '../../store/server/real-environment.ts';
 import type { Server } from '../../store/server/start.ts';
 import { EXIT } from '../command.ts';
@@ -31,19 +30,28 @@ export function tuneGarbageCollector(): void {
  * @returns the failure to report, or null after a normal stop
  */
 export async function runUntilStopped(server: Server, stopped: Promise<unknown>, onLog: Log): Promise<Error | null> {
-  const { member } = server;
   const stopGovernor = governMemory(server, onLog);
   const cause = await stopped;
   stopGovernor();
-  const hasLeftShards = member.isSharded && cause instanceof RemovedError;
-  const isDrained = hasLeftShards && wasDrained(member.core);
-  const why = hasLeftShards && !isDrained ? new RemovedAsLostError(member.name) : cause;
+  const isDrained = cause instanceof DrainedError;
   if (isDrained) onLog(DRAINED, { level: 'info', event: 'drained' });
-  else if (why instanceof Error) onLog(why.message, { level: 'error', event: 'failed' });
+  else if (cause instanceof Error) onLog(cause.message, { level: 'error', event: 'failed' });
   else onLog('shutting down on request', { level: 'info', event: 'stopping' });
   await closeInTime(server);
   onLog('has stopped', { level: 'info', event: 'stopped' });
-  return why instanceof Error && !isDrained ? why : null;
+  return cause instanceof Error && !isDrained ? cause : null;
+}
+
+/**
+ * Returns a handler for an error of `startServer`, which throws the error with its remedy. For a drained member, which
+ * has not failed, the handler returns null.
+ */
+export function onStartError(onLog: Log, withRemedy: (error: Error) => Error): (error: Error) => null {
+  return (error) => {
+    if (!(error instanceof DrainedError)) throw withRemedy(error);
+    onLog(DRAINED, { level: 'info', event: 'drained' });
+    return null;
+  };
 }
 
 /** Applies the member's memory setting to the whole process. Returns a function that stops doing so. */

@@ -83,7 +83,8 @@ export function membershipOf(
 export function singleMemberCluster(before: Membership, node: NodeId, cluster: string): Membership {
   const addresses = new Map([...before.addresses].filter(([one]) => one === node));
   const others = everyone(before).filter((one) => one !== node);
-  return { ...before, ...membershipOf([node], null, addresses), cluster, removed: [...before.removed, ...others] };
+  const removed = [...before.removed.filter((one) => one !== node), ...others];
+  return { ...before, ...membershipOf([node], null, addresses), cluster, removed };
 }
 
 /**

@@ -262,6 +262,24 @@ export class Host {
     this.#transport.setPeers(peers, removed);
   }
 
+  /**
+   * Dials all peers at once, and waits until they have answered or the timeout expires. Returns the peers that have
+   * accepted this node. @internal
+   */
+  contactPeers(timeoutMs: number): Promise<ReadonlySet<NodeId>> {
+    return this.#transport.contactPeers(timeoutMs);
+  }
+
+  /** Ends the effect of the option `holdsMessages`. @internal */
+  releaseMessages(): void {
+    this.#transport.releaseMessages();
+  }
+
+  /** Closes the peer port and all connections to peers for good. The processes keep running. @internal */
+  isolate(): void {
+    void this.#transport.close();
+  }
+
   /** Sets and stores the cluster id. From now on, handshakes compare the id instead of the cluster's name. */
   identify(clusterId: string): void {
     const { leaves = false } = this.#options;

@@ -16,6 +16,7 @@ import type { SecurityOptions } from '../api/security/options.ts';
 import { ownerAfterMigration } from '../migrations/index.ts';
 import { createMemberServer, servePlaceholder } from '../server/etcd.ts';
 import { type MemberOptions, type RunningMember, type Server, startServer } from '../server/index.ts';
+import { RemovedAsLostError, salvageAdvice } from '../server/member/errors.ts';
 import { checkPeerPort, hostCheckFor, loadSecurity, type Security } from '../server/security.ts';
 import { localClock } from './clock.ts';
 import type { ConnectOptions } from './connect.ts';
@@ -106,6 +107,8 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
     peerPortListener: ({ member, monitor }) =>
       createMemberServer(member, security.tls, checkHost, monitor, { console }),
     listeners,
+  }).catch((error) => {
+    throw withInstanceAdvice(error, directory);
   });
   const { member } = server;
   try {
@@ -289,6 +292,10 @@ function requireOneCluster(reports: readonly ClusterReport[]): void {
  */
 function withInstanceAdvice(error: Error, directory: string): Error {
   const remedy = `delete "${directory}" and start again; this instance will then rejoin the cluster and copy its data`;
+  if (error instanceof RemovedAsLostError) {
+    const what = `the member in "${directory}" was replaced or removed while it was unreachable`;
+    return new MemberError('removed', `${what}. ${salvageAdvice(directory)}. Then ${remedy}`);
+  }
   switch ('code' in error ? error.code : '') {
     case 'lostData':
       return new MemberError(

@@ -62,7 +62,7 @@ export interface ConnectionOptions {
   readonly onForeign: (peer: NodeId, names: ClusterNames) => void;
   /** This node's client address, or empty if it serves no clients. */
   readonly clientAddress: string;
-  /** Called when the dialed peer permanently refuses this node. */
+  /** Called when the dialed peer permanently refuses this node, in the name of this node's own cluster. */
   readonly onRefused: (refusal: Refusal) => void;
   /**
    * Called when an incoming connection turns out to come from a client instead of a peer. The callback takes over the
@@ -268,27 +268,31 @@ export class Connection {
   /**
    * Ends a failed handshake. Being refused permanently, or finding that a peer belongs to another cluster, can make
    * this node shut down. Both are therefore believed only on connections that this node dialed, since anyone can open
-   * an incoming one.
+   * an incoming one. A verdict names the cluster of the refused node, and is ignored if it names another.
    */
   #refuse(greeting: Greeting, { reason, verdict }: Rejection): void {
     const { node, names, dialled, hasTls, clientAddress } = this.#options;
     const isForeign = isOtherCluster(greeting, names);
-    if (dialled === null) {
+    const isOwnId = names.clusterId === '' || greeting.clusterId === names.clusterId;
+    if (dialled === null && verdict !== null) {
+      const { cluster, clusterId } = greeting;
+      this.#write({ type: 'refused', cluster, clusterId, reason, verdict, clientAddress });
+    } else if (dialled === null) {
       const isKnown = hasTls && greeting.type === 'hello' && this.#options.hostsOf(greeting.from).length > 0;
       const disclosed = isKnown ? { ...names, reason } : redactRefusal(greeting, reason, this.#options);
-      this.#write({ type: 'refused', ...disclosed, verdict, clientAddress: verdict === null ? '' : clientAddress });
+      this.#write({ type: 'refused', ...disclosed, verdict, clientAddress: '' });
       // The incoming connection names another cluster. Confirm that by dialing the peer's configured address. Only the
       // node whose name sorts last does so, or the two nodes would dial each other forever.
       if (isForeign && greeting.type === 'hello' && node > greeting.from) this.#options.onUnverified(greeting);
-    } else {
-      if (greeting.type === 'refused' && greeting.verdict !== null)
-        this.#options.onRefused({
-          by: dialled,
-          door: greeting.clientAddress,
-          verdict: greeting.verdict,
-          reason: greeting.reason,
-        });
-      if (isForeign) this.#options.onForeign(dialled, greeting);
+    } else if (isForeign) {
+      this.#options.onForeign(dialled, greeting);
+    } else if (greeting.type === 'refused' && greeting.verdict !== null && isOwnId) {
+      this.#options.onRefused({
+        by: dialled,
+        door: greeting.clientAddress,
+        verdict: greeting.verdict,
+        reason: greeting.reason,
+      });
     }
     this.#end(new Error(reason), () => this.#socket.destroySoon());
   }

@@ -195,6 +195,9 @@ export function helloTo(to: NodeId, { node, names, history, knownPeers }: Omit<H
 
 /** Checks a received handshake. Returns why the connection must be refused, or null to accept it. */
 export function checkGreeting(greeting: Greeting, context: HandshakeContext): Rejection | null {
+  if (greeting.type === 'hello' && isFromFormerCluster(greeting, context)) {
+    return { reason: `node "${greeting.from}" was removed when a new cluster was forced`, verdict: 'removed' };
+  }
   const wrong = findMismatch(greeting, context);
   if (wrong !== null || greeting.type === 'refused') return { reason: wrong ?? '', verdict: null };
   const { node, peers, knownPeers } = context;
@@ -208,6 +211,17 @@ export function checkGreeting(greeting: Greeting, context: HandshakeContext): Re
     return { reason: `node "${from}" is not a member of the cluster, according to node "${node}"`, verdict: null };
   }
   return lost === null ? null : { reason: lost, verdict: 'lostData' };
+}
+
+/**
+ * Returns whether the caller was a member with this node before `force-new-cluster` changed the cluster id. A name does
+ * not show that, because clusters share names. So one of the two nodes must also know an incarnation of the other.
+ */
+function isFromFormerCluster(hello: Hello, context: HandshakeContext): boolean {
+  const { node, names, peers, history, expected } = context;
+  if (expected !== null || hello.to !== node || !peers.removed.has(hello.from)) return false;
+  const hasMet = history.incarnations.some(({ name }) => name === hello.lastSeen?.incarnation);
+  return isOtherCluster(hello, names) && (hasMet || knowsIncarnation(hello, context));
 }
 
 /**

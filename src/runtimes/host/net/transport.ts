@@ -4,7 +4,7 @@ import type { Message } from '../../../kernel/process.ts';
 import { EMPTY_HISTORY, type IncarnationHistory } from '../directory/incarnations.ts';
 import type { KnownPeers } from '../directory/known-peers.ts';
 import type { Log } from '../log.ts';
-import { defer, repeat } from '../time.ts';
+import { defer, repeat, Timeout } from '../time.ts';
 import { dial, type ServerTls, TlsAcceptor } from '../tls/tls.ts';
 import { limitConnections } from './admission.ts';
 import { Connection, type Refusal } from './connection.ts';
@@ -55,6 +55,8 @@ export interface PeerOptions {
    * no TLS.
    */
   readonly tls?: ServerTls | undefined;
+  /** Holds back the messages from peers until `releaseMessages` is called. Default: false. @internal */
+  readonly holdsMessages?: boolean;
   /** Maximum size of an encoded message. Default: 64 MiB. */
   readonly frameBytesMax?: number;
 }
@@ -153,10 +155,13 @@ interface Peer {
   echo: string;
   /** When the last connection to this peer, or the last attempt to connect, ended. A `performance.now()` reading. */
   lostAt: number;
+  /** Set while `contactPeers` waits for this peer. */
+  onAnswer: ((isAccepted: boolean) => void) | null;
 }
 
 /**
- * Carries messages between nodes over TCP, with one connection per pair: the node whose name sorts first dials.
+ * Carries messages between nodes over TCP, with one connection per pair: the node whose name sorts first dials, except
+ * in `contactPeers`.
  *
  * Delivery is best effort. A message is dropped if there is no connection or the queue is full, because protocols retry
  * and stale messages would only delay fresh ones. Small messages may overtake large ones. Without TLS, the listener
@@ -176,6 +181,8 @@ export class Transport {
   /** Null while there is no peer or connection to check. */
   #stopChecks: (() => void) | null = null;
   readonly #relay: Relay | null;
+  /** Received messages that wait for `releaseMessages`, or null if messages are delivered at once. */
+  #held: { readonly messages: (readonly [NodeId, AddressedMessage])[]; bytes: number } | null;
   #isFlushDeferred = false;
   readonly #listeners: { readonly server: Server; readonly acceptor: TlsAcceptor | null }[] = [];
   #isClosed = false;
@@ -194,6 +201,7 @@ export class Transport {
     this.#frameBytesMax = options.frameBytesMax ?? FRAME_BYTES_MAX_DEFAULT;
     this.#queueBytesMax = options.queueBytesMax ?? QUEUE_BYTES_MAX_DEFAULT;
     this.#relay = options.relays ? this.#createRelay() : null;
+    this.#held = options.holdsMessages ? { messages: [], bytes: 0 } : null;
     this.setPeers(options.peers);
   }
 
@@ -241,6 +249,38 @@ export class Transport {
       peer.endpoints = endpoints;
       if (isMoved && this.#options.node < node) this.#dial(peer);
     }
+  }
+
+  /**
+   * Dials all peers at once, and waits until each has accepted this node or has failed at all its addresses, or until
+   * the timeout. Returns the peers that have accepted this node.
+   */
+  async contactPeers(timeoutMs: number): Promise<Set<NodeId>> {
+    const accepting = new Set<NodeId>();
+    const peers = this.#isClosed ? [] : [...this.#peers.values()];
+    const contact = async (peer: Peer): Promise<void> => {
+      const answer = Promise.withResolvers<boolean>();
+      if (peer.connection !== null || peer.endpoints.length === 0) answer.resolve(peer.connection !== null);
+      else {
+        peer.onAnswer = answer.resolve;
+        if (peer.dialling === null) this.#dial(peer);
+      }
+      if (await answer.promise) accepting.add(peer.node);
+    };
+    const giveUp = (): void => {
+      for (const peer of peers) settle(peer, false);
+    };
+    const timeout = new Timeout(timeoutMs, giveUp, true);
+    await Promise.all(peers.map(contact));
+    timeout.cancel();
+    return accepting;
+  }
+
+  /** Delivers the messages that `holdsMessages` has held back, and all later ones. */
+  releaseMessages(): void {
+    const messages = this.#held?.messages ?? [];
+    this.#held = null;
+    for (const [node, received] of messages) if (this.#peers.has(node)) this.#deliver(node, received, 0);
   }
 
   trafficWith(node: NodeId): Traffic | undefined {
@@ -341,7 +381,7 @@ export class Transport {
       send: (next, packet) => this.#sendPacket(next, packet),
       onPayload: (from, payload) => {
         const received = this.#read(payload, from);
-        if (received !== null && received.to !== RELAY) this.#deliver(from, received);
+        if (received !== null && received.to !== RELAY) this.#deliver(from, received, payload.length);
       },
       log: (...line) => this.#log(...line),
     });
@@ -423,6 +463,7 @@ export class Transport {
       connection: null,
       dialling: null,
       retry: null,
+      onAnswer: null,
       traffic: { sentBytes: 0, receivedBytes: 0, dropped: 0 },
     };
     const peer = { node, endpoints: [], ...none, failures: 0, lastReason: '', echo: '', lostAt: performance.now() };
@@ -434,6 +475,7 @@ export class Transport {
   #removePeer(peer: Peer): void {
     this.#peers.delete(peer.node);
     this.#relay?.forget(peer.node);
+    settle(peer, false);
     if (peer.retry !== null) clearTimeout(peer.retry);
     peer.dialling?.close(null);
     peer.connection?.close(null);
@@ -470,6 +512,7 @@ export class Transport {
     peer.failures = 0;
     peer.lastReason = '';
     this.metrics.connections += 1;
+    settle(peer, true);
     if (dialling !== connection) dialling?.close(null); // the peer's connection arrived first, so abandon this node's own attempt
     before?.close(null); // the peer reconnected, so it has lost the old connection
     this.#log(`connected to node "${node}"`, { level: 'info', event: 'peerConnected', peer: node });
@@ -485,10 +528,16 @@ export class Transport {
       if (traffic !== undefined) traffic.receivedBytes += payload.length;
     }
     if (packet !== null) this.#relay?.onPacket(node, packet);
-    else if (received !== null) this.#deliver(node, received);
+    else if (received !== null) this.#deliver(node, received, payload.length);
   }
 
-  #deliver(node: NodeId, { to, from, message, walBatches }: AddressedMessage): void {
+  #deliver(node: NodeId, received: AddressedMessage, bytes: number): void {
+    if (this.#held !== null) {
+      this.#held.bytes += bytes;
+      if (this.#held.bytes <= this.#queueBytesMax) this.#held.messages.push([node, received]);
+      return;
+    }
+    const { to, from, message, walBatches } = received;
     this.#options.knownPeers?.recordProgress(node, walBatches);
     this.#options.onMessage(to, { node, process: from }, message);
   }
@@ -545,9 +594,12 @@ export class Transport {
         reason,
       }); // logged once per reason, not on every retry
     peer.lastReason = reason;
-    if (this.#options.node > peer.node || peer.dialling !== null || peer.connection !== null) return;
+    if (peer.dialling !== null || peer.connection !== null) return;
     const backOffMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** peer.failures);
     peer.failures += 1;
+    if (peer.onAnswer !== null && peer.failures < peer.endpoints.length) return this.#dial(peer);
+    settle(peer, false);
+    if (this.#options.node > peer.node) return;
     peer.retry = setTimeout(() => this.#dial(peer), backOffMs * (0.5 + Math.random() / 2));
   }
 
@@ -585,6 +637,12 @@ export class Transport {
   #log(...line: Parameters<Log>): void {
     this.#options.onLog?.(...line);
   }
+}
+
+/** Ends the wait of `contactPeers` for this peer. */
+function settle(peer: Peer, isAccepted: boolean): void {
+  peer.onAnswer?.(isAccepted);
+  peer.onAnswer = null;
 }
 
 function canRelay({ connection }: Peer): boolean {

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../kernel/index.ts';
+import { shellLine } from '../../../kernel/shell.ts';
 
 /**
  * This member has lost data: a peer remembers it having more than it has now. The member may have forgotten its Paxos
@@ -27,17 +28,27 @@ export class RemovedError extends Error {
   }
 }
 
-/** A sharded store removed this member while the member was unreachable, so it never gave up its replicas. */
+/** A sharded store removed this member after all its replicas had moved to other nodes. */
+export class DrainedError extends RemovedError {}
+
+/** The cluster removed this member while the member was unreachable, so it may hold the only copy of a write. */
 export class RemovedAsLostError extends Error {
   readonly code = 'removed';
 
-  constructor(member: NodeId) {
+  constructor(member: NodeId, directory: string | null) {
     super(
       `member "${member}" has stopped: it was removed from its cluster while it was unreachable, and cannot rejoin. ` +
-        'If a disaster recovery removed it, its data may hold writes that the cluster has lost: keep the data until ' +
-        `you are sure that you do not need them. ${JOIN_AGAIN} and a new name`,
+        `${directory === null ? '' : `${salvageAdvice(directory)}. `}${JOIN_AGAIN} and a new name`,
     );
   }
+}
+
+export function salvageAdvice(directory: string): string {
+  const command = shellLine(['npx', 'coterie', 'member', 'salvage', directory, 'NEW_DIR']);
+  return (
+    'If a disaster recovery removed it, its data may hold writes that the cluster has lost: keep the data until ' +
+    `you are sure that you do not need them. To read them, run: ${command}`
+  );
 }
 
 export class ForeignClusterError extends Error {

@@ -8,6 +8,8 @@ import { RemovedError } from './errors.ts';
 
 /** How long a removed member keeps running, so that its last messages, such as redirects to the new leader, get out. */
 const REMOVAL_GRACE_MS = 500;
+/** How long a member that starts as removed has to learn from the log that it was added again. */
+const REJOIN_GRACE_MS = 5_000;
 
 /** Keeps the node's peer connections in step with the core's replicated membership. */
 export class Peers {
@@ -19,6 +21,7 @@ export class Peers {
 
   /** Nodes that a disaster recovery has declared lost. Their logs may contradict ours, so they get no grace period. */
   readonly #lost = new Set<NodeId>();
+  #graceMs = REJOIN_GRACE_MS;
 
   constructor(context: MemberContext, configured: ReadonlyMap<NodeId, Endpoint> | null) {
     this.#context = context;
@@ -53,7 +56,8 @@ export class Peers {
       for (const name of this.#addresses.keys()) if (!listed.has(name)) this.#addresses.delete(name);
     for (const name of this.#lost) this.#addresses.delete(name);
     node.setPeers(this.#addresses, new Set(removed));
-    if (removed.includes(node.node) && !core.isLeader) this.#stopIfStillRemoved();
+    if (!removed.includes(node.node)) this.#graceMs = REMOVAL_GRACE_MS;
+    else if (!core.isLeader) this.#stopIfStillRemoved();
   }
 
   /**
@@ -62,7 +66,7 @@ export class Peers {
    */
   #stopIfStillRemoved(): void {
     const { node, core, lifecycle, environment } = this.#context;
-    environment.setTimer(REMOVAL_GRACE_MS, () => {
+    environment.setTimer(this.#graceMs, () => {
       if (core.learner.membership.removed.includes(node.node)) lifecycle.fail(new RemovedError(node.node));
     });
   }

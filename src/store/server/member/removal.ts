@@ -1,4 +1,13 @@
 import type { CoreReplica } from '../../sharding/core/replica.ts';
+import { DrainedError, RemovedAsLostError, RemovedError } from './errors.ts';
+
+/** Returns the error with which a removed member stops. It depends on whether the member's data may still be needed. */
+export function removalError(core: CoreReplica, directory: string | null): Error {
+  const isSharded = core.machine.state.map.groups.size > 0;
+  if (isSharded && wasDrained(core)) return new DrainedError(core.node);
+  if (!isSharded && core.learner.membership.removed.includes(core.node)) return new RemovedError(core.node);
+  return new RemovedAsLostError(core.node, directory);
+}
 
 /**
  * Whether a node that a sharded store has removed had first given up its replicas and its vote, according to its own

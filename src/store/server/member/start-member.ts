@@ -24,11 +24,21 @@ import { ForeignClusterError, LostDataError, RemovedError } from './errors.ts';
 import { RunningMember } from './member.ts';
 import { defineMemberNode, initialVoters } from './node-definition.ts';
 import type { MemberOptions } from './options.ts';
+import { removalError } from './removal.ts';
+import { RemovalFile } from './removal-file.ts';
 
 export type HostedMember = RunningMember<Host>;
 
+/** How long a starting member waits for peers that neither answer nor refuse the connection. */
+const PEER_ANSWER_MS_MAX = 2_000;
+const POLL_INTERVAL_MS = 10;
+
 /**
  * Starts a member in this process, without listeners for clients.
+ *
+ * Members that a disaster recovery has removed can form a quorum among themselves. So a member first dials all its
+ * peers, and handles no message from them until they have had the chance to refuse it.
+ * @throws the errors of errors.ts, if the member's cluster rejects it
  * @throws the errors of `Host.open`: the directory is foreign, in use, damaged or not writable, or the address is in use
  */
 export async function startMember(options: MemberOptions): Promise<HostedMember> {
@@ -41,10 +51,21 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
   // Null until `Host.open` has returned. The host can invoke its callbacks before that, so they must handle null.
   let member: HostedMember | null = null;
   let idleTrim: IdleTrim | null = null;
+  let hasStarted = false;
+  // `Peers` reports a removal without knowing what it means for the data.
+  const explain = (error: Error): Error =>
+    error instanceof RemovedError && member !== null ? removalError(member.core, directory) : error;
   const lifecycle = new Lifecycle(name, (error) => {
-    member?.onFailure(error);
-    options.onFailed?.(error);
+    member?.onFailure(explain(error));
+    if (hasStarted) options.onFailed?.(explain(error));
   });
+  const removal = new RemovalFile(directory, options.onLog);
+  let rejected: Promise<void> | null = null;
+  /** Stops the member. It is cut off at once, because its owner may take any time to close it. */
+  const reject = (error: Error, remember: () => Promise<void> = async () => {}): void => {
+    member?.node.isolate();
+    rejected ??= remember().then(() => lifecycle.fail(error));
+  };
   const foreignPeers = new Set<NodeId>();
   const host = await Host.open({
     node: name,
@@ -55,6 +76,7 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     listen,
     tls: options.tls,
     peersOnly: true,
+    holdsMessages: true,
     peers: new Map([...(cluster ?? [])].filter(([node]) => node !== name)),
     accepts: (message, to) => (to === sideChannel?.name ? sideChannel.accepts(message) : isMemberMessage(message, to)),
     mayWait: (to, message) => member?.mayDelay(to, message) ?? false,
@@ -70,11 +92,13 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     onLogWritten: () => idleTrim?.onActivity(),
     onDisconnected: (peer) => member?.onDisconnected(peer),
     onFatal: (error) => lifecycle.fail(error),
-    onRefused: ({ verdict, by, reason, door }) =>
-      lifecycle.fail(verdict === 'removed' ? new RemovedError(name) : new LostDataError(name, by, reason, door)),
+    onRefused: ({ verdict, by, reason, door }) => {
+      if (verdict === 'lostData') return reject(new LostDataError(name, by, reason, door));
+      reject(new RemovedError(name), () => removal.save({ clusterId: clusterIdOf(member), by }));
+    },
     onForeign: (peer, names, at) => {
       if (member === null || !isInWrongCluster(member, options, foreignPeers, { peer, names, at })) return;
-      lifecycle.fail(new ForeignClusterError(name, peer, describeCluster(names)));
+      reject(new ForeignClusterError(name, peer, describeCluster(names)));
     },
     ...(options.joins === undefined ? {} : { clusterId: options.joins }),
     ...(options.clientAddress === undefined ? {} : { door: options.clientAddress }),
@@ -90,6 +114,7 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
       },
     }),
   });
+  if (options.isOffline) host.isolate();
   const disk = directory === null ? null : dataDisk(directory, host.activity);
   member = new RunningMember(options, { node: host, lifecycle, environment: realEnvironment, disk });
   idleTrim = new IdleTrim(member, realEnvironment);
@@ -98,12 +123,32 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
   if (options.keepProcess !== false) host.keepProcessUntilStopped(); // an idle member may have no timer
   try {
     for (const { at, tls } of peerListeners ?? []) await host.listen(at, tls);
-    if (!options.isOffline) await listenAtStoredAddress(member, options);
+    if (!options.isOffline) {
+      await listenAtStoredAddress(member, options);
+      const accepting = await host.contactPeers(PEER_ANSWER_MS_MAX);
+      if (rejected === null && (await removal.applies(clusterIdOf(member), accepting))) reject(new RemovedError(name));
+      if (accepting.size === 0 && hasLoggedRemoval(member)) reject(new RemovedError(name));
+      await rejected;
+      if (lifecycle.failure === null) host.releaseMessages();
+      // `Peers` stops the member unless it soon learns that it was added again.
+      while (hasLoggedRemoval(member) && lifecycle.failure === null) await realEnvironment.sleep(POLL_INTERVAL_MS);
+      if (lifecycle.failure !== null) throw explain(lifecycle.failure);
+    }
   } catch (error) {
     await member.close();
+    await rejected;
     throw error;
   }
+  hasStarted = true;
   return member;
+}
+
+function clusterIdOf(member: HostedMember | null): string {
+  return member?.core.learner.membership.cluster ?? '';
+}
+
+function hasLoggedRemoval({ core, name }: HostedMember): boolean {
+  return core.learner.membership.removed.includes(name) && !core.isLeader;
 }
 
 /** A cluster member that was given no peer address listens at the one in the replicated membership. */

@@ -1,0 +1,162 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createServer, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, type TestContext, test } from 'node:test';
+import { freePorts } from '../../../../test/e2e/ports.ts';
+import { PATIENCE_MS, until } from '../../../../test/e2e/until.ts';
+import { frameOf } from '../../../runtimes/host/net/frame.ts';
+import { encodeGreeting } from '../../../runtimes/host/net/handshake.ts';
+import { forceNewCluster } from '../../admin/force-new-cluster.ts';
+import { put } from '../../machine/requests.ts';
+import type { MemberOptions } from './options.ts';
+import { type HostedMember, startMember } from './start-member.ts';
+
+const PATIENT = { timeoutMs: PATIENCE_MS };
+const REMOVED = { code: 'removed', message: /removed from its cluster while it was unreachable.*member salvage/ };
+
+async function write(member: HostedMember): Promise<void> {
+  assert.equal((await member.call(put(Uint8Array.of(1), Uint8Array.of(1)), PATIENT)).type, 'put');
+}
+
+/** Founds a cluster of a, b and c in which all members have met, and stops it. */
+async function stoppedCluster(t: TestContext) {
+  const root = await mkdtemp(join(tmpdir(), 'coterie-start-'));
+  const ports = await freePorts(3);
+  const cluster = new Map([...'abc'].map((name, index) => [name, { host: '127.0.0.1', port: ports[index] ?? 0 }]));
+  const started: HostedMember[] = [];
+  t.after(async () => {
+    await Promise.all(started.map((member) => member.close()));
+    await rm(root, { recursive: true });
+  });
+  const start = async (name: string, options: Partial<MemberOptions> = {}) => {
+    const member = await startMember({ name, cluster, directory: join(root, name), ...options });
+    started.push(member);
+    return member;
+  };
+  const members = await Promise.all([...'abc'].map((name) => start(name)));
+  const hasMetAll = ({ name, node, core }: HostedMember) =>
+    core.learner.membership.cluster !== '' && [...'abc'].every((peer) => peer === name || node.isConnected(peer));
+  await until(
+    () => members.every(hasMetAll) || undefined,
+    () => 'the members do not meet',
+  );
+  const clusterId = members[0]?.core.learner.membership.cluster ?? '';
+  await Promise.all(members.map((member) => member.close()));
+  /** Takes the place of a member until the returned function is called. */
+  const listenAs = async (name: string, onConnection: (socket: Socket) => void) => {
+    const server = createServer((socket) => onConnection(socket.on('error', () => {}).resume()));
+    await once(server.listen(cluster.get(name)), 'listening');
+    t.after(() => void server.close());
+    return () => void server.close();
+  };
+  return { root, cluster, clusterId, start, listenAs };
+}
+
+test('a start does not wait for peers that answer or refuse the connection', async (t) => {
+  const { start } = await stoppedCluster(t);
+  t.mock.timers.enable({ apis: ['setTimeout'] }); // so the wait for a silent peer would never end
+  await start('a');
+  const c = await start('c');
+  t.mock.timers.reset();
+  await write(c);
+});
+
+describe('starting members', { concurrency: true }, () => {
+  for (const [survivor, ...lost] of [
+    ['a', 'b', 'c'],
+    ['c', 'a', 'b'],
+  ] as const) {
+    test(`after ${survivor} has forced a new cluster, the lost members do not start, even once it is down`, async (t) => {
+      const { root, start } = await stoppedCluster(t);
+      await forceNewCluster(join(root, survivor), {});
+      const running = await start(survivor);
+      await Promise.all(lost.map((name) => assert.rejects(start(name), REMOVED)));
+      await write(running);
+      await running.close();
+      await Promise.all(lost.map((name) => assert.rejects(start(name), REMOVED)));
+
+      await writeFile(join(root, lost[1], 'removed.json'), '{');
+      await assert.rejects(start(lost[1]), { code: 'directoryFormat', message: /removed\.json/ });
+      await forceNewCluster(join(root, lost[0]), {});
+      await write(await start(lost[0]));
+    });
+  }
+
+  test('a lost member that is running when the survivor returns cuts itself off', async (t) => {
+    const { root, start } = await stoppedCluster(t);
+    await forceNewCluster(join(root, 'c'), {});
+    const failed = Promise.withResolvers<never>();
+    const [a] = await Promise.all([start('a', { onFailed: failed.reject }), start('b')]);
+    await Promise.all([start('c'), assert.rejects(failed.promise, REMOVED)]);
+    assert.equal(a.node.isConnected('b'), false);
+    assert(existsSync(join(root, 'a', 'removed.json')));
+  });
+
+  test('members take no part in an election while a peer may still refuse them, and start without its answer', async (t) => {
+    const { start, listenAs } = await stoppedCluster(t);
+    await listenAs('a', () => {});
+    const events: unknown[] = [];
+    const timing = { heartbeatMs: 10, electionMs: 100, leaseMs: 50 };
+    const startAndNote = async (name: string) => {
+      const member = await start(name, { timing, onLog: (_, fields) => events.push(fields?.event) });
+      events.push('started');
+      return member;
+    };
+    const [b] = await Promise.all([startAndNote('b'), startAndNote('c')]);
+    await write(b);
+    assert(events.indexOf('leading') > events.lastIndexOf('started'), events.join());
+  });
+
+  test('a refusal counts only if it names the own cluster, and only until that peer accepts the member again', async (t) => {
+    const { root, clusterId, start, listenAs } = await stoppedCluster(t);
+    const refuseAsA = (id: string) => {
+      const refusal = { type: 'refused', cluster: 'a,b,c', reason: '', verdict: 'removed', clientAddress: '' } as const;
+      return listenAs('a', (socket) => socket.end(frameOf(encodeGreeting({ ...refusal, clusterId: id }))));
+    };
+    for (const other of ['f00', '']) {
+      const stop = await refuseAsA(other);
+      await (await start('c')).close();
+      stop();
+    }
+    const stop = await refuseAsA(clusterId);
+    await assert.rejects(start('c'), REMOVED);
+    stop();
+    await start('b');
+    await assert.rejects(start('c'), REMOVED);
+    await start('a');
+    await write(await start('c'));
+    assert(!existsSync(join(root, 'c', 'removed.json')));
+  });
+
+  test('another cluster that has removed a member of the same name does not stop this one', async (t) => {
+    const [own, other] = await Promise.all([stoppedCluster(t), stoppedCluster(t)]);
+    await forceNewCluster(join(other.root, 'a'), {});
+    await other.start('a', { cluster: own.cluster });
+    const [b] = await Promise.all([own.start('b'), own.start('c')]);
+    await write(b);
+  });
+
+  test('a removed member does not start until it is added again', async (t) => {
+    const { cluster, start } = await stoppedCluster(t);
+    const failed = Promise.withResolvers<Error>();
+    const [a, b, c] = await Promise.all([start('a'), start('b'), start('c', { onFailed: failed.resolve })]);
+    assert.equal(await a.changeMembers({ type: 'remove', node: 'c' }, PATIENT), null);
+    await failed.promise;
+    await Promise.all([a.close(), b.close(), c.close()]);
+    await assert.rejects(start('c'), { code: 'removed' });
+    const [again] = await Promise.all([start('a'), start('b')]);
+    await write(again);
+    await assert.rejects(start('c'), { code: 'removed' });
+    const to = { peer: cluster.get('c') ?? null, client: '' };
+    assert.equal(await again.changeMembers({ type: 'addLearner', node: 'c', to }, PATIENT), null);
+    const added = await until(
+      () => start('c').catch(() => undefined),
+      () => 'c stays removed',
+    );
+    await write(added);
+  });
+});
