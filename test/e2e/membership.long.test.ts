@@ -80,8 +80,8 @@ describe('the members of a cluster', () => {
     const others = [...'abc'].map((name) => member(name, 'abc', 'second'));
     await during(others, (store) => store.put('key', 'other').then(() => identified(others)));
     const stranger = member('c', 'abc', 'second');
-    await during([member('a', 'abc'), member('b', 'abc'), stranger], async () => {
-      await stranger.complaint(/cluster "a,b,c" \([1-9a-f]{15}\).*cluster "a,b,c" \([1-9a-f]{15}\)/);
+    await during([member('a', 'abc'), member('b', 'abc')], async () => {
+      await assert.rejects(stranger.start(), /cluster "a,b,c" \([1-9a-f]{15}\), but this node belongs to another/);
     });
   });
 });

@@ -15,8 +15,14 @@ import { type Endpoint, formatEndpoint } from '../../runtimes/host/index.ts';
 import type { SecurityOptions } from '../api/security/options.ts';
 import { ownerAfterMigration } from '../migrations/index.ts';
 import { createMemberServer, servePlaceholder } from '../server/etcd.ts';
-import { type MemberOptions, type RunningMember, type Server, startServer } from '../server/index.ts';
-import { RemovedAsLostError, salvageAdvice } from '../server/member/errors.ts';
+import {
+  type MemberOptions,
+  RemovedAsLostError,
+  type RunningMember,
+  type Server,
+  salvageAdvice,
+  startServer,
+} from '../server/index.ts';
 import { checkPeerPort, hostCheckFor, loadSecurity, type Security } from '../server/security.ts';
 import { localClock } from './clock.ts';
 import type { ConnectOptions } from './connect.ts';
