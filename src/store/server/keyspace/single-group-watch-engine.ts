@@ -15,6 +15,7 @@ export class SingleGroupWatchEngine implements WatchEngine {
   readonly #stream: WatchStreamState;
   readonly #environment: Environment;
   #isProgressRequested = false;
+  #cancelLagCheck: () => void = () => {};
 
   constructor(stream: WatchStreamState, environment: Environment) {
     this.#stream = stream;
@@ -64,14 +65,15 @@ export class SingleGroupWatchEngine implements WatchEngine {
   }
 
   beforeRead(): void {
-    if (!this.#isProgressRequested) return;
     const stream = this.#stream;
+    if (!this.#isProgressRequested || stream.hasReadyWatches) return;
     const watches = [...stream.watches.values()];
     if (watches.some((watch) => !watch.isCaughtUp)) return;
     const revision = stream.revision();
     // The client may have resumed a watch from a member that is ahead of this one. Progress must not go backwards.
     if (watches.some(({ nextRevision }) => nextRevision > revision + 1)) {
-      this.#environment.setTimer(LAG_CHECK_INTERVAL_MS, () => stream.scheduleWrites());
+      this.#cancelLagCheck();
+      this.#cancelLagCheck = this.#environment.setTimer(LAG_CHECK_INTERVAL_MS, () => stream.scheduleWrites());
       return;
     }
     this.#isProgressRequested = false;

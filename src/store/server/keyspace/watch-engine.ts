@@ -51,6 +51,8 @@ export interface WatchStreamState {
    */
   readonly highestSentRevision: number;
   readonly isClosed: boolean;
+  /** Whether a watch is waiting to be read. If so, `beforeRead` will be called again. */
+  readonly hasReadyWatches: boolean;
   /** This member's current revision. */
   revision(): number;
   /** Whether this member's copy of the permissions denies the watch. */

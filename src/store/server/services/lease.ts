@@ -61,6 +61,7 @@ function serveKeepAlive(registry: ServiceRegistry, member: Member, authenticator
           if (result instanceof Failure) stream.end(result);
           else stream.write(result);
         }
+        if (queue.length > 0) await member.environment.yieldToEventLoop();
         pending -= batch.length;
         totalPending -= batch.length;
       }

@@ -31,6 +31,8 @@ import type { HeaderCache } from './header.ts';
 const FRAGMENT_BYTES = 1024 * 1024;
 /** Approximate memory of a watch, excluding its keys. */
 const WATCH_OVERHEAD_BYTES = 1_024;
+/** The write loop yields to the event loop after reading this many watches. */
+const READS_PER_TURN = 512;
 const TOO_MANY = 'etcdserver: too many requests: this connection has too many watches; cancel some, or watch prefixes';
 
 export type WatchCall = BidiStream<WatchRequest, WatchResponse>;
@@ -97,6 +99,10 @@ export class WatchStream implements WatchStreamState {
   close(): void {
     this.isClosed = true;
     for (const id of this.watches.keys()) this.#remove(id);
+  }
+
+  get hasReadyWatches(): boolean {
+    return this.#ready.size > 0;
   }
 
   revision(): number {
@@ -242,13 +248,14 @@ export class WatchStream implements WatchStreamState {
     // reading the watch.
     await this.#member.environment.afterStep();
     try {
-      while (!this.isClosed) {
+      for (let reads = 1; !this.isClosed; reads += 1) {
         if (this.#call.needsDrain) return; // `onDrain` restarts the loop
         this.#engine.beforeRead();
         const [id] = this.#ready;
         if (id === undefined) return;
         this.#ready.delete(id);
         await this.#readAndSend(id);
+        if (reads % READS_PER_TURN === 0) await this.#member.environment.yieldToEventLoop();
       }
     } finally {
       this.#isWriting = false;

@@ -2,7 +2,7 @@ import { WRAP_BYTES } from '../../api/codec.ts';
 import { status } from '../../api/status-codes.ts';
 import { UNAUTHENTICATED } from '../../machine/auth/principal.ts';
 import type { Call, CallMeter, Failure, Origin } from './call.ts';
-import { postponeRequests } from './postpone.ts';
+import { PostponedRequests } from './postpone.ts';
 
 /** The origin of a client without a socket: no IP address and no certificate. */
 export const MEMORY_ORIGIN: Origin = { address: '', principal: UNAUTHENTICATED };
@@ -29,6 +29,12 @@ export class MemoryCall implements Call {
   onDrain: () => void = () => undefined;
   onClose: () => void = () => undefined;
   readonly #sink: ResponseSink;
+  /** A simulated member has no event loop to yield to. */
+  readonly #postponed = new PostponedRequests(
+    this,
+    () => !this.#hasEnded,
+    (next) => next(),
+  );
   #hasEnded = false;
   #meter: CallMeter | null = null;
   #startMs = 0;
@@ -66,7 +72,7 @@ export class MemoryCall implements Call {
   }
 
   postpone(): (first: () => void) => void {
-    return postponeRequests(this, () => !this.#hasEnded);
+    return this.#postponed.postpone();
   }
 
   measure(meter: CallMeter): void {

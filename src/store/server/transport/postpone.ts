@@ -1,20 +1,67 @@
 import type { Call } from './call.ts';
+import { Fifo } from './fifo.ts';
 import { CALL_BYTES } from './limits.ts';
 
+/** After this many buffered requests of one call, the member serves its other clients. */
+const REQUESTS_PER_TURN = 512;
+
 /** Implements `Call.postpone`. The buffered messages count against the connection's memory budget. */
-export function postponeRequests(call: Call, isOpen: () => boolean): (first: () => void) => void {
-  const { onMessage, onEnd } = call;
-  const buffered: (() => void)[] = [];
-  let heldBytes = 0;
-  call.onMessage = (message) => {
-    buffered.push(() => call.onMessage(message));
-    heldBytes += CALL_BYTES + message.length;
-    call.hold(CALL_BYTES + message.length);
-  };
-  call.onEnd = () => buffered.push(() => call.onEnd());
-  return (first) => {
-    Object.assign(call, { onMessage, onEnd });
-    call.hold(-heldBytes);
-    for (const step of [first, ...buffered]) if (isOpen()) step();
-  };
+export class PostponedRequests {
+  readonly #call: Call;
+  readonly #isOpen: () => boolean;
+  readonly #defer: (callback: () => void) => void;
+  readonly #buffered = new Fifo<Uint8Array | 'end'>();
+  /** The handler's callbacks while those of this class replace them, and otherwise null. */
+  #handler: Pick<Call, 'onMessage' | 'onEnd'> | null = null;
+  /** Number of postponements that have not been resumed. */
+  #pauses = 0;
+  /** Requests delivered since the last yield. A handler may postpone and resume many times within one turn. */
+  #delivered = 0;
+
+  /** @param defer  calls back in the next turn of the event loop */
+  constructor(call: Call, isOpen: () => boolean, defer: (callback: () => void) => void) {
+    this.#call = call;
+    this.#isOpen = isOpen;
+    this.#defer = defer;
+  }
+
+  postpone(): (first: () => void) => void {
+    this.#pauses += 1;
+    this.#startBuffering();
+    return (first) => this.#resume(first);
+  }
+
+  #startBuffering(): void {
+    const call = this.#call;
+    this.#handler ??= { onMessage: call.onMessage, onEnd: call.onEnd };
+    call.onMessage = (message) => {
+      this.#buffered.push(message);
+      call.hold(CALL_BYTES + message.length);
+    };
+    call.onEnd = () => this.#buffered.push('end');
+  }
+
+  #resume(first: () => void): void {
+    const call = this.#call;
+    this.#pauses -= 1;
+    Object.assign(call, this.#handler);
+    this.#handler = null;
+    if (this.#isOpen()) first();
+    while (this.#pauses === 0 && this.#isOpen()) {
+      if (this.#delivered === REQUESTS_PER_TURN) return this.#yield();
+      const next = this.#buffered.shift();
+      if (next === undefined) return;
+      if (next === 'end') return call.onEnd();
+      this.#delivered += 1;
+      call.hold(-(CALL_BYTES + next.length));
+      call.onMessage(next);
+    }
+    if (this.#pauses > 0) this.#startBuffering();
+  }
+
+  #yield(): void {
+    const resume = this.postpone();
+    this.#delivered = 0;
+    this.#defer(() => resume(() => {}));
+  }
 }

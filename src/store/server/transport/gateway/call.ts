@@ -4,7 +4,7 @@ import { UNAUTHENTICATED } from '../../../machine/auth/principal.ts';
 import { type Call, type CallMeter, Failure, type HeaderList, type Origin } from '../call.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { CALL_BYTES, DEADLINE_EXCEEDED, parseTimeoutMs, TIMEOUT_MS_MAX, tooLarge } from '../limits.ts';
-import { postponeRequests } from '../postpone.ts';
+import { PostponedRequests } from '../postpone.ts';
 import { RequestError } from './errors.ts';
 import { fromJson } from './from-json.ts';
 import { JsonSplitter } from './json-splitter.ts';
@@ -41,6 +41,7 @@ export class JsonCall implements Call {
   readonly #deadline: number;
   #deadlineTimer: NodeJS.Timeout | undefined;
   #stallTimer: NodeJS.Timeout | undefined;
+  #postponed: PostponedRequests | null = null;
   #hasRequest = false;
   /** Set when a stream's valid requests are followed by a malformed one. It replaces OK as the final status. */
   #lateFailure: Failure | undefined;
@@ -98,7 +99,8 @@ export class JsonCall implements Call {
   }
 
   postpone(): (first: () => void) => void {
-    return postponeRequests(this, () => this.isOpen);
+    this.#postponed ??= new PostponedRequests(this, () => this.isOpen, setImmediate);
+    return this.#postponed.postpone();
   }
 
   hold(bytes: number): void {

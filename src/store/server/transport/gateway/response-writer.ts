@@ -7,6 +7,8 @@ import { toJson } from './to-json.ts';
 
 /** Estimated memory overhead of a queued response. */
 const QUEUED_OVERHEAD_BYTES = 512;
+/** A backlog of responses yields to the event loop after this many lines. */
+const LINES_PER_TURN = 512;
 
 interface QueuedResponse {
   readonly pieces: Generator<string, string>;
@@ -41,6 +43,7 @@ export class ResponseWriter {
   #outcome: Failure | 'ok' | null = null;
   #hasSentHeaders = false;
   #isYielding = false;
+  #turnLines = 0;
   #isFinished = false;
 
   /** @param onProgress  called after the writer has continued by itself in a later turn of the event loop */
@@ -112,6 +115,8 @@ export class ResponseWriter {
       this.#line = [];
       if (line.length > COUNTED_BYTES_MAX) this.#uncountedBytes = line.length;
       this.#send(200, line);
+      if (this.#first !== null) this.#turnLines += 1;
+      if (this.#turnLines === LINES_PER_TURN) return this.#yield();
     }
     if (this.#outcome === null) return;
     if (this.#outcome !== 'ok') this.#send(httpStatus(this.#outcome), streamErrorLine(this.#outcome));
@@ -126,6 +131,7 @@ export class ResponseWriter {
 
   #yield(): void {
     this.#isYielding = true;
+    this.#turnLines = 0;
     setImmediate(() => {
       this.#isYielding = false;
       this.flush();

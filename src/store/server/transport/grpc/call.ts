@@ -14,7 +14,7 @@ import {
   tooLarge,
 } from '../limits.ts';
 import type { MemoryAccount } from '../memory-budget.ts';
-import { postponeRequests } from '../postpone.ts';
+import { PostponedRequests } from '../postpone.ts';
 import type { Connection } from './http2/connection.ts';
 import { encodeHeaders, type Headers } from './http2/headers.ts';
 import type { Stream, StreamListener } from './http2/stream.ts';
@@ -75,6 +75,7 @@ export class GrpcCall implements Call, StreamListener {
   #lastMessageBytes = 0;
   #uncountedBytes = 0;
   #handlerBytes = 0;
+  #postponed: PostponedRequests | null = null;
   #hasSentHeaders = false;
   /** Bytes received so far of the next message's prefix (a compression flag and a 4-byte length). */
   #prefixBytes = 0;
@@ -125,7 +126,8 @@ export class GrpcCall implements Call, StreamListener {
   }
 
   postpone(): (first: () => void) => void {
-    return postponeRequests(this, () => this.#stream.isOpen);
+    this.#postponed ??= new PostponedRequests(this, () => this.#stream.isOpen, setImmediate);
+    return this.#postponed.postpone();
   }
 
   sendHeaders(more: HeaderList = []): void {
@@ -182,6 +184,10 @@ export class GrpcCall implements Call, StreamListener {
   }
 
   // ----------------------------------------------------------------------------------------------- for the stream
+
+  get missingBytes(): number {
+    return this.#message === null ? 0 : this.#missingBytes;
+  }
 
   onClosed(): void {
     this.#meter?.end(this.#status, this.#startMs);

@@ -8,7 +8,7 @@ import type { HeaderList, Origin } from '../call.ts';
 import { FRAMES_PER_TURN } from '../grpc/http2/connection.ts';
 import type { ProtocolError } from '../grpc/http2/frames.ts';
 import { Headers } from '../grpc/http2/headers.ts';
-import type { StreamListener } from '../grpc/http2/stream.ts';
+import { SLICE_BYTES, type StreamListener } from '../grpc/http2/stream.ts';
 import type { MemoryAccount } from '../memory-budget.ts';
 import { socketOrigin } from '../origin.ts';
 import type { HttpConnection, HttpConnections } from './connections.ts';
@@ -18,8 +18,6 @@ import { COMMON_HEADERS, type Exchange } from './exchange.ts';
 const ARRIVAL_TIMEOUT_MS = 15_000;
 /** Maximum number of pipelined requests that wait for an earlier response. */
 const PIPELINED_MAX = 32;
-/** A body is delivered in slices of this size, so that the connection can yield amid thousands of tiny messages. */
-const SLICE_BYTES = 4_096;
 
 /**
  * Detects HTTP/1 from the start of the request method. HTTP/2 starts with `PRI`, of which only `P` may have arrived.
@@ -70,6 +68,8 @@ class Http1Connection implements HttpConnection {
   readonly #onExchange: (exchange: Exchange) => void;
   /** The running exchange, followed by the pipelined ones. */
   readonly #exchanges: Http1Exchange[] = [];
+  /** The request whose body is being read. It may already have been answered. */
+  #reading: IncomingMessage | null = null;
   #arrivalTimer: NodeJS.Timeout;
   #turnFrames = 0;
   #isEnding = false;
@@ -89,15 +89,25 @@ class Http1Connection implements HttpConnection {
     if (this.#exchanges.length > PIPELINED_MAX) return refuse(this.#socket, 'tooManyRequests');
     const exchange = new Http1Exchange(request, response, this.#account, this.#origin);
     response.once('finish', () => this.#onResponseSent(exchange));
-    if (this.#exchanges.push(exchange) === 1) this.#onExchange(exchange);
+    if (this.#exchanges.push(exchange) === 1) this.#start(exchange);
+  }
+
+  #start(exchange: Http1Exchange): void {
+    this.#reading = exchange.request;
+    this.#onExchange(exchange);
+    // Each chunk of a body is work for the parser, however tiny it is, and also if it is discarded.
+    exchange.request.on('data', () => this.chargeWork(1));
   }
 
   chargeWork(frames: number): void {
+    const isYielding = this.#turnFrames >= FRAMES_PER_TURN;
     this.#turnFrames += frames;
-    if (this.#turnFrames < FRAMES_PER_TURN) return;
-    this.#turnFrames = 0;
-    const request = this.#exchanges[0]?.request.pause();
-    setImmediate(() => request?.resume());
+    if (isYielding || this.#turnFrames < FRAMES_PER_TURN) return;
+    const request = this.#reading?.pause();
+    setImmediate(() => {
+      this.#turnFrames = 0;
+      request?.resume();
+    });
   }
 
   chargeOverhead(frames: number): void {
@@ -116,7 +126,7 @@ class Http1Connection implements HttpConnection {
 
   #onResponseSent(exchange: Http1Exchange): void {
     exchange.close();
-    // Node discards the rest of the request. Closing at once instead could keep the client from reading the response.
+    // The rest of the request is discarded. Closing at once instead could keep the client from reading the response.
     if (!exchange.request.complete && !this.#socket.destroyed) {
       const timer = this.#startArrivalTimer();
       this.#arrivalTimer = timer;
@@ -125,7 +135,7 @@ class Http1Connection implements HttpConnection {
     this.#exchanges.shift();
     const [next] = this.#exchanges;
     if (this.#isEnding) this.#socket.destroySoon();
-    else if (next !== undefined && this.#socket.writable) this.#onExchange(next);
+    else if (next !== undefined && this.#socket.writable) this.#start(next);
   }
 
   #startArrivalTimer(): NodeJS.Timeout {

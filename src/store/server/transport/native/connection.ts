@@ -35,6 +35,11 @@ const SESSION_OPENS_PER_SECOND_MAX = 16;
  * frames, and clients that never read.
  */
 const SILENT_SECONDS_MAX = 30;
+/**
+ * A connection waits for the next turn of the event loop after this many frames and messages. The limits above do not
+ * cover empty frames, or requests that are answered at once.
+ */
+const WORK_PER_TURN = 2_048;
 
 /**
  * State shared by all native connections: the memory budget, and the queue in which they wait while the member is busy.
@@ -87,6 +92,7 @@ export class NativeConnection implements NativeLink {
   #sessionOpens = 0;
   #silentSeconds = 0;
   #hasTurn = false;
+  #turnWork = 0;
 
   constructor(socket: Socket, limits: NativeLimits, { isMemberBusy, onMessage, onClosed }: NativeHandler) {
     this.#isMemberBusy = isMemberBusy;
@@ -101,6 +107,7 @@ export class NativeConnection implements NativeLink {
           throw new Error('client sent a malformed native protocol message: its type or fields match no known request');
         this.#silentSeconds = 0;
         this.#hasTurn = false;
+        this.#turnWork += 1 + messages.length;
         for (const message of messages) if (this.#admit(message)) onMessage(message);
       },
       onClosed: (reason) => {
@@ -148,6 +155,7 @@ export class NativeConnection implements NativeLink {
 
   takeTurn(): void {
     this.#hasTurn = true;
+    this.#turnWork = 0;
     this.#channel.resumeReading();
     this.#hasTurn = false;
   }
@@ -164,7 +172,8 @@ export class NativeConnection implements NativeLink {
 
   #mayRead(): boolean {
     if (this.#inFlight >= IN_FLIGHT_MAX || this.#channel.backlogBytes >= BACKLOG_BYTES_MAX) return false;
-    if ((this.#hasTurn || this.#limits.waiting.size === 0) && !this.isServerBusy) return true;
+    const isNext = this.#hasTurn || (this.#limits.waiting.size === 0 && this.#turnWork < WORK_PER_TURN);
+    if (isNext && !this.isServerBusy) return true;
     this.#limits.wait(this);
     return false;
   }

@@ -46,7 +46,7 @@ import {
 } from './frames.ts';
 import { HeaderReader, type Headers, NO_TABLE } from './headers.ts';
 import { readSettings } from './settings.ts';
-import { Stream, type StreamConnection } from './stream.ts';
+import { SLICE_BYTES, Stream, type StreamConnection } from './stream.ts';
 import { StreamIds } from './stream-ids.ts';
 
 const HEADERS_BYTES_MAX = 64 * 1024;
@@ -125,6 +125,8 @@ export class Connection implements StreamConnection {
   #hasSettings = false;
   #partialHeaders: PartialHeaders | null = null;
   #data: { readonly stream: Stream | undefined; readonly isLast: boolean; left: number } | null = null;
+  /** Bytes of padding that follow the data of the current DATA frame. They have already arrived. */
+  #paddingBytes = 0;
   #credit = CREDIT_MAX;
   #turnFrames = 0;
   #arrivalSeconds = 0;
@@ -251,7 +253,12 @@ export class Connection implements StreamConnection {
     let at = this.#hasPreface ? 0 : this.#readPreface(bytes);
     while (this.#hasPreface && !this.#isClosed && at < bytes.length && this.#turnFrames < FRAMES_PER_TURN) {
       if (this.#data !== null) {
-        at += this.#readData(this.#data, bytes.subarray(at, at + this.#data.left));
+        const data = this.#data;
+        const sliceBytes = Math.max(SLICE_BYTES, data.stream?.listener?.missingBytes ?? 0);
+        at += this.#readData(data, bytes.subarray(at, at + Math.min(data.left, sliceBytes)));
+        if (data.left > 0) continue;
+        at += this.#paddingBytes;
+        this.#paddingBytes = 0;
         continue;
       }
       const contentAt = at + FRAME_HEAD_BYTES;
@@ -273,7 +280,8 @@ export class Connection implements StreamConnection {
       }
       if (contentAt + length > bytes.length) break;
       this.#onFrame(type, flags, id, bytes.subarray(contentAt, contentAt + length));
-      at = contentAt + length;
+      // The data of a padded frame is still to be read. It follows one byte that gives the padding's length.
+      at = contentAt + (this.#data === null ? length : 1);
       this.#turnFrames += 1 + (length >> 8);
       if (this.#partialHeaders === null) this.#arrivalSeconds = 0;
     }
@@ -354,7 +362,7 @@ export class Connection implements StreamConnection {
         const data = unpadded(content, flags);
         this.#acknowledge(this.#streams.get(id), content.length - data.length);
         this.#beginData(id, data.length, (flags & END_STREAM) !== 0);
-        if (this.#data !== null) this.#readData(this.#data, data);
+        if (this.#data !== null) this.#paddingBytes = content.length - data.length - 1;
         return;
       }
       case HEADERS: {

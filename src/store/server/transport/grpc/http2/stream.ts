@@ -1,11 +1,19 @@
+import { Fifo } from '../../fifo.ts';
 import { EMPTY } from './frames.ts';
 
 const HIGH_WATER_BYTES = 64 * 1024;
 /** Estimated memory overhead of each queued chunk. */
 const CHUNK_OVERHEAD_BYTES = 128;
 
+/**
+ * A request's body is delivered in slices of this size, so that the connection can yield amid thousands of tiny messages.
+ */
+export const SLICE_BYTES = 1_024;
+
 /** Receives the events of one stream. */
 export interface StreamListener {
+  /** Bytes that the current message still lacks, if that is known. They may be delivered in one slice. */
+  readonly missingBytes?: number;
   /** `bytes` is a view of a larger socket buffer. It is never overwritten, but keeping it retains that whole buffer. */
   onData(bytes: Buffer): void;
   /** The client has finished sending its request. */
@@ -39,7 +47,7 @@ export class Stream {
   expectedBytes: number | null = null;
   /** Whether the client has begun the last frame of its request. */
   isRequestComplete = false;
-  #queue: Uint8Array[] = [];
+  #queue = new Fifo<Uint8Array>();
   #queuedBytes = 0;
   #isClosed = false;
 
@@ -100,10 +108,9 @@ export class Stream {
 
   /** Removes up to `bytesMax` bytes from the send queue, and deducts them from the flow-control window. */
   take(bytesMax: number): Uint8Array {
-    const first = this.#queue[0] ?? EMPTY;
+    const first = this.#queue.shift() ?? EMPTY;
     const data = first.length <= bytesMax ? first : first.subarray(0, bytesMax);
-    if (data === first) this.#queue.shift();
-    else this.#queue[0] = first.subarray(bytesMax);
+    if (data !== first) this.#queue.unshift(first.subarray(bytesMax));
     const didNeedDrain = this.needsDrain;
     this.#queuedBytes -= data.length;
     this.window -= data.length;
@@ -132,7 +139,7 @@ export class Stream {
 
   close(): void {
     this.#isClosed = true;
-    this.#queue = [];
+    if (this.hasData) this.#queue = new Fifo();
     this.#queuedBytes = 0;
     this.listener?.onClosed();
   }
