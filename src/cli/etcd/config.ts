@@ -2,7 +2,7 @@
 import { isWildcard, type Scheme } from '../../runtimes/host/net/endpoint.ts';
 import type { RetentionPolicy } from '../../store/api/member-status.ts';
 import { allowedHostsProblem } from '../../store/api/security/allowed-hosts.ts';
-import { DEFAULT_REQUEST_LIMITS } from '../../store/machine/validate.ts';
+import { DEFAULT_REQUEST_LIMITS, HIGHEST_REQUEST_LIMITS } from '../../store/machine/validate.ts';
 import type { MemberOptions } from '../../store/server/index.ts';
 import { advertisedHosts } from '../../store/server/transport/udp/advertised-hosts.ts';
 import { UsageError } from '../command.ts';
@@ -34,10 +34,7 @@ export interface EtcdConfig {
 const CLIENT_URL = 'http://localhost:2379';
 const PEER_URL = 'http://localhost:2380';
 const QUOTA_BYTES = 2 * 2 ** 30;
-/** Keeps a log entry, and an event with its previous value, well within the 64 MiB of a message between members. */
-const REQUEST_BYTES_MAX = 16 * 2 ** 20;
-/** A transaction is executed in one step, during which the member sends no heartbeats. */
-const TXN_OPERATIONS_MAX = 4_096;
+const { requestBytesMax: REQUEST_BYTES_MAX, txnOperationsMax: TXN_OPERATIONS_MAX } = HIGHEST_REQUEST_LIMITS;
 const WATCH_PROGRESS_MS_MIN = 100;
 /** The longest delay of a Node.js timer. */
 const TIMER_MS_MAX = 2 ** 31 - 1;

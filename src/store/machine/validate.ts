@@ -23,6 +23,12 @@ export interface RequestLimits {
 
 /** etcd's defaults for `--max-request-bytes` and `--max-txn-ops`. */
 export const DEFAULT_REQUEST_LIMITS: RequestLimits = { requestBytesMax: 1.5 * 1024 * 1024, txnOperationsMax: 128 };
+/**
+ * No member can be configured to accept more. The size keeps a log entry, and an event with its previous value, well
+ * within the 64 MiB of a message between members. A transaction's operations are executed in one step, during which the
+ * member sends no heartbeats.
+ */
+export const HIGHEST_REQUEST_LIMITS: RequestLimits = { requestBytesMax: 16 * 1024 * 1024, txnOperationsMax: 4_096 };
 
 /**
  * Validates a request and encodes it as a command for the log. Commands are not validated again when they are executed.

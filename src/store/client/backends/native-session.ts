@@ -10,14 +10,25 @@ import {
   type SessionClientMessage,
 } from '../../../protocols/multi-paxos/session-client.ts';
 import { NO_SESSION } from '../../../protocols/multi-paxos/sessions.ts';
+import { FORMAT_0_3 } from '../../../runtimes/host/directory/format.ts';
 import type { Blocker } from '../../api/calls/blocker.ts';
-import { RANDOM_SESSION_MIN, type ToSession, type View } from '../../api/calls/native-messages.ts';
+import { type NativeReply, RANDOM_SESSION_MIN, type ToSession, type View } from '../../api/calls/native-messages.ts';
 import type { RandomSource } from '../../api/calls/pending-calls.ts';
+import { type StoreErrorCode, StoreResponse } from '../../api/command_pb.ts';
 import type { Clock } from '../clock.ts';
 import type { Links } from './links.ts';
 
 const SELF = address('client');
 const SECRET_BYTES = 16;
+/**
+ * Members before 0.4 reply with these errors without consulting the log, because of their own limits or format. Such a
+ * reply says nothing about the copies of the command that other members have received.
+ */
+const LOCAL_REFUSALS: ReadonlySet<StoreErrorCode> = new Set([
+  'tooManyOperations',
+  'requestTooLarge',
+  'malformedRequest',
+]);
 
 interface ClockTimer extends ArmedTimer {
   readonly stop: () => void;
@@ -81,10 +92,16 @@ export class NativeSession {
     this.#node.give(this.#resident, { type: 'message', from, message });
   }
 
-  receive(from: Address, message: ToSession): void {
+  /** @param format  the highest format that a member has reported for the cluster */
+  receive(from: Address, message: ToSession, format: number): void {
     switch (message[0]) {
-      case 'reply':
-        return this.give({ type: 'reply', session: message[1], sequence: message[2], reply: message[3] }, from);
+      case 'reply': {
+        const [, session, sequence, reply] = message;
+        const hasOtherCopies = (this.#client.calls.get(sequence)?.copies ?? 0) > 1;
+        return hasOtherCopies && format <= FORMAT_0_3 && isLocalRefusal(reply)
+          ? this.give({ type: 'refused', of: sequence, session, reason: 'noLeader', definite: true }, from)
+          : this.give({ type: 'reply', session, sequence, reply }, from);
+      }
       case 'readReply':
         return this.give({ type: 'readReply', id: message[1], reply: message[2] }, from);
       case 'other':
@@ -123,6 +140,11 @@ export class NativeSession {
   close(): void {
     this.#node.crash();
   }
+}
+
+function isLocalRefusal(reply: NativeReply): boolean {
+  const response = isBytes(reply) ? StoreResponse.decode(reply) : null;
+  return response?.type === 'refused' && LOCAL_REFUSALS.has(response.code);
 }
 
 function transmit(links: Links, to: Address, message: PaxosMessage): void {

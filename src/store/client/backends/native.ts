@@ -83,7 +83,7 @@ export class NativeBackend implements Backend {
       onMessage: (from, message) => {
         if (message[0] === 'view') this.#format = Math.max(this.#format, message[1].format ?? 0);
         if (message[0] === 'view' && message[1].isGrown) this.#onSharded();
-        for (const session of this.#sessions) session?.receive(from, message);
+        for (const session of this.#sessions) session?.receive(from, message, this.#format);
       },
       onChange: () => {
         if (this.#links.protocol !== 'unknown') this.#protocolKnown.resolve();

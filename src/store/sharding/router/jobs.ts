@@ -1,5 +1,5 @@
 import type { Outcome } from '../../../protocols/index.ts';
-import type { StoreRequest } from '../../api/command_pb.ts';
+import type { StoreErrorCode, StoreRequest } from '../../api/command_pb.ts';
 import type { CompactRequest } from '../../api/kv_pb.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { refuse } from '../../machine/refusal.ts';
@@ -39,6 +39,8 @@ export type Job =
       readonly encoded?: Uint8Array;
       readonly principal: string;
       readonly requestId?: RequestId | undefined;
+      /** An error to record for a write instead of executing it, unless the write has already been executed. */
+      readonly rejection?: StoreErrorCode;
       /** Memory that the request takes while it waits. Default: 0. */
       readonly bytes?: number;
       /** Whether the client waits and retries by itself while a group is down. Default: false. */
@@ -86,7 +88,7 @@ export function createTask(job: Job, router: { nextRequestId(): RequestId }): Ta
   if (isLeaseQuery(request)) return new LeaseQueryTask(request, principal);
   return isReadOnly(request)
     ? new ReadTask(request, principal)
-    : new WriteTask(request, principal, job.requestId ?? router.nextRequestId(), job.encoded);
+    : new WriteTask(request, principal, job.requestId ?? router.nextRequestId(), job);
 }
 
 /** Counts the compares and operations of a transaction, including nested ones. */

@@ -29,6 +29,8 @@ export class WriteTask extends Task<RouterReply> {
    */
   age: number | null = null;
   authRevision = 0;
+  /** The error with which the caller has rejected the request, or null. */
+  readonly callerRejection: StoreErrorCode | null;
   rejection: StoreErrorCode | null = null;
   conditions: readonly LeaseCondition[] = [];
   /** Whether a shard has replied that the request needs a prepare: for its leases, or because it is a large delete. */
@@ -40,9 +42,15 @@ export class WriteTask extends Task<RouterReply> {
   /** Whether the task has just waited for a sign of life from `target`. */
   hasAwaitedLeader = false;
 
-  constructor(request: StoreRequest, principal: string, requestId: RequestId, encoded: Uint8Array | null = null) {
+  constructor(
+    request: StoreRequest,
+    principal: string,
+    requestId: RequestId,
+    { encoded, rejection }: { readonly encoded?: Uint8Array; readonly rejection?: StoreErrorCode } = {},
+  ) {
     super();
-    this.encoded = encoded;
+    this.encoded = encoded ?? null;
+    this.callerRejection = rejection ?? null;
     this.request = request;
     this.principal = principal;
     this.requestId = requestId;
@@ -57,7 +65,10 @@ export class WriteTask extends Task<RouterReply> {
     const { request, principal } = this;
     if (map.shards.length === 0) return this.after(PAUSE, 'begin');
     this.authRevision = authRevision;
-    this.rejection = auth.authorize(principal, request)?.code ?? (hasAlarm && needsSpace(request) ? 'noSpace' : null);
+    this.rejection =
+      this.callerRejection ??
+      auth.authorize(principal, request)?.code ??
+      (hasAlarm && needsSpace(request) ? 'noSpace' : null);
     this.conditions = auth.leaseConditions(principal, request);
     if (request.type === 'leaseRevoke') return this.after(subtask(new LeaseHoldersTask(request.id)), 'send');
     return this.conditions.length === 0

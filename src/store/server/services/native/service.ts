@@ -5,7 +5,7 @@
  * The member only relays:
  *
  * 1. Each connection gets a temporary process address on this member.
- * 2. Each request is validated, marked with the authenticated principal, and sent to the local replica under that
+ * 2. Each request is validated (`command-gate.ts`), marked with the authenticated principal, and sent to the local replica under that
  *    address. In a sharded store it goes to the router instead.
  * 3. Whatever any replica sends to that address is encoded and forwarded to the client.
  * 4. Every second, and whenever the leader changes, the client gets a view of the cluster. It doubles as a heartbeat.
@@ -30,19 +30,13 @@ import { StoreRequest, StoreResponse } from '../../../api/command_pb.ts';
 import { status } from '../../../api/status-codes.ts';
 import { toGatewayMessage } from '../../../machine/node.ts';
 import type { StoreResult, Unfinished } from '../../../machine/outcome.ts';
-import { refuse } from '../../../machine/refusal.ts';
-import {
-  DEFAULT_REQUEST_LIMITS,
-  isOperation,
-  isUnsupportedIncrement,
-  type RequestLimits,
-  validate,
-} from '../../../machine/validate.ts';
-import type { ClientConnection, Member } from '../../api.ts';
+import { isOperation } from '../../../machine/validate.ts';
+import type { ClientConnection, Member, RoutedRequest } from '../../api.ts';
 import type { Origin } from '../../transport/call.ts';
 import type { NativeAcceptor, NativeHandler, NativeLink } from '../../transport/native/link.ts';
 import { type Authenticator, countAuthRefusal } from '../auth/authenticator.ts';
 import { type CallCounts, PendingNativeCalls, resultStatus } from '../call-counts.ts';
+import { CommandGate, type Verdict } from './command-gate.ts';
 import { NativeLogin } from './login.ts';
 
 /**
@@ -61,6 +55,7 @@ export class NativeService implements NativeAcceptor {
   readonly #authenticator: Authenticator;
   readonly #clients = new Set<NativeClient>();
   readonly #calls: CallCounts;
+  readonly #gate: CommandGate;
   readonly #stopViews: () => void;
 
   constructor(member: Member, authenticator: Authenticator, calls: CallCounts) {
@@ -68,6 +63,7 @@ export class NativeService implements NativeAcceptor {
     this.#member = member;
     this.#stopViews = member.environment.repeat(VIEW_INTERVAL_MS, () => this.#onSecond());
     this.#calls = calls;
+    this.#gate = new CommandGate(member);
   }
 
   accept(origin: Origin, open: (handler: NativeHandler) => NativeLink): boolean {
@@ -81,7 +77,7 @@ export class NativeService implements NativeAcceptor {
       },
     });
     if (replicaLink === null) return false;
-    const nativeClient = new NativeClient(origin, open, replicaLink, this.#calls, this.#authenticator, member, () =>
+    const nativeClient = new NativeClient(origin, open, replicaLink, this.#calls, this.#authenticator, this.#gate, () =>
       this.#clients.delete(nativeClient),
     );
     this.#clients.add(nativeClient);
@@ -116,8 +112,7 @@ class NativeClient {
   readonly reads: PendingNativeCalls;
   readonly connection: NativeLink;
   readonly #replicaLink: ClientConnection;
-  readonly #member: Pick<Member, 'clusterFormat'>;
-  readonly #limits: RequestLimits;
+  readonly #gate: CommandGate;
   /**
    * In a sharded store the client picks a random session id itself, and this is that id. A connection may use only one,
    * because shards keep deduplication records for a limited number of sessions, and extra sessions could evict those of
@@ -131,11 +126,10 @@ class NativeClient {
     replicaLink: ClientConnection,
     counts: CallCounts,
     authenticator: Authenticator,
-    member: Pick<Member, 'requestLimits' | 'clusterFormat'>,
+    gate: CommandGate,
     onClosed: () => void,
   ) {
-    this.#member = member;
-    this.#limits = member.requestLimits ?? DEFAULT_REQUEST_LIMITS;
+    this.#gate = gate;
     this.#replicaLink = replicaLink;
     this.writes = new PendingNativeCalls(counts, 'writes');
     this.reads = new PendingNativeCalls(counts, 'reads');
@@ -185,23 +179,40 @@ class NativeClient {
       throw new Error(`native clients may not send "${request.type}" commands`);
     if (request.type === 'leaseGrant' && request.id === 0n)
       throw new Error('native client sent a leaseGrant with lease id 0: the client must choose a non-zero id itself');
-    this.writes.begin(sequence, request, body.length);
-    const isTooLarge = body.length > this.#limits.requestBytesMax;
-    const unsupported = isUnsupportedIncrement(request, this.#member.clusterFormat) ? refuse('malformedRequest') : null;
-    const refusal = isTooLarge ? refuse('requestTooLarge') : (validate(request, this.#limits) ?? unsupported);
-    if (refusal !== null) return this.send(['reply', session, sequence, completeCall(this.writes, sequence, refusal)]);
-    const { principal } = this.login;
-    if (session >= SECRET_SESSION_MIN) {
-      const client = this.#replicaLink.address;
-      const command = { type: 'execute', client, session, sequence, acknowledged, principal, body } as const;
-      return this.#replicaLink.send({ type: 'request', command });
+    if (session < SECRET_SESSION_MIN) {
+      this.#randomSession ??= session;
+      if (session !== this.#randomSession)
+        throw new Error(
+          `native client sent a write in session ${session}, but its connection already uses session ${this.#randomSession} and may use only one`,
+        );
     }
-    this.#randomSession ??= session;
-    if (session !== this.#randomSession)
-      throw new Error(
-        `native client sent a write in session ${session}, but its connection already uses session ${this.#randomSession} and may use only one`,
-      );
-    this.#replicaLink.route({ request, encoded: body, principal, session, sequence, acknowledged });
+    this.writes.begin(sequence, request, body.length);
+    const command = { request, encoded: body, principal: this.login.principal, session, sequence, acknowledged };
+    const verdict = this.#gate.check(command);
+    if (verdict instanceof Promise) void verdict.then((settled) => this.#onVerdict(command, settled));
+    else this.#onVerdict(command, verdict);
+  }
+
+  #onVerdict(command: RoutedRequest, verdict: Verdict): void {
+    const { encoded: body, principal, session, sequence, acknowledged } = command;
+    const client = this.#replicaLink.address;
+    switch (verdict.type) {
+      case 'pass':
+        if (session < SECRET_SESSION_MIN) return this.#replicaLink.route(command);
+        return this.#replicaLink.send({
+          type: 'request',
+          command: { type: 'execute', client, session, sequence, acknowledged, principal, body },
+        });
+      case 'refuseCommand':
+        return this.onReplica({ type: 'reply', session, sequence, reply: verdict.refusal }, client);
+      case 'refuseTransmission':
+        return this.onReplica(
+          { type: 'refused', of: sequence, session, reason: verdict.reason, definite: true },
+          client,
+        );
+      default:
+        return verdict satisfies never;
+    }
   }
 
   #onRead(id: number, encoded: Uint8Array): void {

@@ -9,6 +9,7 @@ import { randomUUID } from 'node:crypto';
 import { assert } from '../../../../kernel/assert.ts';
 import { encode } from '../../../../kernel/index.ts';
 import { type PaxosMessage, SECRET_SESSION_MIN } from '../../../../protocols/index.ts';
+import { acknowledgesItself } from '../../../../protocols/multi-paxos/sessions.ts';
 import {
   type IncomingCall,
   NoAnswerError,
@@ -25,16 +26,13 @@ import { UNAUTHENTICATED } from '../../../machine/auth/principal.ts';
 import type { StoreResult, Unfinished } from '../../../machine/outcome.ts';
 import { HISTORY_COMPACTED } from '../../../machine/refusal.ts';
 import { isOperation, toCommand } from '../../../machine/validate.ts';
-import type { ClientConnection, Member } from '../../api.ts';
+import type { Member } from '../../api.ts';
+import { attemptCommand } from '../attempt.ts';
 
-/** How long the member works on one call. After that, the client gets an error that explains the delay, and retries. */
-const ATTEMPT_TIMEOUT_MS = 1_500;
 const NO_LEADER =
   'no leader answered in time; check that a majority of the members are running and can reach each other';
 const SHARDED =
   'a sharded store does not support exactly-once calls from clients of 0.1; upgrade the client, or use at-most-once semantics';
-
-type Command = (PaxosMessage & { readonly type: 'request' })['command'];
 
 /** Answers `openSession` for clients of 0.1. */
 export function openLegacySessions(member: Member): ServerInterceptor {
@@ -61,6 +59,10 @@ export async function callInSession<Request extends StoreRequest>(
   // Clients may not use lower session ids: those belong to the members themselves, or to sessions opened before the
   // cluster was upgraded.
   if (position.session < SECRET_SESSION_MIN) throw new SessionLostError();
+  if (acknowledgesItself(position))
+    throw new RejectedError(
+      `call ${position.sequence} may only acknowledge earlier calls (got ${position.acknowledged})`,
+    );
   const body = toCommand(request);
   if ('type' in body) return body;
   const response = await attempt(member, (client) => ({
@@ -80,28 +82,12 @@ export async function callInSession<Request extends StoreRequest>(
   return (await member.buildResponse(request, reply.outcome, { principal: UNAUTHENTICATED })) as ResponseTo<Request>;
 }
 
-/** Sends a command to the replica. Returns the response, or null after a timeout. */
-async function attempt(
-  member: Member,
-  command: (client: ClientConnection['address']) => Command,
-): Promise<PaxosMessage | null> {
-  const { promise, resolve } = Promise.withResolvers<PaxosMessage | null>();
-  const connection = member.connectClient({
-    onMessage: (_from, message) => resolve(message),
-    onChange: () => undefined,
-  });
-  if (connection === null)
-    throw new NotExecutedError(
-      'sessions for exactly-once calls are unavailable until this member has joined its cluster and all members are upgraded; retry later',
-    );
-  const timer = setTimeout(resolve, ATTEMPT_TIMEOUT_MS, null).unref();
-  try {
-    connection.send({ type: 'request', command: command(connection.address) });
-    return await promise;
-  } finally {
-    clearTimeout(timer);
-    connection.close();
-  }
+async function attempt(...given: Parameters<typeof attemptCommand>): Promise<PaxosMessage | null> {
+  const response = await attemptCommand(...given);
+  if (response !== 'notSent') return response;
+  throw new NotExecutedError(
+    'sessions for exactly-once calls are unavailable until this member has joined its cluster and all members are upgraded; retry later',
+  );
 }
 
 function describeFailure(response: PaxosMessage | null): string {

@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect as dial } from 'node:net';
+import { describe, type TestContext, test } from 'node:test';
+import { until } from '../../../../../test/e2e/until.ts';
+import { isBytes } from '../../../../kernel/realms.ts';
+import { FORMAT_0_2, FORMAT_0_3 } from '../../../../runtimes/host/directory/format.ts';
+import { Channel } from '../../../../runtimes/host/net/channel.ts';
+import { RANDOM_SESSION_MIN, type ToClient, type ToMember } from '../../../api/calls/native-messages.ts';
+import { IncrementRequest, StoreRequest, StoreResponse } from '../../../api/command_pb.ts';
+import { connect, op } from '../../../client/index.ts';
+import { refuse } from '../../../machine/refusal.ts';
+import { DEFAULT_REQUEST_LIMITS, type RequestLimits } from '../../../machine/validate.ts';
+import { RunningMember } from '../../member/member.ts';
+import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../../served.fixture.ts';
+import { NativeConnection } from '../../transport/native/connection.ts';
+import { CommandGate } from './command-gate.ts';
+
+const TXN = op.txn({ success: [op.put('a', '1', { previous: true }), op.put('z', '1')] });
+const LOW_LIMITS = { tooManyOperations: { txnOperationsMax: 1 }, requestTooLarge: { requestBytesMax: 16 } };
+
+/** Stands in for a retry at another member, which has other limits. */
+function setLimits({ member }: Served, limits: Partial<RequestLimits>): void {
+  Object.assign(member, { requestLimits: { ...DEFAULT_REQUEST_LIMITS, ...limits } });
+}
+
+/** Opens a session that, like the clients of 0.2 and 0.3, takes every reply as final. */
+async function openSession(t: TestContext, { port, member }: Served) {
+  const received: ToClient[] = [];
+  const socket = dial(port, '127.0.0.1');
+  const onMessages = (messages: readonly unknown[]) => received.push(...(messages as ToClient[]));
+  const channel = new Channel<ToMember>(socket, { frameBytesMax: 2 ** 20, onMessages, onClosed: () => {} });
+  t.after(() => channel.close(null));
+  const exchange = (message: ToMember) => {
+    received.length = 0;
+    channel.send(message);
+    return until(
+      () => received.find((each) => each[0] === 'reply' || each[0] === 'other'),
+      () => 'a response',
+    );
+  };
+  await member.catchUp(LONG_TIMEOUT.timeoutMs);
+  const opened = await exchange(['open', 'nonce']);
+  assert(opened[0] === 'other');
+  const session = member.isSharded ? RANDOM_SESSION_MIN : opened[1].session;
+  const transmit = async (sequence: number, request: StoreRequest) => {
+    const response = await exchange(['execute', session, sequence, 0, StoreRequest.encode(request)]);
+    if (response[0] === 'other') return response[1];
+    assert(isBytes(response[3]));
+    return StoreResponse.decode(response[3]);
+  };
+  const execute = (sequence: number, request: StoreRequest) =>
+    until(
+      () => transmit(sequence, request).then((response) => ('definite' in response ? undefined : response)),
+      () => 'a reply',
+    );
+  return { session, channel, socket, transmit, execute };
+}
+
+for (const isSharded of [false, true]) {
+  describe(`a member with lower limits in a ${isSharded ? 'sharded' : 'single-group'} store`, () => {
+    for (const [code, limits] of Object.entries(LOW_LIMITS)) {
+      test(`says ${code} only of a command that no member has executed or will execute`, async (t) => {
+        await using served = await serveMember();
+        if (isSharded) await enableSharding([served], ['m']);
+        const { execute } = await openSession(t, served);
+        const first = await execute(1, TXN);
+        assert.equal(first.type, 'txn');
+
+        setLimits(served, limits);
+        assert.deepEqual(await execute(1, TXN), first);
+        assert.partialDeepStrictEqual(await execute(2, TXN), { type: 'refused', code });
+
+        setLimits(served, {});
+        assert.equal((await execute(2, TXN)).type, 'refused');
+        assert.partialDeepStrictEqual(await served.member.call(op.get('z'), LONG_TIMEOUT), { kvs: [{ version: 1 }] });
+      });
+    }
+  });
+}
+
+test('a member that has not learned of the format refuses only its own transmission of an increment', async (t) => {
+  await using served = await serveMember();
+  const { transmit, execute } = await openSession(t, served);
+  const increment = IncrementRequest.of({ key: Uint8Array.of(1), by: 1n, safeInteger: true });
+  const first = await execute(1, increment);
+  const format = t.mock.getter(RunningMember.prototype, 'clusterFormat', () => FORMAT_0_2);
+  assert.partialDeepStrictEqual(await transmit(1, increment), { type: 'refused', reason: 'noLeader', definite: true });
+  format.mock.restore();
+  assert.deepEqual(await execute(1, increment), first);
+});
+
+test('a request that every member would refuse does not enter the log', async (t) => {
+  await using served = await serveMember();
+  const { execute } = await openSession(t, served);
+  const fences = t.mock.method(RunningMember.prototype, 'connectClient').mock;
+  const request = op.txn({ success: [op.put('a', '1'), op.put('a', '2')] });
+  assert.partialDeepStrictEqual(await execute(1, request), { code: 'duplicateKey' });
+  assert.equal(fences.callCount(), 0);
+});
+
+test('a client whose command acknowledges itself is disconnected', async (t) => {
+  await using served = await serveMember();
+  const { session, channel, socket } = await openSession(t, served);
+  channel.send(['execute', session, 1, 1, StoreRequest.encode(TXN)]);
+  await once(socket, 'close');
+  assert.equal(served.member.status().revision, 1);
+});
+
+describe('a client of members of 0.3, which refuse outside the log', () => {
+  test('does not believe the refusal of a retry', async (t) => {
+    t.mock.getter(RunningMember.prototype, 'clusterFormat', () => FORMAT_0_3);
+    await using served = await serveMember();
+    await using store = connect(served.address, LONG_TIMEOUT);
+    await store.put('counter', '0');
+    const { send } = NativeConnection.prototype;
+    let replies = 0;
+    t.mock.method(NativeConnection.prototype, 'send', function (this: NativeConnection, message: ToClient) {
+      if (message[0] === 'reply') replies += 1;
+      if (message[0] === 'reply' && replies === 1) this.close();
+      else send.call(this, message);
+    });
+    const { check } = CommandGate.prototype;
+    t.mock.method(CommandGate.prototype, 'check', function (this: CommandGate, ...given: Parameters<typeof check>) {
+      const isBehind = replies > 0 && replies < 3 && given[0].request.type === 'increment';
+      return isBehind ? { type: 'refuseCommand', refusal: refuse('malformedRequest') } : check.apply(this, given);
+    });
+    assert.equal(await store.increment('counter'), 1);
+    assert.equal((await store.get('counter'))?.valueText, '1');
+  });
+
+  test('believes the refusal of its only transmission', async (t) => {
+    t.mock.getter(RunningMember.prototype, 'clusterFormat', () => FORMAT_0_3);
+    t.mock.method(CommandGate.prototype, 'check', () => ({
+      type: 'refuseCommand',
+      refusal: refuse('tooManyOperations'),
+    }));
+    await using served = await serveMember();
+    await using store = connect(served.address, LONG_TIMEOUT);
+    await assert.rejects(store.commit(TXN), { code: 'tooManyOperations' });
+  });
+});

@@ -1,0 +1,97 @@
+/**
+ * Decides whether a native client's command may be passed on, under one rule: never answer "not executed" to what may be
+ * a retry. Another member may have accepted a copy of the command, or may still do so. Outside the log, a member can
+ * therefore refuse in only three ways:
+ *
+ * 1. With a final error, if every member would refuse the request, so that no copy can be executed.
+ * 2. With a refusal of this one transmission. The client counts its transmissions, and concludes "not executed" only when
+ *    all were refused. This suits any condition that passes, and is also how the replica and the router refuse.
+ * 3. With a final error, after a fence: a command without effect that is logged under the same sequence number. The
+ *    deduplication record then shows that the request was executed, or keeps every later copy from being executed.
+ */
+import { SECRET_SESSION_MIN } from '../../../../protocols/index.ts';
+import type { RefusalReason } from '../../../../protocols/multi-paxos/messages.ts';
+import { type StoreErrorCode, type StoreRefusal, StoreRequest } from '../../../api/command_pb.ts';
+import { CompactRequest } from '../../../api/kv_pb.ts';
+import type { StoreResult, Unfinished } from '../../../machine/outcome.ts';
+import { refuse } from '../../../machine/refusal.ts';
+import {
+  DEFAULT_REQUEST_LIMITS,
+  HIGHEST_REQUEST_LIMITS,
+  isReadOnly,
+  isUnsupportedIncrement,
+  validate,
+} from '../../../machine/validate.ts';
+import type { Member, RoutedRequest } from '../../api.ts';
+import { ATTEMPT_TIMEOUT_MS, attemptCommand } from '../attempt.ts';
+
+export type Verdict =
+  | { readonly type: 'pass' }
+  /** No copy of the command has been executed, or ever will be. */
+  | { readonly type: 'refuseCommand'; readonly refusal: StoreRefusal }
+  /** This transmission will not be executed. Nothing is known of the others. */
+  | { readonly type: 'refuseTransmission'; readonly reason: RefusalReason };
+
+const PASS: Verdict = { type: 'pass' };
+/** Members of every version refuse this command, and no compaction can be at a lower revision. */
+const FENCE = StoreRequest.encode(CompactRequest.of({ revision: -1 }));
+/** Limit on the memory of the requests that wait for their fences, each of which counts as at least `FENCE_BYTES_MIN`. */
+const FENCING_BYTES_MAX = 32 * 1024 * 1024;
+const FENCE_BYTES_MIN = 4 * 1024;
+
+export class CommandGate {
+  readonly #member: Member;
+  #fencingBytes = 0;
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  /** Returns a promise only if the verdict needs the log. It never rejects. */
+  check(command: RoutedRequest): Verdict | Promise<Verdict> {
+    const { request, encoded } = command;
+    const { requestLimits = DEFAULT_REQUEST_LIMITS, clusterFormat } = this.#member;
+    const isTooLarge = encoded.length > requestLimits.requestBytesMax;
+    const refusal = isTooLarge ? refuse('requestTooLarge') : validate(request, requestLimits);
+    // A client sends such an increment only after some member has reported the new format, so this member is behind.
+    if (refusal === null) return isUnsupportedIncrement(request, clusterFormat) ? refuseTransmission('noLeader') : PASS;
+    const isFinal = isReadOnly(request) || validate(request, HIGHEST_REQUEST_LIMITS) !== null;
+    return isFinal ? { type: 'refuseCommand', refusal } : this.#refuseAfterFence(command, refusal);
+  }
+
+  async #refuseAfterFence(command: RoutedRequest, refusal: StoreRefusal): Promise<Verdict> {
+    if (this.#fencingBytes >= FENCING_BYTES_MAX) return refuseTransmission('overloaded');
+    const bytes = Math.max(FENCE_BYTES_MIN, command.encoded.length);
+    this.#fencingBytes += bytes;
+    const result = await (command.session >= SECRET_SESSION_MIN
+      ? this.#fenceInCore(command)
+      : this.#fenceInShard(command, refusal.code));
+    this.#fencingBytes -= bytes;
+    if (typeof result === 'string') return refuseTransmission(result);
+    // A fence cannot succeed, so this is the outcome of an earlier copy. Deduplication now gives the retry its response.
+    return result.type === 'refused' ? { type: 'refuseCommand', refusal } : PASS;
+  }
+
+  async #fenceInCore({ session, sequence, acknowledged, principal }: RoutedRequest): Promise<FenceResult> {
+    const fence = { type: 'execute', session, sequence, acknowledged, principal, body: FENCE } as const;
+    const response = await attemptCommand(this.#member, (client) => ({ ...fence, client }));
+    if (response === null || response === 'notSent') return 'noLeader';
+    if (response.type === 'reply') return response.reply as FenceResult;
+    return response.type === 'refused' ? response.reason : 'noLeader';
+  }
+
+  /** The request itself is the fence, because its keys decide which shard has its deduplication record. */
+  #fenceInShard(command: RoutedRequest, rejection: StoreErrorCode): Promise<FenceResult> {
+    const { request, encoded, principal, session, sequence, acknowledged } = command;
+    const requestId = { client: String(session), sequence, acknowledged };
+    const job = { type: 'request', request, encoded, principal, requestId, rejection } as const;
+    return this.#member.run<FenceResult>(job, { timeoutMs: ATTEMPT_TIMEOUT_MS }).catch(() => 'noLeader' as const);
+  }
+}
+
+/** What is recorded under the command's sequence number, or why the fence did not find out. */
+type FenceResult = StoreResult | Unfinished | RefusalReason;
+
+function refuseTransmission(reason: RefusalReason): Verdict {
+  return { type: 'refuseTransmission', reason };
+}
