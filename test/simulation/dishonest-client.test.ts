@@ -5,8 +5,8 @@ import { StoreMachine } from '../../src/store/machine/machine.ts';
 import { prepareMembers, replace, simulateDishonestClient } from './dishonest-client.ts';
 
 const STORES = { 'a single group': null, 'range shards': ['K', 'b'], 'hash partitions': 'hashed' } as const;
-/** Each seed takes about a second. */
-const SEEDS = Number(process.env.DISHONEST_SEEDS ?? 1);
+/** Each seed takes about a second. Raise this for a while after a change to sessions or deduplication. */
+const SEEDS = 1;
 const MUTANT_SEEDS_MAX = 10;
 
 for (const [name, bounds] of Object.entries(STORES)) {
@@ -21,7 +21,8 @@ test('a dishonest client catches replicas that check the session again when a co
   const { resume } = Sessions.prototype;
   const begun = new WeakSet<Sessions>();
   replace(t, Sessions.prototype, 'resume', function (this: Sessions, command, run) {
-    if (begun.delete(this) && command.acknowledged >= command.sequence) return { type: 'refused', reason: 'acknowledged' };
+    if (begun.delete(this) && command.acknowledged >= command.sequence)
+      return { type: 'refused', reason: 'acknowledged' };
     const execution = resume.call(this, command, run);
     if (execution.type === 'unfinished') begun.add(this);
     return execution;

@@ -22,12 +22,12 @@ import { DEFAULT_STORE_LIMITS } from '../../src/store/machine/limits.ts';
 import { REPLICA } from '../../src/store/machine/process-names.ts';
 import { someRequest } from '../../src/store/machine/some-request.fixture.ts';
 import { validate } from '../../src/store/machine/validate.ts';
-import type { MapChange } from '../../src/store/sharding/messages.ts';
-import { Router } from '../../src/store/sharding/router/router.ts';
-import { singleKeySpan } from '../../src/store/sharding/txn/read-write-set.ts';
 import { CORE, NO_MAP, ROUTER, shardsForSpan } from '../../src/store/sharding/map.ts';
+import type { MapChange } from '../../src/store/sharding/messages.ts';
 import type { Job } from '../../src/store/sharding/router/jobs.ts';
+import { Router } from '../../src/store/sharding/router/router.ts';
 import { GroupMachine } from '../../src/store/sharding/shard/machine.ts';
+import { singleKeySpan } from '../../src/store/sharding/txn/read-write-set.ts';
 import { Connection } from '../../src/store/simulated/connection.ts';
 import { Incarnation } from '../../src/store/simulated/incarnation.ts';
 import { simulate } from '../../src/store/simulated/index.ts';
@@ -142,7 +142,12 @@ function runJob(simulation: Simulation, member: NodeId, number: number, job: Job
 }
 
 /** Replaces a property until the test ends. A mock would record every call, which is slow. */
-export function replace<Owner, Key extends keyof Owner>(t: TestContext, owner: Owner, key: Key, value: Owner[Key]): void {
+export function replace<Owner, Key extends keyof Owner>(
+  t: TestContext,
+  owner: Owner,
+  key: Key,
+  value: Owner[Key],
+): void {
   const original = owner[key];
   owner[key] = value;
   t.after(() => {
@@ -212,7 +217,9 @@ function nextMapChange(simulation: Simulation, bounds: Bounds): MapChange | null
   const [map = NO_MAP] = [...simulation.processes()].flatMap(([, each]) => (each instanceof Router ? [each.map] : []));
   const [shard] = shardsForSpan(map, singleKeySpan(SPLIT_KEY));
   if (shard === undefined) return { type: 'grow', bounds, replicas: [MEMBERS, MEMBERS, MEMBERS, MEMBERS] };
-  return bounds === 'hashed' || shard.from === SPLIT_KEY ? null : { type: 'split', shard, at: SPLIT_KEY, replicas: MEMBERS };
+  return bounds === 'hashed' || shard.from === SPLIT_KEY
+    ? null
+    : { type: 'split', shard, at: SPLIT_KEY, replicas: MEMBERS };
 }
 
 /**
@@ -264,7 +271,11 @@ export function simulateDishonestClient(seed: number, bounds: Bounds | null): Pr
     for (const key of HONEST_KEYS) while (!(await record('last', store, { type: 'increment', key, by: 1 })));
     while (!isSettled(simulation)) await clock.wait(PAUSE_MS);
 
-    assert.equal(checkLinearizability(history.operations, keyValue).linearizable, true, 'the history must be linearizable');
+    assert.equal(
+      checkLinearizability(history.operations, keyValue).linearizable,
+      true,
+      'the history must be linearizable',
+    );
     assertReplicasEqual(simulation);
     assert.ok(dishonest.replies > 0 && dishonest.bypasses > 0, 'the dishonest client must have been served');
   });
