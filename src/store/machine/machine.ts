@@ -243,7 +243,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
     return step.done ? step.value : unevaluatedOutcome(revision);
   }
 
-  /** Evaluates a read-only transaction in steps. If its revision is compacted meanwhile, it reads a newer one. */
+  /** Evaluates a read-only transaction in steps. If its revision is compacted meanwhile, it reads a newer one, once. */
   private *evaluateLongRead(request: TxnRequest, revision: number): Slices<StoreResult> {
     for (let at = revision; ; at = this.versions.revision) {
       try {
@@ -251,7 +251,8 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
         return 'type' in outcome ? outcome : yield* this.buildResponse(request, outcome);
       } catch (error) {
         if (!(error instanceof CompactedError)) throw error;
-        if (this.versions.revision < this.compaction.revision) return { type: 'answerGone', revision }; // the keys have moved to shards
+        const hasMovedToShards = this.versions.revision < this.compaction.revision;
+        if (hasMovedToShards || at !== revision) return { type: 'answerGone', revision };
       }
     }
   }

@@ -2,7 +2,7 @@ import type { Address } from '../../kernel/index.ts';
 import type { Execute, MembershipChange, Outcome, PaxosMessage } from '../../protocols/index.ts';
 import type { Blocker } from '../api/calls/blocker.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
-import type { Operation, OperationResponse } from '../api/kv_pb.ts';
+import type { Operation, OperationResponse, RangeRequest, TxnRequest } from '../api/kv_pb.ts';
 import type { MemberStatus } from '../api/member-status.ts';
 import type { ResponseTo } from '../api/response.ts';
 import type { Auth } from '../machine/auth/auth.ts';
@@ -12,6 +12,15 @@ import type { Job } from '../sharding/router/jobs.ts';
 import type { Environment } from './environment.ts';
 import type { KeyspaceWatches } from './keyspace/keyspace.ts';
 import type { AdminHost } from './maintenance/admin-host.ts';
+
+/** Reads that no compaction can overtake. */
+export interface HeldReads extends Disposable {
+  /** Like `Member.call`, for a valid read. All ranges that name no revision are read at the same one. */
+  call<Request extends RangeRequest | TxnRequest>(
+    request: Request,
+    options: CallOptions,
+  ): Promise<ResponseTo<Request> | StoreRefusal>;
+}
 
 export interface CallOptions {
   /**
@@ -110,6 +119,12 @@ export interface Member {
    * @throws AnswerGoneError  if the request was a write and the history that it needs has been compacted
    */
   buildResponse(request: Operation, outcome: Outcome, options?: CallOptions): Promise<OperationResponse | StoreRefusal>;
+
+  /**
+   * Keeps everything that this member has applied readable until the result is disposed. Returns null if that is not
+   * possible now. It takes a flush, or a command in every group.
+   */
+  holdForReads(): Promise<HeldReads | null>;
 
   /**
    * Changes the membership. The leader allows one change at a time, and none that would leave it without a live quorum.

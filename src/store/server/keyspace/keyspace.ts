@@ -12,6 +12,7 @@ import type { View } from '../../../kernel/index.ts';
 import type { Outcome } from '../../../protocols/index.ts';
 import type { Blocker } from '../../api/calls/blocker.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
+import type { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { WatchCreate } from '../../api/watch_pb.ts';
 import type { StoreStats } from '../../machine/machine.ts';
 import type { GatewayMessage } from '../../machine/node.ts';
@@ -51,6 +52,12 @@ export type EncodedRequest = Pick<Job & { readonly type: 'request' }, 'request' 
   readonly encoded: Uint8Array;
 };
 
+/** Keeps the store readable as of one revision, whatever is compacted, until it is disposed. */
+export interface ReadHold extends Disposable {
+  /** Executes a valid and authorized read. All ranges that name no revision are read at the same one. */
+  read(request: RangeRequest | TxnRequest, options: CallOptions): Promise<StoreResult>;
+}
+
 export interface KeyspaceRequests {
   /**
    * Executes a valid request on keys or leases.
@@ -64,6 +71,12 @@ export interface KeyspaceRequests {
    * @param outcome  the few numbers, such as the revision, that the replica returned in place of the full response
    */
   buildResponse(request: StoreRequest, outcome: Outcome, options: CallOptions): Promise<StoreResult>;
+  /**
+   * Holds a revision that includes everything this member has applied. That takes a flush, or a command in every group.
+   * @param pin  flushes and pins the core replica's storage
+   * @throws UnavailableError  if a group is down, or there are too many holds
+   */
+  holdForReads(pin: () => Promise<CorePin>): Promise<ReadHold>;
   /** Waits until this member reflects every write that was acknowledged, by any member, before the call. */
   catchUp(options: CallOptions): Promise<void>;
   /**

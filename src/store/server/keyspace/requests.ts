@@ -1,23 +1,31 @@
 import { DamagedRowError } from '../../../kernel/index.ts';
+import type { Outcome } from '../../../protocols/index.ts';
 import { AnswerGoneError, notExecuted, UnavailableError } from '../../api/calls/errors.ts';
 import type { StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
+import type { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
+import { TRUSTED } from '../../machine/auth/principal.ts';
 import { toGatewayMessage } from '../../machine/node.ts';
+import type { StoreResult } from '../../machine/outcome.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { HISTORY_COMPACTED, refuse, refuseDamaged } from '../../machine/refusal.ts';
 import { isReadOnly, isUnsupportedIncrement, type RequestLimits } from '../../machine/validate.ts';
-import type { CallOptions } from '../api.ts';
+import type { CallOptions, HeldReads } from '../api.ts';
 import { clusterFormat, requireRequestSupport } from './cluster-format.ts';
 import type { Dispatcher } from './dispatcher.ts';
-import type { Execution, KeyspaceRequests, MemberContext } from './keyspace.ts';
+import type { CorePin, Execution, KeyspaceRequests, MemberContext } from './keyspace.ts';
 import { ResponseTooLargeError } from './time-slicer.ts';
+
+/** The result of a read whose revision was compacted after the read had begun. */
+const OVERTAKEN: StoreRefusal = { ...refuse('compacted') };
 
 /**
  * The steps of a request that are the same for every keyspace: validate it, execute it, and build its response.
  *
  * A replica does not build a large response while it applies its log, because that would block everything else. Instead
  * it returns an `Outcome`: a few numbers, such as the revision. This class then builds the response from history, in
- * time slices.
+ * time slices. If a compaction overtakes a read of the latest state meanwhile, the read is repeated under a hold, which no
+ * compaction can overtake.
  */
 export class Requests {
   /** Number of writes that are being executed. */
@@ -26,8 +34,17 @@ export class Requests {
   readonly #dispatcher: Dispatcher;
   readonly #keyspace: KeyspaceRequests;
   readonly #limits: RequestLimits | undefined;
+  readonly #pin: () => Promise<CorePin>;
 
-  constructor(context: MemberContext, dispatcher: Dispatcher, keyspace: KeyspaceRequests, limits?: RequestLimits) {
+  /** @param pin  flushes and pins the core replica's storage */
+  constructor(
+    context: MemberContext,
+    dispatcher: Dispatcher,
+    keyspace: KeyspaceRequests,
+    pin: () => Promise<CorePin>,
+    limits?: RequestLimits,
+  ) {
+    this.#pin = pin;
     this.#limits = limits;
     this.#context = context;
     this.#dispatcher = dispatcher;
@@ -58,7 +75,27 @@ export class Requests {
       this.pendingWrites -= writes;
     }
     if (result.type !== 'unfinished' && result.type !== 'answerGone') return result as ResponseTo<Request>;
-    return this.finish(request, result, options);
+    const response = await this.finish(request, result, options);
+    if (response !== OVERTAKEN || !isReadOnly(request)) return response;
+    if (request.type === 'range' && request.revision > 0) return response;
+    using held = await this.holdForReads();
+    return await (held === null ? this.call(request, options) : held.call<typeof request>(request, options));
+  }
+
+  /** Returns null if no hold can be placed now. */
+  async holdForReads(): Promise<HeldReads | null> {
+    const hold = await this.#keyspace.holdForReads(this.#pin).catch((error: unknown) => {
+      if (error instanceof UnavailableError || error instanceof DamagedRowError) return null;
+      throw error;
+    });
+    if (hold === null) return null;
+    const { auth } = this.#context.core.machine;
+    return {
+      call: async <Request extends RangeRequest | TxnRequest>(request: Request, options: CallOptions) =>
+        auth.authorize(options.principal ?? TRUSTED, request) ??
+        this.finish(request, { type: 'unfinished', outcome: [] }, options, () => hold.read(request, options)),
+      [Symbol.dispose]: () => hold[Symbol.dispose](),
+    };
   }
 
   /**
@@ -69,12 +106,14 @@ export class Requests {
     request: Request,
     result: Extract<Execution, { readonly type: 'unfinished' | 'answerGone' }>,
     options: CallOptions,
+    build: (outcome: Outcome) => Promise<StoreResult> = (outcome) =>
+      this.#keyspace.buildResponse(request, outcome, options),
   ): Promise<ResponseTo<Request> | StoreRefusal> {
     const isRead = isReadOnly(request);
     let reason = HISTORY_COMPACTED;
     if (result.type === 'unfinished') {
       try {
-        const response = await this.#keyspace.buildResponse(request, result.outcome, options);
+        const response = await build(result.outcome);
         if (response.type !== 'answerGone') return response as ResponseTo<Request>;
       } catch (thrown) {
         // A single-member store has no peer from which to repair the damaged row, so report an error that is not
@@ -89,7 +128,7 @@ export class Requests {
         reason = error.why;
       }
     }
-    if (isRead) return refuse('compacted');
+    if (isRead) return OVERTAKEN;
     throw new AnswerGoneError(result.type === 'answerGone' ? result.revision : (result.outcome[0] ?? 0), reason);
   }
 

@@ -25,13 +25,15 @@ const JOB_OPTIONS = { timeoutMs: 30_000 };
 const HOLD_TTL_MS = 90_000;
 const HOLD_RENEWAL_MS = HOLD_TTL_MS / 3;
 
-/** @param authPages  the users and roles, read from the core */
-export async function snapshotGroups(
-  jobs: JobRunner,
-  environment: Environment,
-  authPages: readonly Page[],
-  timeMs: number,
-): Promise<PinnedState> {
+interface GroupHolds {
+  readonly shards: readonly Shard[];
+  readonly renewIfDue: () => Promise<void>;
+  readonly release: () => void;
+  readonly releaseAndThrow: (error: unknown) => never;
+}
+
+/** Places a compaction hold on every group. Any revision that is fetched afterwards stays readable. */
+export async function holdGroups(jobs: JobRunner, environment: Environment): Promise<GroupHolds> {
   const hold = { name: environment.randomBytes(16).toString('hex'), revision: await fetchPosition(jobs) };
   const holdFor = (forMs: number): Promise<Shard[]> =>
     jobs.runJob<Shard[]>({ type: 'reprieve', reprieve: { ...hold, forMs } }, JOB_OPTIONS).catch((error) => {
@@ -45,14 +47,28 @@ export async function snapshotGroups(
   };
   let renewedAtMs = environment.realNow();
   const shards = await holdFor(HOLD_TTL_MS).catch(releaseAndThrow);
+  const renewIfDue = async (): Promise<void> => {
+    if (environment.realNow() - renewedAtMs < HOLD_RENEWAL_MS) return;
+    renewedAtMs = environment.realNow();
+    await holdFor(HOLD_TTL_MS);
+  };
+  return { shards, renewIfDue, release, releaseAndThrow };
+}
+
+/** @param authPages  the users and roles, read from the core */
+export async function snapshotGroups(
+  jobs: JobRunner,
+  environment: Environment,
+  authPages: readonly Page[],
+  timeMs: number,
+): Promise<PinnedState> {
+  const { shards, renewIfDue, release, releaseAndThrow } = await holdGroups(jobs, environment);
   const leases = await readLeases(jobs).catch(releaseAndThrow);
   async function* pages(): AsyncGenerator<Page> {
     yield* authPages;
     for await (const page of appendLeases(readShards(jobs, shards, leases.revision), leases)) {
       if (page.length > 0) yield page;
-      if (environment.realNow() - renewedAtMs < HOLD_RENEWAL_MS) continue;
-      renewedAtMs = environment.realNow();
-      await holdFor(HOLD_TTL_MS);
+      await renewIfDue();
     }
   }
   return { revision: leases.revision, timeMs, pages: pages(), [Symbol.dispose]: release };

@@ -3,6 +3,7 @@ import type { Blocker } from '../../api/calls/blocker.ts';
 import { ShardUnavailableError } from '../../api/calls/errors.ts';
 import { RETRY_MS_MAX } from '../../api/calls/native-messages.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
+import type { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { WatchCreate } from '../../api/watch_pb.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import type { GatewayMessage } from '../../machine/node.ts';
@@ -26,9 +27,10 @@ import type {
   Keyspace,
   KeyspaceTotals,
   MemberContext,
+  ReadHold,
 } from './keyspace.ts';
 import { RequestBudget } from './request-budget.ts';
-import { snapshotGroups } from './sharded-snapshot.ts';
+import { holdGroups, snapshotGroups } from './sharded-snapshot.ts';
 import { ShardedWatchEngine } from './sharded-watch-engine.ts';
 import { StatsCache } from './stats-cache.ts';
 import type { TimeSlicer } from './time-slicer.ts';
@@ -112,6 +114,21 @@ export class ShardedKeyspace implements Keyspace {
       }
     }
     return { type: 'answerGone', revision };
+  }
+
+  async holdForReads(): Promise<ReadHold> {
+    const { renewIfDue, release, releaseAndThrow } = await holdGroups(this, this.#context.environment);
+    const { position } = await this.#fetchPosition({}).catch(releaseAndThrow);
+    const read = async (request: RangeRequest | TxnRequest, options: CallOptions): Promise<StoreResult> => {
+      await renewIfDue();
+      // The router would refuse a revision that is compacted for clients, although the groups still hold it.
+      if (request.type === 'range' && (request.revision <= 0 || request.revision === position))
+        return this.buildResponse(request, [position, 0], options);
+      const encoded = StoreRequest.encode(request);
+      const result = await this.#route({ request, encoded, principal: options.principal ?? TRUSTED }, options);
+      return result.type === 'unfinished' ? this.buildResponse(request, result.outcome, options) : result;
+    };
+    return { read, [Symbol.dispose]: release };
   }
 
   async catchUp(options: CallOptions): Promise<void> {

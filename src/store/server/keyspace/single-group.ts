@@ -20,7 +20,16 @@ import type { CallOptions, PinnedState } from '../api.ts';
 import { pollUntil } from '../environment.ts';
 import { requireClusterSupport } from './cluster-format.ts';
 import type { Dispatcher } from './dispatcher.ts';
-import type { CompactionPolicy, CorePin, Execution, Keyspace, KeyspaceTotals, MemberContext } from './keyspace.ts';
+import type {
+  CompactionPolicy,
+  CorePin,
+  Execution,
+  Keyspace,
+  KeyspaceTotals,
+  MemberContext,
+  ReadHold,
+} from './keyspace.ts';
+import { PinnedReads } from './pinned-reads.ts';
 import { SingleGroupWatchEngine } from './single-group-watch-engine.ts';
 import { TimeSlicer } from './time-slicer.ts';
 import type { WatchStreamState } from './watch-engine.ts';
@@ -70,6 +79,21 @@ export class SingleGroupKeyspace implements Keyspace {
       this.#context.node.deliver(REPLICA, { type: 'damaged', row: error.row });
       await this.catchUp(options); // returns once the replica has rebuilt the index
       return build();
+    }
+  }
+
+  async holdForReads(pin: () => Promise<CorePin>): Promise<ReadHold> {
+    const { view, release } = await pin();
+    try {
+      if (this.#machine.isSharded) throw notExecuted('the keys have moved to shards');
+      const reads = new PinnedReads(view, this.#machine.limits);
+      return {
+        read: (request, { signal, ended }) => this.#responseSlicer.run(reads.read(request), signal, ended),
+        [Symbol.dispose]: release,
+      };
+    } catch (error) {
+      release();
+      throw error;
     }
   }
 

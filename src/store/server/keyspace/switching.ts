@@ -33,6 +33,7 @@ import type {
   Keyspace,
   KeyspaceTotals,
   MemberContext,
+  ReadHold,
 } from './keyspace.ts';
 import { ShardedKeyspace } from './sharded.ts';
 import { SingleGroupKeyspace } from './single-group.ts';
@@ -113,6 +114,10 @@ export class SwitchingKeyspace implements Keyspace {
 
   runJob<Reply>(job: Job, options: CallOptions = {}): Promise<Reply> {
     return this.#current.runJob(job, options);
+  }
+
+  holdForReads(pin: () => Promise<CorePin>): Promise<ReadHold> {
+    return this.#current.holdForReads(pin);
   }
 
   isRouted(read: StoreRequest): boolean {

@@ -12,9 +12,11 @@ const IDLE_TIMEOUT_MS = 60_000;
  */
 export class CorePins {
   readonly #context: MemberContext;
+  readonly #purpose: 'backup' | 'read';
   readonly #names = new Set<string>();
 
-  constructor(context: MemberContext) {
+  constructor(context: MemberContext, purpose: 'backup' | 'read') {
+    this.#purpose = purpose;
     this.#context = context;
   }
 
@@ -24,7 +26,9 @@ export class CorePins {
    */
   pin(): CorePin {
     if (this.#names.size >= PINS_MAX) {
-      throw new UnavailableError(`${PINS_MAX} backups are in progress, which is the limit: wait for one to finish`);
+      throw new UnavailableError(
+        `${PINS_MAX} ${this.#purpose}s are in progress, which is the limit: wait for one to finish`,
+      );
     }
     const { node, core, environment } = this.#context;
     const storage = node.pinsOf(REPLICA);
@@ -41,7 +45,7 @@ export class CorePins {
       const pinned = storage.pinned(name);
       if (pinned === undefined) {
         throw new UnavailableError(
-          'the snapshot for this backup was released, because the member stopped or the client read nothing for a minute. Start a new backup',
+          `the snapshot for this ${this.#purpose} was released, because the member stopped or the client read nothing for a minute. Start a new ${this.#purpose}`,
         );
       }
       cancelExpiry();

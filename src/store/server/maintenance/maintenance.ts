@@ -5,7 +5,7 @@ import type { StoreMachine } from '../../machine/machine.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import type { Member, PinnedState } from '../api.ts';
 import { pollUntil } from '../environment.ts';
-import type { Keyspace, MemberContext } from '../keyspace/keyspace.ts';
+import type { CorePin, Keyspace, MemberContext } from '../keyspace/keyspace.ts';
 import { AutoCompaction } from './auto-compaction.ts';
 import { CorePins } from './core-pins.ts';
 import type { DataDisk } from './disk-space.ts';
@@ -41,12 +41,14 @@ export class Maintenance {
   readonly history: HistoryUsage;
   readonly #parts: Parts;
   readonly #pins: CorePins;
+  readonly #readPins: CorePins;
   readonly #compaction: AutoCompaction | null;
 
   constructor(parts: Parts, { keepHistory, quotaBytes, onLog }: MaintenanceOptions) {
     this.#parts = parts;
     this.quota = new Quota(parts, quotaBytes, onLog);
-    this.#pins = new CorePins(parts);
+    this.#pins = new CorePins(parts, 'backup');
+    this.#readPins = new CorePins(parts, 'read');
     this.#compaction =
       keepHistory === undefined
         ? null
@@ -85,6 +87,12 @@ export class Maintenance {
   async snapshot(): Promise<PinnedState> {
     await this.#flushCore();
     return this.#parts.keyspace.snapshot(this.#pins.pin());
+  }
+
+  /** Pins the core's storage with everything that this member has applied. Such pins do not count against backups. */
+  async pinForRead(): Promise<CorePin> {
+    await this.#flushCore();
+    return this.#readPins.pin();
   }
 
   /** Waits until the core's storage holds a complete state with every command that may have been acknowledged by now. */

@@ -123,6 +123,10 @@ export class FakeMember implements Member {
 
   async transferLeadership(): Promise<void> {}
 
+  async holdForReads(): Promise<null> {
+    return null;
+  }
+
   pin(): never {
     throw new Error('a fake member has no storage to pin');
   }

@@ -21,7 +21,7 @@ import { REPLICA_MANAGER, ROUTER } from '../../sharding/map.ts';
 import type { TransferEvent } from '../../sharding/placement/transfer-events.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
 import type { RouterOutput } from '../../sharding/router/router.ts';
-import type { CallOptions, ClientConnection, ClientListener, Member, PinnedState } from '../api.ts';
+import type { CallOptions, ClientConnection, ClientListener, HeldReads, Member, PinnedState } from '../api.ts';
 import type { Environment } from '../environment.ts';
 import { acceptsNativeClients } from '../keyspace/cluster-format.ts';
 import { Dispatcher, TIMEOUT_DEFAULT_MS } from '../keyspace/dispatcher.ts';
@@ -135,7 +135,13 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     const keyspace = new SwitchingKeyspace(context, this.#dispatcher, this.#responseSlicer, memory.routerBytes);
     this.keyspace = keyspace;
     this.watches = keyspace;
-    this.#requests = new Requests(context, this.#dispatcher, keyspace, options.requestLimits);
+    this.#requests = new Requests(
+      context,
+      this.#dispatcher,
+      keyspace,
+      () => this.#maintenance.pinForRead(),
+      options.requestLimits,
+    );
 
     const replicas = new Replicas(context);
     this.#replicas = replicas;
@@ -228,6 +234,10 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   ): Promise<OperationResponse | StoreRefusal> {
     this.#context.lifecycle.throwIfStopped();
     return this.#requests.finish(request, { type: 'unfinished', outcome }, options);
+  }
+
+  holdForReads(): Promise<HeldReads | null> {
+    return this.#requests.holdForReads();
   }
 
   connectClient(listener: ClientListener): ClientConnection | null {

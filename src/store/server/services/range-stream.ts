@@ -1,9 +1,10 @@
 import { PageSize, readPages } from '../../api/calls/pages.ts';
+import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { KeyValue, RangePart, RangeRequest, RangeResponse } from '../../api/kv_pb.ts';
 import { status } from '../../api/status-codes.ts';
 import { isFiltered } from '../../machine/mvcc/range.ts';
 import { isRefused } from '../../machine/refusal.ts';
-import type { Member } from '../api.ts';
+import type { CallOptions, HeldReads, Member } from '../api.ts';
 import { Failure, refusalFailure } from './failure.ts';
 import { HeaderCache } from './header.ts';
 import type { ServerStreamHandler } from './registry.ts';
@@ -12,6 +13,11 @@ const SORTED = new Failure(status.UNIMPLEMENTED, 'RangeStream does not support c
 const FILTERED = new Failure(status.UNIMPLEMENTED, 'RangeStream does not support revision filters');
 /** Target size of one response. gRPC clients reject messages above 4 MiB by default. */
 const PART_BYTES = 1024 * 1024;
+const PART_KEYS = 256;
+/** A range that is estimated to be at most this large is read in one request, which is cheaper than a hold. */
+const ONE_READ_BYTES = 4 * 1024 * 1024;
+/** Estimated memory of a key in addition to its bytes. */
+const KEY_OVERHEAD_BYTES = 128;
 
 /**
  * Implements etcd 3.7's RangeStream, which returns a range in several parts, all read at one revision. Only the last
@@ -20,16 +26,13 @@ const PART_BYTES = 1024 * 1024;
 export function rangeStreamHandler(member: Member): ServerStreamHandler<RangeRequest, RangePart> {
   const headerCache = new HeaderCache(member);
 
-  return async function* (request, { signal, principal }) {
+  return async function* (request, { signal, principal, ended }) {
     const { order, sortBy, limit } = request;
     if (order === 'descend' || (order === 'ascend' && sortBy !== 'key')) return yield SORTED;
     if (isFiltered(request)) return yield FILTERED;
     let first: RangeResponse | null = null;
     let keysSent = 0;
-    const pages = readPages({ ...request, sortBy: 'key' }, new PageSize(), (page) =>
-      member.call(page, { signal, principal }),
-    );
-    for await (const page of pages) {
+    for await (const page of readSnapshot(member, { ...request, sortBy: 'key' }, { signal, principal }, ended)) {
       if (isRefused(page)) return yield refusalFailure(page);
       first ??= page;
       keysSent += page.kvs.length;
@@ -43,6 +46,29 @@ export function rangeStreamHandler(member: Member): ServerStreamHandler<RangeReq
   };
 }
 
+/** Reads a range at one revision. Unless the request names that revision, no compaction overtakes the read. */
+async function* readSnapshot(
+  member: Member,
+  whole: RangeRequest,
+  options: CallOptions,
+  ended: Promise<void>,
+): AsyncGenerator<RangeResponse | StoreRefusal> {
+  const pagesFrom = (source: Pick<HeldReads, 'call'>) =>
+    readPages(whole, new PageSize(), (page) => source.call(page, options));
+  if (whole.revision > 0) return yield* pagesFrom(member);
+  for await (const first of pagesFrom(member)) {
+    if (isRefused(first) || !first.more || first.kvs.length === whole.limit) return yield first;
+    const bytes = first.kvs.reduce((sum, { key, value }) => sum + KEY_OVERHEAD_BYTES + key.length + value.length, 0);
+    const keys = Math.min(first.count, whole.limit || first.count);
+    if ((bytes / first.kvs.length) * keys > ONE_READ_BYTES) break;
+    const all = await member.call(whole, { ...options, ended });
+    if (isRefused(all) && all.code === 'requestTooLarge') break;
+    return yield all;
+  }
+  using held = await member.holdForReads();
+  yield* pagesFrom(held ?? member);
+}
+
 /**
  * Splits a page into parts of about `PART_BYTES`. Pages are limited by key count, so one can be much larger than that.
  */
@@ -50,7 +76,7 @@ function splitIntoParts(kvs: readonly KeyValue[]): KeyValue[][] {
   const parts: KeyValue[][] = [];
   let bytes = PART_BYTES;
   for (const kv of kvs) {
-    if (bytes >= PART_BYTES) {
+    if (bytes >= PART_BYTES || parts.at(-1)?.length === PART_KEYS) {
       parts.push([]);
       bytes = 0;
     }

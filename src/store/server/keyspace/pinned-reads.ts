@@ -1,0 +1,68 @@
+/** Reads a pinned copy of a single group's storage, which no compaction changes. */
+import type { Storage, View } from '../../../kernel/index.ts';
+import { notExecuted } from '../../api/calls/errors.ts';
+import type { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import type { StoreLimits } from '../../machine/limits.ts';
+import { Compaction } from '../../machine/mvcc/compaction.ts';
+import { HistoryReader, type Slices } from '../../machine/mvcc/history-reader.ts';
+import { Versions } from '../../machine/mvcc/versions.ts';
+import type { StoreResult } from '../../machine/outcome.ts';
+import { revisionIn } from '../../machine/portable-state.ts';
+import { evaluateReadOnly } from '../../machine/txn/read-only.ts';
+import { ResponseBuilder, rangeReader } from '../../machine/txn/response.ts';
+import { checkRange } from '../../machine/txn/transaction.ts';
+
+/** A scan visits each leaf of the index once, so a large cache would not help it. */
+const INDEX_CACHE_NODES = 256;
+
+export class PinnedReads {
+  readonly #revision: number;
+  readonly #versions: Versions;
+  readonly #compaction = new Compaction();
+  readonly #checkPin: () => unknown;
+
+  /**
+   * @param view  returns the pinned storage, or throws if the pin has expired
+   * @throws UnavailableError  if the storage holds no saved index
+   */
+  constructor(view: () => View, limits: StoreLimits) {
+    const storage = readOnly(view());
+    this.#checkPin = view;
+    this.#revision = revisionIn(storage);
+    this.#compaction.reload(storage);
+    this.#versions = new Versions(storage, { ...limits, indexCacheNodes: INDEX_CACHE_NODES });
+    while (!this.#versions.reload());
+  }
+
+  *read(request: RangeRequest | TxnRequest): Slices<StoreResult> {
+    const slices = this.#read(request);
+    for (;;) {
+      this.#checkPin();
+      const { done, value } = slices.next();
+      if (done) return value;
+      yield value;
+    }
+  }
+
+  *#read(request: RangeRequest | TxnRequest): Slices<StoreResult> {
+    const [revision, versions, compaction] = [this.#revision, this.#versions, this.#compaction];
+    const outcome =
+      request.type === 'range'
+        ? (checkRange(request, revision, compaction.revision) ?? [revision, 0])
+        : yield* evaluateReadOnly(request, revision, { versions, compaction });
+    if ('type' in outcome) return outcome;
+    return yield* new ResponseBuilder(outcome, rangeReader(new HistoryReader(versions, compaction))).build(request);
+  }
+}
+
+/** `Versions` writes while it loads only if it has to rebuild its index. */
+function readOnly(view: View): Storage {
+  const refuse = (): never => {
+    throw notExecuted('this member is rebuilding its index');
+  };
+  return {
+    get: (key) => view.get(key),
+    entries: (from, to, order) => view.entries(from, to, order),
+    ...{ set: refuse, delete: refuse, pin: refuse, pinned: refuse, unpin: refuse },
+  };
+}
