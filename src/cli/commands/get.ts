@@ -1,9 +1,27 @@
-import { type KeyValue, op, type RangeOptions, type Selection, type Store } from '../../store/client/index.ts';
-import { type Command, EXIT } from '../command.ts';
+import { assert } from '../../kernel/assert.ts';
+import {
+  type KeyValue,
+  op,
+  type RangeOptions,
+  RefusedError,
+  type Selection,
+  type Store,
+} from '../../store/client/index.ts';
+import { type Command, CommandFailure, EXIT } from '../command.ts';
 import { ENDPOINT_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withStore } from '../flags/store-access.ts';
 import { dataLine, toHex, valueLine } from '../output/escaped-output.ts';
 import { toJsonLine } from '../output/json.ts';
 import type { Terminal } from '../terminal.ts';
+
+const HELD_BYTES_MAX = 64 * 1024 * 1024;
+/** Estimated memory of a key in addition to its bytes. */
+const KEY_OVERHEAD_BYTES = 256;
+
+interface Found {
+  readonly revision: number;
+  readonly count: number;
+  readonly kvs: readonly KeyValue[];
+}
 
 export const get: Command = {
   name: 'get',
@@ -50,11 +68,50 @@ Example:
     await withStore(given, terminal, async (store) => {
       if (given.has('json')) return terminal.write(toJsonLine(await jsonOf(store, keys, options)));
       const shown = keysOnly ? 'key' : 'key' in keys ? 'value' : 'both';
-      for await (const kv of store.range(keys, options)) await terminal.write(lineOf(terminal, kv, shown, hex));
+      for await (const kv of readAll(store, keys, options)) await terminal.write(lineOf(terminal, kv, shown, hex));
     });
     return EXIT.ok;
   },
 };
+
+/**
+ * Reads the keys at one revision. The first keys are held back, so that a read that a compaction overtakes can start
+ * again as a single request.
+ */
+async function* readAll(store: Store, keys: Selection, options: RangeOptions): AsyncGenerator<KeyValue> {
+  const held: KeyValue[] = [];
+  let bytes = 0;
+  try {
+    for await (const kv of store.range(keys, options)) {
+      held.push(kv);
+      bytes += KEY_OVERHEAD_BYTES + kv.key.length + kv.value.length;
+      if (bytes > HELD_BYTES_MAX) yield* held.splice(0);
+    }
+  } catch (error) {
+    if (!isOvertaken(error, options)) throw error;
+    if (bytes <= HELD_BYTES_MAX) return yield* (await readAtOnce(store, keys, options)).kvs;
+    const message =
+      'the output is incomplete: the keys changed and were compacted while they were printed. Use --json, which prints after it has read all keys';
+    throw Object.assign(new CommandFailure(message, { cause: error }), { code: 'compacted' });
+  }
+  yield* held;
+}
+
+function isOvertaken(error: unknown, { revision }: RangeOptions): boolean {
+  return revision === undefined && error instanceof RefusedError && error.code === 'compacted';
+}
+
+/** Reads the keys and their total count in one request. */
+async function readAtOnce(
+  store: Store,
+  keys: Selection,
+  { consistency = 'linearizable', ...shape }: RangeOptions,
+): Promise<Found> {
+  const { revision, results } = await store.commit({ success: [op.get(keys, shape)] }, { consistency });
+  const [read] = results;
+  assert(read?.type === 'get', 'the result of a get must be a get');
+  return { revision, count: read.count, kvs: read.kvs };
+}
 
 function lineOf(terminal: Terminal, kv: KeyValue, shown: 'key' | 'value' | 'both', hex: boolean): Uint8Array | string {
   const [key, value] = hex ? [toHex(kv.key), toHex(kv.value)] : [kv.key, kv.value];
@@ -67,16 +124,20 @@ function lineOf(terminal: Terminal, kv: KeyValue, shown: 'key' | 'value' | 'both
  * requested, or else the store's revision at the time of the count.
  */
 async function jsonOf(store: Store, keys: Selection, options: RangeOptions): Promise<Record<string, unknown>> {
-  const { revision: at, consistency = 'linearizable', keysOnly } = options;
-  const counting = op.get(keys, { limit: 1, keysOnly: true, ...(at === undefined ? {} : { revision: at }) });
-  const { revision, results } = await store.commit({ success: [counting] }, { consistency });
-  const [counted] = results;
-  const count = counted?.type === 'get' ? counted.count : 0;
-  const kvs: Record<string, unknown>[] = [];
-  for await (const kv of store.range(keys, { ...options, revision: at ?? revision })) {
+  const readInPages = async (): Promise<Found> => {
+    const counted = await readAtOnce(store, keys, { ...options, limit: 1, keysOnly: true });
+    const all: KeyValue[] = [];
+    for await (const kv of store.range(keys, { ...options, revision: options.revision ?? counted.revision }))
+      all.push(kv);
+    return { ...counted, kvs: all };
+  };
+  const { revision, count, kvs } = await readInPages().catch((error) =>
+    isOvertaken(error, options) ? readAtOnce(store, keys, options) : Promise.reject(error),
+  );
+  const toJson = (kv: KeyValue): object => {
     const json = kv.toJSON();
     const { value, valueBase64, ...withoutValue } = json;
-    kvs.push(keysOnly ? withoutValue : json);
-  }
-  return { revision, count, more: kvs.length < count, kvs };
+    return options.keysOnly ? withoutValue : json;
+  };
+  return { revision, count, more: kvs.length < count, kvs: kvs.map(toJson) };
 }

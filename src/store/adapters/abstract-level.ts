@@ -1,6 +1,7 @@
 import { type AbstractDatabaseOptions, AbstractIterator, AbstractLevel } from 'abstract-level';
 import { NO_BOUND, prefixEnd } from '../client/bytes.ts';
 import { type KeyValue, op, type Store } from '../client/index.ts';
+import { scan } from '../client/scan.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/unknown-options.ts';
 
 export interface CoterieLevelOptions<K, V> extends AbstractDatabaseOptions<K, V> {
@@ -79,8 +80,8 @@ export class CoterieLevel<K = string, V = string> extends AbstractLevel<Uint8Arr
   }
 
   async _getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    const revision = await this.#snapshot(this.#key(keys[0] ?? NO_BOUND));
-    return Promise.all(keys.map(async (key) => (await this.#store.get(this.#key(key), { revision }))?.value));
+    const found = await this.#beforeWrites(this.#store.getMany(keys.map((key) => this.#key(key))));
+    return found.map((kv) => kv?.value);
   }
 
   async _has(key: Uint8Array): Promise<boolean> {
@@ -88,8 +89,7 @@ export class CoterieLevel<K = string, V = string> extends AbstractLevel<Uint8Arr
   }
 
   async _hasMany(keys: readonly Uint8Array[]): Promise<boolean[]> {
-    const revision = await this.#snapshot(this.#key(keys[0] ?? NO_BOUND));
-    return Promise.all(keys.map(async (key) => (await this.#store.count({ key: this.#key(key) }, { revision })) > 0));
+    return (await this._getMany(keys)).map((value) => value !== undefined);
   }
 
   async _put(key: Uint8Array, value: Uint8Array): Promise<void> {
@@ -121,7 +121,7 @@ export class CoterieLevel<K = string, V = string> extends AbstractLevel<Uint8Arr
     if (limit < 0) await this.#store.delete(span);
     if (limit <= 0) return;
     const order = reverse ? 'descend' : 'ascend';
-    for await (const { key } of this.#store.range(span, { keysOnly: true, limit, order }))
+    for await (const { key } of scan(this.#store, span, { keysOnly: true, limit, order }))
       await this.#store.delete(key);
   }
 
@@ -136,7 +136,11 @@ export class CoterieLevel<K = string, V = string> extends AbstractLevel<Uint8Arr
    * lack permission to read other keys.
    */
   #snapshot(key: Uint8Array): Promise<number> {
-    const taken = this.#store.commit({ success: [op.count({ key })] }).then(({ revision }) => revision);
+    return this.#beforeWrites(this.#store.commit({ success: [op.count({ key })] }).then(({ revision }) => revision));
+  }
+
+  /** Makes later writes wait for a read, so that the read does not see them. */
+  #beforeWrites<T>(taken: Promise<T>): Promise<T> {
     this.#snapshotsTaken = Promise.allSettled([this.#snapshotsTaken, taken]).then(() => {});
     return taken;
   }

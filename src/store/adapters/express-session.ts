@@ -1,6 +1,7 @@
 import { type SessionData, Store as SessionStore } from 'express-session';
 import { describe } from '../client/bytes.ts';
 import { compare, InvalidArgumentError, type KeyValue, op, type Store } from '../client/index.ts';
+import { scan } from '../client/scan.ts';
 import { ttlOrForever } from '../client/ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/unknown-options.ts';
 
@@ -95,7 +96,7 @@ export class CoterieSessions extends SessionStore {
   override length(done: (error: unknown, length?: number) => void): void {
     const count = async (): Promise<number> => {
       let live = 0;
-      for await (const kv of this.#store.range({ prefix: this.#prefix })) if (parseLiveRow(kv) !== null) live += 1;
+      for await (const kv of scan(this.#store, { prefix: this.#prefix })) if (parseLiveRow(kv) !== null) live += 1;
       return live;
     };
     callBack(count(), done);
@@ -104,7 +105,7 @@ export class CoterieSessions extends SessionStore {
   override all(done: (error: unknown, sessions?: Record<string, SessionData>) => void): void {
     const read = async (): Promise<Record<string, SessionData>> => {
       const sessions = new Map<string, SessionData>();
-      for await (const kv of this.#store.range({ prefix: this.#prefix })) {
+      for await (const kv of scan(this.#store, { prefix: this.#prefix })) {
         const row = parseLiveRow(kv);
         if (row !== null) sessions.set(kv.keyText.slice(this.#prefix.length), row.session);
       }

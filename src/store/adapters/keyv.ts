@@ -6,6 +6,7 @@
  * deleted. `clear` cannot know their namespace, so it hides them by writing the marker key `~bare/NAMESPACE`.
  */
 import { type KeyValue, op, type Store } from '../client/index.ts';
+import { scan } from '../client/scan.ts';
 import { ttlOrForever } from '../client/ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/unknown-options.ts';
 import { warnOnce } from '../client/warnings.ts';
@@ -90,7 +91,7 @@ export class KeyvCoterie {
 
   async *iterator(namespace?: string): AsyncGenerator<[key: string, value: string]> {
     for (const { prefix, keyStart } of this.#namespaceRanges(namespace)) {
-      for await (const kv of this.#store.range({ prefix })) {
+      for await (const kv of scan(this.#store, { prefix })) {
         const key = kv.keyText.slice(keyStart);
         const value = !namespace && key.startsWith(BARE) ? undefined : decodeEntry(kv, Date.now());
         if (value !== undefined) yield [key, value];

@@ -13,7 +13,7 @@ import type { CallOptions, Store } from './store.ts';
 
 const { txnOperationsMax } = DEFAULT_REQUEST_LIMITS;
 /** The longest lists of all levels may total `txnOperationsMax`, and there are three levels. */
-const FAN_OUT = Math.floor(txnOperationsMax / 3);
+export const FAN_OUT: number = Math.floor(txnOperationsMax / 3);
 
 /** Applies `writes` if all `compares` hold, and returns whether they did. */
 export async function commitIf(
@@ -37,7 +37,7 @@ export async function commitIf(
   }
 }
 
-function inGroups<T>(items: readonly T[]): [T, ...T[]][] {
+export function inGroups<T>(items: readonly T[]): [T, ...T[]][] {
   return items.flatMap((first, at): [T, ...T[]][] =>
     at % FAN_OUT === 0 ? [[first, ...items.slice(at + 1, at + FAN_OUT)]] : [],
   );

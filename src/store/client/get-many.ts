@@ -1,13 +1,17 @@
+import type { Operation } from '../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../machine/validate.ts';
 import { type Bytes, describe, toKey } from './bytes.ts';
+import { FAN_OUT, inGroups } from './commit-if.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
 import type { KeyValue } from './key-value.ts';
 import { op, wholeNumber } from './operations.ts';
-import { keysRead } from './results.ts';
+import { keysRead, type OperationResult } from './results.ts';
 import type { GetOptions, ReadOptions, Store } from './store.ts';
 
 /** Bytes of keys per request, well below the request size limit. */
 const BATCH_BYTES_MAX = 512 * 1024;
+/** Upper bound of the bytes that a read adds to its key in a request. */
+const READ_OVERHEAD_BYTES = 16;
 
 /** Reads keys in as many transactions as they need, all at the revision of the first. */
 export async function getMany(
@@ -25,7 +29,26 @@ export async function getMany(
       // The revision of the first batch may be compacted before the last one is read.
       if (requested > 0 || !(error instanceof RefusedError && error.code === 'compacted')) throw error;
     }
+    if (fitInOneRequest(batches.flat())) return readAtOnce(store, batches.flat(), { consistency, signal });
   }
+}
+
+function fitInOneRequest(keys: readonly Uint8Array[]): boolean {
+  const bytes = keys.reduce((sum, key) => sum + READ_OVERHEAD_BYTES + key.length, 0);
+  return keys.length <= FAN_OUT ** 3 && bytes <= DEFAULT_REQUEST_LIMITS.requestBytesMax;
+}
+
+/** Reads all keys in one request of nested transactions. No compaction can come between them, but the response may be large. */
+async function readAtOnce(
+  store: Pick<Store, 'commit'>,
+  keys: readonly Uint8Array[],
+  options: ReadOptions,
+): Promise<(KeyValue | null)[]> {
+  const nest = (operations: readonly Operation[]) => inGroups(operations).map((success) => op.txn({ success }));
+  const found = (result: OperationResult): (KeyValue | null)[] =>
+    result.type === 'txn' ? result.results.flatMap(found) : [keysRead(result)[0] ?? null];
+  const { results } = await store.commit({ success: nest(nest(keys.map((key) => op.get(key)))) }, options);
+  return results.flatMap(found);
 }
 
 async function readAt(

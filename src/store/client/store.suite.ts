@@ -278,15 +278,16 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.equal((await store.get('k', { revision: later }))?.valueText, 'two');
     });
 
-    it('ends an iteration whose revision is compacted meanwhile', async () => {
+    it('ends an iteration whose revision is compacted meanwhile only if its remaining keys have changed', async () => {
       for (let n = 0; n < 4; n += 1) await store.put(`k${n}`, '');
-      const iterating = async (): Promise<void> => {
+      const iterating = async (written: string): Promise<void> => {
         for await (const _ of store.range({ prefix: 'k' }, { pageSize: 2 })) {
-          const { revision } = await store.put('other', '');
+          const { revision } = await store.put(written, '');
           await store.compact(revision);
         }
       };
-      await assert.rejects(iterating(), { code: 'compacted' });
+      await iterating('other');
+      await assert.rejects(iterating('k3'), { code: 'compacted' });
     });
 
     it('loses no increment of concurrent writers', async () => {

@@ -119,7 +119,8 @@ export interface Store extends AsyncDisposable {
    * Iterates over the selected keys, by default in ascending byte order. Keys are fetched in pages, all at the same
    * revision, so the iteration sees a consistent snapshot however long it takes. If `sortBy` is not `key`, all keys are
    * fetched in one request.
-   * @throws RefusedError `compacted`, if the snapshot's revision is compacted during the iteration
+   * @throws RefusedError `compacted`, if the snapshot's revision is compacted during the iteration. Without `revision`
+   *   and revision filters, only if the keys that are still to be read have changed too
    *
    * @example
    * ```ts

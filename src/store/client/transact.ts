@@ -1,4 +1,4 @@
-import type { DeleteRequest, PutRequest } from '../api/kv_pb.ts';
+import type { Compare, DeleteRequest, PutRequest } from '../api/kv_pb.ts';
 import { NO_BYTES } from '../api/wire.ts';
 import { toByteString } from '../machine/byte-string.ts';
 import { includes, type KeyRange, spanOf } from '../machine/span.ts';
@@ -76,6 +76,11 @@ class Attempt implements Transaction {
   readonly #reads = new Map<string, TrackedRead>();
   readonly #writes = new Map<string, BufferedWrite>();
   readonly #ranges: RangeRead[] = [];
+  /**
+   * The error with which a read found the snapshot compacted, or null. Later reads use the latest state, and each then
+   * checks that all keys read so far are unchanged, so the body still sees one moment.
+   */
+  #compacted: RefusedError | null = null;
   #isFinished = false;
 
   constructor(store: Pick<Store, 'commit' | 'range'>, options: CallOptions) {
@@ -89,6 +94,8 @@ class Attempt implements Transaction {
     const name = toByteString(bytes);
     const read = this.#reads.get(name) ?? { key: bytes, kv: await this.#read(bytes) };
     this.#reads.set(name, read);
+    const compacted = this.#compacted;
+    if (compacted !== null && !(await commitIf(this.#store, this.#compares(), [], this.#options))) throw compacted;
     const write = this.#writes.get(name);
     return write === undefined ? read.kv : afterWrite(read.kv, write);
   }
@@ -116,11 +123,12 @@ class Attempt implements Transaction {
   async commit(): Promise<boolean> {
     this.#isFinished = true;
     if (this.#writes.size === 0) return true;
-    const compares = [...this.#reads.values()].map(({ key, kv }) =>
-      compare.modRevision(key).equals(kv?.modRevision ?? 0),
-    );
     const ranges = this.#ranges.flatMap((range) => range.compares());
-    return commitIf(this.#store, [...compares, ...ranges], [...this.#writes.values()], this.#options);
+    return commitIf(this.#store, [...this.#compares(), ...ranges], [...this.#writes.values()], this.#options);
+  }
+
+  #compares(): Compare[] {
+    return [...this.#reads.values()].map(({ key, kv }) => compare.modRevision(key).equals(kv?.modRevision ?? 0));
   }
 
   async *#scan(keys: Selection, range: KeyRange, options: TransactionRangeOptions): AsyncGenerator<KeyValue> {
@@ -135,6 +143,7 @@ class Attempt implements Transaction {
       });
     this.#first ??= this.#store.commit({ success: [op.count(range.key)] }, this.#options);
     const { revision } = await this.#first;
+    if (this.#compacted !== null) throw this.#compacted;
     const read = new RangeRead(range, revision, order === 'descend');
     this.#ranges.push(read);
     const stored = this.#store.range(keys, {
@@ -153,11 +162,19 @@ class Attempt implements Transaction {
   }
 
   async #read(key: Uint8Array): Promise<KeyValue | null> {
-    const revision = this.#first === null ? 0 : (await this.#first).revision;
+    const revision = this.#first === null || this.#compacted !== null ? 0 : (await this.#first).revision;
     const reading = this.#store.commit({ success: [op.get(key, { revision })] }, this.#options);
     this.#first ??= reading;
-    const [found] = (await reading).results;
-    return found?.type === 'get' ? (found.kvs[0] ?? null) : null;
+    try {
+      const [found] = (await reading).results;
+      return found?.type === 'get' ? (found.kvs[0] ?? null) : null;
+    } catch (error) {
+      // A range may still be reading the snapshot, so an attempt with ranges cannot leave it.
+      const isOvertaken = error instanceof RefusedError && error.code === 'compacted' && revision > 0;
+      if (!isOvertaken || this.#ranges.length > 0) throw error;
+      this.#compacted = error;
+      return this.#read(key);
+    }
   }
 
   #write(write: BufferedWrite): void {

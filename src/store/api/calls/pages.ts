@@ -1,3 +1,5 @@
+import { isObject } from '../../../kernel/is-object.ts';
+import { isFiltered } from '../../machine/mvcc/range.ts';
 import { isRefused } from '../../machine/refusal.ts';
 import { successor } from '../../machine/span.ts';
 import type { StoreRefusal } from '../command_pb.ts';
@@ -9,6 +11,8 @@ const KEYS_MAX = 512;
 const FIRST_PAGE_KEYS = 16;
 const GROWTH_MAX = 8;
 const TARGET_PAGE_BYTES = 4 << 20;
+/** After a compaction, each page costs a scan of the remaining keys. So pages then grow, up to this factor. */
+const COMPACTED_GROWTH_MAX = 16;
 
 /** An adaptive page size: many keys per page when values are small, and few when they are large. */
 export class PageSize {
@@ -46,7 +50,8 @@ export class PageSize {
 
 /**
  * Reads a range in pages, in ascending or descending key order. All pages are read at the revision of the first, and
- * only the first can include the total count.
+ * only the first can include the total count. If the caller named no revision and that of the first page is compacted,
+ * the read goes on as long as the remaining keys are unchanged.
  * @param read  reads one page; after an `UnavailableError`, it is retried once with a smaller page
  */
 export async function* readPages<Page extends RangeResponse | StoreRefusal>(
@@ -56,8 +61,21 @@ export async function* readPages<Page extends RangeResponse | StoreRefusal>(
 ): AsyncGenerator<Page> {
   let rest = whole;
   let left = whole.limit === 0 ? Number.POSITIVE_INFINITY : whole.limit;
+  /** Whether the read can outlast a compaction. It then needs the count, to notice deletions. */
+  const mayOutlast = whole.revision <= 0 && !isFiltered(whole) && left > size.keys;
+  if (mayOutlast) rest = { ...rest, uncounted: false };
+  /** Number of keys that remain at the revision being read, or null if that is unknown. */
+  let remaining: number | null = null;
+  let growth = 1;
+  const next = async (): Promise<Page> => {
+    const request = { ...rest, limit: Math.min(size.keys * growth, left) };
+    if (remaining === null) return read(request);
+    const reading = read(request);
+    if (!(await reading.then(isCompacted, isCompacted))) return reading;
+    growth = Math.min(2 * growth, COMPACTED_GROWTH_MAX);
+    return (await readUnchanged(request, remaining, read)) ?? reading;
+  };
   while (left > 0) {
-    const next = (): Promise<Page> => read({ ...rest, limit: Math.min(size.keys, left) });
     const page = await next().catch((error: unknown) => {
       if (error instanceof UnavailableError && size.shrink()) return next();
       throw error;
@@ -69,9 +87,40 @@ export async function* readPages<Page extends RangeResponse | StoreRefusal>(
     const last = kvs.at(-1);
     if (!more || last === undefined || (whole.order === 'descend' && isSmallestKey(last.key))) return;
     left -= kvs.length;
-    rest = { ...rest, revision: rest.revision || revision, uncounted: true };
+    if (mayOutlast) remaining = (remaining ?? page.count) - kvs.length;
+    rest = { ...rest, revision: rest.revision > 0 ? rest.revision : revision, uncounted: true };
     rest = whole.order === 'descend' ? { ...rest, end: last.key } : { ...rest, key: successor(last.key) };
   }
+}
+
+/** Takes a page, or an error that `read` has thrown. */
+function isCompacted(result: unknown): boolean {
+  return isObject<{ readonly code?: unknown }>(result) && result.code === 'compacted';
+}
+
+/**
+ * Reads a page of a compacted revision from the latest state. Returns null unless the request's range still holds the
+ * same `count` keys, none of which has been written since.
+ */
+async function readUnchanged<Page extends RangeResponse | StoreRefusal>(
+  request: RangeRequest,
+  count: number,
+  read: (page: RangeRequest) => Promise<Page>,
+): Promise<Page | null> {
+  // A stale read could reach a member that is behind the revision.
+  const latest = { ...request, revision: 0, stale: false };
+  const page = await read(latest);
+  if (isRefused(page)) return page;
+  if (page.kvs.some(({ modRevision }) => modRevision > request.revision)) return null;
+  const written = await read({
+    ...latest,
+    minModRevision: request.revision + 1,
+    limit: 1,
+    keysOnly: true,
+    uncounted: false,
+  });
+  if (isRefused(written)) return written;
+  return written.kvs.length === 0 && written.count === count ? page : null;
 }
 
 /**

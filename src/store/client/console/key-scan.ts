@@ -3,6 +3,7 @@ import { MAX_KEY } from '../../../kernel/storage.ts';
 import { fromByteString, toByteString } from '../../machine/byte-string.ts';
 import { justAfter, type Span, spanOf } from '../../machine/span.ts';
 import type { KeyValue } from '../key-value.ts';
+import { scan } from '../scan.ts';
 import { type Selection, toKeyRange } from '../selection.ts';
 import type { Viewer } from './context.ts';
 import { yieldIfDue } from './time-slice.ts';
@@ -51,7 +52,7 @@ export async function scanKeys(viewer: Viewer, options: ScanOptions): Promise<Sc
   let last: KeyValue | null = null;
   let [examined, bytes] = [0, 0];
   for (const part of readableParts(viewer, prefix, start)) {
-    for await (const kv of viewer.store.range(part, { keysOnly: true, limit: examinedMax - examined + 1 })) {
+    for await (const kv of scan(viewer.store, part, { keysOnly: true, limit: examinedMax - examined + 1 })) {
       if (found.length >= foundMax || examined >= examinedMax || bytes > SCAN_BYTES_MAX)
         return { found, last, examined };
       if (examined % KEYS_PER_TIME_CHECK === 0) await yieldIfDue(viewer.store);

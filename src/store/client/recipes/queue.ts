@@ -3,6 +3,7 @@ import { describe } from '../bytes.ts';
 import { InvalidArgumentError, RefusedError } from '../errors.ts';
 import { op, positive, wholeNumber } from '../operations.ts';
 import { CALL_OPTIONS, READ_OPTIONS } from '../option-names.ts';
+import { scan } from '../scan.ts';
 import type { CallOptions, Store } from '../store.ts';
 import { validTtl } from '../ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../unknown-options.ts';
@@ -278,7 +279,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   async *#list(state: JobState, options: CallOptions): AsyncGenerator<JobStatus<T>> {
-    for await (const kv of this.#store.range(this.#keys.stateKeys(state), options)) {
+    for await (const kv of scan(this.#store, this.#keys.stateKeys(state), options)) {
       const stateKey = this.#keys.read(kv);
       const body = await this.#store.get(this.#keys.body(stateKey.id), options);
       if (body === null || isBlank(body)) continue; // the job completed after its state key was listed
@@ -296,7 +297,10 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   /** Calls `resolve` for the failed job `id`, or for all failed jobs. Returns the number of jobs that it changed. */
   async #resolveFailed(id: string | undefined, resolve: (job: StateKey) => Promise<boolean>): Promise<number> {
     let moved = 0;
-    for await (const kv of this.#store.range(this.#keys.stateKeys('failed'))) {
+    const failed = this.#keys.stateKeys('failed');
+    // Leave out the jobs that fail again meanwhile.
+    const { revision: maxCreateRevision } = await this.#store.commit({ success: [op.count(failed)] });
+    for await (const kv of scan(this.#store, failed, { maxCreateRevision })) {
       const job = this.#keys.read(kv);
       if ((id === undefined || job.id === id) && (await resolve(job))) moved += 1;
       if (job.id === id) break;
