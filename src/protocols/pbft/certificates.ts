@@ -11,11 +11,14 @@ import {
   type Request,
   type Signed,
   type StableCheckpoint,
+  signRequest,
   type ViewChange,
 } from './messages.ts';
 
 export interface Group {
   readonly replicas: readonly Address[];
+  /** Null if requests are authentic by assumption. */
+  readonly clients: readonly Address[] | null;
   readonly quorum: number;
 }
 
@@ -42,6 +45,12 @@ export function isAuthentic({ replicas }: Group, message: Signed): boolean {
   return replicas.includes(message.from) && hasValidSignature(message);
 }
 
+/** The null request belongs to no client, and needs no signature. */
+export function isAuthenticRequest({ clients }: Group, request: Request | null): boolean {
+  if (clients === null || request === null) return true;
+  return clients.includes(request.client) && request.signature === signRequest(request).signature;
+}
+
 function isSignedByQuorum(group: Group, messages: readonly Signed[]): boolean {
   const signers = new Set(messages.map(({ from }) => from));
   return signers.size >= group.quorum && messages.every((message) => isAuthentic(group, message));
@@ -56,6 +65,7 @@ function isValidCertificate(group: Group, { prePrepare, prepares }: PreparedCert
   const { from, view, sequence, request } = prePrepare;
   return (
     from === primaryOf(group.replicas, view) &&
+    isAuthenticRequest(group, request) &&
     prepares.every((vote) => vote.view === view && vote.sequence === sequence && vote.digest === digestOf(request)) &&
     isSignedByQuorum(group, [prePrepare, ...prepares])
   );

@@ -1,7 +1,8 @@
 import { type Address, Process } from '../../kernel/index.ts';
 import { faultyMaxOf, primaryOf } from './certificates.ts';
-import type { Message, Reply } from './messages.ts';
+import { type Message, type Reply, signRequest } from './messages.ts';
 import type { Options } from './pbft.ts';
+import { isWellFormed } from './schema.ts';
 
 const RETRY_MS = 150;
 
@@ -17,13 +18,15 @@ export class Client extends Process<Message, 'again'> {
   readonly texts: readonly string[];
   readonly repliesNeeded: number;
   readonly retransmits: boolean;
+  readonly signs: boolean;
 
-  constructor(replicas: readonly Address[], texts: readonly string[], { retransmits = true }: Options = {}) {
+  constructor(replicas: readonly Address[], texts: readonly string[], { retransmits = true, clients }: Options = {}) {
     super();
     this.replicas = replicas;
     this.texts = texts;
     this.repliesNeeded = faultyMaxOf(replicas) + 1;
     this.retransmits = retransmits;
+    this.signs = clients !== undefined;
   }
 
   override onStart(): void {
@@ -35,6 +38,7 @@ export class Client extends Process<Message, 'again'> {
   }
 
   override onMessage(from: Address, message: Message): void {
+    if (!this.replicas.includes(from) || !isWellFormed(message)) return;
     if (message.type !== 'reply' || message.number !== this.results.length + 1) return;
     this.replies.set(from, message);
     const matching = [...this.replies.values()].filter(({ result }) => result === message.result);
@@ -47,7 +51,8 @@ export class Client extends Process<Message, 'again'> {
   private request(recipients: readonly Address[]): void {
     const text = this.texts[this.results.length];
     if (text === undefined) return;
-    const request = { client: this.self, number: this.results.length + 1, text };
+    const unsigned = { client: this.self, number: this.results.length + 1, text };
+    const request = this.signs ? signRequest(unsigned) : unsigned;
     for (const replica of recipients) this.send(replica, { type: 'request', request });
     if (this.retransmits) this.setTimer('again', RETRY_MS);
   }

@@ -13,19 +13,25 @@ export interface Deployment {
   readonly faulty: readonly NodeId[];
   /** The operations of each client. */
   readonly clients: Readonly<Record<NodeId, readonly string[]>>;
+  readonly options?: Options;
+  /** Default: `Liar`. */
+  readonly Faulty?: typeof Replica;
   readonly makeReplica?: Make | undefined;
   readonly makeFaulty?: Make | undefined;
   readonly makeClient?: (replicas: readonly Address[], texts: readonly string[]) => AnyProcess;
 }
 
-export function deploy({
-  replicas: names,
-  faulty,
-  clients,
-  makeReplica = (replicas) => new Replica(replicas),
-  makeFaulty = (replicas) => new Liar(replicas),
-  makeClient = (replicas, texts) => new Client(replicas, texts),
-}: Deployment): Nodes {
+/** Clients sign their requests, unless the caller makes replicas of its own, which need not know that signature. */
+export function deploy(deployment: Deployment): Nodes {
+  const { replicas: names, faulty, clients, Faulty = Liar } = deployment;
+  const isSigned = deployment.makeReplica === undefined && deployment.makeFaulty === undefined;
+  const signers = [...Object.keys(clients), ...faulty].map((name) => address(name));
+  const options: Options = { ...deployment.options, ...(isSigned && { clients: signers }) };
+  const {
+    makeReplica = (replicas) => new Replica(replicas, options),
+    makeFaulty = (replicas) => new Faulty(replicas, options),
+    makeClient = (replicas, texts) => new Client(replicas, texts, options),
+  } = deployment;
   const replicas = names.map((name) => address(name));
   const faultyMax = faultyMaxOf(replicas);
   if (faulty.length > faultyMax) {

@@ -2,7 +2,7 @@ import type { AnyProcess, NodeId } from '../../kernel/index.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Input, type Larger, type Nodes } from '../entry.ts';
 import { Client } from './client.ts';
 import { deploy, type Make, smallest } from './deployment.ts';
-import { Liar, LyingPrimary } from './liar.ts';
+import { LyingPrimary } from './liar.ts';
 import type { Message } from './messages.ts';
 import { type Options, Replica } from './pbft.ts';
 import { answered, spec } from './spec.ts';
@@ -16,12 +16,12 @@ export const about: About = {
   year: 1999,
   cost: 'about 2n² messages a request',
   simplified: [
-    'Signatures are modeled by a hash that includes the signer. Requests and replies are authentic by assumption.',
+    'Signatures are modeled by a hash that includes the signer. Replies and status messages are not signed: the network tells who sent them.',
     'The service is an append-only list of requests, which also serves to detect duplicates.',
     'A stable checkpoint travels with its whole state, also in view-change messages.',
     'The optimizations of section 5 are left out: MACs, tentative execution, read-only requests and digest replies.',
     'Replicas log to disk and retransmit on request, so a replica that restarts does not count as faulty.',
-    '`check` covers one request and one view change, with a fixed set of lies by the first primary, FIFO links, and a timeout only when no message is in flight. `sim` has none of these limits.',
+    '`check` covers one request and one view change, with a fixed set of lies by the first primary, requests that are authentic by assumption, FIFO links, and a timeout only when no message is in flight. `sim` has none of these limits.',
   ],
 };
 
@@ -62,8 +62,7 @@ export const larger: Larger = {
     replicas: ['a', 'b', 'c', 'd'],
     faulty: ['b'],
     clients: { ann: ['tea', 'milk'], bob: ['gin'] },
-    makeReplica: (replicas) => new Replica(replicas, HASTY),
-    makeFaulty: (replicas) => new Liar(replicas, HASTY),
+    options: HASTY,
   }),
   spec: { ...spec, eventually: { answered } },
   scenario: { durationMs: 600, swarm: { longestMs: 300 } },

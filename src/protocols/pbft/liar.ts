@@ -1,6 +1,6 @@
 /**
- * Faulty replicas. They can send anything, except that they cannot sign for another replica or invent a request of a
- * correct client. They act as faulty clients too, and so have requests of their own to equivocate with.
+ * Faulty replicas. They can send anything, except that they cannot sign for a correct replica or client.
+ * They act as faulty clients too, and so have requests of their own to equivocate with.
  */
 import { type Address, hashHex, Process } from '../../kernel/index.ts';
 import { primaryOf } from './certificates.ts';
@@ -16,6 +16,7 @@ import {
   type Signed,
   type StableCheckpoint,
   sign,
+  signRequest,
   type ViewChange,
   type Vote,
 } from './messages.ts';
@@ -23,8 +24,12 @@ import { Replica } from './pbft.ts';
 
 type Proposal = readonly [prePrepare: PrePrepare, prepare: Vote, commit: Vote];
 
+function unsignedRequest(client: Address, number: number): Request {
+  return { client, number, text: 'rum' };
+}
+
 function ownRequest(liar: Address, number: number): Request {
-  return { client: liar, number, text: 'rum' };
+  return signRequest(unsignedRequest(liar, number));
 }
 
 function propose(liar: Address, view: number, sequence: number, request: Request | null): Proposal {
@@ -35,6 +40,11 @@ function propose(liar: Address, view: number, sequence: number, request: Request
 /** Copies of a message that claim to come from each of the replicas. Their signatures do not match. */
 function impersonate<M extends Signed>(replicas: readonly Address[], message: M): M[] {
   return replicas.map((from) => ({ ...message, from }));
+}
+
+/** Copies of a message that claim to come from each of the replicas, and have no signature at all. */
+function impersonateUnsigned<M extends Signed>(replicas: readonly Address[], { signature: _, ...message }: M): M[] {
+  return impersonate(replicas, message as unknown as M);
 }
 
 function viewChange(
@@ -93,11 +103,22 @@ export class Liar extends Replica {
       case 'reply':
         return [[{ ...message, result: 'rum' }]];
       case 'checkpoint':
-        return [[this.falseCheckpoint()], ...this.falseStates().map((state) => [state])];
+        return [
+          [this.falseCheckpoint()],
+          impersonateUnsigned(this.replicas, message),
+          // The right digest under several sequence numbers, in the hope that each copy counts.
+          [0, 1, 2].map((offset) =>
+            sign(self, { type: 'checkpoint', sequence: message.sequence + offset, digest: message.digest }),
+          ),
+          ...this.falseStates().map((state) => [state]),
+        ];
       case 'stable-checkpoint':
         return this.falseStates().map((state) => [state]);
       case 'view-change':
-        return this.falseViewChanges(message.view).map((change) => [change]);
+        return [
+          impersonateUnsigned(this.replicas, message),
+          ...this.falseViewChanges(message.view).map((change) => [change]),
+        ];
       case 'new-view':
         return this.falseNewViews(message).map((newView) => [newView]);
       case 'request':
@@ -108,12 +129,21 @@ export class Liar extends Replica {
     }
   }
 
+  /** Requests in the names of the clients. Where requests are authentic by assumption, it forges none. */
+  private forgedRequests(): Request[] {
+    return (this.clients ?? []).map((client) => ({ ...ownRequest(this.self, 1), client }));
+  }
+
   private falseProposals(view: number, sequence: number): readonly (readonly Message[])[] {
     const { self, replicas } = this;
     const conflicting = propose(self, view, sequence, ownRequest(self, sequence));
     return [
       conflicting,
       conflicting.flatMap((each) => impersonate(replicas, each)),
+      conflicting.flatMap((each) => impersonateUnsigned(replicas, each)),
+      this.forgedRequests().flatMap((request) => propose(self, view, sequence, request)),
+      this.forgedRequests().map((request) => ({ type: 'request', request })),
+      propose(self, view, sequence + 0.5, null),
       propose(self, view, sequence + 1, this.log.get(sequence)?.request ?? null),
       // A sequence number beyond the watermarks, and a replay of the others' votes.
       [...propose(self, view, sequence + 100, null), ...this.votes.values()],
@@ -145,6 +175,7 @@ export class Liar extends Replica {
     return [
       viewChange(self, view, INITIAL_CHECKPOINT, []),
       viewChange(self, view + 1, stable, []),
+      viewChange(self, view - 0.5, stable, []),
       viewChange(self, view, this.choose(this.falseStates()), []),
       ...forgeries.map((prepares) => viewChange(self, view, stable, [{ type: 'prepared', prePrepare, prepares }])),
     ];
@@ -164,9 +195,21 @@ export class Liar extends Replica {
 }
 
 /**
+ * For the simulator: a primary that ignores all requests. Each time that a client sends one, it orders a request of
+ * its own instead, so that the backups keep executing. It follows the protocol in all else.
+ */
+export class BusyPrimary extends Replica {
+  override onMessage(from: Address, message: Message): void {
+    if (message.type !== 'request') super.onMessage(from, message);
+    else if (this.view === 0 && this.waiting.size === 0 && !this.replicas.includes(from))
+      super.onMessage(this.self, { type: 'request', request: ownRequest(this.self, this.executed.length) });
+  }
+}
+
+/**
  * For the model checker: a faulty primary of view 0 with few enough choices to try them all. It gives sequence number 1
- * to the client's request or to its own, sends its commit to only some backups, and lies to the client. In the view
- * change it first presents a forged certificate, and then hides what was prepared.
+ * to the client's request or to its own, sends its commit to only some backups or unsigned prepares in their names, and
+ * lies to the client. In the view change it first presents a forged certificate, and then hides what was prepared.
  */
 export class LyingPrimary extends Process<Message> {
   phase: 'idle' | 'proposed' | 'done' = 'idle';
@@ -193,18 +236,30 @@ export class LyingPrimary extends Process<Message> {
     this.phase = 'proposed';
     this.send(request.client, falseReply(self, 0, request));
     // The backups after the next primary are interchangeable, so one of them stands for all.
-    const deceived = this.choose([null, backups.at(0), backups.at(-1)]);
+    const deceived = this.choose([null, backups.at(0), backups.at(-1), 'forge' as const]);
+    if (deceived === 'forge') return this.forgePrepares(request);
     const favored = deceived === null ? null : this.choose(backups.filter((backup) => backup !== deceived).slice(0, 1));
     for (const backup of backups) {
-      const [prePrepare, , commit] = propose(self, 0, 1, backup === deceived ? ownRequest(self, 1) : request);
+      const [prePrepare, , commit] = propose(self, 0, 1, backup === deceived ? unsignedRequest(self, 1) : request);
       this.send(backup, prePrepare);
       if (backup === deceived || backup === favored) this.send(backup, commit);
     }
   }
 
+  /** Proposes different requests to two backups, adds a prepare in the name of a third, and falls silent. */
+  private forgePrepares(request: Request): void {
+    const { self, replicas } = this;
+    this.phase = 'done';
+    for (const [index, backup] of replicas.slice(1, 3).entries()) {
+      const [prePrepare, prepare] = propose(self, 0, 1, index === 0 ? unsignedRequest(self, 1) : request);
+      for (const message of [prePrepare, ...impersonateUnsigned(replicas.slice(3), prepare)])
+        this.send(backup, message);
+    }
+  }
+
   private joinViewChange(): void {
     const { self, replicas } = this;
-    const [prePrepare, prepare] = propose(self, 0, 1, ownRequest(self, 1));
+    const [prePrepare, prepare] = propose(self, 0, 1, unsignedRequest(self, 1));
     const forged = { type: 'prepared', prePrepare, prepares: impersonate(replicas.slice(1), prepare) } as const;
     this.phase = 'done';
     this.send(primaryOf(replicas, 1), viewChange(self, 1, INITIAL_CHECKPOINT, [forged]));

@@ -5,6 +5,8 @@ export interface Request {
   readonly client: Address;
   readonly number: number;
   readonly text: string;
+  /** The client's signature. Absent if requests are authentic by assumption: see `Options.clients`. */
+  readonly signature?: string;
 }
 
 export interface Signed {
@@ -105,6 +107,10 @@ export function digestOf(request: Request | null): string {
 /** Models a signature. The signer's address stands for its private key, so a process may pass only its own address. */
 export function sign<const Body extends object>(signer: Address, body: Body): Body & Signed {
   return { ...body, from: signer, signature: hashHex([signer, body]) };
+}
+
+export function signRequest(request: Request): Request {
+  return { ...request, signature: hashHex([request.client, digestOf(request)]) };
 }
 
 export function hasValidSignature({ from, signature, ...body }: Signed): boolean {

@@ -6,12 +6,14 @@
  *   3. With 2f + 1 commits it is committed: it keeps the number in all later views. Replicas execute in order and reply.
  *   4. 2f + 1 matching checkpoints make a state stable. The log is truncated there, and the watermarks advance.
  * A replica that waits too long for a request starts a view change. The next primary collects 2f + 1 view-change
- * messages, and proposes again every request that they prove to be prepared.
+ * messages, and proposes again every request that they prove to be prepared. The timeout is for the oldest waiting
+ * request, as in Castro's thesis, so a primary cannot keep its view by serving only some clients.
  */
 import { type Address, hashHex, Process } from '../../kernel/index.ts';
 import {
   faultyMaxOf,
   isAuthentic,
+  isAuthenticRequest,
   isValidCheckpoint,
   isValidNewView,
   isValidViewChange,
@@ -37,8 +39,14 @@ import {
   type ViewChange,
   type Vote,
 } from './messages.ts';
+import { isWellFormed } from './schema.ts';
 
 export interface Options {
+  /**
+   * The clients whose public keys the replicas know. They sign their requests, and replicas accept no others.
+   * Default: requests are unsigned, and authentic by assumption.
+   */
+  readonly clients?: readonly Address[];
   /** Number of sequence numbers between checkpoints. The watermarks are two periods apart. Default: 2. */
   readonly checkpointPeriod?: number;
   /** Whether lost messages are retransmitted. The model checker's network needs no retransmission. Default: true. */
@@ -54,6 +62,7 @@ type LogRecord = PrePrepare | PreparedCertificate | StableCheckpoint | ViewChang
 const RETRANSMIT_MS = 100;
 
 const bySender = (a: Signed, b: Signed): number => (a.from < b.from ? -1 : 1);
+const viewOf = (vote: Vote | Checkpoint): number => (vote.type === 'checkpoint' ? 0 : vote.view);
 
 export class Replica extends Process<Message, Timer, LogRecord> {
   // Durable state.
@@ -71,15 +80,17 @@ export class Replica extends Process<Message, Timer, LogRecord> {
   committed: Map<number, PrePrepare> = new Map();
   /** The service state: the digest of the request that was executed at each sequence number. */
   executed: string[] = [];
-  /** Requests that are known and not yet executed, by digest. */
+  /** Requests that are known and not yet executed, by digest, oldest first. */
   waiting: Map<string, Request> = new Map();
   /** The latest view-change message of each replica, for views that have not begun here. */
   changes: Map<Address, ViewChange> = new Map();
-  /** View changes since a request was last executed. Each doubles the timeout. */
+  /** View changes since the oldest waiting request was last executed. Each doubles the timeout. */
   backoff = 0;
-  timers: Set<Timer> = new Set();
+  /** The time at which each running timer expires. */
+  timers: Map<Timer, number> = new Map();
 
   readonly replicas: readonly Address[];
+  readonly clients: readonly Address[] | null;
   readonly quorum: number;
   readonly checkpointPeriod: number;
   readonly retransmits: boolean;
@@ -87,11 +98,12 @@ export class Replica extends Process<Message, Timer, LogRecord> {
 
   constructor(replicas: readonly Address[], options: Options = {}) {
     super();
-    const { checkpointPeriod = 2, retransmits = true, viewTimeoutMs = 500 } = options;
+    const { clients = null, checkpointPeriod = 2, retransmits = true, viewTimeoutMs = 500 } = options;
     if (!Number.isInteger(checkpointPeriod) || checkpointPeriod < 1) {
       throw new RangeError(`checkpointPeriod must be a positive integer: got ${checkpointPeriod}`);
     }
     this.replicas = replicas;
+    this.clients = clients;
     this.quorum = quorumOf(replicas);
     this.checkpointPeriod = checkpointPeriod;
     this.retransmits = retransmits;
@@ -103,6 +115,7 @@ export class Replica extends Process<Message, Timer, LogRecord> {
   }
 
   override onMessage(from: Address, message: Message): void {
+    if (!isWellFormed(message)) return;
     if ('signature' in message && !isAuthentic(this, message)) return;
     switch (message.type) {
       case 'request':
@@ -139,7 +152,7 @@ export class Replica extends Process<Message, Timer, LogRecord> {
 
   override onTimer(timer: Timer): void {
     this.timers.delete(timer);
-    if (timer === 'again') this.multicast(this.status(true));
+    if (timer === 'again') this.retransmit();
     else this.startViewChange(this.view + 1);
     this.assignSequenceNumbers();
     this.updateTimers();
@@ -177,6 +190,7 @@ export class Replica extends Process<Message, Timer, LogRecord> {
   // Normal case (section 4.2).
 
   private onRequest(from: Address, request: Request): void {
+    if (!isAuthenticRequest(this, request)) return;
     if (this.executed.includes(digestOf(request))) {
       this.reply(request);
       return;
@@ -198,9 +212,9 @@ export class Replica extends Process<Message, Timer, LogRecord> {
   }
 
   private onPrePrepare(prePrepare: PrePrepare): void {
-    const { from, view, sequence } = prePrepare;
+    const { from, view, sequence, request } = prePrepare;
     if (this.isChanging || view !== this.view || from !== this.primary) return;
-    if (!this.isBetweenWatermarks(sequence) || this.log.has(sequence)) return;
+    if (!this.isBetweenWatermarks(sequence) || this.log.has(sequence) || !isAuthenticRequest(this, request)) return;
     this.write(prePrepare);
     this.prepare(prePrepare);
   }
@@ -215,7 +229,10 @@ export class Replica extends Process<Message, Timer, LogRecord> {
   private onVote(vote: Vote | Checkpoint): void {
     const { type, sequence, from } = vote;
     if (from === this.self || !this.isBetweenWatermarks(sequence) || this.isObsolete(vote)) return;
-    this.votes.set(`${type} ${sequence} ${from}`, vote);
+    const key = `${type} ${sequence} ${from}`;
+    // Anyone can replay a vote, which must not displace its sender's vote for a later view.
+    if (viewOf(vote) < viewOf(this.votes.get(key) ?? vote)) return;
+    this.votes.set(key, vote);
     const prePrepare = this.log.get(sequence);
     if (type === 'checkpoint') this.tryToStabilize(sequence);
     else if (prePrepare !== undefined) this.advance(prePrepare);
@@ -244,16 +261,23 @@ export class Replica extends Process<Message, Timer, LogRecord> {
       if (request === null || this.executed.includes(digestOf(request))) this.executed.push(NULL_DIGEST);
       else {
         this.executed.push(digestOf(request));
-        this.waiting.delete(digestOf(request));
         this.reply(request);
-        this.backoff = 0;
-        this.stopTimer('impatient');
+        this.stopWaitingFor(digestOf(request));
       }
       if (sequence % this.checkpointPeriod === 0) {
         this.multicast(this.ownCheckpoint(sequence));
         this.tryToStabilize(sequence);
       }
     }
+  }
+
+  /** Only progress on the oldest request restarts the view-change timer, and only within a view. */
+  private stopWaitingFor(digest: string): void {
+    const [oldest] = this.waiting.keys();
+    this.waiting.delete(digest);
+    if (digest !== oldest || this.isChanging) return;
+    this.backoff = 0;
+    this.stopTimer('impatient');
   }
 
   /** The service is an append-only list, and an operation returns the list up to itself. */
@@ -267,7 +291,8 @@ export class Replica extends Process<Message, Timer, LogRecord> {
   private tryToStabilize(sequence: number): void {
     const own = this.ownCheckpoint(sequence);
     const matching = [...this.votes.values()].filter(
-      (vote): vote is Checkpoint => vote.type === 'checkpoint' && vote.digest === own.digest,
+      (vote): vote is Checkpoint =>
+        vote.type === 'checkpoint' && vote.sequence === own.sequence && vote.digest === own.digest,
     );
     const proof = [...matching, own].sort(bySender);
     if (proof.length < this.quorum) return;
@@ -280,7 +305,7 @@ export class Replica extends Process<Message, Timer, LogRecord> {
     this.onRecord(stable);
     const view = this.viewMessage === null ? [] : [this.viewMessage];
     this.checkpoint([stable, ...view, ...this.log.values(), ...this.prepared.values()]);
-    for (const digest of stable.state) this.waiting.delete(digest);
+    for (const digest of stable.state) this.stopWaitingFor(digest);
     this.execute();
   }
 
@@ -336,6 +361,16 @@ export class Replica extends Process<Message, Timer, LogRecord> {
 
   // Retransmission, which the paper leaves out. It follows the status messages of Castro's thesis.
 
+  /**
+   * The primary may never have seen the request that this replica is timing, for example if a faulty replica showed it
+   * only to backups. Without the relay, that would depose a correct primary.
+   */
+  private retransmit(): void {
+    this.multicast(this.status(true));
+    const [request] = this.waiting.values();
+    if (request !== undefined) this.send(this.primary, { type: 'request', request });
+  }
+
   private status(wantsStatus: boolean): Status {
     const { view, isChanging, lowWatermark } = this;
     const committed = [...this.log.values()].filter((each) => this.isCommitted(each)).map(({ sequence }) => sequence);
@@ -375,7 +410,7 @@ export class Replica extends Process<Message, Timer, LogRecord> {
   private runTimer(timer: Timer, isNeeded: boolean, delayMs: number): void {
     if (!isNeeded) this.stopTimer(timer);
     else if (!this.timers.has(timer)) {
-      this.timers.add(timer);
+      this.timers.set(timer, this.now() + delayMs);
       this.setTimer(timer, delayMs);
     }
   }

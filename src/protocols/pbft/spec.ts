@@ -1,12 +1,12 @@
 import type { Address, Invariant, Spec, World } from '../../kernel/index.ts';
 import { primaryOf } from './certificates.ts';
 import { Client } from './client.ts';
-import { Liar } from './liar.ts';
-import { digestOf, NULL_DIGEST, type PrePrepare } from './messages.ts';
+import { BusyPrimary, Liar } from './liar.ts';
+import { digestOf, hasValidSignature, NULL_DIGEST, type PrePrepare, type Signed } from './messages.ts';
 import { Replica } from './pbft.ts';
 
 function correct(world: World): (readonly [Address, Replica])[] {
-  return world.all(Replica).filter(([, replica]) => !(replica instanceof Liar));
+  return world.all(Replica).filter(([, replica]) => !(replica instanceof Liar || replica instanceof BusyPrimary));
 }
 
 function anyCorrect(condition: (replica: Replica) => boolean): (world: World) => boolean {
@@ -29,6 +29,14 @@ function committedIn(world: World): PrePrepare[] {
 
 function conflict(a: PrePrepare, b: PrePrepare): boolean {
   return a.sequence === b.sequence && a.request !== b.request && digestOf(a.request) !== digestOf(b.request);
+}
+
+/** Messages that have passed `isSigned`. Messages are immutable, so the result cannot change. */
+const signedMessages = new WeakSet<Signed>();
+
+function isSigned(message: Signed): boolean {
+  if (!signedMessages.has(message) && hasValidSignature(message)) signedMessages.add(message);
+  return signedMessages.has(message);
 }
 
 export function answered(world: World): boolean {
@@ -87,6 +95,16 @@ export const spec: Spec = {
       const twice = executed.find((digest, index) => digest !== NULL_DIGEST && executed.indexOf(digest) < index);
       return twice === undefined ? null : `executes '${twice}' twice`;
     }),
+    /** Validity: a replica accepts a request in the name of a correct client only if that client made it. */
+    requestsAreGenuine: (world) => {
+      for (const [client, { texts }] of world.all(Client)) {
+        const genuine = texts.map((text, index) => digestOf({ client, number: index + 1, text }));
+        const accepted = correct(world).flatMap(([, { executed, waiting }]) => [...executed, ...waiting.keys()]);
+        const forged = accepted.find((digest) => digest.startsWith(`${client} `) && !genuine.includes(digest));
+        if (forged !== undefined) return `'${forged}' is accepted, but ${client} never asked for it`;
+      }
+      return null;
+    },
     /** Linearizability: an accepted result ends with the client's request, and agrees with every correct replica. */
     resultsAreCorrect: (world) => {
       const histories = correct(world).map(([, { executed }]) => executed.join(', '));
@@ -103,7 +121,8 @@ export const spec: Spec = {
     /** The watermarks bound the log, whatever sequence numbers a faulty replica picks (section 4.3). */
     logIsBounded: eachCorrect(({ log, votes, lowWatermark, checkpointPeriod }) => {
       const outside = [...log.values(), ...votes.values()].find(
-        ({ sequence }) => sequence <= lowWatermark || sequence > lowWatermark + 2 * checkpointPeriod,
+        ({ sequence }) =>
+          !Number.isInteger(sequence) || sequence <= lowWatermark || sequence > lowWatermark + 2 * checkpointPeriod,
       );
       return outside === undefined
         ? null
@@ -122,6 +141,11 @@ export const spec: Spec = {
       return foreign === undefined
         ? null
         : `accepts a pre-prepare of ${foreign.from} for view ${foreign.view} in view ${view}`;
+    }),
+    /** A replica counts a message only if the replica that it names has signed it. */
+    countsOnlySignedMessages: eachCorrect(({ log, votes, changes }) => {
+      const forged = [...log.values(), ...votes.values(), ...changes.values()].find((each) => !isSigned(each));
+      return forged === undefined ? null : `counts a ${forged.type} that ${forged.from} did not sign`;
     }),
     /** Certificates, stable checkpoints and new views rest on a quorum of distinct replicas. */
     proofsHaveQuorums: eachCorrect(({ prepared, stable, viewMessage, quorum }) => {
@@ -151,6 +175,20 @@ export const spec: Spec = {
         ? null
         : `enters view ${wrong.view} with another request at sequence number ${wrong.sequence}`;
     }),
+  },
+  steps: {
+    /** Fairness: while a replica's oldest request waits, nothing that the primary does postpones the view change. */
+    timeoutIsNotPostponed: (before, after) => {
+      for (const [at, { waiting, view, isChanging, timers }] of correct(before)) {
+        const [oldest] = waiting.keys();
+        const next = after.process(at);
+        if (oldest === undefined || isChanging || !(next instanceof Replica)) continue;
+        if (next.view !== view || !next.waiting.has(oldest)) continue;
+        if (next.timers.get('impatient') !== timers.get('impatient'))
+          return `${at} restarts its view-change timer, although '${oldest}' still waits`;
+      }
+      return null;
+    },
   },
   goals: {
     prepared: anyCorrect(({ prepared }) => prepared.size > 0),
