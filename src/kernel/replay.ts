@@ -239,6 +239,8 @@ export class Replay extends World {
   #boot({ node, state }: Extract<NodeStep, { type: 'boot' }>): void {
     const life = this.life(node) + 1;
     this.#incarnations.set(node, life);
+    // After a gap in a recording, a node boots without a crash, and may have retired processes in the meantime.
+    for (const at of this.#processes.keys()) if (nodeOf(at) === node) this.#processes.delete(at);
     this.#restoreStorages(node, state);
     const storage = (of = ''): Storage => new StorageHandle(address(node, of));
     const processes = this.during(() => processesOf(this.#definition(node), { node, life, storage }));

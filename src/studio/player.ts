@@ -80,6 +80,8 @@ export class Scene implements Runtime<RunningTimer> {
 
   take(step: TraceStep): void {
     if ('node' in step && step.type === 'boot') {
+      // After a gap in a recording, the timers and local messages from before the gap are no longer pending.
+      if (this.replay.isUp(step.node)) this.#crash(step.node);
       for (const { name } of this.replay.births(step.node)) this.#forget(step.node, name);
     }
     const repeated = this.replay.take(step);

@@ -202,7 +202,8 @@ class Reader {
         columns.lane[index] = this.#laneOf(step.node);
         columns.kind[index] = step.type === 'boot' || step.type === 'crash' ? StepKind[step.type] : StepKind.flush;
         if (step.type === 'boot') this.#boots.set(step.node, index);
-        if (step.type === 'crash') this.#crash(step.node);
+        // A boot follows no crash if it ends a gap in a recording.
+        if (step.type === 'crash' || step.type === 'boot') this.#crash(step.node);
       } else if (step.type === 'note') {
         columns.kind[index] = StepKind.note;
         if (step.cut !== undefined) this.#cut(step.cut, index);

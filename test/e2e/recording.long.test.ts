@@ -2,10 +2,14 @@ import assert from 'node:assert/strict';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { loadRecording } from '../../src/cli/input/recording.ts';
+import { importModule } from '../../src/cli/modules/import-module.ts';
 import { connect } from '../../src/store/client/index.ts';
+import { openTrace } from '../../src/studio/open.ts';
 import { TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Load } from './load.ts';
+import { until } from './until.ts';
 
 const BYTES_MAX = 4 * 2 ** 20;
 const SECRET = 'nobody else may read this';
@@ -49,4 +53,33 @@ test('members that are killed under load have recorded all up to then, within th
   assert.ok((await save()).includes(hexadecimal));
   const shown = await save('--without-values');
   assert.ok(!shown.includes(SECRET) && !shown.includes(hexadecimal));
+});
+
+test('a recording resumes after a read that exceeds its limit, and replay and the studio show the gap', async (t) => {
+  const cluster = await TestCluster.start(1, ['--record', '--record-bytes', '4MiB']);
+  t.after(() => cluster.close());
+  const [node] = cluster.nodes;
+  await using store = connect(cluster.endpoints);
+  for (let index = 0; index < 12; index += 1) await store.put(`large/${index}`, 'x'.repeat(500_000));
+  await node.stop();
+  await node.start();
+  const body = JSON.stringify({ key: btoa('large/'), range_end: btoa('large0') });
+  const readUntilPaused = async () => {
+    await (await fetch(`http://${node.client}/v3/kv/range`, { method: 'POST', body })).arrayBuffer();
+    return /is paused/.exec(node.complaints) ?? undefined;
+  };
+  await until(readUntilPaused, () => node.complaints);
+  await node.complaint(/has resumed/);
+  await store.put('after', 'the gap');
+  await node.stop();
+
+  const { stdout } = await coterie(['replay', node.directory]);
+  assert.match(stdout, /gap of \d+ ms in the recording.*\n.* is running.*replay matches.*The recording is incomplete/s);
+  const json = await coterie(['replay', node.directory, '--json']);
+  const { gaps, result } = JSON.parse(json.stdout.trimEnd().split('\n').at(-1));
+  assert.deepEqual([result.type, gaps.at(-1).reason], ['same', 'sizeLimit']);
+  const { trace } = await loadRecording(join(node.directory, 'recording'), { from: 1 });
+  const run = await openTrace(trace, { module: importModule, text: (name) => readFile(name, 'utf8') });
+  assert.equal(run.whyNotExecuted, null);
+  assert.match(run.titleOf(gaps.at(-1).step), /gap of \d+ ms/);
 });

@@ -52,9 +52,9 @@ step is executed again, and its effects are compared with the recorded effects (
 digest).
 
 For a failing simulation, the default output is the steps that led to the violation. For a recording, it is
-the leader changes, the executed slots and the last steps. If another version recorded the run and this
-version executes it differently, the steps are listed without being executed. A trace of external nodes is
-shown from its recorded states, and is executed only with --exec.
+the leader changes, restarts and gaps, the executed slots and the last steps. If another version recorded the
+run and this version executes it differently, the steps are listed without being executed. A trace of external
+nodes is shown from its recorded states, and is executed only with --exec.
 
 One step of the model checker can consist of several events. Each line then shows both numbers, and --from,
 --to and --json count the events.
@@ -190,7 +190,7 @@ function execute(
 }
 
 async function printRecording(given: Arguments, terminal: Terminal, run: RecordedRun): Promise<ExitCode> {
-  const { trace, stepsBefore: ahead, count, beganAtMs, events, divergence, listed, hasEffects } = run;
+  const { trace, stepsBefore: ahead, count, beganAtMs, events, gaps, divergence, listed, hasEffects } = run;
   const { header } = trace;
   const file = given.text('save');
   if (file !== undefined && !hasEffects)
@@ -212,7 +212,9 @@ async function printRecording(given: Arguments, terminal: Terminal, run: Recorde
   if (given.has('json')) {
     for (const event of events) await terminal.write(toJsonLine(event));
     for (const step of steps) await terminal.write(toJsonLine(step));
-    await terminal.write(toJsonLine({ origin: 'host', subject: header.subject, steps: count, beganAtMs, result }));
+    await terminal.write(
+      toJsonLine({ origin: 'host', subject: header.subject, steps: count, beganAtMs, gaps, result }),
+    );
     return exitCode(result);
   }
   const since = new Date(beganAtMs).toISOString();
@@ -221,8 +223,16 @@ async function printRecording(given: Arguments, terminal: Terminal, run: Recorde
     await terminal.write(formatStep({ number: step, atMs, what, details: [] }));
   await terminal.write('\n');
   for (const step of steps) await terminal.write(formatStep(step, displayPath));
-  await terminal.write(`\n${verdict(result, null)}\n${studioLine(given)}`);
+  await terminal.write(`\n${verdict(result, null)}\n${describeGaps(gaps)}${studioLine(given)}`);
   return exitCode(result);
+}
+
+function describeGaps(gaps: RecordedRun['gaps']): string {
+  const [first] = gaps;
+  if (first === undefined) return '';
+  const where = gaps.length === 1 ? 'a gap at' : `${grouped(gaps.length)} gaps, the first at`;
+  const advice = gaps.some(({ reason }) => reason === 'sizeLimit') ? ' A larger --record-bytes avoids this.' : '';
+  return `The recording is incomplete: it has ${where} step ${first.step}, where the member's steps are missing.${advice}\n`;
 }
 
 async function report(

@@ -8,6 +8,7 @@ import {
   type TraceStep,
 } from '../../kernel/index.ts';
 import type { RecordedStep } from '../../kernel/recording.ts';
+import { VERSION } from '../../kernel/version.ts';
 import { isOfOtherVersion, type Stamp } from '../scenarios/other-version.ts';
 
 /**
@@ -23,10 +24,10 @@ const NOT_RECORDED = { type: 'not recorded' } as const;
  */
 export class MixedReplay {
   /** The Coterie version that recorded the current step. */
-  stamp: Stamp = {};
+  stamp: Stamp = { writtenBy: VERSION };
   readonly #nodes: ReadonlyMap<NodeId, NodeDefinition>;
   /** Re-executes the recorded steps. Null while they cannot be re-executed and are returned as recorded. */
-  #replay: RecordingReplay | null = null;
+  #replay: RecordingReplay | null;
   /**
    * The address of the process that took each step so far. A recording identifies an internal message by the earlier
    * step that sent it, and this list gives that step's process.
@@ -36,6 +37,7 @@ export class MixedReplay {
 
   constructor(nodes: ReadonlyMap<NodeId, NodeDefinition>) {
     this.#nodes = nodes;
+    this.#replay = new RecordingReplay(nodes);
   }
 
   get isListing(): boolean {

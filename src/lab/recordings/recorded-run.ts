@@ -9,7 +9,7 @@ import {
 } from '../../kernel/index.ts';
 import { VERSION } from '../../kernel/version.ts';
 import { DEFAULT_TIMING, Replica, type ReplicaOutput } from '../../protocols/index.ts';
-import { readRecording, readRecordingHead } from '../../runtimes/host/recording/recording-ring.ts';
+import { type RecordingGap, readRecording, readRecordingHead } from '../../runtimes/host/recording/recording-ring.ts';
 import { REPLICA } from '../../store/machine/process-names.ts';
 import { describeEvent } from '../../store/server/member/describe-event.ts';
 import { findStore } from '../../store/sharding/shard/machine.ts';
@@ -29,6 +29,8 @@ export interface RecordedRun {
   readonly beganAtMs: number;
   /** Notable events, such as leader changes and restarts, in time order. */
   readonly events: readonly RecordedEvent[];
+  /** The periods in which the member ran, but whose steps are missing. */
+  readonly gaps: readonly Gap[];
   /** The first step whose effects differ from the recording, or null if all match. */
   readonly divergence: (Divergence & { readonly step: number }) | null;
   /**
@@ -41,6 +43,15 @@ export interface RecordedRun {
    * that was not re-executed has none.
    */
   readonly hasEffects: boolean;
+}
+
+interface Gap {
+  /** Number of the step that stands for the gap. */
+  readonly step: number;
+  readonly fromMs: number;
+  /** Null if the recording did not resume while the member ran. */
+  readonly toMs: number | null;
+  readonly reason: RecordingGap['reason'];
 }
 
 export interface StepRange {
@@ -76,6 +87,7 @@ export async function replayRecording(
   const from = Math.min(range.from ?? Math.max(1, to - (range.last ?? LAST_STEPS) + 1), to);
   const timeline = new MemberTimeline(replay, node);
   const steps: TraceStep[] = [];
+  const gaps: Gap[] = [];
   let divergence: RecordedRun['divergence'] = null;
   let stamp: Stamp = { writtenBy: VERSION };
   let listedStamp: Stamp | null = null;
@@ -87,7 +99,11 @@ export async function replayRecording(
     number += 1;
     const isSelected = number >= from && number <= to;
     if (number === from && number > 1) steps.push(fromBeginning(replay.begin(node), boot.at));
-    const repeated = replay.next(recorded);
+    if ('resumedAt' in recorded) {
+      const { at, resumedAt, reason } = recorded;
+      gaps.push({ step: number, fromMs: at - boot.at, toMs: resumedAt === null ? null : resumedAt - boot.at, reason });
+    }
+    const repeated = 'resumedAt' in recorded ? { step: noteOf(recorded), divergence: null } : replay.next(recorded);
     const step = fromBeginning(repeated.step, boot.at);
     if (replay.isListing) {
       listedStamp ??= replay.stamp;
@@ -111,10 +127,25 @@ export async function replayRecording(
     count,
     beganAtMs: boot.at,
     events: timeline.end(number, endedAtMs),
+    gaps,
     divergence,
     listed: listedStamp === null ? null : { ...listedStamp, steps: listedSteps },
     hasEffects,
   };
+}
+
+const GAP_REASONS: Readonly<Record<RecordingGap['reason'], string>> = {
+  sizeLimit: 'it reached its size limit (--record-bytes)',
+  writeFailed: 'it could not be written',
+  damaged: 'one of its files is missing or damaged',
+};
+
+function noteOf({ at, resumedAt, reason }: RecordingGap): TraceStep {
+  const gap =
+    resumedAt === null
+      ? 'gap in the recording, which did not resume in this run of the member'
+      : `gap of ${Math.round(resumedAt - at)} ms in the recording`;
+  return { at, type: 'note', text: `${gap}: ${GAP_REASONS[reason]}` };
 }
 
 async function countSteps(directory: string): Promise<number> {
@@ -140,7 +171,7 @@ interface Progress {
   readonly revision: number;
 }
 
-/** Collects a member's leader changes and restarts, and the slots that it executed between them. */
+/** Collects a member's leader changes, restarts and gaps, and the slots that it executed between them. */
 class MemberTimeline {
   readonly #events: RecordedEvent[] = [];
   readonly #replay: MixedReplay;
@@ -154,7 +185,9 @@ class MemberTimeline {
   }
 
   note(number: number, step: TraceStep): void {
-    if ('node' in step && step.type === 'crash') this.#add(number, step.at, 'was stopped or killed, and started again');
+    if ('node' in step && step.type === 'crash')
+      this.#add(number, step.at, 'was stopped or killed after its last recorded step');
+    if ('text' in step) this.#add(number, step.at, step.text);
     if ('process' in step && step.process === this.#replica) {
       for (const effect of step.effects) {
         const output = effect.type === 'output' ? (effect.output as ReplicaOutput) : null;

@@ -4,7 +4,7 @@ import { address, encode, type Trace } from '../../kernel/index.ts';
 import { batchOf, type Command, SECRET_SESSION_MIN } from '../../protocols/index.ts';
 import { StoreRequest } from '../../store/api/command_pb.ts';
 import { put } from '../../store/machine/requests.ts';
-import { withoutValues } from './store-trace.ts';
+import { readableStep, withoutValues } from './store-trace.ts';
 
 test('values are left out of packed batches, too', () => {
   const [client, body] = [address('a'), StoreRequest.encode(put(Buffer.from('door'), Buffer.from('secret')))];
@@ -21,4 +21,10 @@ test('values are left out of packed batches, too', () => {
   assert.equal(value.type, 'packed');
   const shown = Buffer.from(encode(withoutValues({ steps: [{ value }] } as unknown as Trace)));
   assert.deepEqual([shown.includes('door'), shown.includes('secret')], [true, false]);
+});
+
+test('a timer of 0 ms keeps its delay when a step is shown', () => {
+  const effects = [{ type: 'setTimer', timer: 'propose', minMs: 0, maxMs: 0 }];
+  const step = { at: 0, process: address('a'), event: { type: 'start' }, choices: [], effects };
+  assert.deepEqual(readableStep(step).effects, effects);
 });

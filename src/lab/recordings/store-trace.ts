@@ -93,7 +93,7 @@ export function readableStep(step: TraceStep): TraceStep {
   return {
     ...step,
     event: readable(step.event) as Event,
-    effects: step.effects.map((effect) => readable(effect) as Effect),
+    effects: step.effects.map((effect) => (effect.type === 'setTimer' ? effect : (readable(effect) as Effect))),
   };
 }
 

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { Address, NodeId } from '../../../kernel/address.ts';
 import type { Birth } from '../../../kernel/child-processes.ts';
 import type { Resident } from '../../../kernel/node.ts';
@@ -9,8 +10,8 @@ import { saveState } from '../../../kernel/saved-state.ts';
 import type { Storage } from '../../../kernel/storage.ts';
 import type { NodeStep } from '../../../kernel/trace.ts';
 import { VERSION } from '../../../kernel/version.ts';
-import type { Log } from '../log.ts';
-import { type PackedStep, RecordingRing } from './recording-ring.ts';
+import type { Log, LogFields } from '../log.ts';
+import { type PackedStep, type PauseReason, type RecordingHead, RecordingRing } from './recording-ring.ts';
 
 /** Options of the flight recorder, which records a node's inputs for later replay. */
 export interface RecordingOptions {
@@ -35,17 +36,28 @@ export interface RecordingOptions {
 const FILES = 4;
 /** Maximum time for which steps are buffered before they are written to the file. */
 const WRITE_AFTER_MS = 5;
+/** Delay before a paused recording resumes. It doubles with each failed attempt, because a snapshot blocks the node. */
+const RESUME_AFTER_MS = 100;
+const RESUME_AFTER_MS_MAX = 30_000;
+
+const PAUSE_EVENTS: Readonly<Record<PauseReason, LogFields>> = {
+  sizeLimit: { level: 'warn', event: 'recordingFull' },
+  writeFailed: { level: 'error', event: 'recordingFailed' },
+};
 
 /**
  * Records all inputs of a node's processes in a ring of files: events, clock readings, random choices and the storage
  * rows that they read. Together with the snapshot at the start of each file, this is enough to replay the run
  * deterministically.
+ *
+ * If a file would exceed the size limit or cannot be written, the recording pauses, and resumes with a new file.
  */
 export class FlightRecorder {
   readonly #node: NodeId;
   readonly #options: RecordingOptions;
   readonly #onLog: Log;
   readonly #ring: RecordingRing;
+  readonly #run = randomUUID();
   readonly #storages = new Map<string, ObservedStorage>();
   /** The storages that any process may read. A child process's storage is read only by that child. */
   readonly #shared: ObservedStorage[] = [];
@@ -63,8 +75,12 @@ export class FlightRecorder {
   /** File size at which the next file is due. */
   #rotateAtBytes = 0;
   #steps = 0;
+  /** Time of the latest step or snapshot. */
+  #lastAt = 0;
   #choices: number[] = [];
   #timeout: NodeJS.Timeout | null = null;
+  /** The next attempt to resume, or null unless the recording is paused. */
+  #pause: { readonly delayMs: number; readonly timeout: NodeJS.Timeout } | null = null;
 
   /** @throws if the directory cannot be created or read */
   constructor(node: NodeId, options: RecordingOptions, onLog: Log) {
@@ -87,29 +103,28 @@ export class FlightRecorder {
 
   /** Starts a new file with a snapshot of the processes. Must be called between steps. */
   begin(at: number, residents: Iterable<Resident>): void {
+    this.#lastAt = at;
     this.#write();
     const recorded = [...residents].filter(({ name }) => this.#includes(name));
     const processes = Object.fromEntries(recorded.map(({ name, process }) => [name, saveState(process)]));
     const storages = Object.fromEntries(Array.from(this.#storages, ([name, storage]) => [name, storage.begin()]));
     const births = recorded.flatMap(({ birth }) => birth ?? []);
     const boot: NodeStep = { at, node: this.#node, type: 'boot', state: { processes, storages, births } };
-    const { subject } = this.#options;
-    const head = {
-      format: 'coterie-recording',
-      version: 1,
-      writtenBy: VERSION,
-      node: this.#node,
-      subject,
-      boot,
-    } as const;
-    const continues = this.#isRecording;
+    const head = this.#head(boot, this.#isRecording);
     this.#processes = new Map(recorded.map((resident, index) => [resident.address, index]));
     this.#nextIndex = recorded.length;
     this.#inFlight.clear();
     this.#isRotationRequested = false;
-    this.#isRecording = true;
-    this.#tryWrite(() => this.#ring.begin({ ...head, continues }));
-    this.#rotateAtBytes = Math.max(this.#options.bytesMax / FILES, 2 * this.#ring.bytes);
+    this.#isRecording = this.#tryWrite(() => this.#ring.begin(head));
+    if (!this.#isRecording) return;
+    // A file should hold as many bytes of steps as of snapshot, but must end well before it reaches the limit.
+    const { bytesMax, directory } = this.#options;
+    const { bytes } = this.#ring;
+    this.#rotateAtBytes = Math.max(bytesMax / FILES, Math.min(2 * bytes, (bytes + bytesMax) / 2));
+    if (this.#pause === null) return;
+    clearTimeout(this.#pause.timeout);
+    this.#pause = null;
+    this.#onLog(`the recording in "${directory}" has resumed`, { level: 'info', event: 'recordingResumed' });
   }
 
   onSpawned(at: number, { name, address, process }: Resident, birth: Birth): void {
@@ -154,6 +169,13 @@ export class FlightRecorder {
   close(): void {
     this.#write();
     this.#stop();
+    clearTimeout(this.#pause?.timeout);
+  }
+
+  #head(boot: NodeStep, continues: boolean): RecordingHead {
+    const { subject } = this.#options;
+    const [node, run] = [this.#node, this.#run];
+    return { format: 'coterie-recording', version: 1, writtenBy: VERSION, node, subject, run, continues, boot };
   }
 
   #includes(process: string): boolean {
@@ -197,6 +219,7 @@ export class FlightRecorder {
   }
 
   #add(step: PackedStep | NodeStep): void {
+    this.#lastAt = 'type' in step ? step.at : step[0];
     this.#tryWrite(() => this.#ring.add(step));
     this.#timeout ??= setTimeout(() => this.#write(), WRITE_AFTER_MS).unref();
   }
@@ -206,30 +229,42 @@ export class FlightRecorder {
     this.#timeout = null;
     if (!this.#isRecording) return;
     this.#tryWrite(() => this.#ring.write());
-    if (this.#isRotationRequested || this.#ring.bytes < this.#rotateAtBytes) return;
+    if (this.#isRecording && this.#ring.bytes >= this.#rotateAtBytes) this.#requestRotation();
+  }
+
+  #requestRotation(): void {
+    if (this.#isRotationRequested) return;
     this.#isRotationRequested = true;
     this.#options.onFull?.();
   }
 
-  /**
-   * Runs a write to the recording's files. If the write fails or exceeds the size limit, recording stops but the node
-   * keeps running.
-   */
-  #tryWrite(write: () => boolean): void {
+  /** Runs a write to the recording's files. If it fails, the recording pauses but the node keeps running. */
+  #tryWrite(write: () => boolean): boolean {
     try {
-      if (write()) return;
-      this.#onLog(
-        `the recording in "${this.#options.directory}" has reached its size limit, and is paused until its next file starts`,
-        {
-          level: 'warn',
-          event: 'recordingFull',
-        },
-      );
+      if (write()) return true;
+      this.#pauseRecording('sizeLimit', `one file would exceed its limit of ${this.#options.bytesMax} bytes`);
     } catch (error) {
-      this.#onLog(`stopped recording because the recording cannot be written: ${errorMessage(error)}`, {
-        level: 'error',
-        event: 'recordingFailed',
-      });
+      this.#pauseRecording('writeFailed', `it cannot be written: ${errorMessage(error)}`);
+    }
+    return false;
+  }
+
+  #pauseRecording(reason: PauseReason, why: string): void {
+    const previous = this.#pause;
+    const delayMs = previous === null ? RESUME_AFTER_MS : Math.min(2 * previous.delayMs, RESUME_AFTER_MS_MAX);
+    clearTimeout(previous?.timeout);
+    this.#pause = { delayMs, timeout: setTimeout(() => this.#requestRotation(), delayMs).unref() };
+    if (previous === null) {
+      const boot = { at: this.#lastAt, node: this.#node, type: 'boot' } as const;
+      try {
+        this.#ring.begin({ ...this.#head(boot, false), paused: reason });
+      } catch {
+        // The pause stays unmarked. A reader infers it from the file that ends it.
+      }
+      this.#onLog(
+        `the recording in "${this.#options.directory}" is paused until a new file can start, because ${why}`,
+        PAUSE_EVENTS[reason],
+      );
     }
     this.#stop();
   }
@@ -237,7 +272,11 @@ export class FlightRecorder {
   #stop(): void {
     this.#isRecording = false;
     for (const storage of this.#storages.values()) storage.end();
-    this.#ring.end();
+    try {
+      this.#ring.end();
+    } catch {
+      // A file that cannot be closed or deleted must not stop the node.
+    }
   }
 }
 

@@ -1,4 +1,4 @@
-import { closeSync, mkdirSync, openSync, readdirSync, statSync, unlinkSync, writeSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readdirSync, rmSync, statSync, writeSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Address, address, type NodeId } from '../../../kernel/address.ts';
@@ -24,8 +24,14 @@ export interface RecordingHead {
   readonly subject: string;
   /** True if no steps are missing between the previous file and this one. */
   readonly continues: boolean;
+  /** A random id that the files of one run of the node share. Absent before 0.4.0. */
+  readonly run?: string;
+  /** Set if the file only marks the start of a pause. It then has no snapshot and no steps. */
+  readonly paused?: PauseReason;
   readonly boot: NodeStep;
 }
+
+export type PauseReason = 'sizeLimit' | 'writeFailed';
 
 /**
  * The compact stored form of a step. A message is stored either in full, or as a reference to the local step and effect
@@ -57,6 +63,8 @@ const EXTENSION = '.recording';
 const NUMBER_DIGITS = 8;
 const BUFFER_BYTES = 65_536;
 const LENGTH_BYTES = 4;
+/** Space that is kept free for the file that marks a pause, which must not displace the steps before the pause. */
+const PAUSE_BYTES = 512;
 
 /**
  * The files of a recording. The oldest file is deleted when their total size would exceed the limit. Writes are
@@ -69,6 +77,8 @@ export class RecordingRing {
   readonly #files: RingFile[];
   #next: number;
   #descriptor: number | null = null;
+  /** Limit on the total size while the open file is written. */
+  #limitBytes = 0;
   /** Bytes used in `#buffer`, which holds one frame: space for its header, then length-prefixed values. */
   #used = FRAME_HEAD_BYTES;
   readonly #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
@@ -97,6 +107,7 @@ export class RecordingRing {
     this.#next += 1;
     this.#descriptor = openSync(path, 'wx', 0o600);
     this.#files.push({ path, bytes: 0 });
+    this.#limitBytes = this.#bytesMax - (head.paused === undefined ? PAUSE_BYTES : 0);
     return this.add(head) && this.write();
   }
 
@@ -130,23 +141,33 @@ export class RecordingRing {
     const { parts, length } = sealFrame(payload);
     if (this.#descriptor === null || file === undefined || !this.#freeSpace(length)) return false;
     for (const part of parts) {
-      for (let at = 0; at < part.length; ) at += writeSync(this.#descriptor, part, at);
+      for (let at = 0; at < part.length; ) {
+        const written = writeSync(this.#descriptor, part, at);
+        at += written;
+        file.bytes += written;
+      }
     }
-    file.bytes += length;
     return true;
   }
 
+  /** Closes the open file, and deletes it if it is empty. Discards the buffered values. */
   end(): void {
-    if (this.#descriptor !== null) closeSync(this.#descriptor);
+    const descriptor = this.#descriptor;
+    if (descriptor === null) return;
+    const isEmpty = this.bytes === 0;
     this.#descriptor = null;
+    this.#used = FRAME_HEAD_BYTES;
+    closeSync(descriptor);
+    if (isEmpty) rmSync((this.#files.pop() as RingFile).path, { force: true });
   }
 
+  /** Deletes the oldest files to make room. Deletes none if the open file alone would exceed the limit. */
   #freeSpace(bytes: number): boolean {
+    if (this.bytes + bytes > this.#limitBytes) return false;
     let all = this.#files.reduce((sum, file) => sum + file.bytes, bytes);
-    while (all > this.#bytesMax) {
-      if (this.#files.length === 1) return false;
+    while (all > this.#limitBytes) {
       const oldest = this.#files.shift() as RingFile;
-      unlinkSync(oldest.path);
+      rmSync(oldest.path, { force: true });
       all -= oldest.bytes;
     }
     return true;
@@ -171,36 +192,74 @@ export async function readRecordingHead(directory: string): Promise<RecordingHea
   return null;
 }
 
+/** A period in which the node ran, but whose steps are not in the recording. */
+export interface RecordingGap {
+  readonly type: 'gap';
+  /** Time of the last step before the gap. */
+  readonly at: number;
+  /** Time at which the recording resumed, or null if it did not resume while the node ran. */
+  readonly resumedAt: number | null;
+  /** `damaged`: a file is missing, truncated or corrupt. */
+  readonly reason: PauseReason | 'damaged';
+}
+
 /**
  * Yields the steps of a recording, oldest first. Each file starts with a snapshot of the node. For the first file, and
- * after any gap in the recording, that snapshot is yielded as a `boot` step. Otherwise it is skipped.
+ * after a gap or a crash, that snapshot is yielded as a `boot` step. Otherwise it is skipped. A node cannot record its
+ * own crash, so a crash has the time of the last thing that the node did record.
  * @param onBoot  called with a file's header just before its `boot` step is yielded
  */
 export async function* readRecording(
   directory: string,
   onBoot?: (head: RecordingHead) => void,
-): AsyncIterable<RecordedStep | NodeStep> {
+): AsyncIterable<RecordedStep | NodeStep | RecordingGap> {
   let before: RecordingHead | null = null;
+  /** Number of the file that follows the last one that was read to its end. */
+  let nextNumber: number | null = null;
+  let lastAt = 0;
   for (const path of recordingFiles(directory)) {
     let head: RecordingHead | null = null;
     const names: string[] = [];
-    for await (const value of readValues(path)) {
-      if (head === null) {
-        head = value as RecordingHead;
-        const { node, boot, continues } = head;
-        if (before !== null && !continues) yield { at: boot.at, node, type: 'crash' };
-        if (before === null || !continues) {
+    for await (const value of readValues(path, () => (nextNumber = numberOf(path) + 1))) {
+      if (head !== null) {
+        const packed = value as PackedStep | NodeStep;
+        if ('type' in packed) names.push(...namesIn(packed));
+        const step = 'type' in packed ? packed : unpack(head, names, packed);
+        lastAt = step.at;
+        yield step;
+        continue;
+      }
+      head = value as RecordingHead;
+      const { boot, continues, paused } = head;
+      if (before === null || !continues || numberOf(path) !== nextNumber) {
+        if (before !== null) yield* interruption(before, head, lastAt);
+        if (before === null || !isSameRun(before, head) || paused === undefined) lastAt = boot.at;
+        if (paused === undefined) {
           onBoot?.(head);
           yield boot;
         }
-        before = head;
-        names.push(...namesIn(boot));
-      } else {
-        const step = value as PackedStep | NodeStep;
-        if ('type' in step) names.push(...namesIn(step));
-        yield 'type' in step ? step : unpack(head, names, step);
       }
+      before = head;
+      names.push(...namesIn(boot));
     }
+  }
+  if (before?.paused !== undefined) yield { type: 'gap', at: lastAt, resumedAt: null, reason: before.paused };
+}
+
+/** Files from before 0.4.0 do not tell a pause from a restart, and both are taken for a restart. */
+function isSameRun(before: RecordingHead, after: RecordingHead): boolean {
+  return after.continues || (after.run !== undefined && after.run === before.run);
+}
+
+/** Yields what happened between two files, if the second does not continue the first. */
+function* interruption(before: RecordingHead, after: RecordingHead, at: number): Iterable<NodeStep | RecordingGap> {
+  if (!isSameRun(before, after)) {
+    if (before.paused !== undefined) yield { type: 'gap', at, resumedAt: null, reason: before.paused };
+    yield { type: 'crash', at, node: before.node };
+  } else if (after.paused === undefined) {
+    // A pause leaves no file if nothing could be written.
+    const reason = before.paused ?? (after.continues ? 'damaged' : 'writeFailed');
+    yield { type: 'gap', at, resumedAt: after.boot.at, reason };
   }
 }
 
@@ -223,13 +282,19 @@ function unpackEvent(packed: PackedStep[2]): RecordedStep['event'] {
     : { type: 'message', from: first, message: second as Message };
 }
 
-/** Yields the values in a file, stopping at the first truncated or corrupt frame. */
-async function* readValues(path: string): AsyncIterable<unknown> {
+/**
+ * Yields the values in a file, stopping at the first truncated or corrupt frame.
+ * @param onComplete  called at the end if there was no such frame
+ */
+async function* readValues(path: string, onComplete?: () => void): AsyncIterable<unknown> {
   await using file = await open(path);
   const reader = new FrameReader();
+  let unreadBytes = 0;
   try {
     for await (const chunk of file.createReadStream({ autoClose: false, highWaterMark: READ_BYTES })) {
+      unreadBytes += chunk.length;
       for (const frame of reader.read(chunk, () => FRAME_BYTES_MAX)) {
+        unreadBytes -= FRAME_HEAD_BYTES + frame.length;
         for (let at = 0; at < frame.length; ) {
           const end = at + LENGTH_BYTES + frame.readUInt32LE(at);
           yield decode(frame.subarray(at + LENGTH_BYTES, end));
@@ -237,6 +302,7 @@ async function* readValues(path: string): AsyncIterable<unknown> {
         }
       }
     }
+    if (unreadBytes === 0) onComplete?.();
   } catch (error) {
     if (!(error instanceof CorruptFrameError)) throw error;
   }
