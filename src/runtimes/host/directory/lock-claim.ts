@@ -68,8 +68,14 @@ export function parseClaim(name: string, here: Location): Claim | null {
 /**
  * Determines whether the owner of a claim can still write to the directory. Returns `dead` only with proof.
  * @param socket  the result of probing the claim's socket, or null if it has none
+ * @param byStorage  the owner's liveness according to the lock on the storage
  */
-export function livenessOf(claim: Claim, here: Location, socket: SocketState | null): Liveness {
+export function livenessOf(
+  claim: Claim,
+  here: Location,
+  socket: SocketState | null,
+  byStorage: () => Liveness = () => 'unknown',
+): Liveness {
   if (socket === 'listening') return 'alive';
   const isShared = claim.isShared || here.isShared;
   const isSameMachine = isKnownAndEqual(claim.machine, here.machine);
@@ -87,6 +93,9 @@ export function livenessOf(claim: Claim, here: Location, socket: SocketState | n
   // Rely on the pid alone if the socket probe proves nothing. That includes a shared file system that is mounted twice:
   // a socket created through one mount cannot be reached through the other.
   if (socket === null || socket === 'unknown' || !isSameDirectory) return byPid;
+  // Node deletes the socket file when its thread ends, but so can anyone while the owner runs. A named pipe cannot be
+  // deleted.
+  if (byPid === 'unknown' && socket === 'missing' && process.platform !== 'win32') return byStorage();
   if (byPid !== 'alive') return 'dead';
   // The process is alive but its socket does not answer. The socket file may have been deleted or replaced.
   if (process.platform === 'linux') return isSocketBound(claim.pid, socketName(claim)) ? 'alive' : 'dead';

@@ -1,11 +1,13 @@
 /**
  * A program that takes the lock of a directory when a line arrives on its standard input, prints `held` or the error,
- * and runs until that input ends. With `old`, it follows the protocol of releases 0.1 and 0.2.
+ * and runs until that input ends. With `old`, it follows the protocol of releases 0.1 and 0.2. With `storage`, it
+ * then opens a storage, as a member does.
  */
 import { randomUUID } from 'node:crypto';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { LmdbEngine } from '../lmdb/engine.ts';
 import { DirectoryLock } from './lock.ts';
 import { processStartId } from './lock-system.ts';
 
@@ -28,6 +30,7 @@ if (program === LOCK_HOLDER) {
     try {
       if (version === 'old') takeAsOldRelease(directory);
       else await DirectoryLock.take(directory);
+      if (version === 'storage') LmdbEngine.open(join(directory, 'storage')).storage('any').get('key');
       console.log('held');
     } catch (error) {
       console.log(String(error));

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
+import { LmdbEngine } from '../lmdb/engine.ts';
 import { temporaryDirectory } from '../test-host.fixture.ts';
 import { DirectoryLock } from './lock.ts';
 import { type Claim, claimName, livenessOf } from './lock-claim.ts';
@@ -16,11 +17,14 @@ import { type Location, locate, processStartId, UNKNOWN } from './lock-system.ts
 const HELD = { code: 'directoryHeld', message: /is in use by/ };
 const CONTAINER = ['unshare', '--user', '--map-root-user', '--pid', '--net', '--fork', '--mount-proc', '--kill-child'];
 const NO_CONTAINERS = spawnSync('unshare', [...CONTAINER.slice(1), 'true']).status !== 0 && 'no pid namespaces here';
+assert(!NO_CONTAINERS || process.env['CI'] !== 'true', 'CI must allow pid namespaces: see .ci/run');
 
 interface Holder {
   take(): Promise<string>;
   stop(): void;
   kill(): Promise<void>;
+  /** Lets it run out of work without releasing the lock. Node then deletes the socket, and the claim stays. */
+  end(): Promise<unknown>;
 }
 
 async function start(t: TestContext, directory: string, { version = 'new', prefix = ['env'] } = {}): Promise<Holder> {
@@ -38,7 +42,8 @@ async function start(t: TestContext, directory: string, { version = 'new', prefi
     child.stdin.write('\n');
     return (await lines.next()).value ?? assert.fail('the holder has ended');
   };
-  return { take, kill, stop: () => child.kill('SIGSTOP') };
+  const end = () => Promise.all([closed, child.stdin.end()]);
+  return { take, kill, end, stop: () => child.kill('SIGSTOP') };
 }
 
 async function assertFree(directory: string): Promise<void> {
@@ -53,10 +58,73 @@ test('a holder in another pid namespace excludes a process with the same pid', {
   assert.equal(await first.take(), 'held');
   assert.match(await second.take(), /is in use by process 1 of another container or machine/);
   await first.kill();
-  // The holder's output may be closed a moment before its socket is.
-  let outcome = await second.take();
-  while (/is in use/.test(outcome)) outcome = await second.take();
+  await takeOver(second);
+});
+
+/** A holder's output may be closed a moment before its locks are. */
+async function takeOver(next: Holder): Promise<void> {
+  let outcome = await next.take();
+  while (/is in use/.test(outcome)) outcome = await next.take();
   assert.equal(outcome, 'held');
+}
+
+async function removeFiles(directory: string, pattern: RegExp): Promise<void> {
+  for (const name of await readdir(directory)) if (pattern.test(name)) await rm(join(directory, name));
+}
+
+test('a holder in another pid namespace keeps its directory although its lock files are deleted', {
+  skip: NO_CONTAINERS,
+}, async (t) => {
+  const [directory, copy] = [await temporaryDirectory(t), await temporaryDirectory(t)];
+  const container = (): Promise<Holder> => start(t, directory, { prefix: CONTAINER, version: 'storage' });
+  const [first, second, third] = await Promise.all([container(), container(), container()]);
+  assert.equal(await first.take(), 'held');
+  await removeFiles(directory, /\.sock$/);
+  assert.match(await second.take(), /is in use by process 1 of another container or machine/);
+  await assert.rejects(DirectoryLock.take(directory), HELD);
+  execFileSync('cp', ['-r', `${directory}/.`, copy]);
+  await (await DirectoryLock.take(copy)).release();
+  await first.kill();
+  await takeOver(second);
+
+  await removeFiles(directory, /^(lock|claim)-/);
+  assert.match(await third.take(), /is in use by another process/);
+  await assert.rejects(DirectoryLock.take(directory), HELD);
+});
+
+test('a directory opens after its holder in another pid namespace has ended, and after a restore from tar', {
+  skip: NO_CONTAINERS,
+}, async (t) => {
+  const [directory, backups] = [await temporaryDirectory(t), await temporaryDirectory(t)];
+  const holder = await start(t, directory, { prefix: CONTAINER, version: 'storage' });
+  assert.equal(await holder.take(), 'held');
+  const archive = join(backups, 'data.tar');
+  execFileSync('tar', ['-cf', archive, '-C', directory, '.'], { stdio: 'ignore' });
+  await holder.end();
+  await (await DirectoryLock.take(directory)).release();
+  await rm(join(directory, 'storage'), { recursive: true });
+  execFileSync('tar', ['-xf', archive, '-C', directory]);
+  await (await DirectoryLock.take(directory)).release();
+});
+
+test('a missing socket is no proof that a holder which has not opened its storage is dead', {
+  skip: NO_CONTAINERS,
+}, async (t) => {
+  const directory = await temporaryDirectory(t);
+  await LmdbEngine.open(join(directory, 'storage')).close();
+  const holder = await start(t, directory, { prefix: CONTAINER });
+  assert.equal(await holder.take(), 'held');
+  await removeFiles(directory, /\.sock$/);
+  await assert.rejects(DirectoryLock.take(directory), { message: /may be in use .* delete ".*claim-1-/ });
+});
+
+test('a storage counts as open until it is closed, also after it has moved to a compacted copy', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const engine = LmdbEngine.open(join(directory, 'storage'));
+  await engine.reclaim();
+  await assert.rejects(DirectoryLock.take(directory), HELD);
+  await engine.close();
+  await (await DirectoryLock.take(directory)).release();
 });
 
 test('after a crash exactly one of many simultaneous starts wins, also under a long path', async (t) => {
@@ -162,6 +230,7 @@ test('a holder counts as dead only with proof', () => {
     ['a crashed container on the same NFS mount', shared, inContainer, 'refused', 'dead'],
     ['a container on another NFS mount', shared, { ...inContainer, directoryId: 'other' }, 'refused', 'unknown'],
     ['a container without a socket', local, inContainer, null, 'unknown'],
+    ['a container whose socket is gone', local, inContainer, 'missing', 'unknown'],
     ['a socket that may not be connected to', local, inContainer, 'unknown', 'unknown'],
     ['a live process without a socket', local, {}, null, 'alive'],
     ['a reused pid without a socket', local, { start: 'earlier' }, null, 'dead'],

@@ -12,21 +12,25 @@
  * if the other process is still acquiring it. An owner that cannot be checked, such as one on another machine, counts
  * as alive.
  *
+ * Both files can be deleted under a running holder. So the lock is also refused while any process has the storage open,
+ * which LMDB's own file lock shows (lmdb/users.ts).
+ *
  * Each process announces itself before it checks for others, so of two that start together at least one sees the other.
  * Names are never reused, so deleting a dead owner's files cannot delete those of its successor, as could happen with a
  * single lock file.
  */
 
 import { randomBytes } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { readdir, readFile, unlink, writeFile } from 'node:fs/promises';
 import type { Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 import { isMissing } from '../disk.ts';
+import { isStorageOpen, wasStorageOpenedSince } from '../lmdb/users.ts';
 import { realSleep } from '../time.ts';
-import { claimName, livenessOf, parseClaim, pidOfSocket, socketName } from './lock-claim.ts';
+import { claimName, type Liveness, livenessOf, parseClaim, pidOfSocket, socketName } from './lock-claim.ts';
 import { type LockDirectory, listenIn, probeSocket } from './lock-socket.ts';
 import { type Location, locate, processStartId } from './lock-system.ts';
 
@@ -50,13 +54,14 @@ export const REUSE_REMEDY: string =
 export class DirectoryHeldError extends Error {
   override readonly name = 'DirectoryHeldError';
   readonly code = 'directoryHeld';
-  /** The holder's pid, in the holder's pid namespace. */
+  /** The holder's pid, in the holder's pid namespace. 0 if the holder's lock files were deleted. */
   readonly pid: number;
 
   constructor(directory: string, pid: number, description: string, details: HolderDetails = {}) {
     const { isPidLocal = true, unverifiedFile = null } = details;
     const local = pid === process.pid ? `this process (${pid})` : `process ${pid}`;
-    const who = isPidLocal ? local : `process ${pid} of another container or machine`;
+    const known = isPidLocal ? local : `process ${pid} of another container or machine`;
+    const who = pid === 0 ? 'another process' : known;
     const isSelf = isPidLocal && pid === process.pid;
     const remedy = isSelf ? REUSE_REMEDY : 'Stop that process, or use another directory: each node needs its own';
     super(
@@ -107,6 +112,8 @@ export class DirectoryLock {
         const others = (await readdir(directory.path)).filter((name) => name !== claim && name !== socket);
         const { contender, stale } = await inspect(directory, here, others);
         if (contender === null && lock.#isIntact) {
+          if (isStorageOpen(directory.path))
+            throw new DirectoryHeldError(path, 0, 'it has the storage open, but its lock files are gone');
           // The lock is now held. Deleting dead owners' files and writing this process's description are best effort:
           // neither is needed for safety, and a full disk or another user's files must not prevent a start.
           await Promise.allSettled(stale.map((name) => unlink(join(directory.path, name))));
@@ -175,12 +182,13 @@ async function inspect(
   for (const name of names) {
     const claim = parseClaim(name, here);
     if (claim === null) continue;
-    const liveness = livenessOf(claim, here, claim.hasSocket ? await probeSocket(directory, socketName(claim)) : null);
+    const file = join(directory.path, name);
+    const socket = claim.hasSocket ? await probeSocket(directory, socketName(claim)) : null;
+    const liveness = livenessOf(claim, here, socket, () => livenessByStorage(directory.path, file));
     if (liveness === 'dead') {
       stale.push(name);
       continue;
     }
-    const file = join(directory.path, name);
     // In releases 0.1 and 0.2, a description in a claim file does not mean that its owner holds the lock. Those
     // releases write the description first, and create a separate `lock-` file once they hold the lock.
     const isOldClaim = name.startsWith('claim-') && name !== claimName(claim);
@@ -197,6 +205,14 @@ async function inspect(
     else stale.push(name);
   }
   return { contender, stale };
+}
+
+/** A closed storage shows that a claim's owner has ended only if that owner had got as far as opening the storage. */
+function livenessByStorage(directory: string, claimFile: string): Liveness {
+  const claim = statSync(claimFile, { throwIfNoEntry: false });
+  if (claim === undefined) return 'dead'; // its owner has just released it
+  if (!wasStorageOpenedSince(directory, claim.mtimeMs)) return 'unknown';
+  return isStorageOpen(directory) ? 'alive' : 'dead';
 }
 
 async function removeIfPresent(path: string): Promise<void> {

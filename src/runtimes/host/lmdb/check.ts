@@ -81,6 +81,21 @@ export function findDataFileFault(path: string, isUnmodified: boolean): string |
   }
 }
 
+/** Returns whether LMDB can open a file, as long as it reads no tree. The file may be in use, and is not changed. */
+export function hasValidHeader(path: string): boolean {
+  const file = openSync(path, 'r');
+  try {
+    const { size } = fstatSync(file);
+    if (HAS_KNOWN_LAYOUT) readMetaPages(file, size);
+    return size > 0;
+  } catch (error) {
+    if (error instanceof DataFileFault) return false;
+    throw error;
+  } finally {
+    closeSync(file);
+  }
+}
+
 /**
  * Checks that LMDB's lock file is usable, because lmdb-js crashes if it cannot open it. The check does not open the
  * file, because closing it again would release the POSIX locks that this process has on it.
@@ -97,11 +112,7 @@ export function checkLockFile(path: string): void {
 function checkDataFile(file: number, isUnmodified: boolean): void {
   const { size } = fstatSync(file);
   if (size === 0) return; // a crash right after creation: the file never held data
-  const start = Buffer.alloc(Math.min(size, PAGE_BYTES_MAX + META_BYTES));
-  readSync(file, start, 0, start.length, 0);
-  const first = readMeta(start, 0, size);
-  const second = readMeta(start, first.pageBytes, size);
-  if (second.pageBytes !== first.pageBytes) throw new DataFileFault('the two meta pages differ in their page size');
+  const [first, second] = readMetaPages(file, size);
   const latest = first.transaction >= second.transaction ? first : second;
   // LMDB expects even transaction ids in the first meta page, and odd ones in the second.
   if (latest.transaction % 2 !== (latest === first ? 0 : 1)) {
@@ -112,6 +123,15 @@ function checkDataFile(file: number, isUnmodified: boolean): void {
   if (bytesMin > size) throw new DataFileFault(`the file has ${size} bytes, but its pages need at least ${bytesMin}`);
   if (!isUnmodified) checkTrees(file, latest);
   if (contentBytes > size) ftruncateSync(file, contentBytes); // extend the file, because accessing a mapped page beyond its end raises SIGBUS
+}
+
+function readMetaPages(file: number, size: number): readonly [Snapshot, Snapshot] {
+  const start = Buffer.alloc(Math.min(size, PAGE_BYTES_MAX + META_BYTES));
+  readSync(file, start, 0, start.length, 0);
+  const first = readMeta(start, 0, size);
+  const second = readMeta(start, first.pageBytes, size);
+  if (second.pageBytes !== first.pageBytes) throw new DataFileFault('the two meta pages differ in their page size');
+  return [first, second];
 }
 
 function readMeta(start: Buffer, at: number, fileBytes: number): Snapshot {

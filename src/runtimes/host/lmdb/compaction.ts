@@ -1,4 +1,4 @@
-import { closeSync, existsSync, fsyncSync, openSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, openSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Database, RootDatabase } from 'lmdb';
@@ -29,12 +29,23 @@ interface DatabaseStats {
 
 /** Returns the path of the current environment, and deletes older or unfinished ones left by a crash. */
 export function currentEnvironment(directory: string): string {
-  const names = existsSync(directory) ? readdirSync(directory).filter((name) => /^\d+(\.|$)/.test(name)) : [];
+  const names = namesOfCopies(directory);
   const current = Math.max(0, ...names.filter((name) => !name.endsWith(UNFINISHED)).map(Number));
   const old = names.filter((name) => name !== String(current));
   for (const name of current === 0 ? old : [...old, ...FILES])
     rmSync(join(directory, name), { recursive: true, force: true });
   return current === 0 ? directory : join(directory, String(current));
+}
+
+/** Returns the paths that may hold an environment in use. Unlike `currentEnvironment`, it deletes nothing. */
+export function allEnvironments(directory: string): string[] {
+  if (!statSync(directory, { throwIfNoEntry: false })?.isDirectory()) return [];
+  const finished = namesOfCopies(directory).filter((name) => !name.endsWith(UNFINISHED));
+  return [directory, ...finished.map((name) => join(directory, name))];
+}
+
+function namesOfCopies(directory: string): string[] {
+  return existsSync(directory) ? readdirSync(directory).filter((name) => /^\d+(\.|$)/.test(name)) : [];
 }
 
 export function isMostlyFree(

@@ -1,5 +1,5 @@
 import { existsSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import type { Database, RootDatabase } from 'lmdb';
 import { numberedStorage, storageNumber } from '../../../kernel/child-processes.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
@@ -8,7 +8,7 @@ import { loadLmdb } from '../installation.ts';
 import { realSleep } from '../time.ts';
 import { checkLockFile, DAMAGE_REMEDY, findDataFileFault } from './check.ts';
 import { copyCompacted, currentEnvironment, isMostlyFree, removeEnvironment, syncDirectoryNow } from './compaction.ts';
-import { dataFileOf, openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './environment.ts';
+import { dataFileOf, lockFileOf, openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './environment.ts';
 import { consumeStamp, writeStamp } from './stamp.ts';
 import { LmdbStorage } from './storage.ts';
 import { LmdbWriter } from './writer.ts';
@@ -82,8 +82,8 @@ export class LmdbEngine implements StorageEngine {
     try {
       const fault = findDataFileFault(this.file, consumeStamp(directory, this.file));
       if (fault !== null) throw new Error(`"${this.file}" is damaged: ${fault}`);
-      checkLockFile(join(this.#environment, 'lock.mdb'));
-      this.#root = openEnvironment(this.#environment);
+      checkLockFile(lockFileOf(this.#environment));
+      this.#root = openAsReader(this.#environment);
       for (const made of [directory, dirname(directory)]) syncDirectoryNow(made); // LMDB does not sync directories
     } catch (error) {
       throw new StorageOpenError(directory, error);
@@ -194,7 +194,7 @@ export class LmdbEngine implements StorageEngine {
 
   async #moveTo(copy: string): Promise<void> {
     const [root, writer, environment] = [this.#root, this.#writer, this.#environment];
-    this.#root = openEnvironment(copy);
+    this.#root = openAsReader(copy);
     this.#writer = new LmdbWriter(copy, this.#onFull);
     this.#environment = copy;
     for (const name of this.#databases.keys()) this.#databases.set(name, openDatabase(this.#root, name));
@@ -203,6 +203,13 @@ export class LmdbEngine implements StorageEngine {
     await root.close();
     await removeEnvironment(environment);
   }
+}
+
+/** Takes a reader slot at once, which shows other processes that the storage is open. See users.ts. */
+function openAsReader(environment: string): RootDatabase<Buffer, string> {
+  const root = openEnvironment(environment);
+  root.useReadTransaction().done();
+  return root;
 }
 
 function* joined(flushes: readonly Iterable<Write>[]): Iterable<Write> {

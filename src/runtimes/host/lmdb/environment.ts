@@ -5,7 +5,7 @@ import { loadLmdb } from '../installation.ts';
 /** Maximum number of named databases. All storages of child processes share one. */
 const STORAGES_MAX = 64;
 /** Each pinned snapshot holds a read transaction. */
-const READERS_MAX = 8192;
+export const READERS_MAX = 8192;
 
 /**
  * Opens the LMDB environment of a node: one file with a named database per storage. Threads that open the same path
@@ -34,6 +34,10 @@ export const PREFIX_BYTES = 4;
 
 export function dataFileOf(environment: string): string {
   return join(environment, 'data.mdb');
+}
+
+export function lockFileOf(environment: string): string {
+  return join(environment, 'lock.mdb');
 }
 
 export function storageDatabaseName(storage: string): string {
