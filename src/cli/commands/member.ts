@@ -14,6 +14,7 @@ import { printResult, toJsonLine } from '../output/json.ts';
 import { SuggestedCommands } from '../output/suggestions.ts';
 import type { Terminal } from '../terminal.ts';
 import { forceNewCluster } from './force-new-cluster.ts';
+import { salvage } from './salvage.ts';
 
 const NAME_FLAG = {
   name: { value: 'NAME', help: 'Name of the new member (default: the first letter never used as a name)' },
@@ -115,7 +116,7 @@ Example:
   run: (given, terminal) => changeOne(given, terminal, 'memberPromote', 'votes now'),
 };
 
-export const member: readonly Command[] = [list, add, replace, remove, promote, forceNewCluster];
+export const member: readonly Command[] = [list, add, replace, remove, promote, forceNewCluster, salvage];
 
 async function withMembers<T>(given: Arguments, terminal: Terminal, use: (members: Members) => Promise<T>): Promise<T> {
   const endpoints = parseEndpoints(given, terminal.env);

@@ -17,9 +17,10 @@ export async function withOfflineStore<T>(directory: string, use: (member: Membe
     throw error;
   });
   try {
-    if (member.status().members.length === 1) return await use(member);
+    if (member.status().members.every(({ name }) => name === owner.node)) return await use(member);
     throw new AdminError(
-      `"${directory}" holds only one member of a larger cluster, so it cannot be used offline: start the cluster, and ${USE_ADDRESS}`,
+      `"${directory}" holds only one member of a larger cluster, so it cannot be used offline: start the cluster, and ${USE_ADDRESS}. ` +
+        "If the member was removed or its cluster is lost, see 'coterie member salvage --help'",
     );
   } finally {
     await member.close();
