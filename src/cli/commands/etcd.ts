@@ -1,5 +1,5 @@
 import { VERSION } from '../../kernel/version.ts';
-import { type Command, EXIT } from '../command.ts';
+import { type Command, CommandFailure, EXIT, UsageError } from '../command.ts';
 import { readFlags } from '../etcd/read-flags.ts';
 import { connectToSystemd } from '../etcd/systemd.ts';
 
@@ -42,7 +42,11 @@ Example:
     }
     connectToSystemd(terminal.env);
     const { runMember } = await import('../etcd/run-member.ts');
-    await runMember(values, terminal);
+    await runMember(values, terminal).catch(async (error) => {
+      if (values.isFromFile && (error instanceof UsageError || error instanceof CommandFailure))
+        error.message += (await import('../etcd/config-file.ts')).describeFieldsOf(error.message);
+      throw error;
+    });
     return EXIT.ok;
   },
 };

@@ -1,12 +1,11 @@
 /** Reads the YAML file of etcd's `--config-file`. */
-import { parseDocument } from 'yaml';
-import { errorMessage } from '../../kernel/realms.ts';
-import { isObject } from '../../lab/located-json/parts.ts';
 import { UsageError } from '../command.ts';
 import { SCRIPT_BYTES_MAX } from '../input/files.ts';
 import { readText } from '../input/text-input.ts';
 import { FlagValues } from './flag-values.ts';
 import { type FlagName, SPELLINGS, typeOf } from './flags.ts';
+import { parseGoInteger } from './go-values.ts';
+import { readGoYaml, type YamlValue } from './go-yaml.ts';
 
 /** The flag for each field of the two TLS sections. */
 const SECTIONS = new Map<string, Readonly<Record<string, FlagName>>>([
@@ -45,13 +44,16 @@ const IGNORED_FIELDS = ['discovery-config', 'grpc-additional-server-options', 's
 
 /** Unknown fields only cause a warning, because etcd ignores them too. */
 export async function readConfigFile(file: string): Promise<FlagValues> {
-  const { text } = await readText(file, `the config file "${file}"`, UsageError, SCRIPT_BYTES_MAX);
+  const { text, invalidLine } = await readText(file, `the config file "${file}"`, UsageError, SCRIPT_BYTES_MAX);
   const values = new FlagValues({ isFromFile: true });
-  const set = (name: FlagName, spelling: string, path: string, value: unknown): void => {
+  const warn = (problem: string): void => void values.warnings.push(`in "${file}": ${problem}`);
+  if (invalidLine !== null)
+    warn(`line ${invalidLine} is not UTF-8, so its accents are misread: save the file as UTF-8`);
+  const set = (name: FlagName, spelling: string, path: string, value: YamlValue): void => {
     const source = `${path} in "${file}"`;
     values.set(name, { text: toFlagText(name, value, source), spelling, source });
   };
-  for (const [field, value] of fieldsOf(parseYaml(text, file), `the config file "${file}"`)) {
+  for (const [field, value] of fieldsOf(parseYaml(text, file, warn), `the config file "${file}"`)) {
     const section = SECTIONS.get(field);
     const name = SPELLINGS.get(field);
     if (section !== undefined) {
@@ -64,7 +66,9 @@ export async function readConfigFile(file: string): Promise<FlagValues> {
       }
     } else if (IGNORED_FIELDS.includes(field)) {
       values.addObsolete(field);
-      const { endpoints } = Object.fromEntries(field === 'discovery-config' ? fieldsOf(value, field) : []);
+      const { endpoints } = Object.fromEntries(
+        field === 'discovery-config' ? fieldsOf(value, `${field} in "${file}"`) : [],
+      );
       if (endpoints !== undefined) set('discovery-endpoints', 'discovery-endpoints', `${field}.endpoints`, endpoints);
     } else if (name === undefined || name === 'version' || name === 'config-file') {
       values.warnings.push(`ignoring the unknown field ${field} in "${file}"`);
@@ -76,27 +80,23 @@ export async function readConfigFile(file: string): Promise<FlagValues> {
   return values;
 }
 
-/** Reads every scalar as a string, because the flag decides its type: `name: 010` is not a number. */
-function parseYaml(text: string, file: string): unknown {
+function parseYaml(text: string, file: string, warn: (problem: string) => void): YamlValue {
   try {
-    // etcd's parser lets a repeated field take its last value.
-    const document = parseDocument(text, { schema: 'failsafe', merge: true, uniqueKeys: false });
-    const [problem] = document.errors;
-    if (problem !== undefined) throw problem;
-    return document.toJS();
+    return readGoYaml(text, warn);
   } catch (error) {
-    throw new UsageError(`the config file "${file}" is not valid YAML: ${errorMessage(error).replace(/:?\n.*/s, '')}`);
+    if (!(error instanceof SyntaxError)) throw error;
+    throw new UsageError(`the config file "${file}" is not valid YAML: ${error.message}`);
   }
 }
 
 /** Returns the fields of a mapping that have a value. Their names are in lower case, because etcd ignores the case. */
-function fieldsOf(mapping: unknown, what: string): [string, unknown][] {
-  if (isNull(mapping)) return [];
-  if (!isObject(mapping)) throw new UsageError(`${what} must consist of fields, such as "name: value"`);
+function fieldsOf(mapping: YamlValue, what: string): [string, YamlValue][] {
+  if (isUnset(mapping)) return [];
+  if (!(mapping instanceof Map)) throw new UsageError(`${what} must consist of fields, such as "name: value"`);
   const spellings = new Map<string, string>();
-  const fields: [string, unknown][] = [];
-  for (const [spelling, value] of Object.entries(mapping)) {
-    if (isNull(value)) continue;
+  const fields: [string, YamlValue][] = [];
+  for (const [spelling, value] of mapping) {
+    if (isUnset(value)) continue;
     const name = spelling.toLowerCase();
     const earlier = spellings.get(name);
     if (earlier !== undefined) throw new UsageError(`${what} has both ${earlier} and ${spelling}: remove one`);
@@ -106,22 +106,40 @@ function fieldsOf(mapping: unknown, what: string): [string, unknown][] {
   return fields;
 }
 
-function isNull(value: unknown): boolean {
-  return value === null || (typeof value === 'string' && /^(|~|null|Null|NULL)$/.test(value));
+function isUnset(value: YamlValue): boolean {
+  return value === null || value === '';
 }
 
 /** Converts a field's value to the syntax of the command line. */
-function toFlagText(name: FlagName, value: unknown, source: string): string {
+function toFlagText(name: FlagName, value: YamlValue, source: string): string {
   const type = typeOf(name);
-  if (type === 'list' && Array.isArray(value) && value.every((item) => typeof item === 'string'))
+  if (type === 'list' && Array.isArray(value) && value.every((item) => item === null || typeof item === 'string'))
     return value.join(',');
-  if (typeof value !== 'string') throw new UsageError(`${source} must be a single value: got ${JSON.stringify(value)}`);
-  if (type === 'boolean' && /^(y|yes|on)$/i.test(value)) return 'true';
-  if (type === 'boolean' && /^(n|no|off)$/i.test(value)) return 'false';
-  // Tools that generate YAML from JSON write large integers with an exponent.
-  const isExponent = type !== 'string' && type !== 'list' && /^\d+(\.\d+)?e\+?\d+$/i.test(value);
-  const plain = isExponent ? String(Number(value)) : value;
-  return type === 'duration' && /^\d+$/.test(plain) ? `${plain}ns` : plain;
+  if (typeof value !== 'string') {
+    const expected = type === 'list' ? 'a single value, or a list of those' : 'a single value';
+    throw new UsageError(`${source} must be ${expected}: got ${Array.isArray(value) ? 'a list' : 'fields'}`);
+  }
+  if (type === 'string' || type === 'list') return value;
+  if (type === 'boolean') return value.replace(/^(y|yes|on)$/i, 'true').replace(/^(n|no|off)$/i, 'false');
+  if (type !== 'duration' && parseGoInteger(value) !== null) return value; // may be too large for a number
+  const number = parseYamlNumber(value);
+  if (number === null || !Number.isInteger(number)) return value;
+  return `${BigInt(number)}${type === 'duration' ? 'ns' : ''}`;
+}
+
+/** Tools that generate YAML from JSON write integers with a fraction or an exponent. */
+function parseYamlNumber(text: string): number | null {
+  const plain = text.replaceAll('_', '');
+  return parseGoInteger(plain) ?? (/^[-+]?(\.\d+|\d+(\.\d*)?)(e[-+]?\d+)?$/i.test(plain) ? Number(plain) : null);
+}
+
+/** Returns a note that says where a config file has the TLS flags that `message` mentions, or an empty string. */
+export function describeFieldsOf(message: string): string {
+  const mentioned = new Set(message.match(/(?<=--)[a-z-]+/g));
+  const notes = [...SECTIONS].flatMap(([section, fields]) =>
+    Object.entries(fields).flatMap(([field, flag]) => (mentioned.has(flag) ? `--${flag} is ${section}.${field}` : [])),
+  );
+  return notes.length === 0 ? '' : ` (in the config file, ${notes.join(', ')})`;
 }
 
 /** etcd silently ignores a TLS setting outside its section, which leaves a port less protected than the file says. */

@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
+import { runRecorded } from '../recorded-terminal.fixture.ts';
 import { parseConfig } from './config.ts';
 import { FLAG_NAMES } from './flags.ts';
 import { parseGoDuration, parseGoInteger } from './go-values.ts';
@@ -141,9 +142,57 @@ describe("etcd's config file", () => {
     );
   });
 
+  it('may be any YAML that etcd accepts', async () => {
+    for (const [text, name, warning = /^$/] of [
+      ['---\nname: a\n---\n', 'a'],
+      ['name: a\n---\nname: [b\n', 'a', /only the first YAML document.*line 2/],
+      ['name: a\rcors: b\r', 'a'],
+      ['name: "null"#comment', 'null'],
+      ['name: a\nname: ~', undefined],
+      ['name: "it\\\'s\nlong"', "it's long"],
+      ['name: !!binary YQ==', 'a'],
+      ['cipher-suites: [\nA,\n\tB\n]\nname: a', 'a'],
+      ['socket-options: [&x {name: a}, &y {name: b}]\n<<: [*x, *y]', 'a'],
+      ['name: a\n<<: {name: b}', 'b', /a later << overrides name/],
+      [`cors: &x a\ncipher-suites: [${'*x, '.repeat(200)}]\nname: *x`, 'a'],
+    ]) {
+      const values = await readFlags(['--config-file', fileOf(text)], {});
+      assert.equal(values.text('name'), name, text);
+      assert.match(values.warnings.join(), warning, text);
+    }
+    for (const number of ['8', '08', '010', '8.0', '8.', '.8e1', '80e-1', '+0x_8']) {
+      const file = fileOf(`max-txn-ops: ${number}\nwatch-progress-notify-interval: ${number}`);
+      const values = await readFlags(['--config-file', file], {});
+      assert.deepEqual(
+        [values.integer('max-txn-ops'), values.text('watch-progress-notify-interval')],
+        [8, '8ns'],
+        number,
+      );
+    }
+  });
+
+  it('is limited in its nesting, its length and the expansion of its aliases', async () => {
+    const levels = [...'bcdefghijk'].map((name, at) => `${name}: &${name} [${`*${'abcdefghij'[at]}, `.repeat(9)}]`);
+    for (const [text, message] of [
+      [`name: ${'['.repeat(10_000)}`, /nested more than 200 levels deep at line 1/],
+      ['- '.repeat(10_000), /nested more than 200 levels/],
+      [`name: [${'1,'.repeat(100_000)}]`, /too long/],
+      [['a: &a x', ...levels].join('\n'), /aliases expand to more than/],
+      ['a: &a [*a]', /alias \*a has no complete anchor/],
+    ])
+      await assert.rejects(readFlags(['--config-file', fileOf(text)], {}), { code: 'wrongUse', message });
+  });
+
+  it('is named in place of the flags, which have no effect beside it', async () => {
+    const file = fileOf('listen-client-urls: https://127.0.0.1:1\nclient-transport-security: {cert-file: a.crt}');
+    const { stderr } = await runRecorded(['etcd', '--config-file', file]);
+    assert.match(stderr, /requires --key-file .*--key-file is client-transport-security\.key-file/);
+  });
+
   it('is refused if it is malformed, or has a TLS setting where etcd would not read it', async () => {
     for (const [text, message] of [
       ['name: [', /is not valid YAML/],
+      ['cors: [a\nname: b\n', /from line 1 is never closed/],
       ['- a', /must consist of fields/],
       ['name: {a: b}', /name in ".*" must be a single value/],
       ['snapshot-count: many', /snapshot-count in ".*" must be an integer/],

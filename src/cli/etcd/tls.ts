@@ -78,7 +78,8 @@ export function loadTls(values: FlagValues, side: 'client' | 'peer', urls: reado
   }
   const [cert, key, ca, crl] = [flags.cert, flags.key, flags.ca, flags.crl].map((flag) => values.text(flag));
   if (cert === undefined || key === undefined) {
-    const remedy = `--${flags.cert} and --${flags.key} ('coterie certs' creates certificates)`;
+    const missing = [flags.cert, flags.key].filter((flag) => values.text(flag) === undefined);
+    const remedy = `--${missing.join(' and --')} ('coterie certs' creates certificates)`;
     if (values.boolean(flags.auto)) throw values.error(flags.auto, `is not supported: give ${remedy}`);
     throw new UsageError(`${formatUrl(secure)} requires ${remedy}`);
   }
