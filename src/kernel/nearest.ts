@@ -14,6 +14,15 @@ export function nearest(word: string, candidates: readonly string[]): string | n
   return best;
 }
 
+/** Returns whether `word` is `meant` with at most one typo, in any case. */
+export function isMisspelling(word: string, meant: string): boolean {
+  if (Math.abs(word.length - meant.length) > 1) return false;
+  const [typed, right] = [word.toLowerCase(), meant.toLowerCase()];
+  const swapped = (at: number): string =>
+    right.slice(0, at) + right.charAt(at + 1) + right.charAt(at) + right.slice(at + 2);
+  return editDistance(typed, right) <= 1 || [...right].some((_, at) => swapped(at) === typed);
+}
+
 /** Levenshtein distance, computed one row at a time (Wagner and Fischer, 1974). */
 export function editDistance(from: string, to: string): number {
   let row = Array.from({ length: to.length + 1 }, (_, column) => column);

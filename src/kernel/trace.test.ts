@@ -103,13 +103,10 @@ test('a text that is no trace is refused with the line where it is not', () => {
     [`${head}{"type":"note","text":"x"}\n`, 'badStep', 2, /"at"/],
     [`${head}{"at":1,"type":"explode"}\n`, 'badStep', 2, /boot, crash/],
     [`${head}{"at":1,"type":"boot"}\n`, 'badStep', 2, /boot needs a string "node"/],
-    [
-      `${head}{"at":1,"type":"lost","from":"a","to":"b"}\n`,
-      'badStep',
-      2,
-      /a lost needs strings "from", "to" and "reason"/,
-    ],
-    [`${head}{"at":1,"type":"beginFlush","node":"a"}\n`, 'badStep', 2, /"storage"/],
+    [`${head}{"at":1,"type":"lost","from":"a","to":"b"}\n`, 'badStep', 2, /a lost needs a string "reason"$/],
+    [`${head}{"at":1,"type":"beginFlush","node":"a"}\n`, 'badStep', 2, /needs a string "storage"$/],
+    [head.replace(/"subject":"[^"]*"/, '"subject":1'), 'badHeader', 1, /header needs a string "subject"$/],
+    [`${head}{"at":1,"type":"spawn","node":"a"}\n`, 'badStep', 2, /needs an object "birth"$/],
     [`${head}{"at":1,"process":"a","event":{"type":"x"},"choices":[],"effects":[]}\n`, 'badStep', 2, /"event"/],
     [
       `${head}{"at":1,"process":"a","event":{"type":"start"},"choices":["1"],"effects":[]}\n`,

@@ -199,13 +199,9 @@ function parseHeader(line: Fields): TraceHeader {
     const advice = 'expected 1: read it with the version of coterie that wrote it';
     throw new TraceError('badVersion', 1, `the trace format has version ${String(version)}, ${advice}`);
   }
-  if ((origin !== 'sim' && origin !== 'check' && origin !== 'host') || typeof subject !== 'string') {
-    throw new TraceError(
-      'badHeader',
-      1,
-      `the header must have an "origin" of sim, check or host, and a string "subject"`,
-    );
-  }
+  if (origin !== 'sim' && origin !== 'check' && origin !== 'host')
+    throw new TraceError('badHeader', 1, 'the header needs an "origin" of sim, check or host');
+  if (typeof subject !== 'string') throw new TraceError('badHeader', 1, 'the header needs a string "subject"');
   return line as unknown as TraceHeader;
 }
 
@@ -217,38 +213,37 @@ function parseStep(line: Fields, number: number): TraceStep {
 
 /** Validates a parsed line as a trace step. Returns a description of the problem, or null if the step is valid. */
 function checkStep(line: Fields): string | null {
-  const { at, type, node, storage, text, birth, name } = line;
-  if (typeof at !== 'number') return 'a step needs a number "at"';
+  if (typeof line['at'] !== 'number') return 'a step needs a number "at"';
   if ('process' in line) return checkProcessStep(line);
-  switch (type) {
+  switch (line['type']) {
     case 'note':
-      return typeof text === 'string' ? null : 'a note needs a string "text"';
+      return checkFields(line, ['text']);
     case 'lost':
     case 'duplicated':
     case 'delayed':
-      return checkMessageFate(line);
+      return checkFields(line, ['from', 'to', 'reason'], ['message']);
     case 'corrupted':
-      return isFields(line['corrupted']) ? checkMessageFate(line) : 'a corrupted message needs its "corrupted" content';
+      return checkFields(line, ['from', 'to', 'reason'], ['message', 'corrupted']);
     case 'boot':
     case 'crash':
-      return typeof node === 'string' ? null : `a ${type} needs a string "node"`;
+      return checkFields(line, ['node']);
     case 'spawn':
-      return typeof node === 'string' && isFields(birth) ? null : 'a spawn needs a string "node" and a "birth"';
+      return checkFields(line, ['node'], ['birth']);
     case 'retire':
-      return typeof node === 'string' && typeof name === 'string' ? null : 'a retire needs strings "node" and "name"';
+      return checkFields(line, ['node', 'name']);
     case 'beginFlush':
     case 'completeFlush':
-      return typeof node === 'string' && typeof storage === 'string'
-        ? null
-        : `a ${type} needs strings "node" and "storage"`;
+      return checkFields(line, ['node', 'storage']);
     default:
       return 'expected a "process", or a "type" of boot, crash, spawn, retire, beginFlush, completeFlush, lost, duplicated, delayed, corrupted or note';
   }
 }
 
-function checkMessageFate({ type, from, to, message, reason }: Fields): string | null {
-  const isWhole = [from, to, reason].every((field) => typeof field === 'string') && isFields(message);
-  return isWhole ? null : `a ${type} needs strings "from", "to" and "reason", and a "message"`;
+function checkFields(line: Fields, strings: readonly string[], objects: readonly string[] = []): string | null {
+  const string = strings.find((name) => typeof line[name] !== 'string');
+  if (string !== undefined) return `a ${line['type']} needs a string "${string}"`;
+  const object = objects.find((name) => !isFields(line[name]));
+  return object === undefined ? null : `a ${line['type']} needs an object "${object}"`;
 }
 
 function checkProcessStep({ process, event, choices, effects, updates = [] }: Fields): string | null {

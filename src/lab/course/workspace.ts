@@ -107,10 +107,11 @@ export function readManifest(directory: string): Manifest | null {
   }
   const { lab, language: given, ...others } = fields;
   const language = LANGUAGES.find((known) => known === given);
-  if (typeof lab !== 'string' || language === undefined) throw new LabError(expected);
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
     throw new LabError(`${file} has the unknown field '${unknown}': remove it. A command is given with --exec COMMAND`);
+  if (typeof lab !== 'string') throw new LabError(`${expected}: "lab" is ${JSON.stringify(lab) ?? 'missing'}`);
+  if (language === undefined) throw new LabError(`${expected}: "language" is ${JSON.stringify(given) ?? 'missing'}`);
   return { lab, language };
 }
 

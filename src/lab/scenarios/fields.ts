@@ -1,4 +1,5 @@
 import { print } from '../../kernel/index.ts';
+import { isMisspelling } from '../../kernel/nearest.ts';
 import { fieldPath, isObject } from '../located-json/parts.ts';
 
 /** An invalid scenario. The message gives the location, what was expected and what was found. */
@@ -134,12 +135,13 @@ export function record<T>(each: Read<T>): Read<Record<string, T>> {
 export function object<S extends Shape>(shape: S): Read<ObjectOf<S>> {
   return (part) => {
     const fields = fieldsOf(part);
-    const read = Object.entries(shape).map(([name, each]) => [name, field(part, name, each)] as const);
+    // Unknown fields come first, because a misspelt field would otherwise be reported as missing.
     const unknown = Object.keys(fields).find((name) => !Object.hasOwn(shape, name));
     if (unknown !== undefined) {
       const place = where({ ...part, path: fieldPath(part.path, unknown) });
       throw new ScenarioError(`${place}: unknown field; expected one of: ${Object.keys(shape).join(', ')}`);
     }
+    const read = Object.entries(shape).map(([name, each]) => [name, field(part, name, each)] as const);
     // The cast is safe: each entry comes from the shape's reader for that field.
     return Object.fromEntries(read.filter(([, value]) => value !== undefined)) as ObjectOf<S>;
   };
@@ -149,7 +151,10 @@ export function field<T>(part: JsonNode, name: string, read: Read<T>): T {
   const value = fieldsOf(part)[name];
   if (value !== undefined) return read({ ...part, value, path: fieldPath(part.path, name) });
   if (read.absent !== undefined) return read.absent.value;
-  throw new ScenarioError(`${where(part)}: "${name}" is missing`);
+  const misspelt = Object.keys(fieldsOf(part)).find((other) => isMisspelling(other, name));
+  if (misspelt === undefined) throw new ScenarioError(`${where(part)}: "${name}" is missing`);
+  const place = where({ ...part, path: fieldPath(part.path, misspelt) });
+  throw new ScenarioError(`${place}: unknown field; did you mean "${name}"?`);
 }
 
 function fieldsOf(part: JsonNode): Readonly<Record<string, unknown>> {

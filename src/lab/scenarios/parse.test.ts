@@ -20,6 +20,11 @@ test('a scenario that cannot be run is refused with the line, what was expected 
       '{ "system": "stor" }',
       /^line 1: system: expected "store", "year", or a module such as "\.\/lock\.ts", found "stor"$/,
     ],
+    ['{ "sytem": "store" }', /^line 1: sytem: unknown field; did you mean "system"\?$/],
+    [
+      store('  "faults": [{ "type": "crash", "afterstep": 1, "forMs": 1, "nodes": ["a"] }]\n'),
+      /^line 4: faults\[0\]\.afterstep: unknown field/,
+    ],
     [store('  "nodez": 4\n'), /^line 4: nodez: unknown field; expected one of: system, about, domains, network, /],
     [store('  "durationMs": 0\n'), /^line 4: durationMs: expected a number of at least 1, found 0$/],
     [

@@ -1,7 +1,16 @@
 import { equal, print } from '../../../kernel/index.ts';
 import { HistoryError } from '../history.ts';
 import { type Call, createTimeParser, isTime, type ReadTime } from './call.ts';
-import { type Fields, type Form, hasFields, keyNameOf, malformed, nameOf, refuseMisspeltFields } from './form.ts';
+import {
+  type Fields,
+  type Form,
+  hasFields,
+  keyNameOf,
+  malformed,
+  nameOf,
+  refuseMisspeltFields,
+  requireFields,
+} from './form.ts';
 
 const TYPES = ['invoke', 'ok', 'fail', 'info'] as const;
 type EventType = (typeof TYPES)[number];
@@ -87,14 +96,20 @@ function callOf(
   };
 }
 
+/** Tells an event from a whole operation, even if it lacks some of its fields. */
 export function isEvent(value: unknown): value is Fields<Field> {
-  return hasFields(value) && 'process' in value && 'type' in value;
+  if (!hasFields(value)) return false;
+  const count = (names: readonly string[]): number => names.filter((name) => name in value).length;
+  return (
+    count(['process', 'type']) === 2 || count(['process', 'type', 'f']) > count(['client', 'input', 'invokeAt']) * 2
+  );
 }
 
 function parseEvent({ line, value }: Form): Event {
   if (!isEvent(value)) {
     throw malformed(line, `expected an event with type, process and f, found ${print(value).slice(0, 80)}`);
   }
+  requireFields(value, line, 'event', ['type', 'process'], FIELDS);
   const type = TYPES.find((each) => each === value.type);
   if (type === undefined) {
     throw malformed(line, `type is ${print(value.type)}: expected ${TYPES.join(', ')}`);

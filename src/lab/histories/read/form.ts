@@ -1,5 +1,5 @@
 import { print } from '../../../kernel/index.ts';
-import { editDistance } from '../../../kernel/nearest.ts';
+import { isMisspelling } from '../../../kernel/nearest.ts';
 import { HistoryError } from '../history.ts';
 
 /** A parsed value and the line on which it starts. */
@@ -39,16 +39,27 @@ export function refuseUnknownFields(value: object, line: number, known: readonly
 export function refuseMisspeltFields(value: object, line: number, known: readonly string[]): void {
   for (const name of Object.keys(value)) {
     if (known.includes(name) || IGNORED_FIELDS.includes(name)) continue;
-    const meant = known.find((field) => !(field in value) && isMisspelling(name.toLowerCase(), field.toLowerCase()));
+    const meant = known.find((field) => !(field in value) && isMisspelling(name, field));
     if (meant !== undefined) throw malformed(line, `unknown field ${name}: did you mean ${meant}? If not, rename it`);
   }
 }
 
-function isMisspelling(name: string, field: string): boolean {
-  if (Math.abs(name.length - field.length) > 1) return false;
-  const swapped = (at: number): string =>
-    field.slice(0, at) + field.charAt(at + 1) + field.charAt(at) + field.slice(at + 2);
-  return editDistance(name, field) <= 1 || [...field].some((_, at) => swapped(at) === name);
+/** Throws if a record lacks one of the `required` fields, which are among the `known` ones. */
+export function requireFields(
+  value: object,
+  line: number,
+  what: string,
+  required: readonly string[],
+  known: readonly string[],
+): void {
+  const missing = required.find((name) => !(name in value));
+  if (missing === undefined) return;
+  refuseMisspeltFields(value, line, known);
+  throw missingField(line, what, missing);
+}
+
+export function missingField(line: number, what: string, name: string): HistoryError {
+  return malformed(line, `the ${what} has no ${name}: add that field`);
 }
 
 /** An object whose named fields are all optional and not validated yet. */

@@ -3,7 +3,7 @@ import { describeOperation, HistoryError, type Operation } from '../history.ts';
 import { casRegister, counter, keyValue, lock, queue, register } from '../models.ts';
 import type { SequentialModel } from '../sequential-model.ts';
 import type { Call } from './call.ts';
-import { hasFields, keyNameOf, malformed, nameOf, refuseUnknownFields } from './form.ts';
+import { hasFields, keyNameOf, malformed, missingField, nameOf, refuseUnknownFields } from './form.ts';
 
 /** The names of the built-in models that `objectHistory` accepts. */
 export const OBJECT_MODELS = ['register', 'cas-register', 'kv', 'queue', 'lock', 'counter', 'mutex'] as const;
@@ -209,7 +209,9 @@ function extractKey(call: Call): Call {
   return { ...call, key: keyNameOf(value[0]), value: value[1], answer: isPair ? answer[1] : answer };
 }
 
-function unknownCall({ line, f }: Call, known: string): HistoryError {
+function unknownCall({ line, f, input }: Call, known: string): HistoryError {
+  if (input === undefined && f === nameOf(undefined)) return missingField(line, 'event', 'f');
+  if (input !== undefined && f === '') return missingField(line, 'input', 'type');
   const what = `unknown operation '${f}' (this model supports ${known})`;
   return new HistoryError('unsupported', `line ${line}: ${what}: choose another --model`);
 }

@@ -341,6 +341,19 @@ function refuse(text: string, message: string): void {
   assert.throws(() => objectHistory(readHistory(text), 'cas-register'), isRefused('malformed', message));
 }
 
+test('an error names the field that a record lacks', () => {
+  refuse('{"process":0,"f":"read"}', 'line 1: the event has no type: add that field');
+  refuse('{"type":"invoke","f":"read"}', 'line 1: the event has no process: add that field');
+  refuse('{"process":0,"type":"invoke"}', 'line 1: the event has no f: add that field');
+  refuse('{"process":0,"typ":"invoke","f":"read"}', 'line 1: unknown field typ: did you mean type? If not, rename it');
+  refuse('{"invokeAt":0,"input":{"type":"read"}}', 'line 1: the operation has no client: add that field');
+  refuse(
+    '{"client":"a","invokAt":0,"completeAt":1}',
+    'line 1: unknown field invokAt: did you mean invokeAt? If not, rename it',
+  );
+  refuse('{"client":"a","invokeAt":0,"input":{"key":"k"}}', 'line 1: the input has no type: add that field');
+});
+
 test('a field that is misspelt is not taken for one that is missing', () => {
   const fields = 'index, error, exception, link, node, debug, final?, clock-offsets';
   refuse(

@@ -8,6 +8,7 @@ import {
   nameOf,
   refuseMisspeltFields,
   refuseUnknownFields,
+  requireFields,
 } from './form.ts';
 
 const OUTCOMES = ['ok', 'failed', 'unknown'] as const;
@@ -25,10 +26,11 @@ const FIELDS = ['client', 'invokeAt', 'completeAt', 'outcome', 'input', 'output'
 type Field = (typeof FIELDS)[number];
 
 function callOf({ line, value }: Form, readClock: (time: ReadTime) => number): Call {
-  if (!hasFields<Field>(value) || !('client' in value) || !('input' in value)) {
+  if (!hasFields<Field>(value) || !FIELDS.some((name) => name in value)) {
     const what = `expected an operation with client, invokeAt, completeAt, input and output`;
     throw malformed(line, `${what}, found ${print(value).slice(0, 80)}`);
   }
+  requireFields(value, line, 'operation', ['client', 'invokeAt', 'input'], FIELDS);
   // Without `completeAt`, an unknown field may be a misnamed completion time. Ignoring it would make the operation
   // indeterminate and could hide a violation.
   if (value.completeAt !== undefined) refuseMisspeltFields(value, line, FIELDS);
