@@ -6,6 +6,7 @@ import { type Arguments, parse } from './arguments.ts';
 import { type Command, CommandFailure, EXIT, EXIT_OF, type ExitCode, UsageError } from './command.ts';
 import { allCommands, allSections, commandsOf } from './commands/index.ts';
 import { commandHelp, groupHelp, overview } from './help.ts';
+import { withoutCarriageReturns } from './input/environment.ts';
 import { withEscapedOutput } from './output/escaped-output.ts';
 import { SuggestedCommands } from './output/suggestions.ts';
 import { describeFrames, userFrames } from './output/thrown.ts';
@@ -16,7 +17,8 @@ import { parseBoolean } from './values/boolean.ts';
 
 /** Runs a command line and returns its exit code. Errors are printed as one line on stderr. */
 export async function run(typed: readonly string[], unescaped: Terminal): Promise<number> {
-  const terminal = withEscapedOutput(unescaped);
+  const escaped = withEscapedOutput(unescaped);
+  const terminal = { ...escaped, env: withoutCarriageReturns(escaped) };
   /**
    * Adds the user's connection flags to the commands that error messages suggest. Null unless the command connects to a
    * store.

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { errorMessage } from '../../kernel/realms.ts';
 import { flagWords, shellLine } from '../../kernel/shell.ts';
 import { IDENTITY_FILE, ownerOf } from '../../runtimes/host/directory/directory.ts';
+import { checkLookAlike } from '../../runtimes/host/directory/look-alike.ts';
 import { isMissing } from '../../runtimes/host/disk.ts';
 import type { Arguments } from '../arguments.ts';
 import { CommandFailure } from '../command.ts';
@@ -15,7 +16,7 @@ import { initialClusterIfValid, nodeIdOf } from './initial-cluster.ts';
 import { formatUrl } from './urls.ts';
 
 const SNAPSHOT_FILE = 'etcd-snapshot.db';
-/** Unlike the default of `restore`, which is the time, this gives all members the same revision. etcd's docs use it too. */
+/** Unlike the default of `restore`, which depends on the time, this gives all members the same revision. etcd's docs use it too. */
 const REVISION_BUMP = 1_000_000_000;
 const WAL_FILE = /^[\da-f]{16}-[\da-f]{16}\.wal$/;
 
@@ -36,6 +37,7 @@ interface Migration {
 /** @throws CommandFailure  after printing the migration steps, if `coterie etcd` was pointed at etcd's data */
 export async function checkEtcdDirectory(values: FlagValues, config: EtcdConfig, terminal: Terminal): Promise<void> {
   const { directory, name, clientUrls } = config;
+  await checkLookAlike(directory); // before the member contacts a cluster. Any warning is logged when it opens the directory
   const walDirectory = values.text('wal-dir');
   const isInDirectory = await holdsEtcdData(directory);
   const isOurs = (await ownerOf(directory)) !== null;
@@ -72,7 +74,9 @@ export async function checkParentDirectory({ directory, name }: EtcdConfig): Pro
 /** The same check for `coterie serve`. Data that an earlier version stored beside etcd's still opens, with a warning. */
 export async function checkServeDirectory(given: Arguments, terminal: Terminal): Promise<void> {
   const directory = given.text('data');
-  if (directory === undefined || !(await holdsEtcdData(directory))) return;
+  if (directory === undefined) return;
+  await checkLookAlike(directory);
+  if (!(await holdsEtcdData(directory))) return;
   if ((await readdir(directory)).includes(IDENTITY_FILE))
     return terminal.warn(`coterie: warning: ${describeMixedData(directory)}`);
   const members = given.text('cluster')?.split(',') ?? [];

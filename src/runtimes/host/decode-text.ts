@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { detectEncoding, splitLines, withoutByteOrderMark } from '../../kernel/text-file.ts';
+import { describePacking } from './packed-file.ts';
 
 export interface DecodedText {
   /** The text without its byte order mark. Line ends are unchanged. Bytes that are not UTF-8 became U+FFFD. */
@@ -10,9 +11,11 @@ export interface DecodedText {
 
 /**
  * Decodes a text file in UTF-8 or UTF-16.
- * @throws RangeError for UTF-32 and malformed UTF-16. The caller adds the name of the file.
+ * @throws RangeError for a compressed file, an archive, UTF-32 and malformed UTF-16. The caller adds the name of the file.
  */
 export function decodeText(bytes: Buffer): DecodedText {
+  const packing = describePacking(bytes);
+  if (packing !== null) throw new RangeError(`it ${packing}`);
   const encoding = detectEncoding(bytes);
   if (encoding === 'utf-32') throw new RangeError('the encoding is UTF-32: save it as UTF-8');
   if (encoding === 'utf-8') {

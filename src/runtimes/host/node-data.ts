@@ -1,8 +1,10 @@
 import { DataDirectory } from './directory/directory.ts';
 import { KnownPeers } from './directory/known-peers.ts';
+import { checkLookAlike } from './directory/look-alike.ts';
 import type { HostOptions } from './host-options.ts';
 import { LazyEngine } from './lazy-engine.ts';
 import { checkDataFileExists, LmdbEngine } from './lmdb/engine.ts';
+import type { LogFields } from './log.ts';
 import { describeDiscardedTail, type UnreadableTail } from './wal/errors.ts';
 import { Wal, type WalOptions } from './wal/wal.ts';
 
@@ -51,6 +53,8 @@ export async function openNodeData(
       event: 'peersNotNoted',
     });
 
+  const misspelling = await checkLookAlike(path);
+  if (misspelling !== null) warn(misspelling, { level: 'warn', event: 'lookAlikeDirectory' }, options);
   const directory = await DataDirectory.open(path, { node, cluster, clusterId });
   const opened: { close(): Promise<void> }[] = [directory];
   try {
@@ -83,9 +87,16 @@ export async function openNodeData(
   }
 }
 
-function reportDiscardedTail(tail: UnreadableTail, { onLog }: HostOptions): void {
-  const line = describeDiscardedTail(tail);
-  // Possible data loss must be visible even in a program that has no logger.
-  if (onLog === undefined) process.emitWarning(line, { type: 'Coterie', code: 'walTailDiscarded' });
-  else onLog(line, { level: 'warn', event: 'walTailDiscarded', file: tail.file, at: tail.at });
+function reportDiscardedTail(tail: UnreadableTail, options: HostOptions): void {
+  warn(
+    describeDiscardedTail(tail),
+    { level: 'warn', event: 'walTailDiscarded', file: tail.file, at: tail.at },
+    options,
+  );
+}
+
+/** Possible data loss must be visible even in a program that has no logger. */
+function warn(line: string, fields: LogFields, { onLog }: HostOptions): void {
+  if (onLog === undefined) process.emitWarning(line, { type: 'Coterie', code: fields.event });
+  else onLog(line, fields);
 }

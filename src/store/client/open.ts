@@ -7,7 +7,7 @@ import { BackedStore } from './backed-store.ts';
 import { describe } from './bytes.ts';
 import { type ConnectOptions, connectNatively, toEndpoint } from './connect.ts';
 import { type OpenConsoleOptions, toConsoleSettings } from './console/open-option.ts';
-import { InvalidArgumentError } from './errors.ts';
+import { DirectoryError, InvalidArgumentError } from './errors.ts';
 import { toRetentionPolicy } from './keep-history.ts';
 import { toMemoryBytes } from './memory-option.ts';
 import type { CallOptions, Store } from './store.ts';
@@ -122,6 +122,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   signal?.throwIfAborted();
   if (cluster === undefined) {
     refuseName(checkName(name));
+    if (directory !== MEMORY) await checkSpelling(directory);
     // A program that only connects never loads the code that runs a member.
     const { EmbeddedBackend, openFailure } = await import('./backends/embedded.ts');
     const listeners = [];
@@ -166,6 +167,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   if (schemesOf(listen ?? []).includes('https') && access.cert === undefined) {
     process.emitWarning('listen starts with https://, but TLS is off: give cert, key and ca', 'Coterie');
   }
+  await checkSpelling(directory);
   // The stricter rules for new names do not apply to an existing directory, which keeps its name.
   if ((await ownerAfterMigration(directory)) === null) refuseName(checkNewName(name));
   signal?.throwIfAborted();
@@ -178,6 +180,15 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   );
   if (access.cert === undefined) process.emitWarning(printable(`instance "${name}" ${WITHOUT_TLS}`), 'Coterie');
   return new BackedStore(backend);
+}
+
+/** Runs before a member joins a cluster, which it would otherwise do with an empty directory. */
+async function checkSpelling(directory: string): Promise<void> {
+  const { checkLookAlike } = await import('../../runtimes/host/directory/look-alike.ts');
+  const warning = await checkLookAlike(directory).catch((cause: Error) => {
+    throw new DirectoryError('directoryUnusable', cause.message, { cause });
+  });
+  if (warning !== null) warnOnce('lookAlikeDirectory', directory, warning);
 }
 
 function warnOfIgnoredOptions(options: OpenOptions): void {

@@ -7,6 +7,7 @@ export type WarningCode =
   | 'cronNeverRuns'
   | 'mostlyHistory'
   | 'walTailDiscarded'
+  | 'lookAlikeDirectory'
   | 'jobFailed'
   | 'workerFailed'
   | 'unusableProxy'

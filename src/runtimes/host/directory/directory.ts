@@ -4,6 +4,7 @@ import type { NodeId } from '../../../kernel/address.ts';
 import { count, record, text } from '../../../kernel/data/schema.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
+import { withoutByteOrderMark } from '../../../kernel/text-file.ts';
 import { isMissing, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
 import { FORMAT, OPENED_FORMATS } from './format.ts';
 import { EMPTY_HISTORY, type IncarnationHistory, incarnationHistoryV4, withNewIncarnation } from './incarnations.ts';
@@ -280,8 +281,8 @@ function writeIdentityFile(path: string, { format, node, cluster, clusterId, his
 
 function parse(text: string): Readonly<Record<string, unknown>> | null {
   try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? { ...value } : null;
+    const value: unknown = JSON.parse(withoutByteOrderMark(text));
+    return typeof value === 'object' && value !== null && !Array.isArray(value) ? { ...value } : null;
   } catch {
     return null;
   }

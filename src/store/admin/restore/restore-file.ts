@@ -1,7 +1,9 @@
 /** Recognizes a Coterie backup or an etcd snapshot by its content, and presents both in the same way. */
 import { open } from 'node:fs/promises';
 import { FORMAT_0_3 } from '../../../runtimes/host/directory/format.ts';
-import { checkBackup, explainFileError, isBackup } from '../../server/maintenance/backup-file.ts';
+import { describePacking, PACKING_BYTES } from '../../../runtimes/host/packed-file.ts';
+import { bytesAt } from '../../../runtimes/host/read-at.ts';
+import { BackupError, checkBackup, explainFileError, isBackup } from '../../server/maintenance/backup-file.ts';
 import { backupState, type InitialState } from '../../server/maintenance/initial-state.ts';
 import { isBbolt } from './etcd/bbolt.ts';
 import { checkEtcdSnapshot, type SnapshotOptions } from './etcd/snapshot.ts';
@@ -46,7 +48,16 @@ export async function checkRestoreFile(file: string, options: SnapshotOptions): 
   };
 }
 
+/** @throws BackupError  if the file must first be unpacked or saved */
 async function isEtcdSnapshot(file: string): Promise<boolean> {
   await using handle = await open(file);
-  return !(await isBackup(handle)) && (await isBbolt(handle));
+  if ((await handle.stat()).isFIFO())
+    throw new BackupError(
+      'backupUnusable',
+      `"${file}" is a pipe, but a restore reads it more than once: save it to a file`,
+    );
+  if (await isBackup(handle)) return false;
+  const packing = describePacking(await bytesAt(handle, 0, PACKING_BYTES));
+  if (packing !== null) throw new BackupError('backupFormat', `"${file}" ${packing}`);
+  return await isBbolt(handle);
 }

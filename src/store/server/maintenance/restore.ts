@@ -12,6 +12,7 @@ import {
 import { FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { DirectoryHeldError, DirectoryLock } from '../../../runtimes/host/directory/lock.ts';
 import { isLockFile } from '../../../runtimes/host/directory/lock-claim.ts';
+import { checkLookAlike } from '../../../runtimes/host/directory/look-alike.ts';
 import { makeDirectory } from '../../../runtimes/host/disk.ts';
 import type { DurableStorage, Endpoint } from '../../../runtimes/host/index.ts';
 import { clusterLabel } from '../../../runtimes/host/net/handshake.ts';
@@ -49,6 +50,7 @@ const ID_DIGITS = 15;
 export async function restore(state: InitialState, options: RestoreOptions): Promise<string> {
   const directories = [...options.directories.values()];
   for (const directory of directories) await requireUnused(directory, options); // check all before creating any
+  for (const directory of directories) await checkLookAlike(directory);
   const missing = directories.filter((directory) => !existsSync(directory));
   const locks: DirectoryLock[] = [];
   try {
