@@ -193,6 +193,8 @@ describe("etcd's config file", () => {
     for (const [text, message] of [
       ['name: [', /is not valid YAML/],
       ['cors: [a\nname: b\n', /from line 1 is never closed/],
+      ['cors: a\nname: "b\nproxy: off\n', /from line 2 is never closed/],
+      ['cors: a\nname: b: c\n', /at line 2$/],
       ['- a', /must consist of fields/],
       ['name: {a: b}', /name in ".*" must be a single value/],
       ['snapshot-count: many', /snapshot-count in ".*" must be an integer/],

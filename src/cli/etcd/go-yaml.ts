@@ -28,14 +28,15 @@ export type YamlValue = string | null | readonly YamlValue[] | ReadonlyMap<strin
 /** Far more than any configuration needs, and far less than overflows the parser's stack. */
 const DEPTH_MAX = 200;
 /** Limit on tokens, and on values after aliases are expanded. The parser takes hundreds of bytes for each token. */
-const TOKENS_MAX = 200_000;
+const TOKENS_MAX = 100_000;
 /** The lexer scans an unfinished value again for each line. Scanning this many characters counts as one token. */
-const CHARACTERS_PER_TOKEN = 1_000;
+const CHARACTERS_PER_TOKEN = 200;
 const STANDARD_TAG = 'tag:yaml.org,2002:';
 
 /** @throws SyntaxError  if the text is malformed or exceeds a limit */
 export function readGoYaml(text: string, warn: (problem: string) => void): YamlValue {
   const lines = new LineCounter();
+  lines.addNewLine(0);
   const tokens = firstDocument(splitLines(text), new Parser(lines.addNewLine), warn);
   const composer = new Composer({ schema: 'failsafe', resolveKnownTags: false, merge: false, uniqueKeys: false });
   const [document] = composer.compose(tokens, true);
@@ -68,6 +69,7 @@ function* firstDocument(lines: string[], parser: Parser, warn: (problem: string)
       const source =
         type === 'double-quoted-scalar' ? token.replace(/\\(')|\\./g, (all, quote) => quote ?? all) : token;
       for (const parsed of parser.next(source)) {
+        if (parsed.type === 'error') throw new SyntaxError(`${parsed.message} at line ${index + 1}`);
         yield parsed;
         if (parsed.type !== 'document') continue;
         if (lines.slice(index).some((each) => !/^(---|\.\.\.)?\s*(#|$)/.test(each)))
@@ -80,10 +82,12 @@ function* firstDocument(lines: string[], parser: Parser, warn: (problem: string)
       if (cost > TOKENS_MAX) break;
     }
     if (cost > TOKENS_MAX) throw new SyntaxError(`it is too long for a configuration, at line ${index + 1}`);
-    if (brackets === 0 && !/^["']/.test(pending)) opened = null;
+    // At the end of the text, the lexer returns an unclosed quote as a token.
+    const isInQuotes = isLast ? /^(".*[^"]|'.*[^'])$/s.test(previous) : /^["']/.test(pending);
+    if (brackets === 0 && !isInQuotes) opened = null;
     else opened ??= { line: index + 1, indentation: ' '.repeat(line.search(/[^\s?:-]|$/) + 1) };
   }
-  if (brackets > 0) throw new SyntaxError(`a bracket or quote from line ${opened?.line} is never closed`);
+  if (opened !== null) throw new SyntaxError(`a bracket or quote from line ${opened.line} is never closed`);
   yield* parser.end();
 }
 
