@@ -58,6 +58,11 @@ export class ObservedStorage implements Storage {
     for (const { name, call } of pinned) this.#pins.set(name, { call, known: new Set() });
   }
 
+  /** The wrapped storage, for reads outside a process that no replay needs. @internal */
+  get unobserved(): View {
+    return this.#storage;
+  }
+
   /** Starts recording, with no rows known yet. Returns the state that a replay starts from. */
   begin(): StorageState {
     this.end();

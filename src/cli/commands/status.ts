@@ -1,6 +1,6 @@
 import { checkCluster, isHealthy } from '../../store/admin/findings.ts';
 import { clusterStatus, failuresTolerated, isSharded, type MemberReport } from '../../store/admin/status.ts';
-import { expiryDate } from '../../store/api/calls/member-warnings.ts';
+import { expiryDate, isQuarantinedMember } from '../../store/api/calls/member-warnings.ts';
 import { type Command, EXIT } from '../command.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../flags/store-access.ts';
 import { columns, counted } from '../output/columns.ts';
@@ -16,7 +16,7 @@ export const status: Command = {
   flags: ENDPOINT_FLAGS,
   notes: `
 Queries the endpoints and every other member that they know. Exits with 1 if a member is unreachable, has no
-leader or lags behind, if a certificate has expired, or if the store is rejecting writes.
+leader or lags behind, if replicas differ, if a certificate has expired, or if the store is rejecting writes.
 
 Example:
 
@@ -80,6 +80,7 @@ function toJson(member: MemberReport): Record<string, unknown> {
 
 function roleOf({ status, learner }: MemberReport): string {
   if (status === null) return 'unreachable';
+  if (isQuarantinedMember(status)) return 'quarantined';
   if (status.leaderId === status.memberId) return 'leader';
   return learner ? 'learner' : 'follower';
 }

@@ -119,11 +119,16 @@ export class Learner extends Role {
    * that record is durable. The leader relies on those acknowledgements to report the change as done, after which the
    * removed member is shut down. A crash must not bring the old voters back after that.
    */
-  recordVoters({ acceptor }: Replica): void {
+  recordVoters(replica: Replica): void {
     if (!this.hasNewVoters || this.adopting) return;
     this.hasNewVoters = false;
+    this.recordChosen(replica);
+  }
+
+  /** Logs that the executed slots are chosen, so that a restart executes them again without a leader. @internal */
+  recordChosen({ acceptor }: Replica): void {
     const vote = acceptor.log.get(this.chosen);
-    if (vote === undefined) return; // the slot is already flushed
+    if (vote === undefined || this.adopting) return; // the slot is flushed, or is being flushed
     this.persist({ type: 'accepted', vote, chosen: this.chosen });
     this.recordedChosen = this.chosen;
     acceptor.durablePromise = NO_BALLOT;

@@ -1,9 +1,17 @@
 /** Turns the members' status reports into problems and notes, each with advice. */
 
-import { describeExpiry, describeHistory, expiresSoon, RENEWAL_ADVICE } from '../api/calls/member-warnings.ts';
+import {
+  CORRUPTION_ADVICE,
+  describeCorruption,
+  describeExpiry,
+  describeHistory,
+  expiresSoon,
+  isQuarantinedMember,
+  RENEWAL_ADVICE,
+} from '../api/calls/member-warnings.ts';
 import type { StoreStatus } from '../client/index.ts';
 import { CORE_VOTERS_MIN } from '../sharding/placement/under-replication.ts';
-import { failuresTolerated, isSharded, type MemberReport } from './status.ts';
+import { failuresTolerated, isServing, isSharded, type MemberReport } from './status.ts';
 
 export interface Finding {
   /** A problem makes the cluster unhealthy. A note does not. */
@@ -60,6 +68,7 @@ export function checkCluster(members: readonly MemberReport[], suggest: Suggesti
     return [problem('severalClusters', `the endpoints belong to different clusters: ${clusters.join(', ')}`, remedy)];
   }
   return [
+    ...checkCorruption(members, suggest),
     ...checkReachability(members, suggest),
     ...(failuresTolerated(members) < 0 ? [] : checkReplication(members, statuses, suggest)),
     ...checkGroups(statuses, suggest),
@@ -70,6 +79,17 @@ export function checkCluster(members: readonly MemberReport[], suggest: Suggesti
     ...checkFragmentation(members, suggest),
     ...checkVoterCount(members, suggest),
   ];
+}
+
+function* checkCorruption(members: readonly MemberReport[], suggest: Suggestions): Generator<Finding> {
+  // A quarantined member no longer learns of changes to the alarms, so prefer the report of another.
+  const serving = members.filter(isServing);
+  const status = [...serving, ...members].find((member) => member.status?.corruptReplicas)?.status ?? null;
+  const what = status && describeCorruption(status);
+  if (!what) return;
+  const stopped = status.corruptReplicas?.find(({ isQuarantined }) => isQuarantined)?.member;
+  const replace = `To replace a member, run on an empty directory:\n${suggest.join(reachableAddress(members), stopped ?? 'NAME')}`;
+  yield problem('corrupt', what, `${CORRUPTION_ADVICE.replaceAll('. ', '.\n')}\n${replace}`);
 }
 
 function* checkReachability(members: readonly MemberReport[], suggest: Suggestions): Generator<Finding> {
@@ -98,13 +118,13 @@ function* checkReplication(
   suggest: Suggestions,
 ): Generator<Finding> {
   const doctor = `Run on that machine: ${suggest.client('doctor')}`;
-  const leaderless = statuses.filter(({ leader }) => leader === null);
+  const leaderless = statuses.filter((status) => status.leader === null && !isQuarantinedMember(status));
   if (leaderless.length > 0) {
     const remedy = `If this persists, the peer ports are blocked or the network is too slow.\n${doctor}`;
     yield problem('noLeader', `no leader is known to ${names(leaderless)}`, remedy);
   }
   const lags = members
-    .filter(({ lag }) => lag > LAG_REVISIONS_MAX)
+    .filter((member) => member.lag > LAG_REVISIONS_MAX && isServing(member))
     .map(({ name, lag }) => `${name} by ${lag} revisions`);
   if (lags.length > 0) {
     const remedy = `Do not stop another member now. If this persists, the disk or the network is too slow.\n${doctor}`;
@@ -222,7 +242,7 @@ function* checkVoterCount(members: readonly MemberReport[], suggest: Suggestions
 }
 
 function reachableAddress(members: readonly MemberReport[]): string {
-  return members.find(({ status }) => status !== null)?.address ?? 'HOST:PORT';
+  return members.find(isServing)?.address ?? 'HOST:PORT';
 }
 
 function names(members: readonly { readonly name: string }[]): string {

@@ -1,4 +1,5 @@
 /** Collects the status of every member of a cluster. */
+import { isQuarantinedMember } from '../api/calls/member-warnings.ts';
 import { isUnconfirmed } from '../client/backends/login.ts';
 import { type ConnectOptions, connect, RefusedError, type StoreStatus, UnavailableError } from '../client/index.ts';
 
@@ -73,10 +74,14 @@ export async function clusterStatus(endpoints: readonly string[], options: Conne
   return [...members, ...foreign];
 }
 
+export function isServing({ status }: MemberReport): boolean {
+  return status !== null && !isQuarantinedMember(status);
+}
+
 /** Returns how many more voters may fail without losing the quorum. Negative if the quorum is already lost. */
 export function failuresTolerated(members: readonly MemberReport[]): number {
   const voters = members.filter(({ learner }) => !learner);
-  return voters.filter(({ status }) => status !== null).length - (Math.floor(voters.length / 2) + 1);
+  return voters.filter(isServing).length - (Math.floor(voters.length / 2) + 1);
 }
 
 export function isSharded(members: readonly MemberReport[]): boolean {

@@ -28,6 +28,15 @@ export interface MemberStatus {
   readonly isFull: boolean;
   /** Ids of the members that have raised a NOSPACE alarm. Available only from `open()`. */
   readonly alarms?: readonly bigint[];
+  /**
+   * The CORRUPT alarms: replicas whose data differs from that of other replicas. Absent if there are none, and for etcd.
+   * `group` is 0 for a store that is not sharded. A replica that differs from a majority is quarantined: it has stopped.
+   */
+  readonly corruptReplicas?: readonly {
+    readonly member: string;
+    readonly group: number;
+    readonly isQuarantined: boolean;
+  }[];
   /** Storage quota, above which the member raises a NOSPACE alarm. 0 means no quota. */
   readonly quotaBytes?: number;
   /** Size of the storage files, including free space inside them. */

@@ -287,6 +287,7 @@ test('status reports the member as etcd does its own', async (t) => {
     underReplicatedGroups: 0,
     replicationFactor: 0,
     isRecovering: false,
+    corruptReplicas: [],
     isRestoring: false,
     storageBytesMax: storageBytes + 1_000,
     hasNoQuota: true,

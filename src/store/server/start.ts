@@ -4,6 +4,8 @@
  * Callers supply the listeners, so a program that only embeds a store never loads the gRPC, HTTP or UDP servers.
  */
 import type { Socket } from 'node:net';
+import { ConsistencyCheck } from './consistency/check.ts';
+import { isCheckMessage } from './consistency/messages.ts';
 import type { MemberOptions } from './member/options.ts';
 import { type HostedMember, startMember } from './member/start-member.ts';
 import { isMonitorMessage, MONITOR, Monitor, type MonitorSources } from './monitoring/monitor.ts';
@@ -48,10 +50,10 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   const onClient = (socket: Socket): void => void (peerPort === null ? socket.destroy() : peerPort.accept(socket));
   const member = await startMember({
     ...memberOptions,
-    sideChannel: { name: MONITOR, accepts: isMonitorMessage },
+    sideChannel: { name: MONITOR, accepts: (message) => isMonitorMessage(message) || isCheckMessage(message) },
     ...(peerPortListener === undefined ? {} : { onClient }),
   });
-  const parts = { member, monitor: attachMonitor(member, options) };
+  const parts = { member, monitor: attachMonitor(member, attachCheck(member, options), options) };
   const opened: Listener[] = [];
   const close = async (): Promise<void> => {
     // Transfer leadership before draining the listeners, so that the requests in flight can complete under the new
@@ -71,7 +73,22 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   return { ...parts, close };
 }
 
-function attachMonitor(member: HostedMember, { onLog, listeners = [], peerPortListener }: ServerOptions): Monitor {
+function attachCheck(member: HostedMember, { onLog }: ServerOptions): ConsistencyCheck {
+  const { node, core, lifecycle, environment } = member;
+  const check = new ConsistencyCheck({ node, core, lifecycle, environment, channel: MONITOR, onLog });
+  member.subscribe({
+    onCoreEvent: () => check.onMembershipChange(),
+    onDisconnected: (peer) => check.onDisconnected(peer),
+    onSideMessage: (from, message) => check.onMessage(from, message),
+  });
+  return check;
+}
+
+function attachMonitor(
+  member: HostedMember,
+  check: ConsistencyCheck,
+  { onLog, listeners = [], peerPortListener }: ServerOptions,
+): Monitor {
   const { node, core, keyspace, diskSpace } = member;
   const sources: MonitorSources = {
     host: node,
@@ -82,6 +99,7 @@ function attachMonitor(member: HostedMember, { onLog, listeners = [], peerPortLi
     status: () => member.status(),
     diskSpace: () => diskSpace,
     pendingWrites: () => member.pendingWrites,
+    completedChecks: () => check.completed,
     replica: () => core,
     machine: () => core.machine,
   };

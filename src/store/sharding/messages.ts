@@ -18,6 +18,7 @@ import type { Users } from '../machine/auth/users.ts';
 import { decodeCommand } from '../machine/decode.ts';
 import type { Page } from '../machine/portable-state.ts';
 import type { Span } from '../machine/span.ts';
+import type { CorruptAlarmCommand } from './core/corrupt-alarms.ts';
 import type { CoreRecoveryCommand, GroupRecoveryCommand } from './disaster-recovery/commands.ts';
 import type { GroupId, Shard, StoreMap } from './map.ts';
 import type { AdminReply } from './placement/admin-requests.ts';
@@ -237,6 +238,7 @@ export type MapChange =
 export type CoreCommand =
   | CoreRestoreCommand
   | CoreRecoveryCommand
+  | CorruptAlarmCommand
   | SplitCommand
   | MapChange
   | { readonly type: 'reserve'; readonly limit: number }
@@ -458,6 +460,8 @@ export interface CoreUpdate {
   readonly authRevision: number;
   readonly users: Users;
   readonly hasAlarm: boolean;
+  /** The groups whose replica on this node is quarantined. With the core, all of them are. */
+  readonly quarantined: readonly GroupId[];
   readonly voters: readonly NodeId[];
   readonly leader: NodeId | null;
   /** Cluster format recorded in the core's membership, or 0 if there is none. */

@@ -1,6 +1,7 @@
 import { loadStored } from '../../kernel/data/stored.ts';
 import { type Address, address, equal, type NodeId, Process } from '../../kernel/index.ts';
 import { type Membership, membershipOf, type PaxosMessage, type Room, type Timing } from '../../protocols/index.ts';
+import { isQuarantined } from './core/corrupt-alarms.ts';
 import { managerRecordV6, seedV6 } from './formats/replica-manager.ts';
 import { isReply } from './formats/replies.ts';
 import { queryV6 } from './formats/requests.ts';
@@ -9,6 +10,7 @@ import { type CoreUpdate, encodeEnvelope } from './messages.ts';
 import type { ClusterFormat, ReplicaStatus, Tombstone } from './placement/messages.ts';
 import type { ManagerCommand } from './placement/replica-agent.ts';
 import { type TransferEvent, transferEvents } from './placement/transfer-events.ts';
+import type { QuarantineChange } from './quarantine.ts';
 
 /**
  * The arguments from which a group's replica is spawned. `initial` is null unless this node is one of the group's
@@ -27,6 +29,7 @@ type ManagerMessage =
   | KeepReplicas
   | ClusterFormat
   | CoreUpdate
+  | QuarantineChange
   | ReplicaStatus
   | Tombstone
   | ManagerCommand
@@ -53,6 +56,7 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
   map: StoreMap = NO_MAP;
   leader: NodeId | null = null;
   format = 0;
+  quarantined: CoreUpdate['quarantined'] = [];
   /** Latest status of every running replica on this node. */
   readonly statuses: Map<GroupId, ReplicaStatus> = new Map();
   readonly unpolled: Set<GroupId> = new Set();
@@ -132,7 +136,12 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
     this.setTimer('period', settings.reportMs);
   }
 
-  private onCore({ map, leader, format }: CoreUpdate): void {
+  private onCore({ map, leader, format, quarantined }: CoreUpdate): void {
+    if (!equal(quarantined, this.quarantined)) {
+      this.quarantined = quarantined;
+      for (const group of this.statuses.keys()) this.sendQuarantine(group);
+      this.reportSoon();
+    }
     if (format !== this.format) this.sendToReplicas(this.statuses.keys(), { type: 'clusterFormat', format });
     this.format = format;
     if (leader !== this.leader) this.reportSoon();
@@ -180,7 +189,13 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
     if (before !== undefined) return;
     this.sendToReplicas([group], { type: 'clusterFormat', format: this.format });
     if (this.capacity !== null) this.sendToReplicas([group], this.capacity);
+    if (this.quarantined.length > 0) this.sendQuarantine(group);
     this.reconcile(group);
+  }
+
+  /** Must precede `reconcile`, which could otherwise delete the replica's data. */
+  private sendQuarantine(group: GroupId): void {
+    this.sendToReplicas([group], { type: 'quarantine', isActive: isQuarantined(this.quarantined, group) });
   }
 
   private onTombstone(tombstone: Tombstone): void {
@@ -231,7 +246,7 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
     const statuses = [...this.statuses.values()].filter(
       ({ group, lead }) => lead !== null || map.groups.get(group)?.move,
     );
-    const isClosed = this.isStopping || this.capacity?.isShort === true;
+    const isClosed = this.isStopping || this.quarantined.length > 0 || this.capacity?.isShort === true;
     const query = encodeEnvelope(queryV6, { type: 'report', node, domain, isClosed, version: map.version, statuses });
     this.send(address(leader, replicaName(CORE)), { type: 'consult', client: this.self, id: 0, question: query });
     if (statuses.some(({ group }) => map.groups.get(group)?.move)) this.setTimer('report', this.timing.retryMs / 2);

@@ -38,3 +38,30 @@ export function describeExpiry(member: string, certificate: CertificateExpiry, n
 }
 
 export const RENEWAL_ADVICE = 'Replace the certificate files. A member reloads them without a restart.';
+
+/** Returns one line about the CORRUPT alarms, or null if there are none. */
+export function describeCorruption({ corruptReplicas = [], groups }: MemberStatus): string | null {
+  const list = (isQuarantined: boolean): string => {
+    const replicas = corruptReplicas.filter((replica) => replica.isQuarantined === isQuarantined);
+    const byMember = Map.groupBy(replicas, ({ member }) => member);
+    return Array.from(byMember, ([member, own]) =>
+      groups ? `${member} (group ${own.map(({ group }) => group).join(', ')})` : member,
+    ).join(', ');
+  };
+  const [stopped, serving] = [list(true), list(false)];
+  const parts = [
+    stopped && `the data on ${stopped} differs from the majority's, and is no longer served`,
+    serving && `the data differs between ${serving}, and is still served because no majority agrees`,
+  ];
+  return parts.filter((part) => part !== '').join('; ') || null;
+}
+
+export const CORRUPTION_ADVICE: string =
+  'First stop each of these members in turn and save a copy of its data directory, which may hold the only correct data. ' +
+  'Then replace the member whose data is wrong. See "Replicas differ" in docs/operations/troubleshooting.md.';
+
+/** Whether a CORRUPT alarm has stopped a member as a whole, and not only its replicas of some shards. */
+export function isQuarantinedMember(status: MemberStatus, name: string = status.name): boolean {
+  const { corruptReplicas = [] } = status;
+  return corruptReplicas.some(({ member, group, isQuarantined }) => isQuarantined && member === name && group === 0);
+}

@@ -399,6 +399,7 @@ function storeStatus(status: StatusResponse, list: MemberListResponse): StoreSta
     leader: members.find(({ id }) => id === leaderId)?.name ?? null,
     ...(status.groups > 0 && { groups: status.groups, leaderlessGroups: status.leaderlessGroups }),
     ...(underReplicatedGroups > 0 && { underReplicatedGroups, replicationFactor }),
+    ...(status.corruptReplicas.length > 0 && { corruptReplicas: status.corruptReplicas }),
     ...(status.isRestoring && { isRestoring: true }),
     ...(status.isRecovering && { isRecovering: true }),
     quotaBytes: status.hasNoQuota ? 0 : status.storageBytesMax,

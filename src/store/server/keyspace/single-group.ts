@@ -125,6 +125,7 @@ export class SingleGroupKeyspace implements Keyspace {
   }
 
   openWatch(request: WatchCreate, wake: () => void): Watch {
+    this.#context.lifecycle.throwIfStopped();
     return this.#machine.openWatch(request, wake);
   }
 

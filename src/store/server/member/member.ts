@@ -19,6 +19,7 @@ import { needsSpace } from '../../machine/validate.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
 import { REPLICA_MANAGER, ROUTER } from '../../sharding/map.ts';
 import type { TransferEvent } from '../../sharding/placement/transfer-events.ts';
+import type { QuarantineChange } from '../../sharding/quarantine.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
 import type { RouterOutput } from '../../sharding/router/router.ts';
 import type { CallOptions, ClientConnection, ClientListener, HeldReads, Member, PinnedState } from '../api.ts';
@@ -29,7 +30,7 @@ import type { KeyspaceWatches, MemberContext } from '../keyspace/keyspace.ts';
 import { Requests } from '../keyspace/requests.ts';
 import { SwitchingKeyspace } from '../keyspace/switching.ts';
 import { TimeSlicer } from '../keyspace/time-slicer.ts';
-import type { Lifecycle } from '../lifecycle.ts';
+import { describeQuarantine, type Lifecycle } from '../lifecycle.ts';
 import type { AdminHost } from '../maintenance/admin-host.ts';
 import type { DataDisk, DiskSpaceMonitor } from '../maintenance/disk-space.ts';
 import { Maintenance } from '../maintenance/maintenance.ts';
@@ -83,6 +84,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   readonly keyspace: SwitchingKeyspace;
   readonly watches: KeyspaceWatches;
   readonly environment: Environment;
+  readonly lifecycle: Lifecycle;
   /** Null for a member without a data directory. */
   readonly diskSpace: DiskSpaceMonitor | null;
   readonly #options: MemberOptions;
@@ -118,6 +120,8 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.node = node;
     this.core = core;
     this.environment = environment;
+    this.lifecycle = lifecycle;
+    lifecycle.isQuarantined = core.quarantine.isActive;
     this.#options = options;
     this.#context = context;
     this.#disk = disk;
@@ -241,6 +245,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   }
 
   connectClient(listener: ClientListener): ClientConnection | null {
+    if (this.lifecycle.isQuarantined) return null;
     if (!this.#isAuthLoaded || !acceptsNativeClients(this.core.learner.membership)) return null;
     const { quota } = this.#maintenance;
     return new LocalClientConnection(
@@ -326,7 +331,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   onOutput(process: string, output: unknown): void {
     if (process === GATEWAY || process === ROUTER) this.#dispatcher.onOutcome(output as RouterOutput);
     else if (process === MEMBERSHIP_CLIENT) this.#membershipChanges.onResult(output as ChangeResult);
-    else if (process === REPLICA) this.#onCoreEvent(output as ReplicaOutput);
+    else if (process === REPLICA) this.#onCoreEvent(output as ReplicaOutput | QuarantineChange);
     else if (process === REPLICA_MANAGER) logTransferEvent(output as TransferEvent, this.#options);
   }
 
@@ -341,6 +346,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
 
   onDisconnected(peer: NodeId): void {
     for (const process of [REPLICA, PULSE]) this.node.deliver(process, { type: 'disconnected', node: peer });
+    for (const observer of this.#observers) observer.onDisconnected?.(peer);
   }
 
   /** Fails the calls in flight, and wakes all watches so that their next read fails too. */
@@ -369,7 +375,16 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.#awaitsRecordingFile = false;
   }
 
-  #onCoreEvent(event: ReplicaOutput): void {
+  #onQuarantine(isActive: boolean): void {
+    this.lifecycle.isQuarantined = isActive;
+    if (!isActive) return;
+    this.#dispatcher.failAll(describeQuarantine(this.name));
+    this.core.machine.wakeWatches();
+    for (const client of this.#clients.values()) client.onChange();
+  }
+
+  #onCoreEvent(event: ReplicaOutput | QuarantineChange): void {
+    if (event.type === 'quarantine') return this.#onQuarantine(event.isActive);
     if (event.type === 'trimmed') return this.#onTrimmed();
     for (const observer of this.#observers) observer.onCoreEvent?.(event);
     logCoreEvent(event, this.core.learner.membership, this.#options);

@@ -1,7 +1,7 @@
 import type { Message, NodeId } from '../../../kernel/index.ts';
 import type { ReplicaOutput } from '../../../protocols/index.ts';
 
-/** Receives a member's events, for monitoring. The member's behaviour never depends on an observer. */
+/** Receives a member's events, for monitoring and the consistency check. No request depends on an observer. */
 export interface MemberObserver {
   /** The core replica reported an election, a membership change, lag or damage. */
   onCoreEvent(event: ReplicaOutput): void;
@@ -9,6 +9,8 @@ export interface MemberObserver {
   onFailedWrite(): void;
   /** A peer sent a message to the member's `SideChannel`. */
   onSideMessage(from: NodeId, message: Message): void;
+  /** The connection to a peer has closed. */
+  onDisconnected(peer: NodeId): void;
   /** The member is shutting down. */
   onClose(): void;
 }

@@ -3,6 +3,7 @@ import { VERSION } from '../../../kernel/version.ts';
 import type { Membership } from '../../../protocols/index.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { CertificateExpiry, MemberDescription, MemberStatus } from '../../api/member-status.ts';
+import { activeCorruptAlarms } from '../../sharding/core/corrupt-alarms.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
 import type { Overview } from '../../sharding/placement/messages.ts';
 import { findUnderReplicated } from '../../sharding/placement/under-replication.ts';
@@ -43,6 +44,7 @@ export function memberStatus(
     compactRevision,
     isFull: replica.isFull || machine.alarms.length > 0,
     alarms: machine.alarms,
+    ...describeCorruptAlarms(replica),
     quotaBytes,
     // A getter, so that the file sizes are read only on demand: that takes system calls, and the status is built for
     // every failed call and every health check.
@@ -82,6 +84,12 @@ function certificatesOf({ tls, clientTls = tls }: MemberOptions, hasPeerPort: bo
     ['ca', authorities.length === 0 ? null : Math.min(...authorities)],
   ] as const;
   return times.flatMap(([kind, expiresAtMs]) => (expiresAtMs === null ? [] : [{ kind, expiresAtMs }]));
+}
+
+function describeCorruptAlarms({ machine, learner }: CoreReplica): Pick<MemberStatus, 'corruptReplicas'> {
+  const alarms = activeCorruptAlarms(machine.corruptAlarms, learner.membership);
+  if (alarms.length === 0) return {};
+  return { corruptReplicas: alarms.map(({ node, group, isQuarantined }) => ({ member: node, group, isQuarantined })) };
 }
 
 function describeUnderReplication(

@@ -50,7 +50,8 @@ export function renderMetrics(member: MemberStatus, monitor: Monitor, more: read
   return families.flat().map(formatFamily).join('');
 }
 
-function serverMetrics({ name, leader, memberId, members }: MemberStatus, monitor: Monitor): Family[] {
+function serverMetrics(member: MemberStatus, monitor: Monitor): Family[] {
+  const { name, leader, memberId, members, corruptReplicas = [] } = member;
   const slots = monitor.appliedSlots.update();
   const isLearner = members.some(({ id, learner }) => id === memberId && learner);
   return [
@@ -89,6 +90,16 @@ function serverMetrics({ name, leader, memberId, members }: MemberStatus, monito
       'etcd_server_proposals_failed_total',
       'Number of writes that no leader accepted or answered in time.',
       monitor.calls.failedWrites,
+    ],
+    [
+      'coterie_corrupt_replicas',
+      'Number of replicas in the cluster whose data differs from that of other replicas: the CORRUPT alarms.',
+      corruptReplicas.length,
+    ],
+    [
+      'coterie_consistency_checks_total',
+      "Number of times that this member, as a group's leader, has compared all data of the group's replicas.",
+      monitor.sources.completedChecks(),
     ],
   ];
 }

@@ -139,6 +139,8 @@ export interface MonitorSources {
   readonly diskSpace: () => DiskSpaceMonitor | null;
   /** Number of writes that were submitted through `Member.call` and have no result yet. */
   readonly pendingWrites: () => number;
+  /** Number of groups whose replicas this member has compared, counting each group every time. */
+  readonly completedChecks: () => number;
   readonly replica: () => CoreReplica;
   readonly machine: () => StoreMachine<unknown>;
 }

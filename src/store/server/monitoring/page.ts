@@ -5,11 +5,14 @@
 import { hash } from 'node:crypto';
 import { escapeHtml, renderPage } from '../../../lab/html.ts';
 import {
+  CORRUPTION_ADVICE,
+  describeCorruption,
   describeExpiry,
   describeHistory,
   describeRetention,
   expiresSoon,
   expiryDate,
+  isQuarantinedMember,
   RENEWAL_ADVICE,
 } from '../../api/calls/member-warnings.ts';
 import { NAVIGATION_STYLE, renderNavigation } from '../../api/console.ts';
@@ -106,10 +109,11 @@ The blue area shows load (peak: ${NUMBER.format(peak)} calls/s). ${status.groups
 /**
  * Returns a headline for the most serious problem, with advice as HTML. The advice is null if the cluster is healthy.
  */
-function summarize(
-  { leader, members, isFull, groups, leaderlessGroups }: MemberStatus,
-  now: Sample | undefined,
-): { headline: string; advice: string | null } {
+function summarize(status: MemberStatus, now: Sample | undefined): { headline: string; advice: string | null } {
+  const { leader, members, isFull, groups, leaderlessGroups } = status;
+  const corruption = describeCorruption(status);
+  if (corruption !== null)
+    return { headline: 'Replicas differ', advice: escapeHtml(`CORRUPT alarm: ${corruption}. ${CORRUPTION_ADVICE}`) };
   const down = members.filter(({ name }) => now?.members.get(name) === 'down');
   const voters = members.filter(({ learner }) => !learner);
   const quorum = `${Math.floor(voters.length / 2) + 1} of the ${voters.length} voters`;
@@ -222,7 +226,8 @@ function memberRow(
       watchers: state.watchers,
       'round trip': name === status.name ? 'local' : `${NUMBER.format(state.roundTripMs)} ms`,
     });
-  const word = role === 'down' ? '<span class="wrong">unreachable</span>' : role;
+  const trouble = role === 'down' ? 'unreachable' : isQuarantinedMember(status, name) && 'quarantined';
+  const word = trouble === false ? role : `<span class="wrong">${trouble}</span>`;
   const where = `${escapeHtml(clientAddress)}${state === 'connected' ? ' · older version, no statistics' : ''}`;
   return `<li class="member ${role}"><div><b class="node">${escapeHtml(name)}</b> ${word} <span class="quiet">${where && `· ${where}`}</span></div>
 ${described || ''}${detailsRow(name, status, samples.at(-1))}${lane(name, samples, peak)}</li>`;

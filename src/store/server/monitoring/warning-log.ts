@@ -1,5 +1,12 @@
 import type { Log } from '../../../runtimes/host/log.ts';
-import { describeExpiry, describeHistory, expiresSoon, RENEWAL_ADVICE } from '../../api/calls/member-warnings.ts';
+import {
+  CORRUPTION_ADVICE,
+  describeCorruption,
+  describeExpiry,
+  describeHistory,
+  expiresSoon,
+  RENEWAL_ADVICE,
+} from '../../api/calls/member-warnings.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 
 /** Checking the certificates rereads their files. */
@@ -7,11 +14,12 @@ const CERTIFICATE_CHECK_INTERVAL_MS = 60_000;
 const RETENTION_ADVICE =
   "Unless programs read old revisions, set a retention period: keepHistory: '1h' for open(), or --keep-history 1h for a server";
 
-/** Logs once that history is most of the store, and once for each certificate that it expires soon. */
+/** Logs once that history is most of the store, that a certificate expires soon, or that the CORRUPT alarms have changed. */
 export class WarningLog {
   readonly #onLog: Log;
   readonly #loggedCertificates = new Set<string>();
   #isHistoryLogged = false;
+  #loggedCorruption: string | null = null;
   #certificatesCheckedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(onLog: Log) {
@@ -19,8 +27,18 @@ export class WarningLog {
   }
 
   check(status: MemberStatus): void {
+    this.#checkCorruption(status);
     this.#checkHistory(status);
     this.#checkCertificates(status);
+  }
+
+  #checkCorruption(status: MemberStatus): void {
+    const corruption = describeCorruption(status);
+    if (corruption === this.#loggedCorruption) return;
+    this.#loggedCorruption = corruption;
+    const fields = { event: 'corrupt', replicas: status.corruptReplicas ?? [] } as const;
+    if (corruption === null) this.#onLog('CORRUPT alarm cleared', { ...fields, level: 'info' });
+    else this.#onLog(`CORRUPT alarm raised: ${corruption}. ${CORRUPTION_ADVICE}`, { ...fields, level: 'error' });
   }
 
   /** Only the leader warns, because only its retention setting applies. A single member need not wait to be elected. */

@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { encode } from '../../../kernel/index.ts';
 import { VERSION } from '../../../kernel/version.ts';
+import { CORRUPTION_ADVICE, isQuarantinedMember } from '../../api/calls/member-warnings.ts';
 import { PageSize, readPages } from '../../api/calls/pages.ts';
 import { RangeRequest, RangeResponse } from '../../api/kv_pb.ts';
 import {
@@ -17,7 +18,8 @@ import { isRefused } from '../../machine/refusal.ts';
 import { EVERYTHING, range } from '../../machine/requests.ts';
 import type { Member } from '../api.ts';
 import { CHECKSUM_BYTES, streamBackup } from '../maintenance/backup-file.ts';
-import { Failure, refusalFailure } from './failure.ts';
+import { changeCorruptAlarms } from '../maintenance/corrupt-alarms.ts';
+import { Failure, refusalFailure, timedOut } from './failure.ts';
 import { memberHeader } from './header.ts';
 import type { ServiceRegistry } from './registry.ts';
 
@@ -31,9 +33,13 @@ const DISKS_ARE_FULL = new Failure(
   grpcStatus.FAILED_PRECONDITION,
   'coterie: cannot disarm NOSPACE while the disks are full: free some disk space, and the alarm clears automatically',
 );
-const NEVER_CORRUPT = new Failure(
+const CORRUPT_IS_AUTOMATIC = new Failure(
   grpcStatus.UNIMPLEMENTED,
-  'coterie: the CORRUPT alarm is not supported: every row has a checksum, and damaged rows are repaired from another member',
+  'coterie: a client cannot raise the CORRUPT alarm: members raise it when their data differs',
+);
+const IS_QUARANTINED = new Failure(
+  grpcStatus.FAILED_PRECONDITION,
+  `coterie: cannot disarm CORRUPT for a member whose data differs from the majority's: the alarm clears when that member is removed. ${CORRUPTION_ADVICE}`,
 );
 
 const NOT_LEADER = new Failure(grpcStatus.FAILED_PRECONDITION, 'etcdserver: not leader');
@@ -112,22 +118,42 @@ async function handleAlarm(
   { action, alarm, member: id }: AlarmRequest,
   principal: string,
 ): Promise<Alarm[] | Failure> {
-  await member.call(range(EVERYTHING.key), { isForCore: true }); // catch up, to see alarms changed through other members
+  // Catch up, to see alarms changed through other members. A quarantined member cannot, but must still list its own.
+  if (action !== 'get' || !isQuarantinedMember(member.status()))
+    await member.call(range(EVERYTHING.key), { isForCore: true });
   const status = member.status();
-  if (action === 'get') return alarm === 'corrupt' ? [] : activeAlarms(status);
+  if (action === 'get') return activeAlarms(status).filter((active) => alarm === 'all' || active.alarm === alarm);
   const authError = member.auth.authorize(principal, 'root');
   if (authError !== null) return refusalFailure(authError);
   const raised = action === 'activate';
-  if (alarm !== 'noSpace') return raised && alarm === 'corrupt' ? NEVER_CORRUPT : [];
+  if (alarm === 'corrupt') return raised ? CORRUPT_IS_AUTOMATIC : disarmCorrupt(member, status, id);
+  if (alarm !== 'noSpace') return [];
   const { alarms = [], isFull } = status;
   if (!raised && !alarms.includes(id)) return isFull && alarms.length === 0 ? DISKS_ARE_FULL : [];
   const response = await member.call({ type: 'setAlarm', member: id, raised }, { principal });
   return isRefused(response) ? refusalFailure(response) : [{ member: id, alarm }];
 }
 
-/** Lists the NOSPACE alarms. Full disks are reported as an alarm of the responding member. */
-function activeAlarms({ alarms = [], isFull, memberId }: MemberStatus): Alarm[] {
-  return (isFull && alarms.length === 0 ? [memberId] : alarms).map((member) => ({ member, alarm: 'noSpace' }));
+async function disarmCorrupt(member: Member, status: MemberStatus, id: bigint): Promise<Alarm[] | Failure> {
+  const name = status.members.find((listed) => listed.id === id)?.name;
+  const replicas = status.corruptReplicas?.filter((replica) => replica.member === name) ?? [];
+  if (name === undefined || replicas.length === 0) return [];
+  if (replicas.some(({ isQuarantined }) => isQuarantined)) return IS_QUARANTINED;
+  const isDisarmed = await changeCorruptAlarms(member.adminHost, { type: 'disarmCorrupt', node: name });
+  return isDisarmed ? [{ member: id, alarm: 'corrupt' }] : timedOut('the alarm may still be active');
+}
+
+/**
+ * Full disks are reported as a NOSPACE alarm of the responding member. NOSPACE comes first, because clients disarm
+ * alarms in this order and stop at the first refusal.
+ */
+function activeAlarms({ alarms = [], isFull, memberId, members, corruptReplicas = [] }: MemberStatus): Alarm[] {
+  const full = isFull && alarms.length === 0 ? [memberId] : alarms;
+  const corrupt = members.filter(({ name }) => corruptReplicas.some(({ member }) => member === name));
+  return [
+    ...full.map((member): Alarm => ({ member, alarm: 'noSpace' })),
+    ...corrupt.map(({ id }): Alarm => ({ member: id, alarm: 'corrupt' })),
+  ];
 }
 
 /**
@@ -153,7 +179,7 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
   const storageBytes = Math.max(1, status.storageBytes);
   const storageBytesInUse = Math.max(1, status.storageBytesInUse);
   const errors = leader === null ? ['etcdserver: no leader'] : [];
-  for (const { member } of activeAlarms(status)) errors.push(`memberID:${member} alarm:NOSPACE `);
+  for (const { member, alarm } of activeAlarms(status)) errors.push(`memberID:${member} alarm:${alarm.toUpperCase()} `);
   const { groups = 0, leaderlessGroups = 0, isRestoring = false, isRecovering = false } = status;
   if (isRestoring) errors.push('coterie: a restore has not finished');
   if (leaderlessGroups > 0) errors.push(`coterie: no leader in ${leaderlessGroups} of ${groups} groups`);
@@ -172,6 +198,7 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
     leaderlessGroups,
     isRestoring,
     isRecovering,
+    corruptReplicas: status.corruptReplicas ?? [],
     underReplicatedGroups: status.underReplicatedGroups ?? 0,
     replicationFactor: status.replicationFactor ?? 0,
     // etcd always has a quota, and tools divide by it.

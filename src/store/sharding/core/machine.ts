@@ -26,6 +26,7 @@ import { Placer } from '../placement/placer.ts';
 import { executeCoreRestore, type PendingRestore } from '../restore/commands.ts';
 import { purgePage, readHistoryPage } from '../split/rows.ts';
 import { SplitState } from '../split/split-state.ts';
+import { applyCorruptAlarmCommand, type CorruptAlarm, loadCorruptAlarms, saveCorruptAlarms } from './corrupt-alarms.ts';
 import { applyMapChange } from './map-changes.ts';
 import { Sequencer } from './sequencer.ts';
 
@@ -64,6 +65,8 @@ export class CoreMachine extends StoreMachine<CommandResult | QueryReplies[keyof
     { group: CORE, epoch: 0, from: '', to: MAX_KEY, partition: null },
     'settled',
   );
+  /** Replaced as a whole by every change. */
+  corruptAlarms: readonly CorruptAlarm[] = [];
   sequencer: Sequencer = new Sequencer();
   placer: Placer = new Placer();
   readonly shardingLimits: ShardingLimits;
@@ -118,6 +121,9 @@ export class CoreMachine extends StoreMachine<CommandResult | QueryReplies[keyof
       case 'restoreUsers':
       case 'endRestore':
         return executeCoreRestore(this, command);
+      case 'raiseCorrupt':
+      case 'disarmCorrupt':
+        return this.setCorruptAlarms(applyCorruptAlarmCommand(this.corruptAlarms, command));
       case 'beginRecovery':
       case 'placeSurvivors':
       case 'endRecovery':
@@ -126,6 +132,11 @@ export class CoreMachine extends StoreMachine<CommandResult | QueryReplies[keyof
         if (isPostponed(command, state)) return;
         state.map = applyMapChange(state.map, command);
     }
+  }
+
+  setCorruptAlarms(alarms: readonly CorruptAlarm[]): void {
+    this.corruptAlarms = alarms;
+    saveCorruptAlarms(this.versions.storage, alarms);
   }
 
   private onSplitCommand(command: SplitCommand): void {
@@ -237,6 +248,7 @@ export class CoreMachine extends StoreMachine<CommandResult | QueryReplies[keyof
   override reload(): boolean {
     if (!super.reload()) return false;
     reloadCore(this.versions.storage, this);
+    this.corruptAlarms = loadCorruptAlarms(this.versions.storage);
     this.setCompactionPaused(this.splitState.blocksCompaction);
     if (this.isSharded) this.setRevision(this.state.shardedAt);
     return true;

@@ -3,7 +3,9 @@ import { type Address, clone } from '../../../kernel/index.ts';
 import { type PaxosMessage, Replica, type ReplicaOptions, type ReplicaTimer } from '../../../protocols/index.ts';
 import { type ForceQuorum, forceCoreQuorum } from '../disaster-recovery/force-quorum.ts';
 import { LocalSender } from '../local-sender.ts';
-import { REPLICA_MANAGER, ROUTER } from '../map.ts';
+import { CORE, type GroupId, REPLICA_MANAGER, ROUTER } from '../map.ts';
+import { Quarantine } from '../quarantine.ts';
+import { quarantinedGroups } from './corrupt-alarms.ts';
 import { CoreMachine } from './machine.ts';
 import { CoreMembers } from './members.ts';
 
@@ -13,9 +15,12 @@ import { CoreMembers } from './members.ts';
  */
 export class CoreReplica extends Replica {
   readonly localSender: LocalSender = new LocalSender();
+  readonly quarantine: Quarantine = new Quarantine();
   override readonly reconfiguration: CoreMembers = new CoreMembers();
   /** Summary of the last published update, to detect changes. */
   lastPublished = '';
+  /** Number of this node's quarantined replicas whose alarms survive a restart. */
+  recordedQuarantines = 0;
 
   constructor(options: ReplicaOptions) {
     super({ ...options, audienceFrom: Number.POSITIVE_INFINITY });
@@ -34,16 +39,28 @@ export class CoreReplica extends Replica {
 
   override onMessage(from: Address, message: PaxosMessage | ForceQuorum): void {
     if (message.type === 'forceQuorum') forceCoreQuorum(this, message);
-    else super.onMessage(from, message);
+    else if (this.quarantine.admits(from, message, this)) super.onMessage(from, message);
     this.publishUpdate();
   }
 
   override onTimer(timer: ReplicaTimer): void {
-    super.onTimer(timer);
+    if (this.quarantine.admitsTimer(timer)) super.onTimer(timer);
     this.publishUpdate();
   }
 
+  /** Returns the groups whose replica on this node is quarantined. */
+  private applyQuarantine(): readonly GroupId[] {
+    const { learner } = this;
+    const quarantined = quarantinedGroups(this.machine.corruptAlarms, learner.membership.cluster, this.node);
+    this.quarantine.set(quarantined.includes(CORE), this);
+    // Otherwise a restart would lift the quarantine until the leader is heard from.
+    if (quarantined.length > this.recordedQuarantines) learner.recordChosen(this);
+    this.recordedQuarantines = quarantined.length;
+    return quarantined;
+  }
+
   private publishUpdate(): void {
+    const quarantined = this.applyQuarantine();
     if (this.isLeader) this.reconfiguration.syncWithPlacer(this);
     const { state, auth, alarms } = this.machine;
     const { map, authRevision } = state;
@@ -51,7 +68,7 @@ export class CoreReplica extends Replica {
     this.passiveLearners?.setThreshold(this.machine.shardingLimits.passiveLearnersMin, this);
     const { voters, format = 0 } = this.learner.membership;
     const { leader } = this.election;
-    const lastPublished = `${map.version} ${authRevision} ${leader} ${voters} ${format}`;
+    const lastPublished = `${map.version} ${authRevision} ${leader} ${voters} ${format} ${quarantined}`;
     if (lastPublished === this.lastPublished) return;
     this.lastPublished = lastPublished;
     const update = {
@@ -60,6 +77,7 @@ export class CoreReplica extends Replica {
       authRevision,
       users: clone(auth.state),
       hasAlarm: alarms.length > 0,
+      quarantined,
       voters,
       leader,
       format,

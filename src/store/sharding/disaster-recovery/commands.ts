@@ -40,6 +40,7 @@ export function executeCoreRecovery(core: CoreMachine, command: CoreRecoveryComm
   if (command.type === 'beginRecovery') {
     if (revision <= state.compacted) return;
     state.recovery = revision;
+    core.setCorruptAlarms([]); // a quarantined replica may be its group's last copy
     state.compacted = revision; // the sequencer continues above the compaction revision
     if (core.isSharded) return;
     // The core has not handed off its keys yet, so it still numbers its own writes.

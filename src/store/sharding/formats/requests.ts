@@ -22,6 +22,7 @@ import {
 } from '../../../kernel/data/schema.ts';
 import { ballotV4 } from '../../../protocols/multi-paxos/schema.ts';
 import type { Page } from '../../machine/portable-state.ts';
+import { CORRUPT_ALARM_COMMANDS_V8 } from '../core/corrupt-alarms.ts';
 import type { Move } from '../map.ts';
 import type {
   ChangesQuery,
@@ -142,6 +143,7 @@ export const MAP_CHANGES_V6: Variants<MapChange> = {
 const CORE_COMMANDS: Variants<CoreCommand> = {
   ...CORE_RESTORE_COMMANDS_V7,
   ...CORE_RECOVERY_COMMANDS_V7,
+  ...CORRUPT_ALARM_COMMANDS_V8,
   ...MAP_CHANGES_V6,
   hold: KEPT,
   cede: KEPT,

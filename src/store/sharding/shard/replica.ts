@@ -24,6 +24,7 @@ import { decodeEnvelope, decodeRequest, encodeEnvelope, type GroupQuery, type Re
 import type { ClusterFormat, Tombstone } from '../placement/messages.ts';
 import { Mover } from '../placement/mover.ts';
 import { type ManagerCommand, ReplicaAgent } from '../placement/replica-agent.ts';
+import { Quarantine, type QuarantineChange } from '../quarantine.ts';
 import { LongPolls } from './changes.ts';
 import { tryRenewLease } from './lease-group.ts';
 import { continueQuery, type LongQuery } from './long-queries.ts';
@@ -78,6 +79,7 @@ function revisionsFor({ body }: Execute): number {
  */
 export class GroupReplica extends Replica {
   readonly localSender: LocalSender = new LocalSender();
+  readonly quarantine: Quarantine = new Quarantine();
   readonly polls: LongPolls = new LongPolls();
   leaderState: LeaderState | null = null;
   /** Queries that need more steps, by client and id, in the order in which they get their next one. */
@@ -106,13 +108,15 @@ export class GroupReplica extends Replica {
 
   override onMessage(
     from: Address,
-    message: PaxosMessage | RevisionsAssigned | ClusterFormat | ManagerCommand | ForceQuorum,
+    message: PaxosMessage | RevisionsAssigned | ClusterFormat | ManagerCommand | ForceQuorum | QuarantineChange,
   ): void {
     const { leaderState, agent } = this;
     if (agent.isRemoved) return;
     if (message.type === 'numbered') this.onRevisionsAssigned(message);
     else if (message.type === 'forceQuorum') forceGroupQuorum(this, this.machine, message);
     else if (message.type === 'clusterFormat') this.machine.clusterFormat = message.format;
+    else if (message.type === 'quarantine') this.quarantine.set(message.isActive, this);
+    else if (!this.quarantine.admits(from, message, this)) return;
     else if (message.type === 'poll' || message.type === 'plan' || message.type === 'dismiss')
       agent.onManagerCommand(message, this);
     else if (message.type === 'consult') this.withSoundRows(() => this.onQuery(from, message));
@@ -125,7 +129,7 @@ export class GroupReplica extends Replica {
   }
 
   override onTimer(timer: ReplicaTimer): void {
-    if (this.agent.isRemoved) return;
+    if (this.agent.isRemoved || !this.quarantine.admitsTimer(timer)) return;
     super.onTimer(timer);
     if (timer === 'execute') this.withSoundRows(() => this.continueLongQueries());
     this.advance();

@@ -1,5 +1,6 @@
 /** The cluster page of a mounted console, from `store.status()`. A member serves its own, which also has its monitor's data. */
 import {
+  describeCorruption,
   describeExpiry,
   describeHistory,
   describeRetention,
@@ -16,13 +17,14 @@ export async function clusterPage({ store }: PageContext): Promise<View> {
   const { leader, members, version, etcdVersion, certificates = [], historyBytes, keepHistory, groups } = status;
   const nowMs = store.clock.date().getTime();
   const warnings = [
+    describeCorruption(status),
     leader === null && 'there is no leader, so writes fail',
     Boolean(status.leaderlessGroups) && `${status.leaderlessGroups} of ${groups} groups have no leader`,
     status.isFull && 'the store is full, so writes are rejected',
     status.isMostlyHistory === true &&
       `${describeHistory(status)}. Unless programs read old revisions, set keepHistory or --keep-history`,
     ...certificates.map((each) => expiresSoon(each, nowMs) && describeExpiry(status.name, each, nowMs)),
-  ].filter((warning) => warning !== false);
+  ].filter((warning) => typeof warning === 'string');
   const ownVersion = version ?? (etcdVersion === undefined ? '' : `etcd API ${etcdVersion}`);
   const ownCertificates = certificates.map(
     (each) => html`<div>${each.kind === 'ca' ? 'CA' : each.kind} until ${expiryDate(each)}</div>`,

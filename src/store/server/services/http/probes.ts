@@ -1,4 +1,5 @@
 import { VERSION } from '../../../../kernel/version.ts';
+import { isQuarantinedMember } from '../../../api/calls/member-warnings.ts';
 import { EVERYTHING, range } from '../../../machine/requests.ts';
 import type { Member } from '../../api.ts';
 import type { HttpResponse } from '../../transport/http/site.ts';
@@ -19,8 +20,7 @@ const PROBES = new Map<string, Readonly<Record<string, Check>>>([
   [
     'readyz',
     {
-      // In etcd this fails under the CORRUPT alarm. We never raise that alarm, because damaged rows are repaired.
-      data_corruption: () => null,
+      data_corruption: (member) => (isCorrupt(member) ? 'alarm activated: CORRUPT' : null),
       serializable_read: (member) => read(member, true),
       linearizable_read: (member) => read(member, false),
       non_learner: (member) => {
@@ -65,9 +65,15 @@ async function health(member: Member | null, query: URLSearchParams): Promise<Ht
 
 async function unhealthyReason(member: Member | null, query: URLSearchParams): Promise<string> {
   if (member?.status().isFull && !query.has('exclude', 'NOSPACE')) return 'ALARM NOSPACE';
+  if (isCorrupt(member) && !query.has('exclude', 'CORRUPT')) return 'ALARM CORRUPT';
   const problem = await (query.has('serializable', 'true') ? checkLiveness(member) : read(member, false));
   if (problem === null) return query.has('serializable', 'true') ? '' : leaderlessReason(member);
   return problem === NO_LEADER ? 'RAFT NO LEADER' : `RANGE ERROR:${problem}`;
+}
+
+/** Unlike in etcd, only an alarm that names this member counts, so that the other members keep receiving traffic. */
+function isCorrupt(member: Member | null): boolean {
+  return member?.status().corruptReplicas?.some((replica) => replica.member === member.name) === true;
 }
 
 async function leaderlessReason(member: Member | null): Promise<string> {
@@ -77,13 +83,13 @@ async function leaderlessReason(member: Member | null): Promise<string> {
 }
 
 /**
- * The check behind `/livez`. A member that is still waiting for its data passes, because failing would make the
- * orchestrator restart it, which would not help.
+ * The check behind `/livez`. A member that is still waiting for its data, or is quarantined, passes, because failing
+ * would make the orchestrator restart it, which would not help.
  */
 async function checkLiveness(member: Member | null): Promise<string | null> {
-  const isWaitingForData = () => member === null || member.isReceivingState;
-  const problem = isWaitingForData() ? null : await read(member, true);
-  return isWaitingForData() ? null : problem;
+  const isExempt = () => member === null || member.isReceivingState || isQuarantinedMember(member.status());
+  const problem = isExempt() ? null : await read(member, true);
+  return isExempt() ? null : problem;
 }
 
 /**

@@ -1,0 +1,209 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { until } from '../../../../test/e2e/until.ts';
+import { DurableCluster } from '../../../../test/fuzz/admin/cluster.ts';
+import { checkCluster } from '../../admin/findings.ts';
+import { alarms } from '../../admin/maintenance.ts';
+import { clusterStatus } from '../../admin/status.ts';
+import { AuthRequest } from '../../api/command_pb.ts';
+import { KeyValue } from '../../api/kv_pb.ts';
+import { connect } from '../../client/index.ts';
+import { LATEST } from '../../machine/mvcc/index-nodes.ts';
+import { rowKey } from '../../machine/mvcc/row.ts';
+import { put, range } from '../../machine/requests.ts';
+import { CORE, replicaName } from '../../sharding/map.ts';
+import { enableSharding, LONG_TIMEOUT } from '../served.fixture.ts';
+
+const SUGGESTIONS = { client: String, help: String, defragment: String, join: (at, name) => `join ${at} for ${name}` };
+
+function start(...names) {
+  return DurableCluster.start(new Map(names.map((name) => [name, name])));
+}
+
+function replicaAt({ member }, group = CORE) {
+  return member.node.inspect(replicaName(group));
+}
+
+function rowOf(served, key, group) {
+  const { versions } = replicaAt(served, group).machine;
+  const version = versions.index.find(key, LATEST);
+  return version && { versions, at: rowKey(version.modRevision, version.sub), kv: versions.read(version) };
+}
+
+/** Changes a value on one replica, as a bug in the state machine would. The row keeps a valid checksum. */
+async function corrupt(served, key, group = CORE) {
+  const { versions, at, kv } = await until(
+    () => rowOf(served, key, group),
+    () => `${key} does not reach ${served.member.name}`,
+  );
+  versions.storage.set(at, KeyValue.encode({ ...kv, value: Buffer.from('wrong') }));
+}
+
+function untilAlarmed(running, count = 1) {
+  return until(
+    () => running.every(({ member }) => member.status().corruptReplicas?.length === count) || undefined,
+    () => `no alarm: ${JSON.stringify(running.map(({ member }) => member.status().corruptReplicas))}`,
+  );
+}
+
+async function get({ address }, path) {
+  const response = await fetch(`http://${address}${path}`, { headers: { connection: 'close' } });
+  return { status: response.status, text: await response.text() };
+}
+
+function untilLeader(running, group = CORE) {
+  return until(
+    () => running.find((served) => replicaAt(served, group).isLeader),
+    () => 'no leader',
+  );
+}
+
+describe('the consistency check', { concurrency: true }, () => {
+  for (const role of ['follower', 'leader']) {
+    test(`a ${role} whose data differs stops serving and keeps its data, also after a restart`, async () => {
+      await using cluster = await start('a', 'b', 'c');
+      const addresses = cluster.running.map(({ address }) => address);
+      await using store = connect(addresses, LONG_TIMEOUT);
+      await store.put('key', 'right');
+      const leader = await untilLeader(cluster.running);
+      const { name } = cluster.running.find((served) => (served === leader) === (role === 'leader')).member;
+      const odd = () => cluster.running.find(({ member }) => member.name === name);
+      const others = () => cluster.running.filter((served) => served !== odd());
+      await using atOdd = connect(odd().address, { discover: false, timeoutMs: 1_000 });
+      await corrupt(odd(), 'key');
+      await store.put('other', '');
+      await untilAlarmed(cluster.running);
+
+      for (const isRestarted of [false, true]) {
+        if (isRestarted) await cluster.restart();
+        const { revision } = odd().member.status();
+        await store.put('later', '');
+        assert.equal((await store.get('key')).valueText, 'right');
+        await assert.rejects(odd().member.call(range(Buffer.from('key'), { stale: true })), /has stopped serving/);
+        await assert.rejects(atOdd.get('key', { consistency: 'stale' }), { code: 'unavailable' });
+        assert.throws(() => odd().member.watches.openWatch({}, () => {}, null), /has stopped serving/);
+        assert.equal(String(Buffer.from(rowOf(odd(), 'key').kv.value)), 'wrong');
+        assert.equal(odd().member.status().revision, revision);
+
+        const expected = [{ member: odd().member.status().memberId, alarm: 'corrupt' }];
+        for (const served of cluster.running) {
+          assert.deepEqual(await alarms([served.address], { ...LONG_TIMEOUT, discover: false }, 'list'), expected);
+          assert.equal((await get(served, '/readyz/data_corruption')).status, served === odd() ? 503 : 200);
+          assert.equal((await get(served, '/livez')).status, 200);
+          assert.match((await get(served, '/metrics')).text, /^coterie_corrupt_replicas 1$/m);
+          assert.match((await get(served, '/')).text, /Replicas differ.*quarantined/s);
+        }
+        assert.match((await get(odd(), '/health')).text, /ALARM CORRUPT/);
+      }
+
+      const [finding] = checkCluster(await clusterStatus(addresses, {}), SUGGESTIONS);
+      assert.equal(finding.code, 'corrupt');
+      assert.match(finding.remedy, new RegExp(`^First .* save a copy of its data directory.* for ${name}$`, 's'));
+      await assert.rejects(alarms([others()[0].address], LONG_TIMEOUT, 'disarm'), /clears when that member is removed/);
+
+      cluster.mayLeave.add(name);
+      assert.equal(await others()[0].member.changeMembers({ type: 'remove', node: name }, LONG_TIMEOUT), null);
+      assert.deepEqual(await alarms([others()[0].address], LONG_TIMEOUT, 'list'), []);
+    });
+  }
+
+  test('without a majority, a difference is only reported, and the alarm can be disarmed', async () => {
+    await using cluster = await start('a', 'b');
+    const [a, b] = cluster.running;
+    await using store = connect(a.address, LONG_TIMEOUT);
+    await store.put('key', 'right');
+    await corrupt(b, 'key');
+    await store.put('other', '');
+    await untilAlarmed(cluster.running, 2);
+    assert.deepEqual((await store.status()).corruptReplicas, [
+      { member: 'a', group: 0, isQuarantined: false },
+      { member: 'b', group: 0, isQuarantined: false },
+    ]);
+    await store.put('key', 'again');
+    for (const { member } of [a, b]) assert.equal((await member.call(range(Buffer.from('key')))).count, 1);
+    assert.equal((await get(a, '/readyz/data_corruption')).status, 503);
+
+    await store.compact((await store.put('other', '')).revision); // removes the wrong version
+    await until(
+      async () => ((await alarms([a.address], LONG_TIMEOUT, 'disarm')).length === 0 ? true : undefined),
+      () => 'the alarm stays',
+    );
+    assert.equal((await get(a, '/readyz/data_corruption')).status, 200);
+  });
+
+  test('in a sharded store only the differing replica stops, and its node serves that shard from the others', async () => {
+    await using cluster = await start('a', 'b', 'c');
+    await enableSharding(cluster.running, ['m']);
+    const [a] = cluster.running;
+    await using store = connect(a.address, { ...LONG_TIMEOUT, discover: false });
+    await store.put('x', 'right');
+    const { group } = a.member.core.machine.state.map.shards.at(-1);
+    await corrupt(a, 'x', group);
+    await store.put('y', '');
+    await untilAlarmed(cluster.running);
+
+    for (const isRestarted of [false, true]) {
+      if (isRestarted) await cluster.restart();
+      assert.deepEqual((await store.status()).corruptReplicas, [{ member: 'a', group, isQuarantined: true }]);
+      await store.put('z', '');
+      await store.put('b', '');
+      assert.equal((await store.get('x', { consistency: 'stale' })).valueText, 'right');
+      assert.equal((await store.get('x')).valueText, 'right');
+      assert.equal(String(Buffer.from(rowOf(cluster.running[0], 'x', group).kv.value)), 'wrong');
+      assert.equal(rowOf(cluster.running[0], 'z', group), undefined);
+    }
+    cluster.assertSurvives();
+  });
+
+  test('replicas that are at different slots raise no alarm while keys, leases and users change', async () => {
+    await using cluster = await start('a', 'b', 'c');
+    const { member } = await untilLeader(cluster.running);
+    // Each reply is computed a few commands after the leader's own hash.
+    for (const served of cluster.running) {
+      const { node } = served.member;
+      const send = node.sendAsGuest.bind(node);
+      node.sendAsGuest = (name, to, message) =>
+        message.type === 'hashRequest' ? void change().then(() => send(name, to, message)) : send(name, to, message);
+    }
+    let count = 1n;
+    const call = (request) => member.call(request, LONG_TIMEOUT).catch(() => null); // fails once the test has ended
+    const change = async () => {
+      const id = count++;
+      await call({ type: 'leaseGrant', id: id + 1n, ttlSeconds: 600 });
+      await call({ type: 'leaseRevoke', id, grantedAt: 0 });
+      await call(AuthRequest.of({ action: 'addRole', role: `role${id}` }));
+      await call(put(Buffer.from('key'), Buffer.from(`${id}`)));
+    };
+    await change();
+    const completed = () => cluster.running.reduce((sum, { monitor }) => sum + monitor.sources.completedChecks(), 0);
+    const before = completed();
+    await until(
+      () => completed() >= before + 2 || member.status().corruptReplicas,
+      () => 'no check completes',
+    );
+    assert.equal(member.status().corruptReplicas, undefined);
+  });
+
+  test('an idle store is not checked again', async (t) => {
+    await using cluster = await start('a', 'b', 'c');
+    await using store = connect(cluster.first.address, LONG_TIMEOUT);
+    await store.put('key', '');
+    const sends = cluster.running.map(({ member }) => t.mock.method(member.node, 'sendAsGuest'));
+    const requests = () =>
+      sends.flatMap(({ mock }) => mock.calls).filter((call) => call.arguments[2].type === 'hashRequest').length;
+    const completed = () => cluster.running.some(({ monitor }) => monitor.sources.completedChecks() > 0) || undefined;
+    await until(completed, () => 'no check completes');
+
+    // Every member takes a sample each second, so this waits for longer than the shortest pause between two checks.
+    const { monitor, member } = cluster.first;
+    let quiet = { requests: -1, samples: 0, slot: 0 };
+    await until(
+      () => {
+        if (requests() !== quiet.requests) quiet = { requests: requests(), samples: monitor.samples.length, slot: member.core.learner.chosen };
+        return monitor.samples.length - quiet.samples >= 7 || undefined;
+      },
+      () => 'the checks of an idle store go on',
+    );
+    assert.equal(member.core.learner.chosen, quiet.slot);
+  });
+});

@@ -1,0 +1,64 @@
+import { DamagedRowError } from '../../../kernel/index.ts';
+import type { Log } from '../../../runtimes/host/log.ts';
+import { CoreReplica } from '../../sharding/core/replica.ts';
+import { type GroupId, replicaName } from '../../sharding/map.ts';
+import { GroupReplica } from '../../sharding/shard/replica.ts';
+import { pollUntil } from '../environment.ts';
+import type { MemberContext } from '../keyspace/keyspace.ts';
+import { hashPage, type Page, type PageHash, SECTIONS, type StoreReplica } from './page.ts';
+
+/** How long to wait for a replica to execute a slot that is chosen. */
+export const CATCH_UP_TIMEOUT_MS = 2_000;
+
+/** Hashes pages of this member's replicas, between the node's events. */
+export class PageHasher {
+  /** Total time spent on hashing. */
+  busyMs = 0;
+  readonly #context: MemberContext;
+  readonly #onLog: Log | undefined;
+
+  constructor(context: MemberContext, onLog: Log | undefined) {
+    this.#context = context;
+    this.#onLog = onLog;
+  }
+
+  /** Returns this member's replica of a group, or null if it has none that takes part in the group. */
+  replicaOf(group: GroupId): StoreReplica | null {
+    const { node, lifecycle } = this.#context;
+    const name = replicaName(group);
+    if (lifecycle.isClosing || lifecycle.failure !== null || !node.runs(name)) return null;
+    const replica = node.inspect(name);
+    const isLive = replica instanceof CoreReplica || (replica instanceof GroupReplica && !replica.agent.isRemoved);
+    return isLive && !replica.quarantine.isActive ? replica : null;
+  }
+
+  /** Waits until the replica has executed `slot`, and returns whether it has. */
+  reach(group: GroupId, slot: number): Promise<boolean> {
+    const hasReached = (): boolean => (this.replicaOf(group)?.learner.chosen ?? -1) >= slot;
+    return pollUntil(this.#context.environment, hasReached, CATCH_UP_TIMEOUT_MS, () => this.replicaOf(group) === null);
+  }
+
+  /** Resolves with null if the page cannot be read. A damaged row is repaired as if a client had found it. */
+  async hash(group: GroupId, page: Page, stepsMax?: number): Promise<PageHash | null> {
+    const { node, environment } = this.#context;
+    const replica = this.replicaOf(group);
+    if (replica === null) return null;
+    // Nothing else would drop the index nodes that the check has loaded into an idle replica.
+    if (page.section === SECTIONS.at(-1) && replica.learner.chosen === replica.learner.lowWater) replica.machine.trim();
+    const steps = hashPage(replica, page, stepsMax);
+    try {
+      while (this.replicaOf(group) === replica) {
+        const startMs = environment.realNow();
+        const step = steps.next();
+        this.busyMs += environment.realNow() - startMs;
+        if (step.done) return step.value;
+        await environment.yieldToEventLoop();
+      }
+    } catch (error) {
+      if (error instanceof DamagedRowError) node.deliver(replicaName(group), { type: 'damaged', row: error.row });
+      else
+        this.#onLog?.(`cannot compare its replica of group ${group}: ${error}`, { level: 'error', event: 'damaged' });
+    }
+    return null;
+  }
+}

@@ -1,0 +1,43 @@
+import { address, equal } from '../../../kernel/index.ts';
+import { NO_SESSION } from '../../../protocols/index.ts';
+import { TRUSTED } from '../../machine/auth/principal.ts';
+import { REPLICA } from '../../machine/process-names.ts';
+import { applyCorruptAlarmCommand, type CorruptAlarmCommand } from '../../sharding/core/corrupt-alarms.ts';
+import { coreCommandV6 } from '../../sharding/formats/requests.ts';
+import { encodeEnvelope } from '../../sharding/messages.ts';
+import type { AdminHost } from './admin-host.ts';
+
+const POLL_INTERVAL_MS = 50;
+const POLLS_PER_ATTEMPT = 10;
+const ATTEMPTS_MAX = 6;
+
+/**
+ * Changes the CORRUPT alarms, and returns whether this member has applied the change within three seconds. Submits
+ * nothing if the command would change nothing.
+ *
+ * The command is idempotent and uses no session, because a diverged replica may have other sessions and would refuse it.
+ */
+export async function changeCorruptAlarms(
+  { node, core, sleep }: Pick<AdminHost, 'node' | 'core' | 'sleep'>,
+  change: CorruptAlarmCommand,
+): Promise<boolean> {
+  const isApplied = (): boolean => {
+    const { corruptAlarms } = core.machine;
+    return equal(new Set(applyCorruptAlarmCommand(corruptAlarms, change)), new Set(corruptAlarms));
+  };
+  const [client, body] = [address(core.node, REPLICA), encodeEnvelope(coreCommandV6, change)];
+  const command = {
+    type: 'execute',
+    client,
+    session: NO_SESSION,
+    sequence: 0,
+    acknowledged: 0,
+    principal: TRUSTED,
+    body,
+  };
+  for (let polls = 0; polls < ATTEMPTS_MAX * POLLS_PER_ATTEMPT && !isApplied(); polls += 1) {
+    if (polls % POLLS_PER_ATTEMPT === 0) node.deliver(REPLICA, { type: 'request', command });
+    await sleep(POLL_INTERVAL_MS);
+  }
+  return isApplied();
+}

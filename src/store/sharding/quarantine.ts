@@ -1,0 +1,55 @@
+/**
+ * Stops a replica whose data differs from that of its group's majority, and preserves that data, which may be the only
+ * correct copy.
+ *
+ * A quarantined replica does not vote, lead, execute new slots, serve reads, or send or receive snapshots, and
+ * is not deleted when its group moves. It only flushes, so that it does not hold on to its node's write-ahead log. To its peers it looks like a crashed replica, so
+ * safety does not depend on when the quarantine begins.
+ *
+ * The quarantine follows from the core's CORRUPT alarms, so it survives a restart. Only a disaster recovery lifts it.
+ */
+import { type Address, Part } from '../../kernel/index.ts';
+import { EARLY, type PaxosMessage, type Replica, type ReplicaTimer } from '../../protocols/index.ts';
+import type { ManagerCommand } from './placement/replica-agent.ts';
+
+/** From the replica manager to a shard's replica, and from any replica to its host. */
+export interface QuarantineChange {
+  readonly type: 'quarantine';
+  readonly isActive: boolean;
+}
+
+const STORAGE_MESSAGES: ReadonlySet<string> = new Set<PaxosMessage['type']>(['flushed', 'settle', 'trim', 'room']);
+
+export class Quarantine extends Part<PaxosMessage, never, never, QuarantineChange> {
+  isActive = false;
+
+  set(isActive: boolean, replica: Replica): void {
+    if (isActive === this.isActive) return;
+    this.isActive = isActive;
+    this.output({ type: 'quarantine', isActive }, EARLY);
+    replica.quiescence?.wake(replica);
+    if (!isActive) return replica.election.awaitLeader(replica);
+    replica.leader.transferLeadership(replica);
+    if (replica.isLeader) replica.resign('handedOver'); // the transfer was postponed
+    replica.election.withdraw();
+    replica.election.leader = null;
+    replica.quiescence?.subscribe({});
+    replica.learner.recordChosen(replica);
+  }
+
+  /** Returns whether the replica may handle a message. If not, refuses a request so that its client goes elsewhere. */
+  admits(from: Address, message: PaxosMessage | ManagerCommand, { leader }: Replica): boolean {
+    if (!this.isActive || STORAGE_MESSAGES.has(message.type)) return true;
+    if (message.type === 'request') leader.refuse(message.command, 'noLeader', true);
+    if (message.type === 'read' || message.type === 'consult') {
+      const client = message.type === 'read' ? from : message.client;
+      this.send(client, { type: 'refused', of: message.id, session: 0, reason: 'noLeader', definite: true }, EARLY);
+    }
+    return false;
+  }
+
+  /** A slot that is partly executed must be finished before the state can be flushed. */
+  admitsTimer(timer: ReplicaTimer): boolean {
+    return !this.isActive || timer === 'flush' || timer === 'execute';
+  }
+}
