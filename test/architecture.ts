@@ -192,6 +192,12 @@ const IMPORT_RULES: readonly ImportRule[] = [
     reason: 'only start.ts may import monitoring',
   },
   {
+    from: ['src/'],
+    exceptFrom: inServer('start.ts', 'consistency/'),
+    to: inServer('consistency/'),
+    reason: 'only start.ts may import the consistency check',
+  },
+  {
     from: ['src/store/client/'],
     exceptFrom: ['src/store/client/backends/embedded.ts', 'src/store/client/instance.ts', ...CONSOLE_AT_MEMBER],
     to: [SERVER],

@@ -62,6 +62,12 @@ export class DurableCluster implements AsyncDisposable {
     return served;
   }
 
+  directoryOf(name: string): string {
+    const machine = this.#machines.find((each) => each.name === name);
+    assert(machine !== undefined, `${name} is a member`);
+    return machine.directory;
+  }
+
   /** Returns a loopback address that members may dial: it hangs up on them until `join` starts a member there. */
   async reserve(): Promise<Endpoint> {
     const server = createServer((socket) => socket.destroy());

@@ -57,7 +57,7 @@ export function describeCorruption({ corruptReplicas = [], groups }: MemberStatu
 }
 
 export const CORRUPTION_ADVICE: string =
-  'First stop each of these members in turn and save a copy of its data directory, which may hold the only correct data. ' +
+  'First save a copy of the data directory of each member named, while that member is stopped: it may hold the only correct data. ' +
   'Then replace the member whose data is wrong. See "Replicas differ" in docs/operations/troubleshooting.md.';
 
 /** Whether a CORRUPT alarm has stopped a member as a whole, and not only its replicas of some shards. */

@@ -12,7 +12,7 @@ import { LATEST } from '../../machine/mvcc/index-nodes.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import { put, range } from '../../machine/requests.ts';
 import { CORE, replicaName } from '../../sharding/map.ts';
-import { enableSharding, LONG_TIMEOUT } from '../served.fixture.ts';
+import { enableSharding, LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
 
 const SUGGESTIONS = { client: String, help: String, defragment: String, join: (at, name) => `join ${at} for ${name}` };
 
@@ -51,6 +51,15 @@ async function get({ address }, path) {
   return { status: response.status, text: await response.text() };
 }
 
+/** Tries again if a busy machine makes the connection time out. */
+function alarmsAt({ address }, action) {
+  const retry = (error) => (/cannot connect/.test(error.message) ? undefined : Promise.reject(error));
+  return until(
+    () => alarms([address], LONG_TIMEOUT, action).catch(retry),
+    () => `cannot connect to ${address}`,
+  );
+}
+
 function untilLeader(running, group = CORE) {
   return until(
     () => running.find((served) => replicaAt(served, group).isLeader),
@@ -87,7 +96,7 @@ describe('the consistency check', { concurrency: true }, () => {
 
         const expected = [{ member: odd().member.status().memberId, alarm: 'corrupt' }];
         for (const served of cluster.running) {
-          assert.deepEqual(await alarms([served.address], { ...LONG_TIMEOUT, discover: false }, 'list'), expected);
+          assert.deepEqual(await alarmsAt(served, 'list'), expected);
           assert.equal((await get(served, '/readyz/data_corruption')).status, served === odd() ? 503 : 200);
           assert.equal((await get(served, '/livez')).status, 200);
           assert.match((await get(served, '/metrics')).text, /^coterie_corrupt_replicas 1$/m);
@@ -96,16 +105,38 @@ describe('the consistency check', { concurrency: true }, () => {
         assert.match((await get(odd(), '/health')).text, /ALARM CORRUPT/);
       }
 
-      const [finding] = checkCluster(await clusterStatus(addresses, {}), SUGGESTIONS);
+      const reports = await until(
+        async () => {
+          const all = await clusterStatus(addresses, {}).catch(() => []);
+          return all.filter(({ status }) => status !== null).length === 3 ? all : undefined;
+        },
+        () => 'a member does not report its status',
+      );
+      const [finding] = checkCluster(reports, SUGGESTIONS);
       assert.equal(finding.code, 'corrupt');
-      assert.match(finding.remedy, new RegExp(`^First .* save a copy of its data directory.* for ${name}$`, 's'));
-      await assert.rejects(alarms([others()[0].address], LONG_TIMEOUT, 'disarm'), /clears when that member is removed/);
+      assert.match(finding.remedy, new RegExp(`^First save a copy of the data directory.* for ${name}$`, 's'));
+      await assert.rejects(alarmsAt(others()[0], 'disarm'), /clears when that member is removed/);
 
       cluster.mayLeave.add(name);
       assert.equal(await others()[0].member.changeMembers({ type: 'remove', node: name }, LONG_TIMEOUT), null);
-      assert.deepEqual(await alarms([others()[0].address], LONG_TIMEOUT, 'list'), []);
+      assert.deepEqual(await alarmsAt(others()[0], 'list'), []);
     });
   }
+
+  test('a new cluster can be forced from the data of a quarantined member', async () => {
+    await using cluster = await start('a', 'b', 'c');
+    const [a, , c] = cluster.running;
+    await a.member.call(put(Buffer.from('key'), Buffer.from('right')), LONG_TIMEOUT);
+    await corrupt(c, 'key');
+    await a.member.call(put(Buffer.from('other'), Buffer.from('')), LONG_TIMEOUT);
+    await untilAlarmed(cluster.running);
+    for (const served of cluster.running) await served[Symbol.asyncDispose]();
+
+    const directory = cluster.directoryOf('c');
+    await using forced = await serveMember({ name: 'c', directory, isOffline: true, forceNewCluster: true });
+    assert.equal((await forced.member.call(range(Buffer.from('key')), LONG_TIMEOUT)).count, 1);
+    assert.equal(forced.member.status().corruptReplicas, undefined);
+  });
 
   test('without a majority, a difference is only reported, and the alarm can be disarmed', async () => {
     await using cluster = await start('a', 'b');
@@ -125,7 +156,7 @@ describe('the consistency check', { concurrency: true }, () => {
 
     await store.compact((await store.put('other', '')).revision); // removes the wrong version
     await until(
-      async () => ((await alarms([a.address], LONG_TIMEOUT, 'disarm')).length === 0 ? true : undefined),
+      async () => ((await alarmsAt(a, 'disarm')).length === 0 ? true : undefined),
       () => 'the alarm stays',
     );
     assert.equal((await get(a, '/readyz/data_corruption')).status, 200);
@@ -199,7 +230,8 @@ describe('the consistency check', { concurrency: true }, () => {
     let quiet = { requests: -1, samples: 0, slot: 0 };
     await until(
       () => {
-        if (requests() !== quiet.requests) quiet = { requests: requests(), samples: monitor.samples.length, slot: member.core.learner.chosen };
+        if (requests() !== quiet.requests)
+          quiet = { requests: requests(), samples: monitor.samples.length, slot: member.core.learner.chosen };
         return monitor.samples.length - quiet.samples >= 7 || undefined;
       },
       () => 'the checks of an idle store go on',

@@ -9,6 +9,8 @@ import { hashPage, type Page, type PageHash, SECTIONS, type StoreReplica } from 
 
 /** How long to wait for a replica to execute a slot that is chosen. */
 export const CATCH_UP_TIMEOUT_MS = 2_000;
+/** A step that takes longer was probably preempted, and must not postpone the next check for minutes. */
+const STEP_COST_MS_MAX = 10;
 
 /** Hashes pages of this member's replicas, between the node's events. */
 export class PageHasher {
@@ -50,7 +52,7 @@ export class PageHasher {
       while (this.replicaOf(group) === replica) {
         const startMs = environment.realNow();
         const step = steps.next();
-        this.busyMs += environment.realNow() - startMs;
+        this.busyMs += Math.min(environment.realNow() - startMs, STEP_COST_MS_MAX);
         if (step.done) return step.value;
         await environment.yieldToEventLoop();
       }
