@@ -20,7 +20,7 @@ export interface QuarantineChange {
 
 const STORAGE_MESSAGES: ReadonlySet<string> = new Set<PaxosMessage['type']>(['flushed', 'settle', 'trim', 'room']);
 
-export class Quarantine extends Part<PaxosMessage, never, never, QuarantineChange> {
+export class Quarantine extends Part<PaxosMessage, 'flush', never, QuarantineChange> {
   isActive = false;
 
   set(isActive: boolean, replica: Replica): void {
@@ -35,6 +35,7 @@ export class Quarantine extends Part<PaxosMessage, never, never, QuarantineChang
     replica.election.leader = null;
     replica.quiescence?.subscribe({});
     replica.learner.recordChosen(replica);
+    this.setTimer('flush', 0); // replaying the log after a restart might not give the same data
   }
 
   /** Returns whether the replica may handle a message. If not, refuses a request so that its client goes elsewhere. */

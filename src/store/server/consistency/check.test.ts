@@ -60,6 +60,14 @@ function alarmsAt({ address }, action) {
   );
 }
 
+function untilFlushed(served, group = CORE) {
+  const { learner, quarantine } = replicaAt(served, group);
+  return until(
+    () => (quarantine.isActive && learner.lowWater === learner.chosen) || undefined,
+    () => 'the quarantined replica does not flush',
+  );
+}
+
 function untilLeader(running, group = CORE) {
   return until(
     () => running.find((served) => replicaAt(served, group).isLeader),
@@ -82,6 +90,7 @@ describe('the consistency check', { concurrency: true }, () => {
       await corrupt(odd(), 'key');
       await store.put('other', '');
       await untilAlarmed(cluster.running);
+      await untilFlushed(odd());
 
       for (const isRestarted of [false, true]) {
         if (isRestarted) await cluster.restart();
@@ -172,6 +181,7 @@ describe('the consistency check', { concurrency: true }, () => {
     await corrupt(a, 'x', group);
     await store.put('y', '');
     await untilAlarmed(cluster.running);
+    await untilFlushed(a, group);
 
     for (const isRestarted of [false, true]) {
       if (isRestarted) await cluster.restart();
