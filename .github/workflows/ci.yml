@@ -15,9 +15,17 @@ jobs:
     # .ci/run needs root, and Debian 12's packages of etcd and Chromium.
     container:
       image: node:20-bookworm
-      options: --init
+      # Tests create user, pid and network namespaces and mount small disks, which Docker forbids by default.
+      options: --init --privileged
     steps:
       - uses: actions/checkout@v4
       - name: Let the installation tests clone the checkout
         run: git config --global --add safe.directory '*'
+      - name: Install micromamba, with which .ci/run installs kube-apiserver
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - name: Check that the container may create namespaces
+        run: unshare --map-root-user --net --mount --pid --fork --mount-proc true
       - run: .ci/run
