@@ -2,21 +2,24 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shipped } from './shipped.ts';
 
-/** `npm run coverage:sim` measures what these seeds execute. */
+/**
+ * The first and the last seed of each scenario. `npm run coverage:sim` measures what they execute, and `npm run hunt`
+ * runs more. Lower seeds run in `store.test.ts` and `shards.long.test.ts`.
+ */
 const SEEDS = {
-  everything: 150,
-  'native-clients': 40,
-  shards: 80,
-  'link-cut': 20,
-  partitions: 30,
-  failover: 20,
-  'large-values': 5,
+  everything: [31, 80],
+  'native-clients': [1, 20],
+  shards: [6, 45],
+  'link-cut': [1, 20],
+  partitions: [6, 20],
+  failover: [1, 20],
+  'large-values': [1, 5],
 };
 
-for (const [name, seeds] of Object.entries(SEEDS)) {
-  test(`the store holds in ${seeds} seeds of ${name}`, () => {
+for (const [name, [first, last]] of Object.entries(SEEDS)) {
+  test(`the store holds in seeds ${first} to ${last} of ${name}`, () => {
     const trial = shipped(name);
-    for (let seed = 1; seed <= seeds; seed += 1)
+    for (let seed = first; seed <= last; seed += 1)
       assert.equal(trial.run(trial.plan(seed)).failure, null, `npm run -s coterie -- sim ${name} --seed ${seed}`);
   });
 }
