@@ -3,11 +3,20 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
-import { FORMAT } from '../../src/runtimes/host/directory/format.ts';
+import { FORMAT, FORMAT_0_2, FORMAT_0_3 } from '../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../src/store/client/connect.ts';
 import { connect } from '../../src/store/client/index.ts';
 import { unpack } from '../releases/archives.ts';
-import { describeKeys, ROOT, verifyHistory, verifyJobs, verifyLease, verifyUsers } from '../releases/contents.ts';
+import {
+  describeKeys,
+  ROOT,
+  SHORT_LIVED,
+  verifyHistory,
+  verifyJobs,
+  verifyLease,
+  verifyUsers,
+} from '../releases/contents.ts';
+import { verifyLaterContents } from '../releases/later-contents.ts';
 import { operatorOf } from '../releases/operator.ts';
 import { storedGroups } from '../releases/stored-groups.ts';
 import { MAIN, TestCluster } from './cluster.ts';
@@ -25,13 +34,22 @@ async function serve(t: TestContext, count: number, data: string): Promise<TestC
 }
 
 /** Checks all but the keys and their history, and that the cluster moves to this version's format. */
-async function verifyFeatures({ endpoints, nodes }: TestCluster, hasUsers: boolean): Promise<void> {
-  const options = { ...OPTIONS, ...(hasUsers && ROOT) };
+async function verifyFeatures({ endpoints, nodes }: TestCluster, format: number): Promise<void> {
+  const options = { ...OPTIONS, ...(format >= FORMAT_0_2 && ROOT) };
   await using store = connect(endpoints, options);
   const leases = connectNatively(endpoints, options);
-  await verifyLease(store, leases).finally(() => leases.close());
+  try {
+    await verifyLease(store, leases);
+    if (format >= FORMAT_0_3) await verifyLaterContents(store, leases);
+  } finally {
+    await leases.close();
+  }
   await verifyJobs(store);
-  if (hasUsers) await verifyUsers((login) => connect(endpoints, { ...OPTIONS, ...login }));
+  if (format >= FORMAT_0_2) await verifyUsers((login) => connect(endpoints, { ...OPTIONS, ...login }));
+  await until(
+    async () => (await store.get(SHORT_LIVED)) === null || undefined,
+    () => `${SHORT_LIVED} does not expire`,
+  );
   for (const node of nodes) {
     await until(
       async () => (await node.format()) === FORMAT || undefined,
@@ -40,10 +58,34 @@ async function verifyFeatures({ endpoints, nodes }: TestCluster, hasUsers: boole
   }
 }
 
-for (const [commit, format] of [
-  ['d408555', 4],
-  ['bb9b3f3', 6],
-] as const) {
+/** Checks at which step each member's groups were stopped. */
+async function verifyStoredGroups(data: string, expected: readonly string[]): Promise<void> {
+  for (const member of ['a', 'b', 'c']) {
+    const groups = await storedGroups(join(data, member));
+    const steps = groups.map(({ from, phase, prepared }) => `${from}: ${phase}, ${prepared} prepared`);
+    assert.deepEqual(steps.toSorted(), expected);
+  }
+}
+
+/** Waits until no split or merge is in progress, and returns the keys at which the shards start. */
+async function settledBoundaries({ endpoints }: TestCluster): Promise<string[]> {
+  const operator = operatorOf(endpoints);
+  const { groups } = await until(
+    async () => {
+      const overview = JSON.parse(await operator('shards --json'));
+      return overview.splits.length + overview.merges.length === 0 ? overview : undefined;
+    },
+    () => 'the splits and merges do not finish',
+  );
+  return groups.flatMap(({ shard }) => shard?.from ?? []).toSorted();
+}
+
+const RELEASES = [
+  { version: '0.2', commit: 'bb9b3f3', format: FORMAT_0_2 },
+  { version: '0.3', commit: '39c9ff22', format: FORMAT_0_3 },
+] as const;
+
+for (const { commit, format } of [{ commit: 'd408555', format: 4 } as const, ...RELEASES]) {
   for (const [fixture, count] of [
     ['one-member', 1],
     ['three-members', 3],
@@ -53,22 +95,20 @@ for (const [commit, format] of [
       assert.equal((await readJson(data, 'a/identity.json')).format, format);
       const expected = await readJson(data, 'expected.json');
       const cluster = await serve(t, count, data);
-      const hasUsers = format >= 6;
       for (const endpoint of cluster.endpoints) {
-        await using store = connect(endpoint, { ...OPTIONS, ...(hasUsers && ROOT) });
+        await using store = connect(endpoint, { ...OPTIONS, ...(format >= FORMAT_0_2 && ROOT) });
         assert.deepEqual(await describeKeys(store), expected.keys);
         await verifyHistory(store, expected);
       }
-      await verifyFeatures(cluster, hasUsers);
+      await verifyFeatures(cluster, format);
     });
   }
 }
 
-test('a sharded store of 0.2 finishes the splits and the transaction in which it was stopped', async (t) => {
-  const data = await unpack(t, 'bb9b3f3', 'sharded');
-  for (const member of ['a', 'b', 'c']) {
-    const groups = await storedGroups(join(data, member));
-    assert.deepEqual(groups.map(({ from, phase, prepared }) => `${from}: ${phase}, ${prepared} prepared`).toSorted(), [
+for (const { version, commit, format } of RELEASES) {
+  test(`a sharded store of ${version} finishes the splits and the transaction in which it was stopped`, async (t) => {
+    const data = await unpack(t, commit, 'sharded');
+    await verifyStoredGroups(data, [
       ': held, 1 prepared', // the first shard, which splits at e
       ': loading, 0 prepared', // its right-hand shard, which has no range yet
       ': settled, 0 prepared', // the group of the leases
@@ -76,37 +116,63 @@ test('a sharded store of 0.2 finishes the splits and the transaction in which it
       'n: settled, 0 prepared',
       't: settled, 1 prepared',
     ]);
-  }
-  const [expected, transfer] = [await readJson(data, 'expected.json'), await readJson(data, 'transfer.json')];
-  const cluster = await serve(t, 3, data);
-  const operator = operatorOf(cluster.endpoints);
-  const { groups } = await until(
-    async () => {
-      const overview = JSON.parse(await operator('shards --json'));
-      return overview.splits.length === 0 ? overview : undefined;
-    },
-    () => 'the splits do not finish',
-  );
-  assert.deepEqual(groups.flatMap(({ shard }) => shard?.from ?? []).toSorted(), ['', 'e', 'j', 'n', 't']);
+    const [expected, transfer] = [await readJson(data, 'expected.json'), await readJson(data, 'transfer.json')];
+    const cluster = await serve(t, 3, data);
+    assert.deepEqual(await settledBoundaries(cluster), ['', 'e', 'j', 'n', 't']);
 
+    await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
+    const balances = { 'bank/ann': '70', 'zoo/yak': '130' };
+    for (const [key, balance] of Object.entries(balances)) {
+      const { valueText, modRevision, version } = (await store.get(key)) ?? assert.fail(`${key} is gone`);
+      assert.deepEqual([valueText, modRevision, version], [balance, transfer.revision, 2]);
+    }
+    const isUntouched = ({ key }) => !(key in balances);
+    assert.deepEqual((await describeKeys(store)).filter(isUntouched), expected.keys.filter(isUntouched));
+    await verifyHistory(store, expected);
+    await verifyFeatures(cluster, format);
+  });
+
+  test(`a backup of ${version} is restored with its keys, leases, users, jobs and crons`, async (t) => {
+    const data = await unpack(t, commit, 'backup');
+    const backup = join(data, 'store.backup');
+    const restored = await runRecorded(['restore', backup, '--data', join(data, 'a'), '--name', 'a']);
+    assert.equal(restored.code, 0, restored.stderr);
+    const cluster = await serve(t, 1, data);
+    await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
+    assert.deepEqual(await describeKeys(store), (await readJson(data, 'expected.json')).keys);
+    await verifyFeatures(cluster, format);
+  });
+}
+
+test('a merged store of 0.3 has all its history, and finishes the merge in which it was stopped', async (t) => {
+  const data = await unpack(t, '39c9ff22', 'merged');
+  await verifyStoredGroups(data, [
+    ': loading, 0 prepared', // the new group, which has no range yet
+    ': settled, 0 prepared', // the group of the leases
+    ': settled, 0 prepared', // the shard of the finished merge
+    'j: ceded, 0 prepared',
+    't: ceded, 0 prepared',
+  ]);
+  const expected = await readJson(data, 'expected.json');
+  const cluster = await serve(t, 3, data);
+  assert.deepEqual(await settledBoundaries(cluster), ['', 'j']);
   await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
-  const balances = { 'bank/ann': '70', 'zoo/yak': '130' };
-  for (const [key, balance] of Object.entries(balances)) {
-    const { valueText, modRevision, version } = (await store.get(key)) ?? assert.fail(`${key} is gone`);
-    assert.deepEqual([valueText, modRevision, version], [balance, transfer.revision, 2]);
-  }
-  const isUntouched = ({ key }) => !(key in balances);
-  assert.deepEqual((await describeKeys(store)).filter(isUntouched), expected.keys.filter(isUntouched));
+  assert.deepEqual(await describeKeys(store), expected.keys);
   await verifyHistory(store, expected);
-  await verifyFeatures(cluster, true);
+  await verifyFeatures(cluster, FORMAT_0_3);
 });
 
-test('a backup of 0.2 is restored with its keys, leases, users, jobs and crons', async (t) => {
-  const data = await unpack(t, 'bb9b3f3', 'backup');
-  const restored = await runRecorded(['restore', join(data, 'store.backup'), '--data', join(data, 'a'), '--name', 'a']);
-  assert.equal(restored.code, 0, restored.stderr);
-  const cluster = await serve(t, 1, data);
+test('a store that 0.3 recovered opens with its keys, and continues above its revision of 16 digits', async (t) => {
+  const data = await unpack(t, '39c9ff22', 'recovered');
+  const [expected, recovery] = [await readJson(data, 'expected.json'), await readJson(data, 'recovery.json')];
+  assert(recovery.revision > 1e15);
+  const cluster = await serve(t, 3, data);
+  assert.deepEqual(await settledBoundaries(cluster), ['', 'j', 't']);
   await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
-  assert.deepEqual(await describeKeys(store), (await readJson(data, 'expected.json')).keys);
-  await verifyFeatures(cluster, true);
+  assert.deepEqual(await describeKeys(store), expected.keys);
+  assert.equal((await store.get(SHORT_LIVED, { revision: recovery.revision }))?.valueText, 'expiring');
+  await assert.rejects(store.get('shop/apples', { revision: expected.compacted }), { code: 'compacted' });
+  for (const key of ['bank/ann', 'orders/7', 'zoo/yak'])
+    assert((await store.put(key, '1')).revision > recovery.revision);
+  await verifyFeatures(cluster, FORMAT_0_3);
 });

@@ -6,11 +6,12 @@ import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import type { connect, op } from '../../src/store/client/index.ts';
 
-/** The released commits. docs/upgrades.md lists their versions and formats. */
-export type Commit = 'd0d8ec7' | 'd408555' | 'bb9b3f3';
+/** The released commits. docs/operations/upgrades.md lists their versions and formats. */
+export type Commit = 'd0d8ec7' | 'd408555' | 'bb9b3f3' | '39c9ff22';
 
 /** The command line and the client library of a release. */
 export interface Release {
+  readonly checkout: string;
   readonly main: string;
   readonly connect: typeof connect;
   readonly op: typeof op;
@@ -41,5 +42,5 @@ export async function unpackRelease(t: TestContext, commit: Commit): Promise<Rel
 
 export async function releaseIn(checkout: string): Promise<Release> {
   const client = await import(pathToFileURL(join(checkout, 'src/store/client/index.ts')).href);
-  return { main: join(checkout, 'src/cli/main.ts'), connect: client.connect, op: client.op };
+  return { checkout, main: join(checkout, 'src/cli/main.ts'), connect: client.connect, op: client.op };
 }

@@ -10,6 +10,9 @@ export const ROOT = { user: 'root', password: 'root-password' } as const;
 /** This user may read and write the keys under `shop/`, and no others. */
 export const ANN = { user: 'ann', password: 'ann-password' } as const;
 
+/** A key that has only seconds left to live when a fixture is saved. */
+export const SHORT_LIVED = 'otp/1';
+
 const LEASE_SECONDS = 30 * 86_400;
 /** Large enough for a member to move its log into the database file when it stops. */
 const LARGE = new Uint8Array(300_000).fill(7);
@@ -31,13 +34,16 @@ interface KeyDescription {
   readonly lease: string;
 }
 
+/** Describes all keys but `SHORT_LIVED`, which expires by itself. */
 export async function describeKeys(store: Store): Promise<KeyDescription[]> {
   const keys = await Array.fromAsync(store.range({ prefix: '' }));
-  return keys.map(({ key, value, createRevision, modRevision, version, lease }) => ({
-    key: Buffer.from(key).toString('latin1'),
-    sha256: createHash('sha256').update(value).digest('hex'),
-    ...{ createRevision, modRevision, version, lease: String(lease) },
-  }));
+  return keys
+    .filter(({ keyText }) => keyText !== SHORT_LIVED)
+    .map(({ key, value, createRevision, modRevision, version, lease }) => ({
+      key: Buffer.from(key).toString('latin1'),
+      sha256: createHash('sha256').update(value).digest('hex'),
+      ...{ createRevision, modRevision, version, lease: String(lease) },
+    }));
 }
 
 /** Writes keys with history, a lease, jobs and a cron. Returns the revision up to which history is compacted. */
@@ -57,7 +63,7 @@ export async function writeContents(store: Store): Promise<number> {
 
   const mail = store.queue('mail', { attempts: 1 });
   await mail.add({ to: 'nobody' }, { id: 'bounced' });
-  const worker = mail.work(() => Promise.reject(new Error('no such mailbox')));
+  const worker = mail.work(() => Promise.reject(new Error('no such mailbox')), { onError: () => {} });
   await until(
     async () => (await mail.counts()).failed === 1 || undefined,
     () => 'the job has not failed',
@@ -142,8 +148,25 @@ export async function verifyUsers(connectAs: (login: { user?: string; password?:
   await using ann = connectAs(ANN);
   await using anonymous = connectAs({});
   await using impostor = connectAs({ ...ANN, password: ROOT.password });
-  await ann.put('shop/plums', '1');
-  await assert.rejects(ann.get('bank/ann'), { code: 'permissionDenied' });
-  await assert.rejects(anonymous.get('shop/plums'), { code: 'noUser' });
-  await assert.rejects(impostor.get('shop/plums'), { code: 'wrongPassword' });
+  assert.equal(await outcomeOf(() => ann.put('shop/plums', '1')), 'ok');
+  assert.equal(await outcomeOf(() => ann.get('bank/ann')), 'permissionDenied');
+  assert.equal(await outcomeOf(() => anonymous.get('shop/plums')), 'noUser');
+  assert.equal(await outcomeOf(() => impostor.get('shop/plums')), 'wrongPassword');
+}
+
+/** Returns `ok` or the error's code. On a busy machine, hashing a password takes longer than a login waits for a member. */
+function outcomeOf(call: () => Promise<unknown>): Promise<string> {
+  let unavailable: unknown;
+  return until(
+    () =>
+      call().then(
+        () => 'ok',
+        (error) => {
+          if (error.code !== 'unavailable') return error.code ?? String(error);
+          unavailable = error;
+          return undefined;
+        },
+      ),
+    () => String(unavailable),
+  );
 }

@@ -1,18 +1,25 @@
 /**
  * Runs the command line of the release in $RELEASE with group leaders that lose some commands before they log them, as a
- * network could. Transactions and splits then stay at a known step, and everything on disk is still the release's own work.
- * $LOST lists the commands: `commit` for all groups, or `cede:2` for group 2.
+ * network could. Transactions, splits and merges then stay at a known step, and everything on disk is still the release's
+ * own work. $LOST lists the commands: `commit` for all groups, or `cede:2` for group 2.
+ *
+ * The paths and names are those of the latest release.
  */
 import { join } from 'node:path';
 
 const { RELEASE = '', LOST = '' } = process.env;
 const lost = LOST.split(',');
-const { GroupReplica } = await import(join(RELEASE, 'src/store/groups/group/replica.ts'));
-const { unseal } = await import(join(RELEASE, 'src/store/groups/messages.ts'));
+const load = (path: string) => import(join(RELEASE, 'src', path));
+const { GroupReplica } = await load('store/sharding/shard/replica.ts');
+const { decodeEnvelope } = await load('store/sharding/messages.ts');
+const { groupCommandV6 } = await load('store/sharding/formats/requests.ts');
+const { batchLength, decodeBatch } = await load('store/sharding/formats/command-batch.ts');
 
-const { onOrder } = GroupReplica.prototype;
-GroupReplica.prototype.onOrder = function (order, office) {
-  const { type } = unseal(order.body);
-  if (!lost.includes(type) && !lost.includes(`${type}:${this.machine.shard.group}`)) onOrder.call(this, order, office);
+const { onCommand } = GroupReplica.prototype;
+GroupReplica.prototype.onCommand = function (command, leaderState) {
+  const { body } = command;
+  const commands = batchLength(body) > 0 ? decodeBatch(body) : [decodeEnvelope(groupCommandV6, body)];
+  const isLost = ({ type }) => lost.includes(type) || lost.includes(`${type}:${this.machine.shard.group}`);
+  if (!commands.some(isLost)) onCommand.call(this, command, leaderState);
 };
-await import(join(RELEASE, 'src/cli/main.ts'));
+await load('cli/main.ts');

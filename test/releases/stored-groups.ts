@@ -4,14 +4,14 @@ import { decode } from '../../src/kernel/index.ts';
 
 const CHECKSUM_BYTES = 4;
 
-/** How far a group is in a split, and how many transactions it has prepared and not committed. */
+/** How far a group is in a split or merge, and how many transactions it has prepared and not committed. */
 export interface StoredGroup {
   readonly from: string;
   readonly phase: string;
   readonly prepared: number;
 }
 
-/** Reads the groups from the database file of a stopped member of format 6, without the store's own readers. */
+/** Reads the groups from the database file of a stopped member of format 6 or 7, without the store's own readers. */
 export async function storedGroups(directory: string): Promise<StoredGroup[]> {
   const root = open({ path: join(directory, 'storage'), noSubdir: false, readOnly: true, maxDbs: 64 });
   try {

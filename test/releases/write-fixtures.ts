@@ -3,33 +3,36 @@
  *
  *     node test/releases/write-fixtures.ts CHECKOUT COMMIT [FIXTURE...]
  *
- * CHECKOUT is the release with its dependencies installed. Only its command line and its client write anything.
+ * CHECKOUT is the latest release with its dependencies installed. Only its command line and its client write anything.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { globSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { TestCluster } from '../e2e/cluster.ts';
+import { TestCluster, TestNode } from '../e2e/cluster.ts';
 import { execute } from '../e2e/command.ts';
+import { freePorts } from '../e2e/ports.ts';
 import { until } from '../e2e/until.ts';
 import { archiveOf, releaseIn } from './archives.ts';
-import { describeKeys, ROOT, writeContents, writeUsers } from './contents.ts';
-import { storedGroups } from './stored-groups.ts';
+import { describeKeys, ROOT, SHORT_LIVED, writeContents, writeUsers } from './contents.ts';
+import { writeLaterContents } from './later-contents.ts';
+import { type StoredGroup, storedGroups } from './stored-groups.ts';
 
-const FIXTURES = { 'one-member': oneMember, 'three-members': threeMembers, sharded, backup, lab };
+const FIXTURES = { 'one-member': oneMember, 'three-members': threeMembers, sharded, merged, recovered, backup, lab };
 /** A trace may be cut between any two lines. */
 const TRACE_LINES = 400;
+
+type Members = Pick<TestCluster, 'nodes' | 'endpoints'>;
 
 const [given, commit, ...chosen] = process.argv.slice(2);
 assert(given !== undefined && commit !== undefined, `usage: CHECKOUT COMMIT [${Object.keys(FIXTURES).join('|')}]...`);
 const checkout = resolve(given);
 const main = join(checkout, 'src/cli/main.ts');
-/** The client of 0.1 has another path, and writes none of these fixtures. */
-const release = existsSync(join(checkout, 'src/store/client/index.ts')) ? await releaseIn(checkout) : null;
-const help = await run('--help');
-const has = (command: string): boolean => new RegExp(`^ +${command} `, 'm').test(help);
+const release = await releaseIn(checkout);
+// Failed jobs store their stack traces, which would name this machine's paths.
+Error.stackTraceLimit = 0;
 
 for (const name of chosen.length > 0 ? chosen : Object.keys(FIXTURES)) {
   const out = await mkdtemp(join(tmpdir(), 'coterie-fixture-'));
@@ -55,27 +58,44 @@ async function withCluster(count: number, flags: string[], use: (cluster: TestCl
 }
 
 /** Fills a cluster, and saves what the release reads back. */
-async function fill(cluster: TestCluster, out: string): Promise<void> {
-  await using store = release.connect(cluster.endpoints);
+async function fill({ endpoints }: Members, out: string): Promise<void> {
+  await using store = release.connect(endpoints, { timeoutMs: 60_000 });
   const compacted = await writeContents(store);
+  await writeLaterContents(release, endpoints);
   await writeFile(join(out, 'expected.json'), JSON.stringify({ keys: await describeKeys(store), compacted }, null, 2));
-  if (has('user')) await writeUsers((line, input) => run(`${line} --endpoints ${cluster.endpoints}`, { input }));
+  await writeUsers((line, input) => run(`${line} --endpoints ${endpoints}`, { input }));
+}
+
+async function putShortLived({ endpoints }: Members): Promise<void> {
+  await using store = release.connect(endpoints, { ...ROOT, timeoutMs: 60_000 });
+  await store.put(SHORT_LIVED, 'expiring', { ttlMs: 1_000 });
 }
 
 /** Member c is killed, so that its last writes are only in its log. The others stop cleanly. */
-async function saveMembers(cluster: TestCluster, out: string): Promise<void> {
+async function saveMembers(cluster: Members, out: string): Promise<void> {
   await Promise.all(cluster.nodes.map((node) => (node.name === 'c' ? node.kill() : node.stop())));
   for (const { name, directory } of cluster.nodes) {
-    await cp(directory, join(out, name), { recursive: true });
+    // Like any file backup, this one leaves out the socket of a killed member's directory lock.
+    await cp(directory, join(out, name), { recursive: true, filter: (path) => !path.endsWith('.sock') });
+    // The lock's claim describes its holder with this machine's paths.
+    for (const claim of globSync(join(out, name, 'claim-*'))) await writeFile(claim, '"coterie serve"');
   }
 }
 
 function oneMember(out: string): Promise<void> {
-  return withCluster(1, [], (cluster) => fill(cluster, out).then(() => saveMembers(cluster, out)));
+  return singleGroup(1, out);
 }
 
 function threeMembers(out: string): Promise<void> {
-  return withCluster(3, [], (cluster) => fill(cluster, out).then(() => saveMembers(cluster, out)));
+  return singleGroup(3, out);
+}
+
+function singleGroup(count: number, out: string): Promise<void> {
+  return withCluster(count, [], async (cluster) => {
+    await fill(cluster, out);
+    await putShortLived(cluster);
+    await saveMembers(cluster, out);
+  });
 }
 
 function backup(out: string): Promise<void> {
@@ -99,10 +119,7 @@ function sharded(out: string): Promise<void> {
     const groupAt = (from: string) => groups.find(({ shard }) => shard?.from === from).group;
     const first = groups.find(({ shard }) => shard?.to === 'j').group;
 
-    await Promise.all(cluster.nodes.map((node) => node.stop()));
-    Object.assign(process.env, { RELEASE: checkout, LOST: `commit,cede:${first},purge:${groupAt('j')}` });
-    for (const node of cluster.nodes) node.program = join(import.meta.dirname, 'lose-orders.ts');
-    await Promise.all(cluster.nodes.map((node) => node.start()));
+    await restartLosing(cluster, `commit,cede:${first},purge:${groupAt('j')}`);
     await using store = release.connect(cluster.endpoints, { ...ROOT, timeoutMs: 60_000 });
     const success = [release.op.put('bank/ann', '70'), release.op.put('zoo/yak', '130')];
     const { revision } = await store.commit({ success });
@@ -110,23 +127,104 @@ function sharded(out: string): Promise<void> {
     // These wait for splits that never finish, and fail when the members stop.
     const splits = Promise.allSettled(['e', 'n'].map((at) => asRoot(`shards split ${at}`)));
 
-    // Members flush by themselves after a while, and only then is this state in their database files.
-    for (const { directory } of cluster.nodes) {
-      let stored = [];
-      await until(
-        async () => {
-          stored = await storedGroups(directory);
-          const phases = stored.map(({ phase }) => phase);
-          const isPrepared = stored.filter(({ prepared }) => prepared > 0).length === 2;
-          const isSplitting = ['held', 'loading', 'ceded'].every((phase) => phases.includes(phase));
-          return (isPrepared && isSplitting) || undefined;
-        },
-        () => `the groups are at another step: ${JSON.stringify(stored)}`,
-      );
-    }
+    await untilStored(cluster, (stored) => {
+      const phases = stored.map(({ phase }) => phase);
+      const isPrepared = stored.filter(({ prepared }) => prepared > 0).length === 2;
+      return isPrepared && ['held', 'loading', 'ceded'].every((phase) => phases.includes(phase));
+    });
     await saveMembers(cluster, out);
     await splits;
   });
+}
+
+/**
+ * Four shards. The lower two have merged. The upper two have handed off their keys to a new group, which has not opened
+ * yet.
+ */
+function merged(out: string): Promise<void> {
+  return withCluster(3, [], async (cluster) => {
+    const asRoot = (line: string) => run(`${line} --endpoints ${cluster.endpoints} --user root`);
+    await run(`shards grow --at d,j,t --endpoints ${cluster.endpoints}`);
+    await fill(cluster, out);
+    await asRoot('shards merge d');
+    await restartLosing(cluster, 'open');
+    const merge = Promise.allSettled([asRoot('shards merge t')]);
+    await untilStored(cluster, (stored) => {
+      const phases = stored.map(({ phase }) => phase).toSorted();
+      return phases.join() === 'ceded,ceded,loading,settled,settled';
+    });
+    await saveMembers(cluster, out);
+    await merge;
+  });
+}
+
+/** Three shards on a, x and y. Then x and y are lost, a recovers every group and the core, and b and c join. */
+async function recovered(out: string): Promise<void> {
+  const directory = await mkdtemp(join(tmpdir(), 'coterie-recovered-'));
+  const addresses = (await freePorts(10)).map((port) => `127.0.0.1:${port}`);
+  const founders = [...'axy'].map((name, index) => `${name}=${addresses[5 + index]}`).join();
+  const nodes = [...'axybc'].map((name, index) => {
+    const flags = index < 3 ? ['--cluster', founders] : ['--peer', addresses[5 + index], '--join', addresses[0]];
+    const node = new TestNode({ name, client: addresses[index], calls: 0 }, join(directory, name), flags);
+    node.program = main;
+    return node;
+  });
+  const [a, x, y, b, c] = nodes;
+  const members = (...nodes: TestNode[]): Members => ({ nodes, endpoints: nodes.map(({ client }) => client) });
+  const asRoot = (line: string) => run(`${line} --endpoints ${a.client} --user root`);
+  try {
+    await Promise.all([a, x, y].map((node) => node.start()));
+    await run(`shards grow --at j,t --endpoints ${a.client}`);
+    await fill(members(a, x, y), out);
+    await Promise.all([x.kill(), y.kill()]);
+    await until(
+      () => asRoot('recover --confirm').catch(() => undefined),
+      () => 'the store does not recover',
+    );
+    Object.assign(process.env, { COTERIE_USER: `${ROOT.user}:${ROOT.password}` });
+    await b.start();
+    await c.start();
+    delete process.env.COTERIE_USER;
+    await until(
+      async () => {
+        const overview = JSON.parse(await asRoot('shards --json'));
+        const isRepaired = overview.groups.every(({ replicas, move }) => replicas.length === 3 && move === null);
+        return (isRepaired && overview.nodes.every(({ core }) => core !== 'learner')) || undefined;
+      },
+      () => 'the groups are not repaired',
+    );
+    await using store = release.connect(a.client, ROOT);
+    const { keys } = JSON.parse(await readFile(join(out, 'expected.json'), 'utf8'));
+    assert.deepEqual(await describeKeys(store), keys, 'a lagged behind the lost members; run this again');
+    const { revision } = await store.put(SHORT_LIVED, 'expiring', { ttlMs: 1_000 });
+    await writeFile(join(out, 'recovery.json'), JSON.stringify({ revision }));
+    await saveMembers(members(a, b, c), out);
+  } finally {
+    await Promise.all(nodes.map((node) => node.kill()));
+    await rm(directory, { recursive: true });
+  }
+}
+
+/** Restarts the members so that their groups lose these commands. See `lose-orders.ts`. */
+async function restartLosing({ nodes }: Members, commands: string): Promise<void> {
+  await Promise.all(nodes.map((node) => node.stop()));
+  Object.assign(process.env, { RELEASE: checkout, LOST: commands });
+  for (const node of nodes) node.program = join(import.meta.dirname, 'lose-orders.ts');
+  await Promise.all(nodes.map((node) => node.start()));
+}
+
+/** Members flush by themselves after a while, and only then is a state in their database files. */
+async function untilStored({ nodes }: Members, isReached: (groups: StoredGroup[]) => boolean): Promise<void> {
+  for (const { directory } of nodes) {
+    let stored: StoredGroup[] = [];
+    await until(
+      async () => {
+        stored = await storedGroups(directory);
+        return isReached(stored) || undefined;
+      },
+      () => `the groups are at another step: ${JSON.stringify(stored)}`,
+    );
+  }
 }
 
 /** Traces of the simulator and the checker, the shipped scenarios, and a member's flight recording. */
@@ -140,13 +238,10 @@ async function lab(out: string): Promise<void> {
   await cp(join(checkout, 'scenarios'), join(out, 'scenarios'), { recursive: true });
   await trace('store', 'sim leader-crash --seed 1');
   await trace('simulated-example', 'sim examples/lock-service.ts --seed 1');
-  if (has('shards')) await trace('shards', 'sim shards --seed 1');
-  if (has('protocols')) {
-    await trace('simulated-raft', 'sim raft --seed 1');
-    await trace('checked-paxos', 'check paxos --mistake');
-  }
+  await trace('shards', 'sim shards --seed 1');
+  await trace('simulated-raft', 'sim raft --seed 1');
+  await trace('checked-paxos', 'check paxos --mistake');
   await trace('checked-example', 'check examples/lock/naive.ts --faults crashes=1');
-  if (!(await run('serve --help')).includes('--record')) return;
   await withCluster(3, ['--record'], async (cluster) => {
     await using store = release.connect(cluster.endpoints);
     for (const value of ['1', '2', '3']) await store.put('recorded', value);
