@@ -1,0 +1,148 @@
+/** The rolling upgrade that each `upgrade-from-VERSION.long.test.ts` runs. */
+import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { FORMAT, FORMAT_0_3 } from '../../src/runtimes/host/directory/format.ts';
+import { connectNatively } from '../../src/store/client/connect.ts';
+import { connect, op } from '../../src/store/client/index.ts';
+import { CORE } from '../../src/store/sharding/map.ts';
+import { type Commit, unpackRelease } from '../releases/archives.ts';
+import { ROOT, verifyJobs, verifyLease, verifyUsers, writeContents, writeUsers } from '../releases/contents.ts';
+import { verifyLaterContents, writeLaterContents } from '../releases/later-contents.ts';
+import { operatorOf } from '../releases/operator.ts';
+import { MAIN, TestCluster, TestNode } from './cluster.ts';
+import { execute } from './command.ts';
+import { Load } from './load.ts';
+import { freePorts } from './ports.ts';
+import { PATIENCE_MS, until } from './until.ts';
+
+const AS_ROOT = { ...ROOT, timeoutMs: PATIENCE_MS };
+
+/** This version, with a line on stderr whenever a group learns the cluster's format. */
+const CURRENT = join(import.meta.dirname, 'report-formats.ts');
+
+interface OldRelease {
+  readonly version: string;
+  readonly commit: Commit;
+  readonly format: number;
+}
+
+export function testRollingUpgrades(old: OldRelease): void {
+  for (const isSharded of [false, true]) {
+    const cluster = `a ${isSharded ? 'sharded ' : ''}cluster of ${old.version}`;
+    test(`${cluster} is upgraded under load, and may go back until the last member`, (t) => upgrade(t, old, isSharded));
+  }
+  test(`a member of ${old.version} cannot join a cluster that has been upgraded`, (t) => joinAfterUpgrade(t, old));
+}
+
+async function upgrade(t: TestContext, { commit, format }: OldRelease, isSharded: boolean): Promise<void> {
+  const release = await unpackRelease(t, commit);
+  const cluster = await TestCluster.start(3, [], release.main);
+  t.after(() => cluster.close());
+  const { endpoints, nodes } = cluster;
+  const [a, b, c] = [cluster.node('a'), cluster.node('b'), cluster.node('c')];
+  const runRelease = async (line: string, input = ''): Promise<void> => {
+    const typed = [release.main, ...line.split(' '), `--endpoints=${endpoints}`];
+    const { code, stderr } = await execute(process.execPath, typed, { input });
+    assert.equal(code, 0, `${line}: ${stderr}`);
+  };
+  if (isSharded) await runRelease('shards grow --at j,t');
+  await using oldClient = release.connect(endpoints, AS_ROOT);
+  await using newClient = connect(endpoints, AS_ROOT);
+  await using anonymous = release.connect(endpoints, { timeoutMs: PATIENCE_MS });
+  await writeContents(anonymous);
+  if (format >= FORMAT_0_3) await writeLaterContents(release, endpoints);
+  await writeUsers(runRelease);
+
+  await using oldLoad = new Load(endpoints, 4, release.connect(endpoints, AS_ROOT));
+  await using newLoad = new Load(endpoints, 4, connect(endpoints, AS_ROOT));
+  const operator = operatorOf(endpoints);
+  let round = 0;
+  const restart = async (node: TestNode, program: string, how: 'stop' | 'kill' = 'stop'): Promise<void> => {
+    round += 1;
+    await node[how]();
+    // A lagging member has to get this from the database files of the others, whichever version they run.
+    await newClient.put(`large/${round}`, new Uint8Array(300_000));
+    node.program = program;
+    await node.start();
+    for (const [name, client] of Object.entries({ oldClient, newClient })) {
+      const value = `${name} ${round}`;
+      const lease = await client.lease(3_600, { keepAlive: false });
+      await client.commit({ success: [op.put('bank/ann', value, { lease }), op.put('zoo/yak', value)] });
+      assert.equal(await client.increment(`rounds/${name}`), round);
+      await using local = connect(node.client, { ...AS_ROOT, discover: false });
+      assert.equal((await local.get('zoo/yak'))?.valueText, value);
+    }
+    await operator(`role add role-${round}`);
+    await verifyUsers((login) => release.connect(node.client, { ...login, timeoutMs: PATIENCE_MS }));
+    if (isSharded) await operator(`shards split large/${round}`);
+    if (isSharded && format >= FORMAT_0_3 && round % 2 === 0) await operator(`shards merge large/${round - 1}`);
+    await Promise.all([oldLoad.progress(20), newLoad.progress(20)]);
+  };
+  await restart(a, CURRENT);
+  await restart(b, CURRENT, 'kill');
+  await restart(a, release.main);
+  await restart(c, CURRENT);
+  await restart(b, release.main, 'kill');
+  await restart(a, CURRENT);
+  assert.deepEqual(await Promise.all(nodes.map((node) => node.format())), [format, format, format]);
+  for (const node of [a, c]) assert.doesNotMatch(node.complaints, new RegExp(`has format ${FORMAT}$`, 'm'));
+  await restart(b, CURRENT);
+  for (const node of nodes) await untilUpgraded(node);
+  await restart(c, CURRENT, 'kill');
+  if (isSharded) {
+    const { groups } = JSON.parse(await operator('shards --json'));
+    for (const { group } of groups.filter(({ group }) => group !== CORE))
+      for (const node of nodes) await node.complaint(new RegExp(`^group ${group} has format ${FORMAT}$`));
+  }
+
+  for (const load of [oldLoad, newLoad]) {
+    await load.stop();
+    assert.equal(load.unknown, 0, 'native clients retry every write until it is answered');
+    for (const endpoint of endpoints) await load.verify([endpoint], AS_ROOT);
+  }
+  await verifyJobs(newClient);
+  const leases = connectNatively(endpoints, AS_ROOT);
+  try {
+    await verifyLease(newClient, leases);
+    if (format >= FORMAT_0_3) await verifyLaterContents(newClient, leases);
+  } finally {
+    await leases.close();
+  }
+  await a.stop();
+  a.program = release.main;
+  await assert.rejects(a.start(), /a later version of coterie wrote/);
+}
+
+/** A new member has no data that it could refuse, so the cluster must refuse its connections. */
+async function joinAfterUpgrade(t: TestContext, { commit }: OldRelease): Promise<void> {
+  const { main } = await unpackRelease(t, commit);
+  const directory = await mkdtemp(join(tmpdir(), 'coterie-upgrade-'));
+  const addresses = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
+  const [a, b] = ['a', 'b'].map((name, index) => {
+    const flags = ['--peer', addresses[2 + index], ...(index > 0 ? ['--join', addresses[0]] : [])];
+    const node = new TestNode({ name, client: addresses[index], calls: 0 }, join(directory, name), flags);
+    node.program = main;
+    return node;
+  });
+  t.after(async () => {
+    await Promise.all([a.kill(), b.kill()]);
+    await rm(directory, { recursive: true });
+  });
+  await a.start();
+  await a.stop();
+  a.program = MAIN;
+  await a.start();
+  await untilUpgraded(a);
+  b.start().catch(() => {}); // it is killed before it serves
+  await a.complaint(/node "b" runs an earlier version/);
+}
+
+function untilUpgraded(node: TestNode): Promise<true> {
+  return until(
+    async () => (await node.format()) === FORMAT || undefined,
+    () => `${node.name} keeps the old format`,
+  );
+}
