@@ -67,7 +67,7 @@ async function converse(
   const damage = (bytes: Uint8Array): Buffer => (random.chance(rate) ? mutate(random, bytes) : Buffer.from(bytes));
   const draw = (): unknown => {
     const body = damage(StoreRequest.encode(request()));
-    const execute = ['execute', session, random.integer(8), random.integer(2), body];
+    const execute = ['execute', session, 2 + random.integer(8), random.integer(2), body];
     const sound = random.pick([execute, execute, execute, ['read', random.pick(COUNTS), body], ['open', 'again']]);
     if (random.chance(rate / 4)) return ['logIn', distort(random, 'token')];
     return random.chance(rate) ? distort(random, sound) : sound;
