@@ -13,7 +13,7 @@ import type { CallOptions, Store } from './store.ts';
 
 const { txnOperationsMax } = DEFAULT_REQUEST_LIMITS;
 /** The longest lists of all levels may total `txnOperationsMax`, and there are three levels. */
-export const FAN_OUT: number = Math.floor(txnOperationsMax / 3);
+const FAN_OUT = Math.floor(txnOperationsMax / 3);
 
 /** Applies `writes` if all `compares` hold, and returns whether they did. */
 export async function commitIf(

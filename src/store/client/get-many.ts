@@ -1,7 +1,7 @@
 import type { Operation } from '../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../machine/validate.ts';
 import { type Bytes, describe, toKey } from './bytes.ts';
-import { FAN_OUT, inGroups } from './commit-if.ts';
+import { inGroups } from './commit-if.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
 import type { KeyValue } from './key-value.ts';
 import { op, wholeNumber } from './operations.ts';
@@ -10,8 +10,6 @@ import type { GetOptions, ReadOptions, Store } from './store.ts';
 
 /** Bytes of keys per request, well below the request size limit. */
 const BATCH_BYTES_MAX = 512 * 1024;
-/** Upper bound of the bytes that a read adds to its key in a request. */
-const READ_OVERHEAD_BYTES = 16;
 
 /** Reads keys in as many transactions as they need, all at the revision of the first. */
 export async function getMany(
@@ -22,6 +20,7 @@ export async function getMany(
   if (!Array.isArray(keys)) throw new InvalidArgumentError(`keys must be an array of keys: got ${describe(keys)}`);
   const batches = inBatches(Array.from(keys, (key) => toKey(key)));
   const requested = wholeNumber(given, 'revision');
+  let hasTriedAtOnce = false;
   for (;;) {
     try {
       return await readAt(store, batches, requested, { consistency, signal });
@@ -29,13 +28,15 @@ export async function getMany(
       // The revision of the first batch may be compacted before the last one is read.
       if (requested > 0 || !(error instanceof RefusedError && error.code === 'compacted')) throw error;
     }
-    if (fitInOneRequest(batches.flat())) return readAtOnce(store, batches.flat(), { consistency, signal });
+    if (hasTriedAtOnce) continue;
+    hasTriedAtOnce = true;
+    try {
+      return await readAtOnce(store, batches.flat(), { consistency, signal });
+    } catch (error) {
+      if (!(error instanceof RefusedError && ['tooManyOperations', 'requestTooLarge'].includes(error.code)))
+        throw error;
+    }
   }
-}
-
-function fitInOneRequest(keys: readonly Uint8Array[]): boolean {
-  const bytes = keys.reduce((sum, key) => sum + READ_OVERHEAD_BYTES + key.length, 0);
-  return keys.length <= FAN_OUT ** 3 && bytes <= DEFAULT_REQUEST_LIMITS.requestBytesMax;
 }
 
 /** Reads all keys in one request of nested transactions. No compaction can come between them, but the response may be large. */
@@ -47,7 +48,8 @@ async function readAtOnce(
   const nest = (operations: readonly Operation[]) => inGroups(operations).map((success) => op.txn({ success }));
   const found = (result: OperationResult): (KeyValue | null)[] =>
     result.type === 'txn' ? result.results.flatMap(found) : [keysRead(result)[0] ?? null];
-  const { results } = await store.commit({ success: nest(nest(keys.map((key) => op.get(key)))) }, options);
+  const success = nest(nest(keys.map((key) => op.get(key))));
+  const { results } = await store.commit({ success }, options);
   return results.flatMap(found);
 }
 

@@ -93,6 +93,18 @@ test('many keys are read although a compaction follows every request', async (t)
   assert.deepEqual(await db.getMany(['0001', 'x']), ['old', undefined]);
 });
 
+test('keys that are too many for one request are read again in batches', async (t) => {
+  const { store, overtake } = await start(t, 1);
+  const commit = store.commit.bind(store);
+  t.mock.method(store, 'commit', (...given) => commit(...given).finally(overtake), { times: 1 });
+  const keys = names(200);
+  const refusing = {
+    commit: (txn, options) =>
+      store.commit(txn.success[0].type === 'txn' ? { success: names(129).map((key) => op.get(key)) } : txn, options),
+  };
+  assert.equal((await getMany(refusing, keys, {})).length, 200);
+});
+
 test('a transaction outlasts a compaction after each read, and still sees one moment', async (t) => {
   const { store, overtake } = await start(t, 2);
   const seen = [];

@@ -2,6 +2,7 @@ import type { Compare, DeleteRequest, PutRequest } from '../api/kv_pb.ts';
 import { NO_BYTES } from '../api/wire.ts';
 import { toByteString } from '../machine/byte-string.ts';
 import { includes, type KeyRange, spanOf } from '../machine/span.ts';
+import { DEFAULT_REQUEST_LIMITS } from '../machine/validate.ts';
 import { type Bytes, toKey } from './bytes.ts';
 import { commitIf } from './commit-if.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
@@ -95,7 +96,7 @@ class Attempt implements Transaction {
     const read = this.#reads.get(name) ?? { key: bytes, kv: await this.#read(bytes) };
     this.#reads.set(name, read);
     const compacted = this.#compacted;
-    if (compacted !== null && !(await commitIf(this.#store, this.#compares(), [], this.#options))) throw compacted;
+    if (compacted !== null && !(await this.#areReadsCurrent())) throw compacted;
     const write = this.#writes.get(name);
     return write === undefined ? read.kv : afterWrite(read.kv, write);
   }
@@ -125,6 +126,12 @@ class Attempt implements Transaction {
     if (this.#writes.size === 0) return true;
     const ranges = this.#ranges.flatMap((range) => range.compares());
     return commitIf(this.#store, [...this.#compares(), ...ranges], [...this.#writes.values()], this.#options);
+  }
+
+  /** Returns false also if the reads are too many to check after each one. */
+  async #areReadsCurrent(): Promise<boolean> {
+    const isFew = this.#reads.size <= DEFAULT_REQUEST_LIMITS.txnOperationsMax;
+    return isFew && (await commitIf(this.#store, this.#compares(), [], this.#options));
   }
 
   #compares(): Compare[] {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { Compare, kvService } from '../../api/kv_pb.ts';
 import { compact, EVERYTHING, put, range, txn } from '../../machine/requests.ts';
 import { LONG_TIMEOUT } from '../served.fixture.ts';
@@ -47,6 +48,18 @@ describe('a long read that a compaction overtakes in each of its slices', () => 
       assert(yields.mock.callCount() > 2);
     });
   }
+
+  it('frees the memory of its first attempt before the second', async (t) => {
+    const { member, overtake } = await start(t, 'single-group');
+    let clockMs = 0;
+    t.mock.method(member.environment, 'realNow', () => (clockMs += 10));
+    t.mock.method(member.environment, 'yieldToEventLoop', async () => member.isSendingResponses && overtake());
+    t.mock.method(member.keyspace, 'holdForReads', async () => {
+      await setImmediate();
+      throw new Error(`holds memory: ${member.isSendingResponses}`);
+    });
+    await assert.rejects(member.call(ALL, { ...LONG_TIMEOUT, ended: new Promise(() => {}) }), /holds memory: false/);
+  });
 
   it('fails if it names a revision', async (t) => {
     const { member, call, overtake } = await start(t, 'single-group');

@@ -75,9 +75,13 @@ export class Requests {
       this.pendingWrites -= writes;
     }
     if (result.type !== 'unfinished' && result.type !== 'answerGone') return result as ResponseTo<Request>;
-    const response = await this.finish(request, result, options);
+    // The memory of an abandoned response is free at once. Otherwise the repeated read could wait for it forever.
+    const abandoned = Promise.withResolvers<void>();
+    const ended = options.ended && { ended: Promise.race([options.ended, abandoned.promise]) };
+    const response = await this.finish(request, result, { ...options, ...ended });
     if (response !== OVERTAKEN || !isReadOnly(request)) return response;
     if (request.type === 'range' && request.revision > 0) return response;
+    abandoned.resolve();
     using held = await this.holdForReads();
     return await (held === null ? this.call(request, options) : held.call<typeof request>(request, options));
   }
