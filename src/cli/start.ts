@@ -1,5 +1,8 @@
 import { run } from './run.ts';
-import { processTerminal } from './terminal.ts';
+import { OUTPUT_GRACE_MS, processInterrupted, processTerminal } from './terminal.ts';
+
+/** The commands whose output is only a log. Its reader must neither stop them, nor keep them from exiting. */
+const SERVERS = ['serve', 'etcd', 'up'];
 
 /** Runs the command line of this process. This module has no top-level `await`, so that it can be bundled as CommonJS. */
 export async function start(): Promise<void> {
@@ -7,8 +10,12 @@ export async function start(): Promise<void> {
   const { GRPC_VERBOSITY = 'NONE' } = process.env;
   Object.assign(process.env, { GRPC_VERBOSITY });
 
+  const typed = process.argv.slice(2);
+  const isServer = SERVERS.includes(typed[0] ?? '');
+
   // The reader of a pipe may close it early, as `head` does.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (isServer) return;
     if (error.code !== 'EPIPE') throw error;
     process.exit(0);
   });
@@ -16,7 +23,12 @@ export async function start(): Promise<void> {
   // A server must not stop because the reader of its log has gone, and there is nowhere to report that.
   process.stderr.on('error', () => {});
 
-  process.exitCode = await run(process.argv.slice(2), processTerminal);
+  process.exitCode = await run(typed, processTerminal);
+
+  // Output that waits for a full pipe would keep this process alive.
+  const exitSoon = (): void => void setTimeout(() => process.exit(), OUTPUT_GRACE_MS).unref();
+  if (isServer) exitSoon();
+  else void processInterrupted.then(exitSoon);
 
   // An open IPC channel to the parent would keep this process alive.
   if (process.connected) process.disconnect();

@@ -1,5 +1,7 @@
+import { setTimeout } from 'node:timers/promises';
 import { collectLimited, TEXT_BYTES_MAX } from './input/files.ts';
 import { exactText } from './input/text-input.ts';
+import { lossyLines } from './output/lossy-lines.ts';
 
 /** A command's environment and standard streams. Tests substitute their own implementation. */
 export interface Terminal {
@@ -13,9 +15,9 @@ export interface Terminal {
   readonly isTty: boolean;
   /** Whether stderr is a terminal. Default: false. */
   readonly isStderrTty?: boolean;
-  /** Writes to stdout. */
+  /** Writes to stdout, and waits for its reader. After an interruption, it waits only briefly. */
   write(chunk: string | Uint8Array): Promise<void>;
-  /** Writes a line to stderr. */
+  /** Writes a line to stderr. Lines are dropped while its reader is megabytes behind. */
   warn(line: string): void;
   /** Replaces the progress line on stderr, or clears it if `line` is null. Does nothing unless stderr is a terminal. */
   progress(line: string | null): void;
@@ -27,12 +29,39 @@ export interface Terminal {
   notifyParent(event: { readonly event: string; readonly name: string }): void;
 }
 
+/** How long a process that must stop waits for the readers of its output. */
+export const OUTPUT_GRACE_MS = 1_000;
+
+const interruption = Promise.withResolvers<void>();
+/** Resolves when this process is interrupted, if its command has called `Terminal.interrupted`. */
+export const processInterrupted: Promise<void> = interruption.promise;
+
+/** Resolves each pending write to stdout. */
+const pendingWrites = new Set<() => void>();
+let isWaitingForReader = true;
+void processInterrupted.then(async () => {
+  await setTimeout(OUTPUT_GRACE_MS, undefined, { ref: false });
+  isWaitingForReader = false;
+  for (const resolve of pendingWrites) resolve();
+});
+
+function writeToStdout(chunk: string | Uint8Array): Promise<void> {
+  return new Promise((resolve) => {
+    pendingWrites.add(resolve);
+    process.stdout.write(chunk, () => {
+      pendingWrites.delete(resolve);
+      resolve();
+    });
+    if (!isWaitingForReader) resolve();
+  });
+}
+
 export const processTerminal: Terminal = {
   env: process.env,
   isTty: process.stdout.isTTY === true,
   isStderrTty: process.stderr.isTTY === true,
-  write: (chunk) => new Promise((resolve) => process.stdout.write(chunk, () => resolve())),
-  warn: (line) => void process.stderr.write(`${line}\n`),
+  write: writeToStdout,
+  warn: lossyLines((text) => new Promise((resolve) => process.stderr.write(text, () => resolve()))),
   progress: (line) => {
     const { isTTY, columns } = process.stderr;
     // A terminal of unknown size reports 0 columns.
@@ -42,13 +71,13 @@ export const processTerminal: Terminal = {
     if (process.stdin.isTTY) process.stderr.write('reading from the terminal; Ctrl-D ends the input\n');
     return exactText(await collectLimited(process.stdin, 'stdin', bytesMax), 'stdin');
   },
-  interrupted: () =>
-    new Promise((resolve) => {
-      // Under npm, SIGINT arrives twice for one Ctrl-C: from the terminal and from npm. Keep the handler installed, so
-      // that the second signal does not kill the process.
-      process.on('SIGINT', () => resolve());
-      process.on('SIGTERM', () => resolve());
-      process.once('disconnect', () => resolve());
-    }),
+  interrupted: () => {
+    // Under npm, SIGINT arrives twice for one Ctrl-C: from the terminal and from npm. Keep the handler installed, so
+    // that the second signal does not kill the process.
+    process.on('SIGINT', () => interruption.resolve());
+    process.on('SIGTERM', () => interruption.resolve());
+    process.once('disconnect', () => interruption.resolve());
+    return processInterrupted;
+  },
   notifyParent: (event) => void process.send?.(event),
 };

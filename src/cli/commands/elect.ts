@@ -4,6 +4,7 @@ import { type Command, CommandFailure, EXIT } from '../command.ts';
 import { ENDPOINT_FLAGS, withStore } from '../flags/store-access.ts';
 import { parseTtlSeconds } from '../flags/ttl.ts';
 import { toJsonLine } from '../output/json.ts';
+import { reportOutages } from '../output/outages.ts';
 
 export const elect: Command = {
   name: 'elect',
@@ -43,7 +44,10 @@ Example:
       for await (const leader of store.leaders(name, { signal })) await print(leader);
     };
     try {
-      await withStore(given, terminal, given.has('listen') ? listen : lead);
+      await withStore(given, terminal, async (store) => {
+        using _ = reportOutages(store, given, terminal);
+        await (given.has('listen') ? listen : lead)(store);
+      });
     } catch (error) {
       if (!signal.aborted) throw error;
     }

@@ -2,6 +2,7 @@ import type { Held } from '../../store/client/index.ts';
 import { type Command, CommandFailure } from '../command.ts';
 import { ENDPOINT_FLAGS, withStore } from '../flags/store-access.ts';
 import { parseTtlSeconds } from '../flags/ttl.ts';
+import { reportOutages } from '../output/outages.ts';
 import { runChild } from '../processes/child.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -39,6 +40,7 @@ Example:
       );
     const { signal } = interrupted;
     return withStore(given, terminal, async (store) => {
+      using _ = reportOutages(store, given, terminal);
       const name = given.at(0);
       const options = { ttlSeconds, signal };
       await using held = given.has('try')

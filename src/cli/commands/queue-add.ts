@@ -7,6 +7,7 @@ import { TIMEOUT, withQueue } from '../flags/queue-access.ts';
 import { ENDPOINT_FLAGS } from '../flags/store-access.ts';
 import { parseJobValue } from '../input/job-value.ts';
 import { printResult } from '../output/json.ts';
+import { reportOutages } from '../output/outages.ts';
 import type { Terminal } from '../terminal.ts';
 import { SECOND_MS } from '../values/duration.ts';
 
@@ -36,8 +37,10 @@ Example:
 `,
   async run(given, terminal) {
     const jobs = await parseJobs(given, terminal);
-    await withQueue(given, terminal, async (queue) => {
-      for (const id of await queue.addMany(jobs)) {
+    await withQueue(given, terminal, async (queue, store) => {
+      const ids = await queue.addMany(jobs);
+      using _ = reportOutages(store, given, terminal);
+      for (const id of ids) {
         if (given.has('wait')) await printJobResult(given, terminal, queue, id);
         else await printResult(given, terminal, { id }, `${printable(id)}\n`);
       }
@@ -53,13 +56,18 @@ export const result: Command = {
   flags: ENDPOINT_FLAGS,
   notes: `
 Prints the result as JSON, or null if the job completed without one. Exits with 1 if the job failed or was
-cancelled, and with 4 if the queue has no record of it.
+cancelled, and with 4 if the queue has no record of it. While the store is unavailable, it says so on stderr
+and keeps waiting.
 
 Example:
 
   $0 queue result mail welcome-ada
 `,
-  run: (given, terminal) => withQueue(given, terminal, (queue) => printJobResult(given, terminal, queue, given.at(1))),
+  run: (given, terminal) =>
+    withQueue(given, terminal, async (queue, store) => {
+      using _ = reportOutages(store, given, terminal);
+      return await printJobResult(given, terminal, queue, given.at(1));
+    }),
 };
 
 async function printJobResult(

@@ -8,6 +8,7 @@ import { TIMEOUT, withQueue } from '../flags/queue-access.ts';
 import { ENDPOINT_FLAGS } from '../flags/store-access.ts';
 import { parseTtlSeconds } from '../flags/ttl.ts';
 import { parseJobValue } from '../input/job-value.ts';
+import { reportOutages } from '../output/outages.ts';
 import { runChild } from '../processes/child.ts';
 import { parseDuration } from '../values/duration.ts';
 
@@ -60,8 +61,9 @@ Example:
     await withQueue(
       given,
       terminal,
-      async (queue) => {
+      async (queue, store) => {
         await queue.counts(); // fail fast if the store is unreachable; a worker would wait for it
+        using _ = reportOutages(store, given, terminal);
         const worker = queue.work((job) => runJob(given, job, noRetryCode), options);
         await Promise.race([terminal.interrupted(), once(worker.signal, 'abort')]);
         const failure: unknown = worker.signal.reason;

@@ -164,7 +164,7 @@ Example:
     }).catch(onStartError(onLog, (error) => withRemedy(error, options, client, given)));
     if (server === null) return EXIT.ok;
     if (tls === undefined) onLog(WITHOUT_TLS, { level: 'warn', event: 'insecure' });
-    await announceReady(given, terminal, { options, client, requestReply });
+    void announceReady(given, terminal, { options, client, requestReply }); // nobody may be reading stdout
     onLog('serving clients', { level: 'info', event: 'serving', client: formatEndpoint(client) });
     const failure = await runUntilStopped(server, Promise.race([interrupted, failed.promise]), onLog);
     if (failure !== null) throw withRemedy(failure, options, client, given);

@@ -5,6 +5,7 @@ import { type Command, CommandFailure, EXIT } from '../command.ts';
 import { ENDPOINT_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withStore } from '../flags/store-access.ts';
 import { dataLine, toHex } from '../output/escaped-output.ts';
 import { toJsonLine } from '../output/json.ts';
+import { reportOutages } from '../output/outages.ts';
 
 export const watch: Command = {
   name: 'watch',
@@ -20,7 +21,7 @@ export const watch: Command = {
   notes: `
 Prints one tab-separated line per event: 'put' or 'delete', the key and, for a put, the value. With --json,
 each line is an object that also has the revision. The watch resumes after member failures without missing
-events, and runs until Ctrl-C.
+events, and runs until Ctrl-C. While the store is unavailable, it says so on stderr and keeps waiting.
 
 Example:
 
@@ -40,6 +41,7 @@ Example:
       ? jsonLineOf
       : (change: Change) => dataLine(terminal, fieldsOf(change, given.has('hex')));
     await withStore(given, terminal, async (store) => {
+      using _ = reportOutages(store, given, terminal);
       // A watch retries unreachable members forever. Fail now on a TLS error, which retrying cannot fix.
       await store.status({ signal: interrupted.signal }).catch((error) => {
         if (error instanceof UnavailableError && error.tlsFailure !== null) throw error;

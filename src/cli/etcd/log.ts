@@ -2,6 +2,7 @@ import { appendFileSync } from 'node:fs';
 import { errorMessage } from '../../kernel/realms.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import { createLogger } from '../output/logger.ts';
+import { lossyLines } from '../output/lossy-lines.ts';
 import type { Terminal } from '../terminal.ts';
 import type { FlagValues } from './flag-values.ts';
 
@@ -27,7 +28,7 @@ export function createEtcdLog(values: FlagValues, name: string, terminal: Termin
 
 function writerOf(output: string, values: FlagValues, terminal: Terminal): (line: string) => void {
   if (output === 'stderr') return (line) => terminal.warn(line);
-  if (output === 'stdout' || output === '/dev/stdout') return (line) => void terminal.write(`${line}\n`);
+  if (output === 'stdout' || output === '/dev/stdout') return lossyLines((text) => terminal.write(text));
   try {
     appendFileSync(output, '');
   } catch (error) {

@@ -1,4 +1,4 @@
-import type { Queue, QueueOptions } from '../../store/client/index.ts';
+import type { Queue, QueueOptions, Store } from '../../store/client/index.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Terminal } from '../terminal.ts';
 import { DAY_MS, type DurationRule, SECOND_MS } from '../values/duration.ts';
@@ -11,8 +11,8 @@ export const TIMEOUT: DurationRule = { bareMs: SECOND_MS, minMs: 1, maxMs: 24 * 
 export function withQueue<R>(
   given: Arguments,
   terminal: Terminal,
-  use: (queue: Queue<unknown>) => Promise<R>,
+  use: (queue: Queue<unknown>, store: Store) => Promise<R>,
   options: QueueOptions = {},
 ): Promise<R> {
-  return withStore(given, terminal, (store) => use(store.queue(given.at(0), options)));
+  return withStore(given, terminal, (store) => use(store.queue(given.at(0), options), store));
 }

@@ -21,7 +21,8 @@ export async function diagnose(
   const loss = await findQuorumLoss(responses, options);
   if (loss === null) return error;
   const problem = describeQuorumLoss(loss);
-  if (error instanceof UnavailableError) return new UnavailableError(`${problem}; nothing was changed`, cause);
+  if (error instanceof UnavailableError)
+    return new UnavailableError(`${problem}; nothing was changed`, { ...cause, why: problem });
   if (error instanceof UnknownOutcomeError) return new UnknownOutcomeError(problem, cause);
   const recovery = responses.values().some(({ groups }) => groups) ? 'recover' : 'member force-new-cluster';
   const remedy = `if a majority is permanently lost, see '${programName()} ${recovery} --help'`;

@@ -1,0 +1,34 @@
+/** Output that its reader has not taken yet is kept in memory, up to this size. */
+const PENDING_LENGTH_MAX = 4 * 1024 * 1024;
+/** Estimated memory of a pending write in addition to its text. */
+const WRITE_OVERHEAD = 256;
+
+/**
+ * Returns a function that writes a line without waiting. While the reader is too far behind, lines are dropped. Their
+ * number is reported once it has caught up.
+ * @param write  resolves when the text has left this process
+ */
+export function lossyLines(write: (text: string) => Promise<void>): (line: string) => void {
+  let pendingLength = 0;
+  let dropped = 0;
+  let isJson = false;
+  const writeLine = (line: string): void => {
+    if (dropped > 0 || pendingLength > PENDING_LENGTH_MAX) {
+      dropped += 1;
+      isJson = line.startsWith('{');
+      return;
+    }
+    pendingLength += WRITE_OVERHEAD + line.length;
+    void write(`${line}\n`).then(() => {
+      pendingLength -= WRITE_OVERHEAD + line.length;
+      if (pendingLength > 0 || dropped === 0) return;
+      const message = `dropped ${dropped} lines, because this output was not being read`;
+      dropped = 0;
+      const time = new Date().toISOString();
+      writeLine(
+        isJson ? JSON.stringify({ time, level: 'warn', event: 'linesDropped', message }) : `coterie: ${message}`,
+      );
+    });
+  };
+  return writeLine;
+}

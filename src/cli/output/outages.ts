@@ -1,0 +1,62 @@
+import { setTimeout } from 'node:timers/promises';
+import { type Store, UnavailableError } from '../../store/client/index.ts';
+import type { Arguments } from '../arguments.ts';
+import { parseConnectOptions, parseEndpoints } from '../flags/store-access.ts';
+import type { Terminal } from '../terminal.ts';
+import { diagnose } from './diagnosis.ts';
+
+/** A command that ends within this time makes no check. */
+const FIRST_CHECK_MS = 500;
+const CHECK_INTERVAL_MS = 2_000;
+/** An outage is reported without its diagnosis after this time, which passes if members drop packets. */
+const DIAGNOSIS_MS_MAX = 3_000;
+
+/**
+ * For a command that waits, and whose client retries forever: reports on stderr when the store becomes unavailable, and
+ * when it is back, until the result is disposed.
+ */
+export function reportOutages(store: Store, given: Arguments, terminal: Terminal): Disposable {
+  const ended = new AbortController();
+  const { signal } = ended;
+  const report = (code: string, message: string): void => {
+    if (!signal.aborted) terminal.warn(given.has('json') ? JSON.stringify({ code, message }) : `coterie: ${message}`);
+  };
+  const explain = async (problem: UnavailableError): Promise<string> => {
+    const [endpoints, options] = [parseEndpoints(given, terminal.env), parseConnectOptions(given, terminal.env)];
+    const diagnosis = diagnose(problem, endpoints, options).catch(() => problem);
+    const found = await Promise.race([diagnosis, setTimeout(DIAGNOSIS_MS_MAX, problem, { ref: false })]);
+    return (found instanceof UnavailableError ? found : problem).why;
+  };
+  const monitor = async (): Promise<never> => {
+    let isReported = false;
+    let hadLeader = true;
+    for (let waitMs = FIRST_CHECK_MS; ; waitMs = CHECK_INTERVAL_MS) {
+      await setTimeout(waitMs, undefined, { signal, ref: false });
+      const problem = await findProblem(store, signal);
+      signal.throwIfAborted();
+      // An ordinary election is over by the next check.
+      const mayBeElection = problem === NO_LEADER && hadLeader;
+      hadLeader = problem !== NO_LEADER;
+      if (mayBeElection || isReported === (problem !== null)) continue;
+      isReported = problem !== null;
+      if (problem === null) report('available', 'the store is available again');
+      else report('unavailable', `waiting for the store: ${await explain(problem)}`);
+    }
+  };
+  monitor().catch((error: unknown) => {
+    if (!signal.aborted) throw error;
+  });
+  return { [Symbol.dispose]: () => ended.abort() };
+}
+
+const NO_LEADER = new UnavailableError('the member in use has no leader');
+
+async function findProblem(store: Store, signal: AbortSignal): Promise<UnavailableError | null> {
+  try {
+    const { leader } = await store.status({ signal });
+    return leader === null ? NO_LEADER : null;
+  } catch (error) {
+    // The command itself reports any other error, such as a wrong password.
+    return error instanceof UnavailableError ? error : null;
+  }
+}
