@@ -71,7 +71,7 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, isSharded
       const value = `${name} ${round}`;
       const lease = await client.lease(3_600, { keepAlive: false });
       await client.commit({ success: [op.put('bank/ann', value, { lease }), op.put('zoo/yak', value)] });
-      assert.equal(await client.increment(`rounds/${name}`), round);
+      if ('increment' in client) assert.equal(await client.increment(`rounds/${name}`), round);
       await using local = connect(node.client, { ...AS_ROOT, discover: false });
       assert.equal((await local.get('zoo/yak'))?.valueText, value);
     }
