@@ -4,6 +4,7 @@ import { asError } from '../../../kernel/realms.ts';
 import { FORMAT_UNNAMED } from '../directory/format.ts';
 import type { IncarnationHistory } from '../directory/incarnations.ts';
 import type { KnownPeers } from '../directory/known-peers.ts';
+import { defer } from '../time.ts';
 import { checkCallerCertificate, onTlsFailure } from '../tls/tls.ts';
 import { PREFACE } from './channel.ts';
 import { type Frame, FrameReader, frameOf, sealFrame } from './frame.ts';
@@ -82,6 +83,8 @@ const SILENCE_MS_MAX = 10_000;
 const PING_AFTER_MS = 2_000;
 /** Frames of at least this size are written without copying, and have lower priority than smaller frames. */
 const LARGE_BYTES_MIN = 65_536;
+/** After this many frames, the next chunk waits for the next turn of the event loop. Node would read up to 2 MiB at once. */
+const FRAMES_PER_TURN = 2_048;
 /**
  * The first four bytes of HTTP/2 (RFC 9113, 3.4), HTTP/1 and the native protocol. Read as a frame length, each exceeds
  * 500 MB, so they cannot be confused with a handshake.
@@ -111,6 +114,7 @@ export class Connection {
   #large: Frame[] = [];
   #largeBytes = 0;
   #hasReceived = false;
+  #turnFrames = 0;
   /**
    * True if this incoming connection could not prove which peer it comes from. It gets no reply. This node dials the
    * peer's configured address instead, and the real peer then closes this connection.
@@ -216,12 +220,17 @@ export class Connection {
     try {
       for (const payload of this.#reader.read(chunk, bytesMax)) {
         if (this.#closed !== null) return;
+        this.#turnFrames += 1;
         if (this.#peer === null) this.#onGreeting(decodeGreeting(payload));
         else if (payload.length > 0) this.#options.onPayload(this.#peer, payload);
       }
     } catch (error) {
       this.close(asError(error));
     }
+    if (this.#turnFrames < FRAMES_PER_TURN) return;
+    this.#turnFrames = 0;
+    this.#socket.pause();
+    defer(() => this.#socket.resume());
   }
 
   #handOverToClient(first: Buffer, take: NonNullable<ConnectionOptions['onClient']>): void {

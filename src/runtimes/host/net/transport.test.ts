@@ -4,6 +4,7 @@ import { connect, createServer, Socket } from 'node:net';
 import { test } from 'node:test';
 import { address, type NodeId } from '../../../kernel/address.ts';
 import type { Message } from '../../../kernel/process.ts';
+import { nextTurn } from '../time.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import type { Endpoint } from './endpoint.ts';
 import { frameOf } from './frame.ts';
@@ -57,6 +58,22 @@ test('a message that may wait leaves before the next, or by itself', async (t) =
     (await b.received(3)).map(({ message }) => message.number),
     [1, 2, 3],
   );
+});
+
+test('a burst of small messages is read over many turns of the event loop', async (t) => {
+  let received = 0;
+  const b = node(t, 'b', { onMessage: () => (received += 1) });
+  const a = node(t, 'a', { peers: new Map([['b', await b.transport.listen(LOCAL)]]) });
+  await a.until(() => a.transport.isConnected('b'));
+  a.send('b', 'p', { number: 0, bytes: new Uint8Array(10_000_000) }); // makes the kernel enlarge its buffers
+  while (received === 0) await nextTurn();
+  for (let number = 0; number < 30_000; number += 1)
+    a.transport.send(address('b', 'p'), address('a', 'p'), note(number));
+  a.transport.flush();
+  for (let before = 0; before < 30_000; await nextTurn()) {
+    assert(received - before < 10_000, `${received - before} messages in one turn`);
+    before = received;
+  }
 });
 
 test('without a connection messages are dropped and counted', async (t) => {
