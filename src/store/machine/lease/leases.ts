@@ -165,7 +165,8 @@ export class Leases {
   }
 }
 
-function checkpointsIn(command: Uint8Array): LeaseCheckpoints | null {
+/** Returns null if the command is not a list of lease checkpoints. */
+export function checkpointsIn(command: Uint8Array): LeaseCheckpoints | null {
   try {
     return InternalCommand.decode(command).leaseCheckpoints;
   } catch (error) {

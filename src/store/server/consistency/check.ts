@@ -10,12 +10,14 @@
  *      majority agrees, the other replicas stop (`sharding/quarantine.ts`).
  *
  * The check writes nothing until it finds a difference, and does not wake a quiescent group. A group is compared again
- * only after its log has grown or a member has reconnected, so an idle store does no work.
+ * only after its log has grown by more than lease checkpoints, or a member has reconnected, so an idle store does no work.
  */
 import { address, equal, MAX_KEY, type Message, type NodeId } from '../../../kernel/index.ts';
+import { type Slot, slotAfter } from '../../../protocols/multi-paxos/log.ts';
 import { everyone } from '../../../protocols/multi-paxos/membership.ts';
 import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
+import { checkpointsIn } from '../../machine/lease/leases.ts';
 import { isQuarantined, quarantinedGroups } from '../../sharding/core/corrupt-alarms.ts';
 import { CORE, type GroupId } from '../../sharding/map.ts';
 import { backgroundDelay } from '../environment.ts';
@@ -44,8 +46,8 @@ const ROUND_PAUSE_MS_MIN = 4_000;
 
 /** The last comparison of a group that this member led. */
 interface Compared {
-  /** The group's last executed slot when the comparison began. */
-  readonly slot: number;
+  /** Last slot at which the group's state is known to be the same as when the comparison began. */
+  slot: Slot;
   /** Members that have missed a page, or have disconnected since. */
   readonly missed: Set<NodeId>;
 }
@@ -134,6 +136,7 @@ export class ConsistencyCheck {
   #isDue(group: GroupId, replica: StoreReplica): boolean {
     const last = this.#compared.get(group);
     const peers = this.#reachablePeers(group, replica);
+    if (last !== undefined) last.slot = skipCheckpoints(replica, last.slot);
     return last?.slot === replica.learner.chosen ? peers.some((peer) => last.missed.has(peer)) : peers.length > 0;
   }
 
@@ -249,6 +252,19 @@ export class ConsistencyCheck {
     const { node, channel, lifecycle } = this.#sources;
     if (!lifecycle.isClosing && lifecycle.failure === null) node.sendAsGuest(channel, address(peer, channel), message);
   }
+}
+
+/**
+ * Returns the last of the executed slots after `from` that hold only lease checkpoints, or else `from`. No hash covers
+ * checkpoints, and an idle group with a lease logs one every second.
+ */
+function skipCheckpoints({ acceptor, learner }: StoreReplica, from: Slot): Slot {
+  let slot = from;
+  for (; slot < learner.chosen; slot = slotAfter(slot)) {
+    const value = acceptor.log.get(slotAfter(slot))?.value;
+    if (value?.type !== 'due' || value.commands.some((command) => checkpointsIn(command) === null)) break;
+  }
+  return slot;
 }
 
 /** A running comparison of one group. */
