@@ -46,8 +46,8 @@ function untilAlarmed(running, count = 1) {
   );
 }
 
-async function get({ address }, path) {
-  const response = await fetch(`http://${address}${path}`, { headers: { connection: 'close' } });
+async function get({ address }, path, request = {}) {
+  const response = await fetch(`http://${address}${path}`, { ...request, headers: { connection: 'close' } });
   return { status: response.status, text: await response.text() };
 }
 
@@ -87,10 +87,13 @@ describe('the consistency check', { concurrency: true }, () => {
       const odd = () => cluster.running.find(({ member }) => member.name === name);
       const others = () => cluster.running.filter((served) => served !== odd());
       await using atOdd = connect(odd().address, { discover: false, timeoutMs: 1_000 });
+      await odd().member.catchUp(LONG_TIMEOUT.timeoutMs);
+      using held = await odd().member.holdForReads();
       await corrupt(odd(), 'key');
       await store.put('other', '');
       await untilAlarmed(cluster.running);
       await untilFlushed(odd());
+      await assert.rejects(held.call(range(Buffer.from('key')), {}), /has stopped serving/);
 
       for (const isRestarted of [false, true]) {
         if (isRestarted) await cluster.restart();
@@ -100,6 +103,10 @@ describe('the consistency check', { concurrency: true }, () => {
         await assert.rejects(odd().member.call(range(Buffer.from('key'), { stale: true })), /has stopped serving/);
         await assert.rejects(atOdd.get('key', { consistency: 'stale' }), { code: 'unavailable' });
         assert.throws(() => odd().member.watches.openWatch({}, () => {}, null), /has stopped serving/);
+        for (const query of ['status', 'user/list', 'user/get', 'role/list', 'role/get']) {
+          const { status } = await get(odd(), `/v3/auth/${query}`, { method: 'POST', body: '{}' });
+          assert.equal(status, 503, query);
+        }
         assert.equal(String(Buffer.from(rowOf(odd(), 'key').kv.value)), 'wrong');
         assert.equal(odd().member.status().revision, revision);
 
@@ -225,27 +232,30 @@ describe('the consistency check', { concurrency: true }, () => {
     assert.equal(member.status().corruptReplicas, undefined);
   });
 
-  test('an idle store is not checked again', async (t) => {
-    await using cluster = await start('a', 'b', 'c');
-    await using store = connect(cluster.first.address, LONG_TIMEOUT);
-    await store.put('key', '');
-    const sends = cluster.running.map(({ member }) => t.mock.method(member.node, 'sendAsGuest'));
-    const requests = () =>
-      sends.flatMap(({ mock }) => mock.calls).filter((call) => call.arguments[2].type === 'hashRequest').length;
-    const completed = () => cluster.running.some(({ monitor }) => monitor.sources.completedChecks() > 0) || undefined;
-    await until(completed, () => 'no check completes');
+  for (const hasLease of [false, true]) {
+    test(`an idle store is not checked again${hasLease ? ', although a lease makes it log the time' : ''}`, async (t) => {
+      await using cluster = await start('a', 'b', 'c');
+      await using store = connect(cluster.first.address, LONG_TIMEOUT);
+      await store.put('key', '');
+      if (hasLease) await cluster.first.member.call({ type: 'leaseGrant', id: 1n, ttlSeconds: 3_600 }, LONG_TIMEOUT);
+      const sends = cluster.running.map(({ member }) => t.mock.method(member.node, 'sendAsGuest'));
+      const requests = () =>
+        sends.flatMap(({ mock }) => mock.calls).filter((call) => call.arguments[2].type === 'hashRequest').length;
+      const completed = () => cluster.running.some(({ monitor }) => monitor.sources.completedChecks() > 0) || undefined;
+      await until(completed, () => 'no check completes');
 
-    // Every member takes a sample each second, so this waits for longer than the shortest pause between two checks.
-    const { monitor, member } = cluster.first;
-    let quiet = { requests: -1, samples: 0, slot: 0 };
-    await until(
-      () => {
-        if (requests() !== quiet.requests)
-          quiet = { requests: requests(), samples: monitor.samples.length, slot: member.core.learner.chosen };
-        return monitor.samples.length - quiet.samples >= 7 || undefined;
-      },
-      () => 'the checks of an idle store go on',
-    );
-    assert.equal(member.core.learner.chosen, quiet.slot);
-  });
+      // Every member takes a sample each second, so this waits for longer than the shortest pause between two checks.
+      const { monitor, member } = cluster.first;
+      let quiet = { requests: -1, samples: 0, slot: 0 };
+      await until(
+        () => {
+          if (requests() !== quiet.requests)
+            quiet = { requests: requests(), samples: monitor.samples.length, slot: member.core.learner.chosen };
+          return monitor.samples.length - quiet.samples >= 7 || undefined;
+        },
+        () => 'the checks of an idle store go on',
+      );
+      assert.equal(member.core.learner.chosen > quiet.slot, hasLease);
+    });
+  }
 });

@@ -93,11 +93,16 @@ export class Requests {
       throw error;
     });
     if (hold === null) return null;
-    const { auth } = this.#context.core.machine;
+    const { core, lifecycle } = this.#context;
     return {
-      call: async <Request extends RangeRequest | TxnRequest>(request: Request, options: CallOptions) =>
-        auth.authorize(options.principal ?? TRUSTED, request) ??
-        this.finish(request, { type: 'unfinished', outcome: [] }, options, () => hold.read(request, options)),
+      call: async <Request extends RangeRequest | TxnRequest>(request: Request, options: CallOptions) => {
+        lifecycle.throwIfStopped();
+        const refusal = core.machine.auth.authorize(options.principal ?? TRUSTED, request);
+        return (
+          refusal ??
+          this.finish(request, { type: 'unfinished', outcome: [] }, options, () => hold.read(request, options))
+        );
+      },
       [Symbol.dispose]: () => hold[Symbol.dispose](),
     };
   }

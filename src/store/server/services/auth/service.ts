@@ -1,5 +1,7 @@
 import { encode } from '../../../../kernel/index.ts';
 import { authService, type ChangePasswordRequest, Permission } from '../../../api/auth_pb.ts';
+import { notExecuted } from '../../../api/calls/errors.ts';
+import { isQuarantinedMember } from '../../../api/calls/member-warnings.ts';
 import type { Method } from '../../../api/codec.ts';
 import { type AuthAction, AuthRequest } from '../../../api/command_pb.ts';
 import type { Done } from '../../../api/header_pb.ts';
@@ -8,9 +10,10 @@ import { parsePrincipal } from '../../../machine/auth/principal.ts';
 import { ROOT } from '../../../machine/auth/users.ts';
 import { isRefused, refuse } from '../../../machine/refusal.ts';
 import type { Member } from '../../api.ts';
+import { describeQuarantine } from '../../lifecycle.ts';
 import { Failure, refusalFailure } from '../failure.ts';
 import { memberHeader } from '../header.ts';
-import type { Caller, ServiceRegistry } from '../registry.ts';
+import type { Caller, ServiceRegistry, UnaryHandler } from '../registry.ts';
 import type { Authenticator } from './authenticator.ts';
 import { hashPassword, PASSWORD_LENGTH_MAX } from './passwords.ts';
 
@@ -93,26 +96,33 @@ function serveChanges(registry: ServiceRegistry, member: Member): void {
 
 function serveQueries(registry: ServiceRegistry, member: Member): void {
   const { auth } = member;
-  registry.unary(authService.authStatus, async () => {
+  // A member without a leader answers from its own copy of the users. A quarantined member's copy may be wrong.
+  const serve = <Q, R>(method: Method<Q, R>, answer: UnaryHandler<Q, R>): void => {
+    registry.unary(method, (request, caller) => {
+      if (isQuarantinedMember(member.status())) throw notExecuted(describeQuarantine(member.name));
+      return answer(request, caller);
+    });
+  };
+  serve(authService.authStatus, async () => {
     await member.catchUp();
     const { isEnabled: enabled, revision: authRevision } = auth.state;
     return { ...(enabled ? { revision: 0 } : currentHeader(member)), enabled, authRevision }; // anonymous callers must not learn the header's ids or revision
   });
-  registry.unary(authService.userList, () => ({
+  serve(authService.userList, () => ({
     ...currentHeader(member),
     users: [...auth.state.users.keys()].sort(),
   }));
-  registry.unary(authService.roleList, () => ({
+  serve(authService.roleList, () => ({
     ...currentHeader(member),
     roles: [...auth.state.roles.keys()].sort(),
   }));
-  registry.unary(authService.userGet, async ({ name }, { principal }) => {
+  serve(authService.userGet, async ({ name }, { principal }) => {
     await member.catchUp();
     const refusal = auth.authorize(principal, parsePrincipal(principal).name === name ? 'user' : 'root');
     const roles = auth.state.users.get(name)?.roles;
     return refusal || !roles ? refusalFailure(refusal ?? refuse('userNotFound')) : { ...currentHeader(member), roles };
   });
-  registry.unary(authService.roleGet, async ({ name }, { principal }) => {
+  serve(authService.roleGet, async ({ name }, { principal }) => {
     await member.catchUp();
     const isOwn = auth.state.users.get(parsePrincipal(principal).name)?.roles.includes(name);
     const refusal = auth.authorize(principal, isOwn ? 'user' : 'root');
