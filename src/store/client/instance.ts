@@ -12,11 +12,14 @@
 import { printable } from '../../kernel/printable.ts';
 import { errorMessage } from '../../kernel/realms.ts';
 import { type Endpoint, formatEndpoint } from '../../runtimes/host/index.ts';
+import { UnavailableError } from '../api/calls/errors.ts';
+import { isQuarantinedMember } from '../api/calls/member-warnings.ts';
 import type { SecurityOptions } from '../api/security/options.ts';
 import { ownerAfterMigration } from '../migrations/index.ts';
 import { createMemberServer, servePlaceholder } from '../server/etcd.ts';
 import {
   type MemberOptions,
+  RemovedAsCorruptError,
   RemovedAsLostError,
   type RunningMember,
   type Server,
@@ -53,7 +56,7 @@ export interface InstanceOptions {
   readonly onConsole: (url: string) => void;
   /** Receives the reason why start-up is slow, once for each new reason. */
   readonly onWaiting: (reason: string) => void;
-  /** Receives warnings of possible data loss, and of history that fills the store. */
+  /** Receives warnings of possible data loss, of replicas that differ, and of history that fills the store. */
   readonly onWarning: (message: string, code: string) => void;
   /** Called if the member stops by itself. */
   readonly onFailed: (error: Error) => void;
@@ -109,6 +112,7 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
     onLog: (line, fields) => {
       if (fields?.event === 'walTailDiscarded' || fields?.event === 'mostlyHistory')
         options.onWarning(line, fields.event);
+      if (fields?.event === 'corrupt' && fields.level === 'error') options.onWarning(line, fields.event);
     },
     peerPortListener: ({ member, monitor }) =>
       createMemberServer(member, security.tls, checkHost, monitor, { console }),
@@ -119,7 +123,7 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
   const { member } = server;
   try {
     const instanceCount = owner === null ? cluster.size : 1;
-    await Promise.race([failed.promise, waitUntilReady(member, advertised, instanceCount, options.onWaiting)]);
+    await Promise.race([failed.promise, waitUntilReady(member, advertised, instanceCount, options)]);
     // If two instances hold data from different clusters, the one that starts last detects it here.
     requireOneCluster([...(await peers.fetchClusterIds()), [name, member.status().clusterId]]);
   } catch (error) {
@@ -185,17 +189,20 @@ async function joinOrFound(
 /**
  * Waits until all of these hold: the cluster has a leader, this member is a voter, the voters number more than half of
  * `instanceCount`, and any member that this one replaces has been removed.
+ * @throws UnavailableError  if the member is quarantined, and so will never be ready
  */
 async function waitUntilReady(
   member: RunningMember,
   advertised: Endpoint,
   instanceCount: number,
-  onWaiting: (reason: string) => void,
+  { directory, onWaiting }: InstanceOptions,
 ): Promise<void> {
   const address = formatEndpoint(advertised);
   const reporter = new WaitReporter(onWaiting);
   for (;;) {
-    const { leader, members, clusterId } = member.status();
+    const status = member.status();
+    if (isQuarantinedMember(status)) throw new UnavailableError(describeDifferingData(directory));
+    const { leader, members, clusterId } = status;
     const voters = members.filter(({ learner }) => !learner);
     const ownsAddress = members.every(({ name, peerAddress }) => peerAddress !== address || name === member.name);
     const isVoter = voters.some(({ name }) => name === member.name);
@@ -292,12 +299,24 @@ function requireOneCluster(reports: readonly ClusterReport[]): void {
   );
 }
 
+function rejoinAdvice(directory: string): string {
+  return `delete "${directory}" and start again; this instance will then rejoin the cluster and copy its data`;
+}
+
+function describeDifferingData(directory: string): string {
+  return (
+    `the data in "${directory}" differs from that of the other instances. First save a copy of that directory, ` +
+    `which may hold the only correct data. Then ${rejoinAdvice(directory)}`
+  );
+}
+
 /**
  * Replaces the advice in a `lostData` or `removed` error. The original suggests CLI commands to replace the member, but
  * an embedded instance does that by itself when it starts with an empty directory.
  */
 function withInstanceAdvice(error: Error, directory: string): Error {
-  const remedy = `delete "${directory}" and start again; this instance will then rejoin the cluster and copy its data`;
+  const remedy = rejoinAdvice(directory);
+  if (error instanceof RemovedAsCorruptError) return new MemberError('removed', describeDifferingData(directory));
   if (error instanceof RemovedAsLostError) {
     const what = `the member in "${directory}" was replaced or removed while it was unreachable`;
     return new MemberError('removed', `${what}. ${salvageAdvice(directory)}. Then ${remedy}`);

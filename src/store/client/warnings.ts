@@ -7,6 +7,7 @@ export type WarningCode =
   | 'cronNeverRuns'
   | 'mostlyHistory'
   | 'walTailDiscarded'
+  | 'corrupt'
   | 'lookAlikeDirectory'
   | 'jobFailed'
   | 'workerFailed'

@@ -4,7 +4,7 @@
  */
 export * from './api.ts';
 export { watchParts } from './keyspace/watch-parts.ts';
-export { RemovedAsLostError, salvageAdvice } from './member/errors.ts';
+export { RemovedAsCorruptError, RemovedAsLostError, salvageAdvice } from './member/errors.ts';
 export type { RunningMember } from './member/member.ts';
 export type { MemberOptions } from './member/options.ts';
 export { startMember } from './member/start-member.ts';

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AdministeredCluster } from '../admin/simulated-admin.fixture.ts';
+import { RemovedError } from '../server/member/errors.ts';
+import { removalError } from '../server/member/removal.ts';
 import { activeCorruptAlarms, applyCorruptAlarmCommand } from './core/corrupt-alarms.ts';
 import { CORE } from './map.ts';
 
@@ -49,6 +51,18 @@ test("a quarantined core replica stops the node's other replicas, even after a r
   cluster.wait(100);
   assert(cluster.coreAt('c').quarantine.isActive && cluster.replica('c', GROUP).quarantine.isActive);
   cluster.assertWhole();
+});
+
+test('a node that is drained with a quarantined replica is told to keep its data', () => {
+  const cluster = shardedCluster();
+  quarantine(cluster, 'c', GROUP);
+  assert.equal(cluster.wish({ type: 'drain', node: 'c' }), null);
+  cluster.until(() => cluster.members.removed.includes('c'));
+  cluster.assertWhole();
+  assert.equal(cluster.replica('c', GROUP).machine.store.stats().keys, 1);
+  const error = removalError(cluster.coreAt('c'), 'data');
+  assert(!(error instanceof RemovedError), 'a RemovedError says that the data can be deleted');
+  assert.match(error.message, /may be the only correct copy/);
 });
 
 test('a disaster recovery lifts the quarantine', () => {

@@ -43,6 +43,18 @@ export class RemovedAsLostError extends Error {
   }
 }
 
+/** The cluster removed this member while it had a quarantined replica, whose data may be the only correct copy. */
+export class RemovedAsCorruptError extends Error {
+  readonly code = 'removed';
+
+  constructor(member: NodeId) {
+    super(
+      `member "${member}" has stopped: it was removed from its cluster. Its data differs from that of the other members, ` +
+        `and may be the only correct copy: keep the data until you are sure that the cluster's is right. ${JOIN_AGAIN}`,
+    );
+  }
+}
+
 export function salvageAdvice(directory: string): string {
   const command = shellLine(['npx', 'coterie', 'member', 'salvage', directory, 'NEW_DIR']);
   return (

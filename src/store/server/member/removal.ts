@@ -1,8 +1,11 @@
+import { quarantinedGroups } from '../../sharding/core/corrupt-alarms.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
-import { DrainedError, RemovedAsLostError, RemovedError } from './errors.ts';
+import { DrainedError, RemovedAsCorruptError, RemovedAsLostError, RemovedError } from './errors.ts';
 
 /** Returns the error with which a removed member stops. It depends on whether the member's data may still be needed. */
 export function removalError(core: CoreReplica, directory: string | null): Error {
+  const quarantined = quarantinedGroups(core.machine.corruptAlarms, core.learner.membership.cluster, core.node);
+  if (quarantined.length > 0) return new RemovedAsCorruptError(core.node);
   const isSharded = core.machine.state.map.groups.size > 0;
   if (isSharded && wasDrained(core)) return new DrainedError(core.node);
   if (!isSharded && core.learner.membership.removed.includes(core.node)) return new RemovedError(core.node);
