@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { isUnconfirmed, UnconfirmedError } from './backends/login.ts';
 import { RefusedError } from './errors.ts';
 import { tryingStoredForms, withoutTrailingLines } from './password.ts';
 
@@ -40,4 +41,13 @@ test('the exact password is tried first, and later the accepted form', async () 
   await logIn();
   await logIn();
   assert.deepEqual(attempts, ['secret\r', 'secret', 'secret']);
+});
+
+test('a password is not called wrong if only a member without a leader has refused one of its forms', async () => {
+  for (const given of ['secret', 'secret\n']) {
+    const logIn = tryingStoredForms(given, async (password) => {
+      throw password === 'secret' ? new UnconfirmedError('wrongPassword', 'a') : new RefusedError('wrongPassword', '');
+    });
+    await assert.rejects(logIn(), isUnconfirmed);
+  }
 });

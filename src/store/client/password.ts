@@ -4,6 +4,7 @@
  * CR, and `readFileSync` or a Kubernetes secret keeps everything.
  */
 
+import { isUnconfirmed } from './backends/login.ts';
 import { RefusedError } from './errors.ts';
 
 /** A byte order mark. A UTF-16 mark becomes two replacement characters when it is decoded as UTF-8. */
@@ -39,7 +40,7 @@ export function tryingStoredForms<T>(password: string, logIn: (password: string)
         return response;
       } catch (error) {
         if (!(error instanceof RefusedError && error.code === 'wrongPassword')) throw error;
-        refusal = error;
+        if (!isUnconfirmed(refusal)) refusal = error; // a form whose refusal is unconfirmed may be the right one
       }
     }
     throw refusal;

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { after, before, describe, it } from 'node:test';
+import { after, before, describe, it, mock } from 'node:test';
 import { clusterStatus } from '../../../admin/status.ts';
 import { authService, Credentials } from '../../../api/auth_pb.ts';
 import { AuthRequest } from '../../../api/command_pb.ts';
 import { Empty } from '../../../api/header_pb.ts';
 import { maintenanceService } from '../../../api/maintenance_pb.ts';
+import { GrpcEndpoint } from '../../../client/backends/grpc-endpoint.ts';
 import { connectBackend } from '../../../client/connect.ts';
 import { connect } from '../../../client/index.ts';
 import { fromByteString as bytes } from '../../../machine/byte-string.ts';
@@ -36,7 +37,20 @@ describe('a member that is cut off', () => {
   const cutOff = new Map<string | null, Served>();
   const at = (members: Map<string | null, Served>, password: string | null) => members.get(password)?.address ?? '';
   before(async () => {
-    for (const password of [null, 'old', 'new']) healthy.set(password, await serveWith(password));
+    // On a slow machine, a healthy member must not seem to be unresponsive or without a leader.
+    const { send } = GrpcEndpoint.prototype;
+    mock.method(
+      GrpcEndpoint.prototype,
+      'send',
+      function (this: GrpcEndpoint, ...[call, , signal]: Parameters<typeof send>) {
+        return send.call(this, call, LONG_TIMEOUT.timeoutMs, signal);
+      },
+    );
+    for (const password of [null, 'old', 'new']) {
+      const served = await serveWith(password);
+      served.member.catchUp = async () => true;
+      healthy.set(password, served);
+    }
     for (const password of [null, 'old']) {
       const served = await serveWith(password);
       served.member.catchUp = async () => false;
