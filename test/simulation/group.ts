@@ -11,18 +11,18 @@ import {
   type View,
 } from '../../src/kernel/index.ts';
 import { Replica, type ReplicaOptions } from '../../src/protocols/multi-paxos/index.ts';
-import { type Membership, type MembershipChange, membershipOf } from '../../src/protocols/multi-paxos/membership.ts';
-import type { PaxosMessage } from '../../src/protocols/multi-paxos/messages.ts';
-import { PULSE, Pulse } from '../../src/protocols/multi-paxos/node-heartbeat.ts';
-import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../src/protocols/multi-paxos/options.ts';
+import { type Membership, type MembershipChange, membershipOf } from '../../src/replication/membership.ts';
+import type { PaxosMessage } from '../../src/replication/messages.ts';
+import { PULSE, Pulse } from '../../src/replication/node-heartbeat.ts';
+import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../src/replication/options.ts';
 import {
   type Call,
   type CallOutcome,
   type Query,
   SessionClient,
-} from '../../src/protocols/multi-paxos/session-client.ts';
-import { ChosenValues, multiPaxosSpec, oneLeaseholder } from '../../src/protocols/multi-paxos/spec.ts';
-import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../src/protocols/state-machine.ts';
+} from '../../src/replication/session-client.ts';
+import { ChosenValues, multiPaxosSpec, oneLeaseholder } from '../../src/replication/spec.ts';
+import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../src/replication/state-machine.ts';
 import { Simulation, type SimulationOptions } from '../../src/runtimes/sim/index.ts';
 
 /** Keeps every command in order, a row for each; a query gives all of them. The simplest state machine that shows every mistake. */

@@ -4,10 +4,10 @@
  * docs/internals/replication.md.
  */
 export * from '../deprecated/multi-paxos/index.ts';
-export { type Ballot, compareBallots, formatBallot, NO_BALLOT } from './ballot.ts';
-export { batchOf, commandsOf } from './batch.ts';
-export { foundOn } from './learner.ts';
-export { commandBytes, Log, NO_SLOT, type Slot, slotAfter, type Vote } from './log.ts';
+export { type Ballot, compareBallots, formatBallot, NO_BALLOT } from '../../replication/ballot.ts';
+export { batchOf, commandsOf } from '../../replication/batch.ts';
+export { foundOn } from '../../replication/learner.ts';
+export { commandBytes, Log, NO_SLOT, type Slot, slotAfter, type Vote } from '../../replication/log.ts';
 export {
   type Advertised,
   everyone,
@@ -18,7 +18,7 @@ export {
   membershipOf,
   type NodeAddresses,
   type QuorumSizes,
-} from './membership.ts';
+} from '../../replication/membership.ts';
 export type {
   ChangeMembership,
   Command,
@@ -31,15 +31,15 @@ export type {
   ReplicaTimer,
   Room,
   Value,
-} from './messages.ts';
-export type { PulseMessage } from './node-heartbeat.ts';
-export { PULSE, Pulse } from './node-heartbeat.ts';
-export { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from './options.ts';
-export { Reconfiguration } from './reconfiguration.ts';
-export type { ReplicaOptions } from './replica.ts';
-export { EARLY } from './role.ts';
-export type { PeerMessage } from './schema.ts';
-export { isPeerMessage } from './schema.ts';
+} from '../../replication/messages.ts';
+export type { PulseMessage } from '../../replication/node-heartbeat.ts';
+export { PULSE, Pulse } from '../../replication/node-heartbeat.ts';
+export { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../replication/options.ts';
+export { Reconfiguration } from '../../replication/reconfiguration.ts';
+export type { ReplicaOptions } from '../../replication/replica.ts';
+export { EARLY } from '../../replication/role.ts';
+export type { PeerMessage } from '../../replication/schema.ts';
+export { isPeerMessage } from '../../replication/schema.ts';
 export type {
   Call,
   CallOutcome,
@@ -48,7 +48,7 @@ export type {
   Question,
   SessionClientMessage,
   SessionClientOptions,
-} from './session-client.ts';
-export type { Execution, Session } from './sessions.ts';
-export { NO_SESSION, outcomeBytes, SECRET_SESSION_MIN } from './sessions.ts';
-export { type ClockedWorld, multiPaxosSpec, oneLeaseholder } from './spec.ts';
+} from '../../replication/session-client.ts';
+export type { Execution, Session } from '../../replication/sessions.ts';
+export { NO_SESSION, outcomeBytes, SECRET_SESSION_MIN } from '../../replication/sessions.ts';
+export { type ClockedWorld, multiPaxosSpec, oneLeaseholder } from '../../replication/spec.ts';

@@ -1,8 +1,8 @@
 import type { Drawing } from '../../kernel/index.ts';
 import { colorOf, downRow, lastNumbers, type TableCell, table } from '../picture-table.ts';
-import { formatBallot } from './ballot.ts';
-import { everyone } from './membership.ts';
-import type { Replica } from './replica.ts';
+import { formatBallot } from '../../replication/ballot.ts';
+import { everyone } from '../../replication/membership.ts';
+import type { Replica } from '../../replication/replica.ts';
 
 const SLOTS_SHOWN = 6;
 

@@ -4,7 +4,7 @@ import { closeSync, existsSync, fdatasyncSync, openSync, rmSync, statfsSync, wri
 import { connect } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { DEFAULT_TIMING } from '../../protocols/multi-paxos/options.ts';
+import { DEFAULT_TIMING } from '../../replication/options.ts';
 import { spaceOf } from '../../runtimes/host/disk.ts';
 import { descriptorsMax } from '../../runtimes/host/net/admission.ts';
 import { parseEndpoint } from '../../runtimes/host/net/endpoint.ts';

@@ -1,4 +1,4 @@
-import { DEFAULT_TIMING, driftFactor } from '../../protocols/multi-paxos/options.ts';
+import { DEFAULT_TIMING, driftFactor } from '../../replication/options.ts';
 import { StoppedError } from './backends/stopped.ts';
 import type { Clock } from './clock.ts';
 import { LeaseLostError } from './errors.ts';

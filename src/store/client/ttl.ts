@@ -12,7 +12,7 @@
  * client has its own leases, because attaching a key to a lease requires write access to all of its other keys.
  */
 import { assert } from '../../kernel/assert.ts';
-import { DEFAULT_TIMING } from '../../protocols/multi-paxos/options.ts';
+import { DEFAULT_TIMING } from '../../replication/options.ts';
 import type { Operation, OperationResponse, PutRequest } from '../api/kv_pb.ts';
 import { describe } from './bytes.ts';
 import type { Clock } from './clock.ts';

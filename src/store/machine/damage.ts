@@ -4,7 +4,7 @@
  * because they would execute the command and the states would diverge.
  */
 import { DamagedRowError } from '../../kernel/storage.ts';
-import type { Moment } from '../../protocols/state-machine.ts';
+import type { Moment } from '../../replication/state-machine.ts';
 import type { StoreRefusal } from '../api/command_pb.ts';
 import { INDEX } from './mvcc/index-nodes.ts';
 import type { Versions } from './mvcc/versions.ts';

@@ -1,5 +1,5 @@
 import { afterPrefix, MAX_KEY } from '../../kernel/storage.ts';
-import type { Outcome } from '../../protocols/state-machine.ts';
+import type { Outcome } from '../../replication/state-machine.ts';
 import type { StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import type { StoreMachine } from './machine.ts';
 import { INDEX } from './mvcc/index-nodes.ts';

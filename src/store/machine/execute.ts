@@ -1,6 +1,6 @@
 /** Executes the store's replicated commands. Everything here must be deterministic. */
 import { assert } from '../../kernel/assert.ts';
-import type { Moment, Outcome } from '../../protocols/state-machine.ts';
+import type { Moment, Outcome } from '../../replication/state-machine.ts';
 import type { IncrementRequest, StoreRefusal } from '../api/command_pb.ts';
 import type { CompactRequest } from '../api/kv_pb.ts';
 import type { LeaseGrantRequest } from '../api/lease_pb.ts';

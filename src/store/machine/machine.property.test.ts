@@ -6,7 +6,7 @@ import { hashHex } from '../../kernel/data/hash.ts';
 import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import { afterPrefix, DamagedRowError } from '../../kernel/storage.ts';
 import { StoreSpecification } from '../../lab/scenarios/store/shards/specification.ts';
-import type { Outcome } from '../../protocols/state-machine.ts';
+import type { Outcome } from '../../replication/state-machine.ts';
 import { StoreRequest } from '../api/command_pb.ts';
 import { Compare } from '../api/kv_pb.ts';
 import { AT, apply, execute, executeCommand, read, rowsExceptIndex } from './execute.fixture.ts';

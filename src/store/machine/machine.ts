@@ -1,6 +1,6 @@
 import { assert } from '../../kernel/assert.ts';
 import type { Storage, View } from '../../kernel/storage.ts';
-import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../protocols/state-machine.ts';
+import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../replication/state-machine.ts';
 import { Asker, type StoreRefusal, type StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import type { RangeRequest, TxnRequest } from '../api/kv_pb.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';

@@ -6,7 +6,7 @@
  *   operation    [revision, number of writes, branches taken and keys deleted…], see `ResponseBuilder`
  *   all others   [revision]
  */
-import type { Outcome } from '../../protocols/state-machine.ts';
+import type { Outcome } from '../../replication/state-machine.ts';
 import { StoreErrorCode, type StoreRefusal, type StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import type { Operation } from '../api/kv_pb.ts';
 import { grantedTtlSeconds } from './lease/leases.ts';

@@ -1,6 +1,6 @@
 import { type Drawing, MAX_KEY, processOf, type World } from '../../../kernel/index.ts';
 import { drawReplicaLogs } from '../../../protocols/multi-paxos/picture.ts';
-import { Replica } from '../../../protocols/multi-paxos/replica.ts';
+import { Replica } from '../../../replication/replica.ts';
 import { type TableCell, type TableRow, table } from '../../../protocols/picture-table.ts';
 import { REPLICA } from '../../../store/machine/process-names.ts';
 import { CoreReplica } from '../../../store/sharding/core/replica.ts';

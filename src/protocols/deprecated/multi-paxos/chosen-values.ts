@@ -1,6 +1,6 @@
 import { type Address, equal, print } from '../../../kernel/index.ts';
-import type { Slot } from '../../multi-paxos/log.ts';
-import { ChosenValues as CurrentChosenValues } from '../../multi-paxos/spec.ts';
+import type { Slot } from '../../../replication/log.ts';
+import { ChosenValues as CurrentChosenValues } from '../../../replication/spec.ts';
 
 /** Checks that the value chosen for a slot never changes, even across crashes. */
 export class ChosenValues extends CurrentChosenValues {

@@ -1,5 +1,5 @@
 import { decode, encode } from '../../../kernel/index.ts';
-import type { Outcome } from '../../state-machine.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 
 /**
  * Serializes a 0.1 state machine's reply into an `Outcome` (an array of numbers), one number per byte. The session

@@ -1,7 +1,7 @@
 import type { Departure, NodeId, Storage } from '../../../kernel/index.ts';
-import type { ReplicaOutput, ReplicaRecord } from '../../multi-paxos/messages.ts';
-import type { Timing } from '../../multi-paxos/options.ts';
-import { Replica as CurrentReplica, type ReplicaOptions } from '../../multi-paxos/replica.ts';
+import type { ReplicaOutput, ReplicaRecord } from '../../../replication/messages.ts';
+import type { Timing } from '../../../replication/options.ts';
+import { Replica as CurrentReplica, type ReplicaOptions } from '../../../replication/replica.ts';
 import { completeMembership, type OldMembership } from './membership.ts';
 import { ReplicaStorage } from './replica-storage.ts';
 import {

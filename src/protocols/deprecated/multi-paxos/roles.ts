@@ -1,17 +1,17 @@
 /** Roles for a replica built with the arguments of version 0.1. Each is a thin subclass of the current role. */
 import { type Address, type Departure, MAX_KEY } from '../../../kernel/index.ts';
 import { stagingOf } from '../../../kernel/staging.ts';
-import { Acceptor } from '../../multi-paxos/acceptor.ts';
-import type { Ballot } from '../../multi-paxos/ballot.ts';
-import { CatchUp } from '../../multi-paxos/catch-up.ts';
-import { type Candidate, Election } from '../../multi-paxos/election.ts';
-import { Leader } from '../../multi-paxos/leader.ts';
-import { Learner } from '../../multi-paxos/learner.ts';
-import { type Slot, slotAfter } from '../../multi-paxos/log.ts';
-import type { PaxosMessage, ReplicaOutput, ReplicaRecord, Request, Value } from '../../multi-paxos/messages.ts';
-import { READ_INDEX_IDS_PER_BOOT, Reader } from '../../multi-paxos/reader.ts';
-import type { Replica } from '../../multi-paxos/replica.ts';
-import { EARLY } from '../../multi-paxos/role.ts';
+import { Acceptor } from '../../../replication/acceptor.ts';
+import type { Ballot } from '../../../replication/ballot.ts';
+import { CatchUp } from '../../../replication/catch-up.ts';
+import { type Candidate, Election } from '../../../replication/election.ts';
+import { Leader } from '../../../replication/leader.ts';
+import { Learner } from '../../../replication/learner.ts';
+import { type Slot, slotAfter } from '../../../replication/log.ts';
+import type { PaxosMessage, ReplicaOutput, ReplicaRecord, Request, Value } from '../../../replication/messages.ts';
+import { READ_INDEX_IDS_PER_BOOT, Reader } from '../../../replication/reader.ts';
+import type { Replica } from '../../../replication/replica.ts';
+import { EARLY } from '../../../replication/role.ts';
 import { ReplicaStorage, ROWS } from './replica-storage.ts';
 
 /** @deprecated The outputs of a replica that was built with the arguments of version 0.1. Use `ReplicaOutput`. */

@@ -1,4 +1,4 @@
-import { SessionClient as CurrentClient, type SessionClientOptions } from '../../multi-paxos/session-client.ts';
+import { SessionClient as CurrentClient, type SessionClientOptions } from '../../../replication/session-client.ts';
 
 /** @deprecated Use `SessionClientOptions`, and set its `life` to the node's incarnation number (`Boot.life`). */
 export type OldSessionClientOptions = Omit<SessionClientOptions, 'life'>;

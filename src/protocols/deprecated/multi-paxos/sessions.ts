@@ -1,7 +1,7 @@
 import type { Storage } from '../../../kernel/index.ts';
-import { DEFAULT_LIMITS, type Limits } from '../../multi-paxos/options.ts';
-import { Sessions as CurrentSessions, type Execution, NO_SESSION } from '../../multi-paxos/sessions.ts';
-import type { Outcome } from '../../state-machine.ts';
+import { DEFAULT_LIMITS, type Limits } from '../../../replication/options.ts';
+import { Sessions as CurrentSessions, type Execution, NO_SESSION } from '../../../replication/sessions.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import { outcomeOf, replyOf } from './outcome.ts';
 
 /** @deprecated Use `Limits`. */

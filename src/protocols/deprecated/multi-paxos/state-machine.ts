@@ -1,5 +1,5 @@
 import { afterPrefix } from '../../../kernel/index.ts';
-import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../state-machine.ts';
+import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../../replication/state-machine.ts';
 import { outcomeOf, replyOf } from './outcome.ts';
 import { ROWS } from './replica-storage.ts';
 

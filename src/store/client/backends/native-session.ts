@@ -3,13 +3,13 @@ import { type ArmedTimer, Node, type Resident } from '../../../kernel/node.ts';
 import { step } from '../../../kernel/process.ts';
 import { isBytes } from '../../../kernel/realms.ts';
 import type { PaxosMessage } from '../../../protocols/index.ts';
-import { DEFAULT_TIMING } from '../../../protocols/multi-paxos/options.ts';
+import { DEFAULT_TIMING } from '../../../replication/options.ts';
 import {
   type CallOutcome,
   SessionClient,
   type SessionClientMessage,
-} from '../../../protocols/multi-paxos/session-client.ts';
-import { NO_SESSION } from '../../../protocols/multi-paxos/sessions.ts';
+} from '../../../replication/session-client.ts';
+import { NO_SESSION } from '../../../replication/sessions.ts';
 import { FORMAT_0_3 } from '../../../runtimes/host/directory/format.ts';
 import type { Blocker } from '../../api/calls/blocker.ts';
 import { type NativeReply, RANDOM_SESSION_MIN, type ToSession, type View } from '../../api/calls/native-messages.ts';

@@ -10,7 +10,7 @@
  * Both can only be late, provided that no clock runs more than `driftMax` fast. A bucket is written only by the client
  * that created it.
  */
-import { DEFAULT_TIMING } from '../../../protocols/multi-paxos/options.ts';
+import { DEFAULT_TIMING } from '../../../replication/options.ts';
 import type { Compare, Operation, RangeRequest } from '../../api/kv_pb.ts';
 import { describe } from '../bytes.ts';
 import { InvalidArgumentError } from '../errors.ts';

@@ -1,6 +1,6 @@
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
 import type { Storage } from '../../../kernel/index.ts';
-import type { Moment } from '../../../protocols/state-machine.ts';
+import type { Moment } from '../../../replication/state-machine.ts';
 import type { AuthRequest, StoreErrorCode, StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
 import type { Leases } from '../lease/leases.ts';
 import type { Versions } from '../mvcc/versions.ts';

@@ -2,7 +2,7 @@
  * Evaluates a read-only transaction outside the log. If its compares need more than one step, the replica only fixes the
  * revision to read. The member that received the request then evaluates them from history, while commands go on.
  */
-import type { Outcome } from '../../../protocols/state-machine.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { Compare, Operation, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { Compaction } from '../mvcc/compaction.ts';

@@ -1,4 +1,4 @@
-import type { Outcome } from '../../../protocols/state-machine.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import type {
   DeleteRequest,
   DeleteResponse,

@@ -1,6 +1,6 @@
 import { assert } from '../../../kernel/assert.ts';
 import { SortedMap } from '../../../kernel/data/sorted-map.ts';
-import type { Outcome } from '../../../protocols/state-machine.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { DeleteRequest, KeyValue, Operation, PutRequest, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { EventType } from '../../api/watch_pb.ts';

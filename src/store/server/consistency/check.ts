@@ -13,8 +13,8 @@
  * only after its log has grown by more than lease checkpoints, or a member has reconnected, so an idle store does no work.
  */
 import { address, equal, MAX_KEY, type Message, type NodeId } from '../../../kernel/index.ts';
-import { type Slot, slotAfter } from '../../../protocols/multi-paxos/log.ts';
-import { everyone } from '../../../protocols/multi-paxos/membership.ts';
+import { type Slot, slotAfter } from '../../../replication/log.ts';
+import { everyone } from '../../../replication/membership.ts';
 import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import { checkpointsIn } from '../../machine/lease/leases.ts';

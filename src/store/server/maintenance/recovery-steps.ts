@@ -2,7 +2,7 @@
 import { count, type Schema, text, union } from '../../../kernel/data/schema.ts';
 import type { NodeId } from '../../../kernel/index.ts';
 import { everyone, isMember, type Replica } from '../../../protocols/index.ts';
-import { slotAfter } from '../../../protocols/multi-paxos/log.ts';
+import { slotAfter } from '../../../replication/log.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
 import type { CoreRecoveryCommand, GroupRecoveryCommand } from '../../sharding/disaster-recovery/commands.ts';

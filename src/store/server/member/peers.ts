@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../kernel/index.ts';
-import { everyone, isMember, REMOVED_MAX } from '../../../protocols/multi-paxos/membership.ts';
+import { everyone, isMember, REMOVED_MAX } from '../../../replication/membership.ts';
 import { type Endpoint, parseEndpoint, splitScheme } from '../../../runtimes/host/net/endpoint.ts';
 import { checkPeerAddress } from '../../machine/member-checks.ts';
 import { clusterFormat } from '../keyspace/cluster-format.ts';

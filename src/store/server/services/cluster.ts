@@ -1,5 +1,5 @@
 import type { MembershipChange, NodeAddresses } from '../../../protocols/index.ts';
-import { REMOVED_MAX } from '../../../protocols/multi-paxos/membership.ts';
+import { REMOVED_MAX } from '../../../replication/membership.ts';
 import { type Endpoint, parseEndpoint, splitScheme } from '../../../runtimes/host/net/endpoint.ts';
 import { clusterService, type Member as ListedMember, type MemberListResponse } from '../../api/cluster_pb.ts';
 import type { MemberDescription, MemberStatus } from '../../api/member-status.ts';

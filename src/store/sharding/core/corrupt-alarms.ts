@@ -2,7 +2,7 @@
 import { count, flag, list, record, text, type Variants } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
 import type { NodeId, Storage } from '../../../kernel/index.ts';
-import { isMember, type Membership } from '../../../protocols/multi-paxos/membership.ts';
+import { isMember, type Membership } from '../../../replication/membership.ts';
 import { CORE, type GroupId } from '../map.ts';
 
 /** A replica whose data differs from that of another replica of its group. */

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../kernel/index.ts';
 import { type Ballot, everyone, type Membership, type Replica } from '../../../protocols/index.ts';
-import { slotAfter } from '../../../protocols/multi-paxos/log.ts';
-import type { Value } from '../../../protocols/multi-paxos/messages.ts';
+import { slotAfter } from '../../../replication/log.ts';
+import type { Value } from '../../../replication/messages.ts';
 import { coreCommandV6, groupCommandV6, stampedV6 } from '../formats/requests.ts';
 import { CORE, type GroupId } from '../map.ts';
 import { encodeEnvelope } from '../messages.ts';

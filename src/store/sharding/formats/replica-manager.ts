@@ -1,6 +1,6 @@
 /** The records that the replica manager writes to the write-ahead log, as of format 6. */
 import { count, list, nullable, record, type Schema, union } from '../../../kernel/data/schema.ts';
-import { ballotV4, membershipV4 } from '../../../protocols/multi-paxos/schema.ts';
+import { ballotV4, membershipV4 } from '../../../replication/schema.ts';
 import type { Tombstone } from '../placement/messages.ts';
 import type { ManagerRecord, ReplicaSeed } from '../replica-manager.ts';
 

@@ -20,7 +20,7 @@ import {
   type ValueOf,
   type Variants,
 } from '../../../kernel/data/schema.ts';
-import { ballotV4 } from '../../../protocols/multi-paxos/schema.ts';
+import { ballotV4 } from '../../../replication/schema.ts';
 import type { Page } from '../../machine/portable-state.ts';
 import { CORRUPT_ALARM_COMMANDS_V8 } from '../core/corrupt-alarms.ts';
 import type { Move } from '../map.ts';

@@ -21,7 +21,7 @@ import {
 } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
 import type { Storage } from '../../../kernel/index.ts';
-import { ballotV4 } from '../../../protocols/multi-paxos/schema.ts';
+import { ballotV4 } from '../../../replication/schema.ts';
 import type { CoreMachine } from '../core/machine.ts';
 import type { PrepareCommand } from '../messages.ts';
 import type { CompactionHolds } from '../shard/compaction-holds.ts';

@@ -10,7 +10,7 @@
  *    deduplication record then shows that the request was executed, or keeps every later copy from being executed.
  */
 import { SECRET_SESSION_MIN } from '../../../../protocols/index.ts';
-import type { RefusalReason } from '../../../../protocols/multi-paxos/messages.ts';
+import type { RefusalReason } from '../../../../replication/messages.ts';
 import { type StoreErrorCode, type StoreRefusal, StoreRequest } from '../../../api/command_pb.ts';
 import { CompactRequest } from '../../../api/kv_pb.ts';
 import type { StoreResult, Unfinished } from '../../../machine/outcome.ts';

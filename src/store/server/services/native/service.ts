@@ -16,7 +16,7 @@
 import { type Address, isNodeId, nodeOf } from '../../../../kernel/index.ts';
 import { isBytes } from '../../../../kernel/realms.ts';
 import { NO_SESSION, type PaxosMessage, SECRET_SESSION_MIN } from '../../../../protocols/index.ts';
-import { acknowledgesItself } from '../../../../protocols/multi-paxos/sessions.ts';
+import { acknowledgesItself } from '../../../../replication/sessions.ts';
 import type { Blocker } from '../../../api/calls/blocker.ts';
 import {
   type NativeReply,

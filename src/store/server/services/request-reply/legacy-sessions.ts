@@ -9,7 +9,7 @@ import { randomUUID } from 'node:crypto';
 import { assert } from '../../../../kernel/assert.ts';
 import { encode } from '../../../../kernel/index.ts';
 import { type PaxosMessage, SECRET_SESSION_MIN } from '../../../../protocols/index.ts';
-import { acknowledgesItself } from '../../../../protocols/multi-paxos/sessions.ts';
+import { acknowledgesItself } from '../../../../replication/sessions.ts';
 import {
   type IncomingCall,
   NoAnswerError,

@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { address, encode } from '../kernel/index.ts';
+import { batchOf, commandsOf } from './batch.ts';
+import type { Execute } from './messages.ts';
+import { SECRET_SESSION_MIN } from './sessions.ts';
+
+function commandsFrom(session: number): Execute[] {
+  return Array.from({ length: 30 }, (_, at) => ({
+    type: 'execute',
+    client: address('a', String(at >> 3)),
+    session: session + Math.floor(at / 5),
+    sequence: 100 + at,
+    acknowledged: at,
+    principal: at % 7 === 0 ? 'root' : '',
+    body: new Uint8Array(at).fill(at),
+  }));
+}
+
+test('packed commands come out as they went in, each with its own client, session and principal', () => {
+  const commands = commandsFrom(SECRET_SESSION_MIN);
+  const value = batchOf(commands, 1);
+  assert.deepEqual([value.type, commandsOf(value)], ['packed', commands]);
+});
+
+test('commands of gateways alone stay as earlier members read them', () => {
+  assert.equal(batchOf(commandsFrom(1), 1).type, 'commands');
+});
+
+test('bytes that no leader has packed hold no command', () => {
+  for (const bytes of [new Uint8Array([0xff]), encode(7), encode([7]), encode([['a', 1, '', 1, 0, 'no bytes']])]) {
+    assert.deepEqual(commandsOf({ type: 'packed', timeMs: 0, bytes }), []);
+  }
+});

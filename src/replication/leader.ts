@@ -1,0 +1,614 @@
+import { assert } from '../kernel/assert.ts';
+import { type Address, type NodeId, nodeOf } from '../kernel/index.ts';
+import { type Ballot, isSameBallot } from './ballot.ts';
+import { batchOf, CommandSet, commandsOf } from './batch.ts';
+import type { Candidate } from './election.ts';
+import { commandBytes, NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
+import { everyone, isAcceptQuorum, type Membership } from './membership.ts';
+import type { Abdicate, Accept, Accepted, Command, Heartbeat, HeartbeatAck, Request, Value } from './messages.ts';
+import { untilBeatMs } from './node-heartbeat.ts';
+import { driftFactor, LEASE_MS_MAX } from './options.ts';
+import type { Replica } from './replica.ts';
+import { EARLY, Role } from './role.ts';
+import { acknowledgesItself } from './sessions.ts';
+
+/**
+ * Digits of a cluster id. etcd clients expect a 64-bit id other than 0, which any 15 non-zero hexadecimal digits give.
+ */
+const DIGITS = [...'123456789abcdef'];
+const ID_DIGITS = 15;
+/**
+ * A proposal's retransmission timeout doubles with each resend, in case the link is just slow, up to this many times.
+ */
+const DOUBLINGS_MAX = 4;
+/** A pipeline up to this size costs little to resend, so it is resent without backoff if it seems lost. */
+const SMALL_PIPELINE_BYTES = 16 * 1024;
+/**
+ * Delay before the leader sends an extra heartbeat to announce chosen slots. A client that writes sequentially triggers
+ * the next proposal within this time, and that proposal carries the announcement instead.
+ */
+const ANNOUNCE_DELAY_MS = 1;
+/**
+ * Number of election timeouts after which the leader considers a member down. Followers detect a dead leader sooner.
+ */
+const SILENT_TIMEOUTS = 4;
+/** Factors applied to the lease length at each heartbeat: it grows if the lease has lapsed, and shrinks otherwise. */
+const LEASE_WIDENING = 1.25;
+const LEASE_NARROWING = 0.99;
+
+/** A value that is proposed but not yet chosen. */
+export interface Proposal {
+  readonly value: Value;
+  readonly votes: Set<NodeId>;
+  readonly bytes: number;
+  sentAtMs: number;
+  /** Number of times that the proposal was sent. */
+  copies: number;
+}
+
+/** What the leader knows about a member from its latest heartbeat acknowledgement. */
+export interface Progress {
+  readonly beat: number;
+  /** Send time of the acknowledged heartbeat, by the leader's clock. */
+  readonly sentAtMs: number;
+  readonly leaseMs: number;
+  readonly chosen: Slot;
+  readonly isLowOnSpace: boolean;
+}
+
+/** The leader's state, from its election until it steps down. */
+export interface Term {
+  readonly ballot: Ballot;
+  /** The highest-ballot vote that phase 1 found for each slot. These values must be proposed again. */
+  readonly recovered: Map<Slot, Vote>;
+  /** Slots up to this one get recovered values or no-ops, and must be executed before a read is served. */
+  recoveredThrough: Slot;
+  /** Upper bound on the slots in which an earlier leader may have proposed a value. */
+  readonly proposedThrough: Slot;
+  /**
+   * Whether an earlier leader may still hold a lease. Meanwhile this leader proposes, but executes and answers nothing.
+   */
+  isWaiting: boolean;
+  /**
+   * Leadership transfer that was requested while `isWaiting` and starts once earlier leaders' leases expire, or null.
+   */
+  pendingTransfer: Abdicate | null;
+  /** Lease length that heartbeats request. Invariant: `leaseMs <= LEASE_MS_MAX`. */
+  leaseMs: number;
+  /** Invariant: every slot with `chosen < slot < nextSlot` is in `proposals`. */
+  nextSlot: Slot;
+  readonly proposals: Map<Slot, Proposal>;
+  queue: Command[];
+  /**
+   * Size of the commands in `queue`. In a shard group, it includes commands held back until they are assigned a
+   * revision.
+   */
+  queueBytes: number;
+  /**
+   * Commands that the state machine itself issued (`StateMachine.due`), such as lease expiries, and that are not yet
+   * proposed.
+   */
+  due: readonly Uint8Array[];
+  /**
+   * Whether a client waits for a command that the state machine will issue. `StateMachine.due` is then polled before
+   * the next proposal, instead of at the next heartbeat.
+   */
+  isDueAwaited: boolean;
+  /** Commands that are queued or proposed. Used to drop the retries of waiting clients. */
+  readonly inFlight: CommandSet;
+  /** Invariant: the sum of `bytes` over `proposals`. */
+  proposedBytes: number;
+  /** Number of the last heartbeat sent. */
+  beat: number;
+  readonly progress: Map<NodeId, Progress>;
+  /** Slot of the membership change that added each member, for the members added during this term. */
+  readonly addedAt: Map<NodeId, Slot>;
+  /** Time of the election, by the leader's clock. */
+  readonly sinceMs: number;
+  /** Time at which the heartbeat timer last fired. */
+  beatAtMs: number;
+  /**
+   * Time of the election, or of the leader's last stall or wake-up from quiescence. Heartbeats have been sent without
+   * interruption only since then, so earlier silence is not held against a member.
+   */
+  awakeSinceMs: number;
+  /**
+   * Replicated time (the clock that is carried in log entries) when this leader was elected. Its proposals are stamped
+   * with `reachedMs + (now - sinceMs)`.
+   */
+  readonly reachedMs: number;
+}
+
+/**
+ * The leader runs phase 2 for a pipeline of slots. Each slot holds a batch of the commands that arrived since the
+ * previous proposal. The leader sends `accept` to its own acceptor like to any other, so its own vote counts only once
+ * it is durable.
+ *
+ * Leader leases ("Paxos Made Live", section 5.2): an acceptor that acknowledges a heartbeat grants a lease. While a
+ * phase-2 quorum's grants last, no other replica reveals a write, so the leader serves reads without a round trip.
+ *
+ * Failover elects first and waits afterwards, so the election overlaps with the old lease:
+ *   1. Each promise reports the time left on the acceptor's grant.
+ *   2. The new leader proposes at once, but executes and answers nothing until the longest reported grant has expired.
+ *   3. The old leader cannot renew its lease, because a quorum now rejects its heartbeats.
+ *
+ *     old leader   heartbeat ───────── reads under its lease ──────┤
+ *     acceptor         grants 250 ms      promises, "150 ms left"    │
+ *     new leader                     prepare    elected, proposes ··· waits ┤ executes, answers
+ *
+ * docs/internals/replication.md lists all eight failover rules.
+ */
+export class Leader extends Role {
+  /** @internal */
+  static readonly laterClasses: readonly object[] = [CommandSet];
+  /** Null unless this replica is the leader. @internal */
+  term: Term | null = null;
+
+  lead({ ballot, votes }: Candidate, replica: Replica): void {
+    assert(this.term === null, 'a leader must step down before it is elected again');
+    const { chosen } = replica.learner;
+    let recoveredThrough = chosen;
+    let reachedMs = replica.learner.timeMs;
+    for (const { slot, value } of votes.values()) {
+      if (slot > recoveredThrough) recoveredThrough = slot;
+      if ('timeMs' in value) reachedMs = Math.max(reachedMs, value.timeMs);
+    }
+    const waitMs = replica.election.leasedUntilMs - this.now();
+    if (waitMs > 0) this.setTimer('wait', waitMs);
+    this.term = {
+      ballot,
+      recovered: votes,
+      recoveredThrough,
+      proposedThrough: (recoveredThrough + replica.limits.pipelineSlotsMax) as Slot,
+      isWaiting: waitMs > 0,
+      pendingTransfer: null,
+      leaseMs: 0,
+      nextSlot: slotAfter(chosen),
+      proposals: new Map(),
+      queue: [],
+      queueBytes: 0,
+      due: [],
+      isDueAwaited: false,
+      inFlight: new CommandSet(),
+      proposedBytes: 0,
+      beat: 0,
+      progress: new Map(),
+      addedAt: new Map(),
+      sinceMs: this.now(),
+      beatAtMs: this.now(),
+      awakeSinceMs: this.now(),
+      reachedMs,
+    };
+    replica.learner.machine.lead(reachedMs - this.now());
+    this.output({ type: 'leading', ballot }, EARLY);
+    this.onHeartbeatTimer(replica);
+    replica.passiveLearners?.lead(replica);
+    this.propose(replica);
+  }
+
+  /** The leases of all earlier leaders have expired, so this leader may execute and answer. */
+  onWaitTimer(replica: Replica): void {
+    const { term } = this;
+    if (term === null) return;
+    term.isWaiting = false;
+    if (term.pendingTransfer !== null) this.send(this.self, term.pendingTransfer, EARLY);
+    this.setTimer('execute', 0);
+    replica.reader.answerConfirmed(replica);
+  }
+
+  /**
+   * Returns whether this leader may act on the state machine's leader-only state, such as client lease deadlines, by
+   * calling `StateMachine.consult` and `StateMachine.due`. If not, starts the work that makes those calls safe.
+   *
+   * An earlier leader may have proposed a lease expiry that phase 1 did not find. A third leader could still find and
+   * choose it, and so revoke a lease that this leader has renewed. To rule that out, this leader first fills every slot
+   * that earlier leaders could have used (up to `proposedThrough`) with no-ops.
+   */
+  settleDue({ learner: { chosen, machine } }: Replica): boolean {
+    const { term } = this;
+    if (term === null || chosen < term.recoveredThrough) return false;
+    if (chosen >= term.proposedThrough || machine.mayRest?.() !== false) return true;
+    term.recoveredThrough = term.proposedThrough;
+    this.setTimer('propose', 0);
+    return false;
+  }
+
+  /**
+   * Proposes the state machine's own commands (`StateMachine.due`) without waiting for the next heartbeat, because a
+   * client waits for one of them. Calls made before that proposal share its slot.
+   */
+  proposeDueSoon(): void {
+    if (this.term === null || this.term.isDueAwaited) return;
+    this.term.isDueAwaited = true;
+    this.setTimer('propose', 0);
+  }
+
+  private collectDue(term: Term, replica: Replica): void {
+    if (term.due.length > 0 || !this.settleDue(replica)) return;
+    const { machine, membership } = replica.learner;
+    term.isDueAwaited = false;
+    term.due = machine.due(this.now(), membership.format ?? 0);
+  }
+
+  /**
+   * Ends this leadership and refuses all pending commands. Queued commands are refused as definitely not executed.
+   * Proposed commands may still be chosen, so their result is reported as unknown.
+   */
+  stepDown(): void {
+    const { term } = this;
+    if (term === null) return;
+    this.term = null;
+    this.cancelTimer('heartbeat');
+    if (term.isWaiting) this.cancelTimer('wait');
+    for (const { value } of term.proposals.values()) {
+      for (const command of commandsOf(value)) this.refuse(command, 'noLeader', false);
+    }
+    for (const command of term.queue) this.refuse(command, 'noLeader', true);
+  }
+
+  // ----------------------------------------------------------------------------------------------- phase 2
+
+  onRequest({ command }: Request, { election, limits, node }: Replica): void {
+    if (command.type === 'execute' && acknowledgesItself(command)) return this.refuse(command, 'acknowledged', false);
+    const { term } = this;
+    if (term === null) {
+      const { leader } = election;
+      if (leader === null || leader === node) return this.refuse(command, 'noLeader', true);
+      return this.send(this.peer(leader), { type: 'request', command });
+    }
+    if (term.inFlight.has(command)) return;
+    if (term.queueBytes >= limits.queueBytesMax) return this.refuse(command, 'overloaded', true);
+    term.inFlight.add(command);
+    term.queue.push(command);
+    term.queueBytes += commandBytes(command);
+    if (term.queue.length === 1) this.setTimer('propose', 0);
+  }
+
+  /**
+   * Phase 2a: fills the pipeline, first with values recovered in phase 1 and then with new batches. After proposing a
+   * membership change, proposes nothing more until that change is chosen.
+   */
+  propose(replica: Replica): void {
+    const { term } = this;
+    if (term === null) return;
+    const { learner, limits, reconfiguration } = replica;
+    if (term.isDueAwaited && !term.isWaiting) this.collectDue(term, replica);
+    const hasCapacity = () =>
+      term.proposals.size < limits.pipelineSlotsMax && term.proposedBytes < limits.pipelineBytesMax;
+    while (hasCapacity() && reconfiguration.slot <= learner.chosen) {
+      const slot = term.nextSlot;
+      const value = this.valueFor(slot, term, replica);
+      if (value === null) return;
+      assert(!term.proposals.has(slot), () => `a leader must propose only one value for slot ${slot}`);
+      term.nextSlot = slotAfter(slot);
+      if (value.type === 'listener' || (value.type === 'membership' && !this.isFounding(slot)))
+        reconfiguration.slot = slot;
+      const bytes = sizeOf(value);
+      term.proposedBytes += bytes;
+      term.proposals.set(slot, { value, votes: new Set(), bytes, sentAtMs: this.now(), copies: 1 });
+      this.sendAccept(replica.participants(), slot, value, term.ballot, learner.chosen);
+    }
+  }
+
+  /**
+   * Returns the value to propose, or null for none. A value recovered in phase 1 takes precedence, and gaps get no-ops.
+   */
+  private valueFor(slot: Slot, term: Term, replica: Replica): Value | null {
+    const found = term.recovered.get(slot);
+    if (found !== undefined) return found.value;
+    if (this.isFounding(slot)) {
+      return { type: 'membership', membership: { ...replica.learner.membership, cluster: this.generateClusterId() } };
+    }
+    return slot <= term.recoveredThrough ? { type: 'noop' } : this.nextValue(term, replica);
+  }
+
+  /** Returns a random id for a new cluster. */
+  generateClusterId(): string {
+    return Array.from({ length: ID_DIGITS }, () => this.choose(DIGITS)).join('');
+  }
+
+  /** Returns whether this is the first slot, which is reserved for the initial membership and the cluster id. */
+  protected isFounding(slot: Slot): boolean {
+    return slot === 1;
+  }
+
+  /**
+   * Returns whether a membership change may be proposed, which requires all earlier slots to be chosen. Otherwise a
+   * vote for the change could sit in a slot beyond those that the next leader recovers. A third leader could later
+   * recover it, and so undo the membership changes that the second leader made.
+   */
+  protected mayChangeMembers({ proposals }: Term): boolean {
+    return proposals.size === 0;
+  }
+
+  private nextValue(term: Term, { passiveLearners, learner, limits, reconfiguration }: Replica): Value | null {
+    const membership = reconfiguration.next(learner.membership);
+    if (membership !== null && !this.mayChangeMembers(term)) return null;
+    const change = membership && reconfiguration.pending?.change;
+    if (change && passiveLearners?.isPassiveChange(change, learner.membership)) return { type: 'listener', change };
+    if (membership !== null) return { type: 'membership', membership };
+    // Replicated time uses no wall clock, so that clock skew between leaders cannot expire sessions or leases.
+    const timeMs = term.reachedMs + Math.floor(this.now() - term.sinceMs);
+    if (term.due.length > 0) {
+      const commands = term.due;
+      term.due = [];
+      return { type: 'due', timeMs, commands };
+    }
+    if (term.queue.length > 0 && !learner.isFlushBehind(limits))
+      return batchOf(takeBatch(term, limits.batchBytesMax), timeMs, limits.packedCommandsMin);
+    const waitMs = learner.machine.wakeAtMs() - timeMs;
+    if (waitMs <= 0) return term.proposals.size === 0 ? { type: 'tick', timeMs } : null;
+    if (waitMs < Number.POSITIVE_INFINITY) this.setTimer('propose', waitMs);
+    return null;
+  }
+
+  private sendAccept(nodes: Iterable<NodeId>, slot: Slot, value: Value, ballot: Ballot, chosen: Slot): void {
+    const accept: Accept = { type: 'accept', ballot, slot, value, chosen }; // one object for all members, so it is encoded once
+    for (const node of nodes) this.send(this.peer(node), accept, EARLY);
+  }
+
+  onAccepted(from: Address, { ballot, slot }: Accepted, replica: Replica): void {
+    const { term } = this;
+    if (term === null || !isSameBallot(term.ballot, ballot)) return;
+    term.proposals.get(slot)?.votes.add(nodeOf(from));
+    // This member is making progress and votes in slot order, so its votes for later proposals are probably waiting for
+    // its disk, not lost. Delay the retransmission of those proposals.
+    for (const [later, proposal] of term.proposals) if (later > slot) proposal.sentAtMs = this.now();
+    this.executeChosen(replica);
+  }
+
+  /**
+   * Executes the proposals that have a quorum, in slot order: a slot's quorum depends on the membership changes before
+   * it.
+   */
+  executeChosen(replica: Replica): void {
+    const { term } = this;
+    const { acceptor, learner } = replica;
+    while (term !== null && !term.isWaiting && learner.commandsExecuted === null) {
+      const next = slotAfter(learner.chosen);
+      const proposal = term.proposals.get(next);
+      if (proposal === undefined || !this.isChosen(proposal, learner.membership)) return;
+      // Execution reads the value from the local log, but the quorum may not have included this node, so vote here
+      // first.
+      acceptor.vote({ slot: next, ballot: term.ballot, value: proposal.value }, replica);
+      learner.executeThrough(next, term.ballot, replica);
+    }
+  }
+
+  protected isChosen({ votes }: Proposal, membership: Membership): boolean {
+    return isAcceptQuorum(membership, votes);
+  }
+
+  /** Forgets the progress of members that leave or are added: a name may be reused by a node that has no data. */
+  onMembershipChange(before: Membership, after: Membership, slot: Slot): void {
+    const { term } = this;
+    if (term === null) return;
+    const [oldMembers, newMembers] = [new Set(everyone(before)), new Set(everyone(after))];
+    for (const node of [...oldMembers, ...newMembers]) {
+      if (oldMembers.has(node) && newMembers.has(node)) continue;
+      term.progress.delete(node);
+      if (newMembers.has(node)) term.addedAt.set(node, slot);
+      else term.addedAt.delete(node);
+    }
+  }
+
+  /** Removes chosen slots from the pipeline, including those that this leader learned of from another replica. */
+  releaseChosenProposals(chosen: Slot): void {
+    const { term } = this;
+    if (term === null) return;
+    for (const [slot, { value, bytes }] of term.proposals) {
+      if (slot > chosen) continue;
+      term.proposals.delete(slot);
+      term.proposedBytes -= bytes;
+      for (const command of commandsOf(value)) term.inFlight.delete(command);
+    }
+    assert(
+      term.proposals.size > 0 || term.proposedBytes === 0,
+      () => `an empty pipeline must have 0 bytes (has ${term.proposedBytes})`,
+    );
+    if (term.nextSlot <= chosen) term.nextSlot = slotAfter(chosen);
+  }
+
+  // --------------------------------------------------------------------------------- heartbeats and the lease
+
+  onHeartbeatTimer(replica: Replica): void {
+    const { term } = this;
+    if (term === null) return;
+    const { timing } = replica;
+    if (this.now() - term.beatAtMs > timing.electionMs) term.awakeSinceMs = this.now();
+    term.beatAtMs = this.now();
+    if (!this.hasActiveQuorum(replica)) return replica.resign('noQuorum');
+    if (replica.isLowOnSpace && this.hasTransfereeWithSpace(term, replica)) return this.transferLeadership(replica);
+    replica.reconfiguration.resume(replica);
+    if (replica.quiescence?.tryQuiesce(term, replica)) return;
+    term.leaseMs = this.nextLeaseMs(term, replica);
+    this.sendHeartbeat(replica.participants(), replica);
+    this.resendProposals(term, replica);
+    if (replica.holdsLease(this.now())) this.collectDue(term, replica);
+    if (term.due.length > 0) this.propose(replica);
+    if (replica.soleMember?.tryPause(term, replica)) return;
+    this.setTimer('heartbeat', replica.quiescence === null ? timing.heartbeatMs : untilBeatMs(this.now(), timing));
+  }
+
+  /** Returns whether a command, a membership change or the wait for earlier leases is unfinished. */
+  hasWork({ isWaiting, proposals, queue, due }: Term, { reconfiguration }: Replica): boolean {
+    const isChanging =
+      reconfiguration.pending !== null || reconfiguration.deferred !== null || reconfiguration.slot !== NO_SLOT;
+    return isWaiting || isChanging || proposals.size + queue.length + due.length > 0;
+  }
+
+  /**
+   * Resends overdue proposals to the voters that have not voted. If one of those has acknowledged a later heartbeat, its
+   * link is not congested and the proposal or the vote was probably lost. Backing off would then only stall the log.
+   */
+  private resendProposals(term: Term, { learner, timing }: Replica): void {
+    for (const [slot, proposal] of term.proposals) {
+      const waitedMs = this.now() - proposal.sentAtMs;
+      if (waitedMs < timing.retryMs) continue;
+      const silent = learner.membership.voters.filter((voter) => !proposal.votes.has(voter));
+      const seemsLost =
+        term.proposedBytes <= SMALL_PIPELINE_BYTES &&
+        silent.some((voter) => (term.progress.get(voter)?.sentAtMs ?? Number.NEGATIVE_INFINITY) > proposal.sentAtMs);
+      if (!seemsLost && waitedMs < timing.retryMs * 2 ** Math.min(proposal.copies - 1, DOUBLINGS_MAX)) continue;
+      proposal.sentAtMs = this.now();
+      proposal.copies += 1;
+      this.sendAccept(silent, slot, proposal.value, term.ballot, learner.chosen);
+    }
+  }
+
+  /**
+   * Returns the length of leader lease to request next. It grows if the last lease expired before it was renewed, which
+   * means that it is too short for the current network or event loop delays. Otherwise it slowly shrinks.
+   */
+  private nextLeaseMs({ leaseMs, isWaiting }: Term, replica: Replica): number {
+    const wasGranted = !isWaiting && this.isAcknowledged(replica.learner.membership, () => true);
+    const factor = wasGranted && !replica.holdsLease(this.now()) ? LEASE_WIDENING : LEASE_NARROWING;
+    return Math.floor(Math.min(LEASE_MS_MAX, Math.max(replica.timing.leaseMs, factor * leaseMs)));
+  }
+
+  /**
+   * Schedules an early heartbeat to announce newly chosen slots, unless a following proposal carries that news.
+   * Followers serve watches, so they need to learn of chosen slots quickly.
+   */
+  announceChosenSoon(replica: Replica): void {
+    replica.passiveLearners?.onChosen(replica);
+    if (this.term?.proposals.size === 0 && replica.participants().length > 1) this.setTimer('tell', ANNOUNCE_DELAY_MS);
+  }
+
+  onAnnounceTimer(replica: Replica): void {
+    if (this.term?.proposals.size === 0) this.sendHeartbeat(replica.participants(), replica);
+  }
+
+  sendHeartbeat(nodes: Iterable<NodeId>, replica: Replica): void {
+    const { term } = this;
+    if (term === null) return;
+    term.beat += 1;
+    const { ballot, beat, leaseMs } = term;
+    const { chosen, membership } = replica.learner;
+    const isFull = !isAcceptQuorum(membership, { has: (voter) => !this.isLowOnSpace(voter, replica) });
+    const heartbeat: Heartbeat = {
+      type: 'heartbeat',
+      ballot,
+      beat,
+      sentAtMs: this.now(),
+      leaseMs,
+      hasWaited: !term.isWaiting,
+      chosen,
+      isFull,
+      ...(replica.quiescence !== null && replica.quiescence.proposedFrom !== null && { rests: true }),
+    };
+    for (const node of nodes) this.send(this.peer(node), heartbeat, EARLY);
+  }
+
+  onHeartbeatAck(
+    from: Address,
+    { ballot, beat, sentAtMs, leaseMs = LEASE_MS_MAX, chosen, isShort: isLowOnSpace }: HeartbeatAck,
+  ): void {
+    const { term } = this;
+    if (term === null || !isSameBallot(term.ballot, ballot)) return;
+    const known = term.progress.get(nodeOf(from));
+    if (known === undefined || known.beat < beat)
+      term.progress.set(nodeOf(from), { beat, sentAtMs, leaseMs, chosen, isLowOnSpace });
+  }
+
+  /**
+   * Returns whether this replica holds the leader lease at `nowMs` of its own clock, and so may serve reads locally. A
+   * phase-2 quorum must have acknowledged heartbeats that satisfy `nowMs < sentAtMs + driftFactor * leaseMs`.
+   */
+  holdsLease(nowMs: number, { learner: { membership }, timing }: Replica): boolean {
+    if (this.term === null || this.term.isWaiting) return false;
+    const share = driftFactor(timing);
+    return this.isAcknowledged(membership, ({ sentAtMs, leaseMs }) => nowMs < sentAtMs + share * leaseMs);
+  }
+
+  /**
+   * Raft's CheckQuorum. A leader that can send but not receive must step down, or its heartbeats would block every
+   * election.
+   */
+  private hasActiveQuorum(replica: Replica): boolean {
+    const afterMs = this.activityCutoffMs(replica);
+    return (
+      this.isInGracePeriod(replica) ||
+      this.isAcknowledged(replica.learner.membership, ({ sentAtMs }) => sentAtMs > afterMs)
+    );
+  }
+
+  /** Returns whether the leader was elected or woken so recently that members may not have had time to respond. */
+  isInGracePeriod(replica: Replica): boolean {
+    return this.term !== null && this.term.awakeSinceMs > this.activityCutoffMs(replica);
+  }
+
+  /** Returns whether a member has acknowledged a recent heartbeat. */
+  isAlive(node: NodeId, replica: Replica): boolean {
+    const sentAtMs = this.term?.progress.get(node)?.sentAtMs;
+    return sentAtMs !== undefined && sentAtMs > this.activityCutoffMs(replica);
+  }
+
+  /** Returns the liveness cutoff: a member counts as alive if it has acknowledged a heartbeat sent after this time. */
+  private activityCutoffMs({ detector }: Replica): number {
+    return this.now() - SILENT_TIMEOUTS * Math.max(detector.timeoutMs, this.term?.leaseMs ?? 0);
+  }
+
+  /** Returns whether the latest acknowledgements of a phase-2 quorum satisfy `counts`. */
+  isAcknowledged(membership: Membership, counts: (progress: Progress) => boolean): boolean {
+    const has = (voter: NodeId): boolean => {
+      const known = this.term?.progress.get(voter);
+      return known !== undefined && counts(known);
+    };
+    return isAcceptQuorum(membership, { has });
+  }
+
+  // --------------------------------------------------------------------------------------- leadership transfer
+
+  /**
+   * Returns whether a voter is low on disk space. One that has not responded to this leader is assumed to have space.
+   */
+  private isLowOnSpace(voter: NodeId, { node, isLowOnSpace }: Replica): boolean {
+    return voter === node ? isLowOnSpace : (this.term?.progress.get(voter)?.isLowOnSpace ?? false);
+  }
+
+  /**
+   * Returns whether leadership could be transferred to a voter with free disk space. False for a newly elected leader,
+   * because it may be the only replica that can lead.
+   */
+  private hasTransfereeWithSpace({ isWaiting, progress }: Term, replica: Replica): boolean {
+    const hasSettled = !isWaiting && !this.isInGracePeriod(replica);
+    const { voters } = replica.learner.membership;
+    return hasSettled && voters.some((voter) => progress.has(voter) && !this.isLowOnSpace(voter, replica));
+  }
+
+  /**
+   * Transfers leadership to `named`, or else to the most up-to-date voter, preferring voters with disk space. The
+   * transferee will not wait for earlier leader leases to expire, so the transfer is postponed until this leader has
+   * waited them out itself (failover rule 7).
+   */
+  transferLeadership(replica: Replica, named?: NodeId): void {
+    const { term } = this;
+    if (term === null) return;
+    if (term.isWaiting) {
+      term.pendingTransfer = { type: 'abdicate', ...(named === undefined ? {} : { heir: named }) };
+      return;
+    }
+    const isEligible = (voter: NodeId) => voter !== replica.node && (named === undefined || voter === named);
+    const others = replica.learner.membership.voters.filter(isEligible);
+    const executed = (voter: NodeId) => term.progress.get(voter)?.chosen ?? NO_SLOT;
+    const shortage = (voter: NodeId) => Number(this.isLowOnSpace(voter, replica));
+    const [transferee] = others.sort((a, b) => shortage(a) - shortage(b) || executed(b) - executed(a));
+    if (transferee === undefined) return;
+    replica.resign('handedOver');
+    this.send(this.peer(transferee), { type: 'takeOver', released: term.ballot });
+  }
+}
+
+function takeBatch(term: Term, bytesMax: number): readonly Command[] {
+  let bytes = 0;
+  let count = 0;
+  for (const command of term.queue) {
+    bytes += commandBytes(command);
+    if (count > 0 && bytes > bytesMax) break;
+    count += 1;
+  }
+  const batch = term.queue.splice(0, count);
+  for (const command of batch) term.queueBytes -= commandBytes(command);
+  return batch;
+}

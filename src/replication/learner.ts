@@ -1,0 +1,445 @@
+import { assert } from '../kernel/assert.ts';
+import { finite, tuple } from '../kernel/data/schema.ts';
+import { decodeRow, encodeStored } from '../kernel/data/stored.ts';
+import type { Storage } from '../kernel/index.ts';
+import type { Consequences, Moment, Outcome, StateMachine } from './state-machine.ts';
+import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
+import { commandsOf } from './batch.ts';
+import { NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
+import { isSound, type Membership, membershipOf, quorumSizes } from './membership.ts';
+import type { Command, Flushed, PaxosMessage } from './messages.ts';
+import type { Limits } from './options.ts';
+import type { Replica, ReplicaOptions } from './replica.ts';
+import { EARLY, Role } from './role.ts';
+import { ballotV4, membershipV4, slotV4 } from './schema.ts';
+import { Sessions } from './sessions.ts';
+
+/** Key of the row that records the last slot whose effects are in the storage, like etcd's consistent index. */
+const APPLIED_ROW = 'p';
+/** Size of the log that stays in memory after a `trim` request, so that slightly lagging replicas need no snapshot. */
+const TRIMMED_LOG_BYTES = 1024 * 1024;
+/** A checkpoint of the write-ahead log must free at least this many times as much as it rewrites. */
+const REPEATED_PARTS = 8;
+
+/**
+ * The learner executes chosen values in slot order, without gaps, and periodically flushes the resulting state.
+ *
+ * Invariant: `log.base <= chosen` and `lowWater <= chosen`, and neither `chosen` nor `lowWater` decreases before a
+ * restart. After a crash, the learner starts from the flushed state and replays the slots that the write-ahead log
+ * records as chosen.
+ */
+export class Learner extends Role {
+  /**
+   * High-water mark: all slots up to this one are chosen and executed. It is both Raft's commit index and applied
+   * index.
+   */
+  chosen: Slot = NO_SLOT;
+  /**
+   * A long command, such as a large range delete, runs in several steps. While one does, this is its index in the batch
+   * of slot `chosen + 1`. Null if no slot is partly executed. This field alone decides whether a step begins a command
+   * or resumes one.
+   */
+  commandsExecuted: number | null = null;
+  /** Slots that are known to be chosen and are being executed a page at a time, or null if there are none. */
+  backlog: { readonly through: Slot; readonly ballot: Ballot | null } | null = null;
+  /** Membership after slot `chosen`. A change takes effect from the slot after its own. */
+  membership: Membership;
+  /** Replicated time. Invariant: it never decreases. */
+  timeMs = 0;
+  readonly storage: Storage;
+  readonly machine: StateMachine;
+  readonly sessions: Sessions;
+
+  /**
+   * A ballot at least as high as any at which the slots in the stored state were chosen. Invariant: `chosenBallot <=
+   * acceptor.promised`.
+   */
+  chosenBallot: Ballot = NO_BALLOT;
+  /** Last slot that the write-ahead log records as chosen, as read at start-up or written by `recordVoters`. */
+  recordedChosen: Slot = NO_SLOT;
+  /** Low-water mark: the effects of all slots up to this one are durable in the storage. */
+  lowWater: Slot = NO_SLOT;
+  flushing = false;
+  bytesSinceFlush = 0;
+  /** Bytes flushed since the last checkpoint of the write-ahead log. */
+  bytesSinceBase = 0;
+  /**
+   * Number of flushes left until a `trim` request (drop caches and most of the in-memory log) is carried out, or 0 if
+   * none is pending.
+   */
+  flushesToTrim = 0;
+  /**
+   * Lower flush threshold for when disk space is low. A flush starts at this size or `limits.flushBytes`, whichever is
+   * smaller.
+   */
+  flushBytesMax: number = Number.POSITIVE_INFINITY;
+  /** Whether a received snapshot is loaded but not yet flushed, so that a crash would roll `chosen` back. */
+  adopting = false;
+  /** Whether the voters have changed since `recordVoters` last ran. */
+  hasNewVoters = false;
+
+  constructor({ initial, storage, machine, limits }: ReplicaOptions) {
+    super();
+    if (initial !== null && !isSound(initial)) {
+      const { prepare, accept } = quorumSizes(initial);
+      throw new RangeError(
+        'the quorums of the two phases must intersect: each size must be from 1 to the number of voters, and their sum must ' +
+          `exceed it (got prepare ${prepare}, accept ${accept} and ${initial.voters.length} voters)`,
+      );
+    }
+    this.membership = initial ?? membershipOf([]);
+    this.storage = storage;
+    this.machine = machine;
+    this.sessions = new Sessions(storage, limits);
+  }
+
+  /**
+   * Last chosen slot, for use in log records and acknowledgements. It is 0 while a received snapshot is not yet
+   * flushed, because a crash would then roll `chosen` back.
+   */
+  get durablyChosen(): Slot {
+    return this.adopting ? NO_SLOT : this.chosen;
+  }
+
+  /** Last slot whose execution has started. Clients may already have replies for some of its commands. */
+  get lastStartedSlot(): Slot {
+    return this.commandsExecuted === null ? this.chosen : slotAfter(this.chosen);
+  }
+
+  /**
+   * Returns whether slots up to `through` must be fetched from a peer. False while local execution is still in
+   * progress.
+   */
+  lacks(through: Slot): boolean {
+    return this.chosen < through && this.commandsExecuted === null && this.backlog === null;
+  }
+
+  /**
+   * After a change of voters, logs that the change is chosen, and makes the next heartbeat acknowledgement wait until
+   * that record is durable. The leader relies on those acknowledgements to report the change as done, after which the
+   * removed member is shut down. A crash must not bring the old voters back after that.
+   */
+  recordVoters(replica: Replica): void {
+    if (!this.hasNewVoters || this.adopting) return;
+    this.hasNewVoters = false;
+    this.recordChosen(replica);
+  }
+
+  /** Logs that the executed slots are chosen, so that a restart executes them again without a leader. @internal */
+  recordChosen({ acceptor }: Replica): void {
+    const vote = acceptor.log.get(this.chosen);
+    if (vote === undefined || this.adopting) return; // the slot is flushed, or is being flushed
+    this.persist({ type: 'accepted', vote, chosen: this.chosen });
+    this.recordedChosen = this.chosen;
+    acceptor.durablePromise = NO_BALLOT;
+  }
+
+  // ---------------------------------------------------------------------------------------------- recovery
+
+  /** Loads the last flushed state, and replays the later slots that the write-ahead log records as chosen. */
+  recover(replica: Replica): void {
+    const { acceptor, limits } = replica;
+    const { log } = acceptor;
+    const isUntouched = acceptor.promised.round === 0 && log.last === NO_SLOT && !this.storage.get(APPLIED_ROW);
+    this.reload(replica);
+    if (replica.catchUp.receiving === null) while (!this.machine.reload());
+    // A flush can become durable before the write-ahead log record of an earlier promise does.
+    if (compareBallots(this.chosenBallot, acceptor.promised) > 0) acceptor.promised = this.chosenBallot;
+    if (this.chosen < log.base) {
+      throw new Error(
+        `the storage ends at slot ${this.chosen}, but the write-ahead log starts after slot ${log.base}: ` +
+          'the storage was lost or replaced by an older copy. Replace this member, or restore from a backup',
+      );
+    }
+    this.lowWater = this.chosen;
+    log.dropThrough(this.chosen);
+    if (isUntouched && this.membership.voters.length > 0) acceptor.writeBase(replica);
+    this.executeRecorded(replica);
+    this.setTimer('flush', limits.flushMs);
+  }
+
+  /** Executes all slots up to `recordedChosen` without yielding. */
+  executeRecorded(replica: Replica): void {
+    do {
+      this.continueExecuting(replica);
+      this.executeThrough(this.recordedChosen, null, replica);
+    } while (this.commandsExecuted !== null || this.backlog !== null);
+  }
+
+  private reload({ catchUp }: Replica): void {
+    const row = this.storage.get(APPLIED_ROW);
+    if (row !== undefined)
+      [this.chosen, this.timeMs, this.membership, this.chosenBallot] = decodeRow(appliedRowV4, APPLIED_ROW, row);
+    if (catchUp.receiving !== null) return; // the session rows are not valid until the snapshot is complete
+    this.sessions.reload();
+  }
+
+  // --------------------------------------------------------------------------------------------- execution
+
+  /**
+   * Executes slots up to `through`, as long as the local vote is known to be the chosen value. After `pageBytesMax` of
+   * values, it leaves the rest to a timer so that other work can run.
+   *
+   * @param ballot  ballot of the leader that announced `through` as chosen. A leader proposes one value per slot, so a
+   *   local vote at that ballot is the chosen value. Null during recovery, when the write-ahead log records the votes
+   *   as chosen.
+   */
+  executeThrough(through: Slot, ballot: Ballot | null, replica: Replica): void {
+    let bytes = 0;
+    while (this.chosen < through && this.commandsExecuted === null && replica.catchUp.receiving === null) {
+      const vote = replica.acceptor.log.get(slotAfter(this.chosen));
+      if (vote === undefined) return;
+      if (ballot !== null && !isSameBallot(vote.ballot, ballot)) return;
+      if (bytes >= replica.limits.pageBytesMax) {
+        this.backlog = { through, ballot };
+        return this.setTimer('execute', 0);
+      }
+      bytes += sizeOf(vote.value);
+      this.execute(vote, replica);
+    }
+  }
+
+  /**
+   * Resumes execution that was interrupted to let other work run: first a partly executed command, then the chosen
+   * slots that are still waiting.
+   */
+  continueExecuting(replica: Replica): void {
+    if (this.commandsExecuted !== null) {
+      const vote = replica.acceptor.log.get(slotAfter(this.chosen));
+      assert(vote !== undefined, () => `the partly executed slot ${this.chosen + 1} must be in the log`);
+      this.execute(vote, replica);
+    }
+    if (this.commandsExecuted !== null || this.backlog === null) return;
+    const { through, ballot } = this.backlog;
+    this.backlog = null;
+    this.executeThrough(through, ballot, replica);
+  }
+
+  private execute({ slot, value }: Vote, replica: Replica): void {
+    assert(slot === this.chosen + 1, () => `slots must be executed in order (got ${slot} after ${this.chosen})`);
+    switch (value.type) {
+      case 'noop':
+        break;
+      case 'membership':
+        this.hasNewVoters ||= value.membership.voters.length !== this.membership.voters.length;
+        this.setMembership(value.membership, slot, replica);
+        break;
+      case 'listener':
+        this.setMembership(replica.reconfiguration.afterListener(value.change, this), slot, replica);
+        break;
+      case 'tick':
+      case 'due':
+      case 'packed':
+      case 'commands': {
+        if (this.commandsExecuted === null) this.advanceTime(slot, value.timeMs, replica);
+        if (value.type === 'tick') break;
+        const at = { slot, timeMs: this.timeMs, principal: '', isAlone: replica.isAlone };
+        this.commandsExecuted =
+          value.type === 'due'
+            ? this.executeDue(at, value.commands, replica.isLeader)
+            : this.executeCommands(at, commandsOf(value), replica.isLeader);
+        if (this.commandsExecuted === null) break;
+        return this.setTimer('execute', 0);
+      }
+      default:
+        value satisfies never;
+    }
+    this.assertMidCommand(false);
+    this.chosen = slot;
+    this.noteWritten(sizeOf(value), replica);
+    if (value.type === 'due') this.requestMoreDue(replica);
+  }
+
+  /** Keeps a backlog of the state machine's own commands moving, one slot at a time so that clients get the others. */
+  private requestMoreDue({ leader }: Replica): void {
+    if (leader.term === null || this.machine.hasMoreDue?.() !== true) return;
+    for (const [slot, { value }] of leader.term.proposals) if (slot > this.chosen && value.type === 'due') return;
+    leader.proposeDueSoon();
+  }
+
+  private setMembership(membership: Membership, slot: Slot, { leader }: Replica): void {
+    leader.onMembershipChange(this.membership, membership, slot);
+    this.membership = membership;
+  }
+
+  private advanceTime(slot: Slot, timeMs: number, replica: Replica): void {
+    // A value recovered from an earlier leader can follow a later leader's value in the log, and carry an older time.
+    this.timeMs = Math.max(this.timeMs, timeMs);
+    this.sessions.expire(this.timeMs);
+    const at = { slot, timeMs: this.timeMs, principal: '', isAlone: replica.isAlone };
+    if (this.machine.wakeAtMs() <= at.timeMs) this.emitConsequences(this.machine.wake(at), replica.isLeader);
+  }
+
+  /**
+   * Executes commands that the state machine issued itself (`StateMachine.due`), which have no client session. Returns
+   * null when all are done, or else the index of the command that needs another step.
+   */
+  private executeDue(at: Moment, commands: readonly Uint8Array[], isLeader: boolean): number | null {
+    for (const [index, command] of commands.entries()) {
+      if (index < (this.commandsExecuted ?? 0)) continue;
+      if (this.step(command, index, at, isLeader) === null) return index;
+    }
+    return null;
+  }
+
+  /** Runs one step of the command at `index` of the current slot. Returns null if it needs another step. */
+  private step(command: Uint8Array, index: number, at: Moment, isLeader: boolean): Outcome | null {
+    this.assertMidCommand(index === this.commandsExecuted);
+    const executed = this.machine.apply(command, at);
+    if (executed === null) return null;
+    this.emitConsequences(executed, isLeader);
+    return executed.outcome;
+  }
+
+  /** A machine that disagrees would run the rest of one command in place of another, or one command twice. */
+  private assertMidCommand(expected: boolean): void {
+    const { isMidCommand = expected } = this.machine;
+    assert(
+      isMidCommand === expected,
+      expected ? 'a resumed command must be partly executed' : 'no command may be partly executed between commands',
+    );
+  }
+
+  /**
+   * Counts written bytes, and schedules a flush once there are enough. The flush runs from a timer because it captures
+   * all writes up to the end of the running handler, which could otherwise include part of a slot.
+   */
+  noteWritten(bytes: number, { limits }: Replica): void {
+    this.bytesSinceFlush += bytes;
+    if (this.bytesSinceFlush >= Math.min(limits.flushBytes, this.flushBytesMax) && !this.flushing)
+      this.setTimer('flush', 0);
+  }
+
+  /**
+   * Returns whether the writes that wait for the running flush exceed their limit. The leader then holds back clients'
+   * commands until the flush ends. Those writes are in memory, and the storage may be slower than the log.
+   */
+  isFlushBehind({ flushBytes, queueBytesMax }: Limits): boolean {
+    return this.flushing && this.bytesSinceFlush >= 2 * flushBytes + queueBytesMax;
+  }
+
+  /**
+   * Executes a batch. The leader replies without waiting for its own disk, because chosen values are durable on a
+   * quorum. Returns null when the batch is done, or else the index of the command that needs another step.
+   */
+  protected executeCommands(at: Moment, commands: readonly Command[], isLeader: boolean): number | null {
+    let moment = at;
+    for (let index = this.commandsExecuted ?? 0; index < commands.length; index += 1) {
+      const command = commands[index] as Command;
+      if (command.type === 'open') {
+        const session = this.sessions.open(at.timeMs, command.isSecret ? command.nonce : null);
+        if (isLeader) this.send(command.client, { type: 'opened', nonce: command.nonce, session }, EARLY);
+        continue;
+      }
+      const { client, session, sequence, principal } = command;
+      if (principal !== moment.principal) moment = { ...at, principal };
+      const run = () => this.step(command.body, index, moment, isLeader);
+      const isResumed = index === this.commandsExecuted;
+      const result = isResumed ? this.sessions.resume(command, run) : this.sessions.execute(command, at.timeMs, run);
+      if (result.type === 'unfinished') return index;
+      if (!isLeader) continue;
+      if (result.type === 'refused') this.refuse(command, result.reason, result.reason === 'sessionExpired');
+      else {
+        const reply = this.machine.answer(command.body, result.outcome, principal);
+        this.send(client, { type: 'reply', session, sequence, reply }, EARLY);
+      }
+    }
+    return null;
+  }
+
+  private emitConsequences({ messages, damaged }: Consequences, isLeader: boolean): void {
+    if (damaged !== undefined) this.output({ type: 'damaged', row: damaged }, EARLY);
+    if (isLeader) for (const { to, message } of messages) this.send(to, message as PaxosMessage, EARLY);
+  }
+
+  // -------------------------------------------------------------------------------------- the low-water mark
+
+  /**
+   * Handles a request to drop the caches and most of the in-memory log. Only flushed slots can be dropped, so this
+   * takes two flushes: many more slots may be chosen during the first flush, but only a few during the shorter second
+   * one.
+   */
+  onTrim(replica: Replica): void {
+    this.flushesToTrim = 2;
+    this.onFlushTimer(replica);
+  }
+
+  private trim({ acceptor }: Replica): void {
+    this.flushesToTrim = 0;
+    acceptor.log.shrink(this.lowWater, TRIMMED_LOG_BYTES);
+    this.machine.trim();
+    this.output({ type: 'trimmed' }, EARLY);
+  }
+
+  /** Flushes the executed state to the storage, so that the log up to `chosen` can be dropped. */
+  onFlushTimer(replica: Replica): void {
+    const { acceptor, catchUp, limits } = replica;
+    this.setTimer('flush', limits.flushMs);
+    if (this.flushing) return;
+    // The last part of a snapshot is accepted only between flushes, so needless ones could postpone it forever.
+    if (this.bytesSinceFlush === 0 && catchUp.lacksOnlyMetadata(this)) return;
+    if (catchUp.receiving !== null) return this.beginFlush(this.lowWater); // flush the snapshot rows received so far
+    if (this.commandsExecuted !== null) return; // a flush must not include part of a slot
+    if (this.chosen === this.lowWater) {
+      if (this.flushesToTrim > 0) this.trim(replica);
+      return;
+    }
+    if (!this.machine.save()) return this.setTimer('flush', 0);
+    this.sessions.save();
+    const applied: Applied = [this.chosen, this.timeMs, this.membership, acceptor.promised];
+    this.storage.set(APPLIED_ROW, encodeStored(appliedRowV4, applied));
+    if (this.flushesToTrim === 1) this.trim(replica);
+    else if (this.flushesToTrim > 1) this.flushesToTrim -= 1;
+    this.beginFlush(this.chosen);
+  }
+
+  onFlushed({ chosen }: Flushed, replica: Replica): void {
+    assert(
+      this.adopting || chosen >= this.lowWater,
+      () => `the last flushed slot must not decrease (went from ${this.lowWater} to ${chosen})`,
+    );
+    if (replica.isLeader && this.isFlushBehind(replica.limits)) this.setTimer('propose', 0);
+    this.flushing = false;
+    this.adopting = false;
+    if (chosen === this.lowWater) return;
+    this.lowWater = chosen;
+    if (this.flushesToTrim > 0) this.setTimer('flush', 0);
+    replica.acceptor.log.shrink(chosen, replica.limits.retainedBytes);
+    // A checkpoint of the write-ahead log rewrites the votes of all unflushed slots. Skip it until those are small
+    // compared with the data flushed since the last checkpoint.
+    if (replica.acceptor.log.bytesAbove(chosen) * REPEATED_PARTS > this.bytesSinceBase) return;
+    this.bytesSinceBase = 0;
+    replica.acceptor.writeBase(replica);
+  }
+
+  /** Continues from a complete snapshot, which the state machine has already loaded. */
+  adoptSnapshot(replica: Replica): void {
+    this.reload(replica);
+    this.adopting = true;
+    this.beginFlush(this.chosen);
+  }
+
+  private beginFlush(chosen: Slot): void {
+    this.flushing = true;
+    this.bytesSinceBase += this.bytesSinceFlush;
+    this.bytesSinceFlush = 0;
+    this.flush({ type: 'flushed', chosen });
+  }
+}
+
+type Applied = [chosen: Slot, timeMs: number, membership: Membership, ballot: Ballot];
+const appliedRowV4 = tuple<Applied>(slotV4, finite, membershipV4, ballotV4);
+
+/**
+ * Makes the state machine's data in `storage` the initial state of a new cluster, for example after a restore. The data
+ * counts as the state after slot 1. No log has that slot, so every member that joins receives a snapshot.
+ */
+export function foundOn(storage: Storage, membership: Membership, timeMs: number): void {
+  storage.set(APPLIED_ROW, encodeStored(appliedRowV4, [slotAfter(NO_SLOT), timeMs, membership, NO_BALLOT]));
+}
+
+/** Returns the last slot included in the storage view that is pinned under `name`, or null if there is no such view. */
+export function pinnedThrough(storage: Storage, name: string): Slot | null {
+  const row = storage.pinned(name)?.get(APPLIED_ROW);
+  return row === undefined ? null : decodeRow(appliedRowV4, APPLIED_ROW, row)[0];
+}

@@ -1,0 +1,192 @@
+/**
+ * Linearizable reads without a log entry: lease reads and ReadIndex (Ongaro's Raft thesis, 2014, section 6.4).
+ *
+ * The leader answers once it has executed every slot recovered in phase 1, and knows that it is still the leader. It
+ * knows that while it holds the leader lease, or when a quorum acknowledges a heartbeat that was sent after the read
+ * arrived.
+ *
+ * A follower batches its reads:
+ *   1. It sends one `readIndex` for all reads that have arrived.
+ *   2. The leader confirms its leadership as above, and replies with the last slot that it had started to execute.
+ *   3. The follower executes up to that slot, and answers from its own state.
+ *
+ * Invariant: no follower executes a slot before the leader has finished it. The leader answers reads from its own state
+ * while it executes a long command in several steps, so a follower that finished first would show a write that the
+ * leader then hides.
+ *
+ * If the leader steps down or a message is lost, the read is refused or dropped, and the client retries. Stale reads
+ * skip all of these steps.
+ */
+import type { Address } from '../kernel/index.ts';
+import type { Term } from './leader.ts';
+import type { Slot } from './log.ts';
+import type { Consult, Read, ReadIndex, ReadIndexReply } from './messages.ts';
+import type { Replica, ReplicaOptions } from './replica.ts';
+import { EARLY, Role } from './role.ts';
+
+/** A read that waits for a reply: a client's query, a leader-only query, or a follower's read index request. */
+export type PendingRead =
+  | { readonly type: 'query'; readonly client: Address; readonly id: number; readonly query: unknown }
+  | Consult
+  | { readonly type: 'index'; readonly follower: Address; readonly id: number };
+
+export const READ_INDEX_IDS_PER_BOOT: number = 2 ** 32;
+
+export class Reader extends Role {
+  /**
+   * At the leader: reads that wait until slot `index` is executed and leadership is confirmed, either by the leader
+   * lease or by a quorum's acknowledgement of heartbeat number `beat`. @internal
+   */
+  unconfirmed: { readonly index: Slot; readonly beat: number; readonly reading: PendingRead }[] = [];
+  /** At a follower: reads for which no read index has been requested yet. @internal */
+  batched: PendingRead[] = [];
+  /** At a follower: reads that wait for their read index, by request id. @internal */
+  requested: Map<number, PendingRead[]> = new Map();
+  /** At a follower: reads that wait for `chosen >= index`. @internal */
+  awaiting: { readonly index: Slot; readonly readings: readonly PendingRead[] }[] = [];
+  /** Ids are unique across restarts, so that a late reply from before a crash cannot match a new request. @internal */
+  nextReadIndexId: number;
+
+  constructor({ life }: ReplicaOptions) {
+    super();
+    this.nextReadIndexId = life * READ_INDEX_IDS_PER_BOOT;
+  }
+
+  onRead(client: Address, { id, query, consistency }: Read, replica: Replica): void {
+    const reading: PendingRead = { type: 'query', client, id, query };
+    if (replica.catchUp.receiving !== null)
+      this.refuseRead(reading); // an incomplete snapshot cannot be read
+    else if (consistency === 'stale') this.answer(reading, replica.learner.chosen, replica);
+    else if (replica.isLeader) this.confirm(reading, replica);
+    else if (replica.election.leader === null) this.refuseRead(reading);
+    else if (this.batched.push(reading) === 1) this.setTimer('askIndex', 0);
+  }
+
+  onConsult(consult: Consult, replica: Replica): void {
+    const { leader } = replica.election;
+    if (replica.isLeader) this.confirm(consult, replica);
+    else if (leader === null || leader === replica.node) this.refuseRead(consult);
+    else this.send(this.peer(leader), consult, EARLY);
+  }
+
+  /**
+   * Answers a read at the leader now, or queues it until the leader has executed enough and confirmed its leadership.
+   */
+  private confirm(reading: PendingRead, replica: Replica): void {
+    const { term } = replica.leader;
+    if (term === null) return this.refuseRead(reading);
+    const { lastStartedSlot: begun } = replica.learner;
+    const index = Math.max(begun, term.recoveredThrough) as Slot;
+    if (this.canAnswer(reading, index, term, replica) && replica.holdsLease(this.now()))
+      return this.answer(reading, index, replica);
+    if (this.unconfirmed.length === 0) this.setTimer('heartbeat', 0);
+    this.unconfirmed.push({ index, beat: term.beat + 1, reading });
+  }
+
+  /**
+   * Returns whether the leader has executed enough slots to answer a read. A follower gets a read index only once the
+   * leader has finished executing that slot, so the follower cannot show a write before the leader does.
+   */
+  protected canAnswer(reading: PendingRead, index: Slot, { recoveredThrough }: Term, replica: Replica): boolean {
+    const { chosen, machine } = replica.learner;
+    switch (reading.type) {
+      case 'query':
+        return chosen >= recoveredThrough;
+      case 'index':
+        return chosen >= index;
+      case 'consult':
+        if (!replica.leader.settleDue(replica)) return false;
+        if (machine.prepareConsult?.(reading.question, this.now()) !== false) return true;
+        replica.leader.proposeDueSoon();
+        return false;
+      default:
+        return reading satisfies never;
+    }
+  }
+
+  /** Answers the queued reads that are ready. Called when `chosen` advances or a heartbeat is acknowledged. */
+  answerConfirmed(replica: Replica): void {
+    const { term } = replica.leader;
+    if (term === null || term.isWaiting || this.unconfirmed.length === 0) return;
+    const { membership } = replica.learner;
+    const holdsLease = replica.holdsLease(this.now());
+    this.unconfirmed = this.unconfirmed.filter(({ index, beat, reading }) => {
+      const isConfirmed = holdsLease || replica.leader.isAcknowledged(membership, (progress) => progress.beat >= beat);
+      if (!isConfirmed || !this.canAnswer(reading, index, term, replica)) return true;
+      this.answer(reading, index, replica);
+      return false;
+    });
+  }
+
+  /** Refuses the reads that were waiting for this replica to confirm its leadership. */
+  stepDown(): void {
+    for (const { reading } of this.unconfirmed) this.refuseRead(reading);
+    this.unconfirmed = [];
+  }
+
+  private answer(reading: PendingRead, index: Slot, { acceptor, learner: { machine } }: Replica): void {
+    const { id } = reading;
+    if (reading.type === 'index') {
+      return this.send(reading.follower, { type: 'readIndexReply', id, ballot: acceptor.promised, index }, EARLY);
+    }
+    const isQuery = reading.type === 'query';
+    const reply = isQuery ? machine.read(reading.query) : machine.consult(reading.question, this.now());
+    this.send(reading.client, { type: 'readReply', id, reply }, EARLY);
+  }
+
+  private refuseRead(reading: PendingRead): void {
+    if (reading.type === 'index') return; // the follower's clients will retry
+    const { client, id } = reading;
+    this.send(client, { type: 'refused', of: id, session: 0, reason: 'noLeader', definite: true }, EARLY);
+  }
+
+  // ----------------------------------------------------------------------------------------- reads at a follower
+
+  leaderFound(): void {
+    if (this.batched.length > 0) this.setTimer('askIndex', 0);
+  }
+
+  /** Sends one read index request for the whole batch of reads. */
+  onReadIndexTimer(replica: Replica): void {
+    const { leader } = replica.election;
+    if (replica.isLeader) {
+      for (const reading of this.batched.splice(0)) this.confirm(reading, replica);
+    } else if (leader !== null && this.batched.length > 0) {
+      const id = this.nextReadIndexId;
+      this.nextReadIndexId += 1;
+      this.requested.set(id, this.batched);
+      this.batched = [];
+      // Clients retry after a timeout, so the oldest unanswered request can be dropped.
+      const [oldest = id] = this.requested.keys();
+      if (this.requested.size > replica.limits.pendingReadIndexesMax) this.requested.delete(oldest);
+      this.send(this.peer(leader), { type: 'readIndex', id }, EARLY);
+    }
+  }
+
+  onReadIndex(follower: Address, { id }: ReadIndex, replica: Replica): void {
+    this.confirm({ type: 'index', follower, id }, replica);
+  }
+
+  onReadIndexReply({ id, index }: ReadIndexReply): void {
+    const readings = this.requested.get(id);
+    if (readings === undefined) return;
+    this.requested.delete(id);
+    this.awaiting.push({ index, readings });
+  }
+
+  /** Refuses the reads that wait for their index to be executed, so that their clients try another replica. */
+  private refuseAwaiting(): void {
+    for (const { readings } of this.awaiting.splice(0)) for (const reading of readings) this.refuseRead(reading);
+  }
+
+  /** Answers the reads whose read index this follower has executed. */
+  answerExecuted(replica: Replica): void {
+    // While a snapshot is being received, the storage holds a mix of two states.
+    if (replica.catchUp.receiving !== null) return this.refuseAwaiting();
+    const { chosen } = replica.learner;
+    if (!this.awaiting.some(({ index }) => index <= chosen)) return;
+    const ready = this.awaiting.filter(({ index }) => index <= chosen);
+    this.awaiting = this.awaiting.filter(({ index }) => index > chosen);
+    for (const { index, readings } of ready) for (const reading of readings) this.answer(reading, index, replica);
+  }
+}

@@ -1,0 +1,571 @@
+import { loadStored } from '../kernel/data/stored.ts';
+import {
+  type Address,
+  type Boot,
+  DamagedRowError,
+  equal,
+  type NodeId,
+  nodeOf,
+  Process,
+  type Storage,
+} from '../kernel/index.ts';
+import type { StateMachine } from './state-machine.ts';
+import { Acceptor } from './acceptor.ts';
+import { type Ballot, compareBallots, isSameBallot } from './ballot.ts';
+import { CatchUp } from './catch-up.ts';
+import { Election } from './election.ts';
+import { FailureDetector } from './failure-detector.ts';
+import { assertStep } from './invariants.ts';
+import { Leader } from './leader.ts';
+import { Learner } from './learner.ts';
+import type { Slot } from './log.ts';
+import { everyone, isVoter, type Membership } from './membership.ts';
+import type {
+  Accept,
+  Heartbeat,
+  HeartbeatAck,
+  LeaderLoss,
+  News,
+  PaxosMessage,
+  Prepare,
+  PreVote,
+  Promised,
+  ReadIndexReply,
+  Rejected,
+  ReplicaOutput,
+  ReplicaRecord,
+  ReplicaTimer,
+  Request,
+  Room,
+  TakeOver,
+} from './messages.ts';
+import { DEFAULT_LIMITS, LEASE_MS_MAX, type Limits, type Timing } from './options.ts';
+import { PassiveLearners } from './passive-learners.ts';
+import { Quiescence } from './quiescence.ts';
+import { Reader } from './reader.ts';
+import { Reconfiguration } from './reconfiguration.ts';
+import { EARLY } from './role.ts';
+import { replicaRecordV4 } from './schema.ts';
+import { SoleMember } from './sole-member.ts';
+
+export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
+  readonly timing: Timing;
+  readonly limits: Limits;
+  /** Membership of a new group, or null for a node that joins an existing group. */
+  readonly initial: Membership | null;
+  /**
+   * Starts a new single-member cluster from this replica's data, after a quorum is permanently lost. Default: false.
+   */
+  readonly forceNewCluster?: boolean;
+  /**
+   * Enables quiescence: an idle group sends no heartbeats. All replicas of the group must set it, and their nodes must
+   * run the node heartbeat process (`Pulse`). Default: false.
+   */
+  readonly rests?: boolean;
+  /**
+   * Once the group has this many learners, those not awaiting promotion become passive: they get periodic broadcasts of
+   * chosen values instead of proposals and heartbeats. Cannot be combined with `rests`. Default: never.
+   */
+  readonly audienceFrom?: number;
+  readonly storage: Storage;
+  readonly machine: StateMachine;
+}
+
+/**
+ * A Multi-Paxos replica: proposer, acceptor and learner in one process ("Paxos Made Simple", Lamport, 2001, section 3;
+ * "Paxos Made Live", Chandra, Griesemer, Redstone, 2007; "Paxos Made Moderately Complex", van Renesse, Altinbuken,
+ * 2015).
+ *
+ * Each role keeps its own state in its own file. This class dispatches messages and timers to the roles, and fixes the
+ * order when several roles handle the same message.
+ */
+export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, ReplicaOutput> {
+  /** @internal */
+  readonly node: NodeId;
+  /** @internal */
+  readonly timing: Timing;
+  /** @internal */
+  readonly limits: Required<Limits>;
+
+  /** @internal */
+  readonly acceptor: Acceptor = new Acceptor();
+  /** @internal */
+  readonly learner: Learner;
+  /** @internal */
+  readonly catchUp: CatchUp = new CatchUp();
+  /** @internal */
+  readonly election: Election = new Election();
+  /** @internal */
+  readonly leader: Leader = new Leader();
+  /** @internal */
+  readonly reconfiguration: Reconfiguration = new Reconfiguration();
+  /** @internal */
+  readonly reader: Reader;
+  /** @internal */
+  readonly detector: FailureDetector;
+  /** @internal */
+  readonly quiescence: Quiescence | null;
+  /** @internal */
+  readonly soleMember: SoleMember | null;
+  /** @internal */
+  readonly passiveLearners: PassiveLearners | null;
+
+  /** @internal */
+  readonly forcesNewCluster: boolean;
+  /** Whether this node is low on disk space. @internal */
+  isLowOnSpace = false;
+  /** Whether no quorum has disk space, according to the leader. Commands that need space are then refused. @internal */
+  isFull = false;
+
+  constructor(options: ReplicaOptions) {
+    super();
+    this.node = options.node;
+    this.timing = options.timing;
+    this.limits = { ...DEFAULT_LIMITS, ...options.limits };
+    this.forcesNewCluster = options.forceNewCluster ?? false;
+    this.learner = new Learner(options);
+    this.reader = new Reader(options);
+    this.detector = new FailureDetector(options.timing);
+    this.quiescence = options.rests ? new Quiescence() : null;
+    this.soleMember = options.rests || options.machine.nextDueMs === undefined ? null : new SoleMember();
+    this.passiveLearners = options.audienceFrom === undefined ? null : new PassiveLearners(options.audienceFrom);
+  }
+
+  override onMessage(from: Address, message: PaxosMessage): void {
+    this.withSoundRows(() => this.handle(from, message));
+  }
+
+  private handle(from: Address, message: PaxosMessage): void {
+    const { chosen, membership } = this.learner;
+    const { promised } = this.acceptor;
+    this.quiescence?.onMessage(from, message, this);
+    this.soleMember?.onMessage(from, message, this);
+    this.dispatch(from, message);
+    if (this.learner.chosen !== chosen) this.onChosenAdvanced(membership);
+    assertStep(this, promised, chosen);
+  }
+
+  private dispatch(from: Address, message: PaxosMessage): void {
+    switch (message.type) {
+      case 'disconnected':
+        return this.election.suspect(message.node, 'disconnected', this);
+      case 'silent':
+        return this.quiescence?.onSilent(message, this);
+      case 'wake':
+        return this.passiveLearners?.broadcast([nodeOf(from)], this);
+      case 'news':
+        return this.onNews(from, message);
+      case 'preVote':
+        return this.onPreVote(from, message);
+      case 'preVoteGranted':
+        return this.election.onPreVoteGranted(from, message, this);
+      case 'prepare':
+        return this.onPrepare(from, message);
+      case 'promised':
+        return this.onPromised(from, message);
+      case 'request':
+        return this.onRequest(message);
+      case 'accept':
+        return this.onAccept(from, message);
+      case 'accepted':
+        return this.leader.onAccepted(from, message, this);
+      case 'rejected':
+        return this.onRejected(message);
+      case 'heartbeat':
+        return this.onHeartbeat(from, message);
+      case 'promiseKept':
+        if (message.chosen === this.learner.recordedChosen) this.acceptor.durablePromise = message.ballot;
+        return;
+      case 'heartbeatAck':
+        this.leader.onHeartbeatAck(from, message);
+        this.quiescence?.onHeartbeatAck(from, message, this);
+        this.reader.answerConfirmed(this);
+        this.reconfiguration.settle(this);
+        return this.reconfiguration.advance(this);
+      case 'read':
+        return this.reader.onRead(from, message, this);
+      case 'consult':
+        return this.reader.onConsult(message, this);
+      case 'readIndex':
+        return this.reader.onReadIndex(from, message, this);
+      case 'readIndexReply':
+        return this.onReadIndexReply(from, message);
+      case 'fetch':
+        return this.catchUp.onFetch(from, message, this);
+      case 'learn':
+        this.yieldTo(message.ballot); // step down first, or a deposed leader would announce these values at its old ballot
+        return this.catchUp.onLearn(message, nodeOf(from), this);
+      case 'snapshot':
+        this.catchUp.onSnapshot(message, nodeOf(from), this);
+        if (this.catchUp.receiving !== null && (this.isLeader || this.election.candidacy !== null))
+          this.resign('lagging');
+        return;
+      case 'fetchRows':
+        return this.catchUp.onFetchRows(from, message, this);
+      case 'snapshotRows':
+        return this.catchUp.onSnapshotRows(message, nodeOf(from), this);
+      case 'flushed':
+        this.learner.onFlushed(message, this);
+        this.catchUp.onFlushed(this);
+        return this.quiescence?.releaseResources(this);
+      case 'changeMembership':
+        return this.reconfiguration.onChangeMembership(message, this);
+      case 'room':
+        return this.onRoom(message);
+      case 'damaged':
+        return this.replaceRow(message.row);
+      case 'abdicate':
+        return this.leader.transferLeadership(this, message.heir);
+      case 'settle':
+        return this.learner.onFlushTimer(this);
+      case 'trim':
+        return this.learner.onTrim(this);
+      case 'takeOver':
+        return this.onTakeOver(message);
+      case 'reply':
+      case 'opened':
+      case 'refused':
+      case 'readReply':
+      case 'membershipChanged':
+      case 'vigil':
+      case 'alive':
+        return; // addressed to clients or to the node heartbeat process
+      default:
+        return message satisfies never;
+    }
+  }
+
+  override onTimer(timer: ReplicaTimer): void {
+    this.withSoundRows(() => this.handleTimer(timer));
+  }
+
+  private handleTimer(timer: ReplicaTimer): void {
+    const { chosen } = this.learner;
+    const { promised } = this.acceptor;
+    this.quiescence?.onTimer(timer, this);
+    this.soleMember?.onTimer(timer, this);
+    this.dispatchTimer(timer);
+    assertStep(this, promised, chosen);
+  }
+
+  private dispatchTimer(timer: ReplicaTimer): void {
+    switch (timer) {
+      case 'election':
+        return this.election.onElectionTimer(this);
+      case 'retry':
+        return this.election.onRetryTimer(this);
+      case 'heartbeat':
+        return this.leader.onHeartbeatTimer(this);
+      case 'wait':
+        return this.leader.onWaitTimer(this);
+      case 'tell':
+        return this.leader.onAnnounceTimer(this);
+      case 'news':
+        return this.passiveLearners?.onBroadcastTimer(this);
+      case 'execute':
+        return this.onExecuteTimer();
+      case 'propose':
+        return this.leader.propose(this);
+      case 'fetch':
+        return this.catchUp.onFetchTimer(this);
+      case 'askIndex':
+        return this.reader.onReadIndexTimer(this);
+      case 'flush':
+        this.learner.onFlushTimer(this);
+        this.catchUp.onFlushTimer(this);
+        this.soleMember?.onFlushTimer(this);
+        return this.quiescence?.releaseResources(this);
+      default:
+        return timer satisfies never;
+    }
+  }
+
+  // -------------------------------------------------------------------------------------------------- recovery
+
+  override onRecord(stored: ReplicaRecord): void {
+    const record = loadStored(replicaRecordV4, "a replica's record in the write-ahead log", stored);
+    const { acceptor, learner } = this;
+    switch (record.type) {
+      case 'promised':
+        acceptor.promised = record.ballot;
+        break;
+      case 'accepted':
+        if (compareBallots(record.vote.ballot, acceptor.promised) > 0) acceptor.promised = record.vote.ballot;
+        acceptor.log.put(record.vote);
+        if (record.chosen > learner.recordedChosen) learner.recordedChosen = record.chosen;
+        break;
+      case 'base':
+        acceptor.promised = record.ballot;
+        acceptor.log.dropThrough(record.base);
+        learner.recordedChosen = record.chosen;
+        learner.membership = record.membership;
+        break;
+      default:
+        record satisfies never;
+    }
+  }
+
+  override onStart(): void {
+    this.withSoundRows(
+      () => this.start(),
+      () => this.start(),
+    );
+  }
+
+  private start(): void {
+    this.quiescence?.subscribe({});
+    this.acceptor.recoverGrant();
+    this.catchUp.recover(this);
+    this.learner.recover(this);
+    if (this.forcesNewCluster) this.reconfiguration.forceNewCluster(this);
+    const { membership } = this.learner;
+    const { electionMs } = this.timing;
+    this.detector.failed = this.acceptor.promised;
+    if (membership.voters.length === 1 && isVoter(membership, this.node)) this.election.campaign(null, this);
+    else if (this.acceptor.promised.round > 0) this.election.awaitLeader(this);
+    else this.setTimer('election', electionMs / 4, electionMs); // a new group has no leader to wait for
+  }
+
+  // ---------------------------------------------------------------------------------------- phase 1: election
+
+  private onPreVote(from: Address, preVote: PreVote): void {
+    // Help a lagging candidate catch up. There may be no leader to do that, and the replicas that are ahead may no
+    // longer be voters, so they cannot become the leader themselves.
+    if (preVote.chosen < this.learner.chosen) this.catchUp.announceChosen(from, preVote.chosen, this);
+    this.acceptor.onPreVote(from, preVote, this);
+  }
+
+  /** After promising a higher ballot, this replica stops leading or campaigning, and restarts its election timeout. */
+  private onPrepare(from: Address, prepare: Prepare): void {
+    const { acceptor, election } = this;
+    const before = acceptor.promised;
+    acceptor.onPrepare(from, prepare, this);
+    this.yieldTo(acceptor.promised);
+    if (acceptor.promised === before) return;
+    election.withdraw();
+    election.awaitLeader(this);
+  }
+
+  private onPromised(from: Address, promised: Promised): void {
+    const elected = this.election.onPromised(from, promised, this);
+    if (elected === null) return;
+    this.election.withdraw();
+    this.cancelTimer('election');
+    this.election.setLeader(this.node, this);
+    this.leader.lead(elected, this);
+  }
+
+  /** An acceptor has promised a higher ballot, so a leader or candidate with a lower ballot must step down. */
+  private onRejected(rejected: Rejected): void {
+    this.election.onRejected(rejected);
+    this.yieldTo(rejected.promised);
+  }
+
+  private onTakeOver({ released }: TakeOver): void {
+    if (this.isLeader || !isVoter(this.learner.membership, this.node)) return;
+    if (compareBallots(released, this.acceptor.promised) >= 0) this.election.campaign(released, this);
+  }
+
+  // ------------------------------------------------------------------------------------- phase 2: replication
+
+  /**
+   * Handles a client command. When the group is out of disk space, only commands from clients on this node are refused.
+   * A forwarded command has already passed this check on the node that forwarded it, and its client could not be sure
+   * from a remote refusal that no duplicate is executed.
+   */
+  private onRequest(request: Request): void {
+    const { command } = request;
+    const { machine } = this.learner;
+    const isOwn = nodeOf(command.client) === this.node;
+    if (this.isFull && isOwn && command.type === 'execute' && machine.takesRoom(command.body))
+      return this.leader.refuse(command, 'noSpace', true);
+    this.leader.onRequest(request, this);
+  }
+
+  private onAccept(from: Address, accept: Accept): void {
+    if (this.catchUp.isOverfull(this)) return; // the leader will resend it
+    if (!this.acceptor.onAccept(from, accept, this)) return;
+    this.follow(nodeOf(from));
+    this.learnThrough(accept.ballot, accept.chosen, nodeOf(from));
+  }
+
+  private onHeartbeat(from: Address, heartbeat: Heartbeat): void {
+    if (!this.acceptor.onHeartbeat(from, heartbeat)) return;
+    const { ballot, beat, sentAtMs, leaseMs = LEASE_MS_MAX, chosen } = heartbeat;
+    if (ballot.node !== this.node) this.quiescence?.wake(this, true);
+    this.detector.onHeartbeat(heartbeat, ballot.node === this.node, this.now(), this.timing);
+    this.isFull = heartbeat.isFull;
+    this.follow(nodeOf(from));
+    if (this.election.leader === nodeOf(from) && !this.isLeader) this.election.awaitLeader(this);
+    this.learnThrough(ballot, chosen, nodeOf(from));
+    this.learner.recordVoters(this);
+    const isPromiseDurable = isSameBallot(this.acceptor.durablePromise, ballot);
+    const { isLowOnSpace, learner } = this;
+    const ack: HeartbeatAck = {
+      type: 'heartbeatAck',
+      ballot,
+      beat,
+      sentAtMs,
+      leaseMs,
+      chosen: learner.durablyChosen,
+      isShort: isLowOnSpace,
+      ...(this.quiescence?.followHeartbeat(heartbeat, this) && { rests: true }),
+    };
+    this.send(from, ack, { early: isPromiseDurable });
+    if (!isPromiseDurable) this.send(this.self, { type: 'promiseKept', ballot, chosen: learner.recordedChosen });
+  }
+
+  private onNews(from: Address, news: News): void {
+    if (!this.acceptor.onNews(from, news, this)) return;
+    this.isFull = news.isFull;
+    this.follow(nodeOf(from));
+    this.learnThrough(news.ballot, news.chosen, nodeOf(from));
+    this.election.awaitLeader(this);
+  }
+
+  private onReadIndexReply(from: Address, reply: ReadIndexReply): void {
+    this.reader.onReadIndexReply(reply);
+    this.learnThrough(reply.ballot, reply.index, nodeOf(from));
+    this.reader.answerExecuted(this);
+  }
+
+  /** Handles the announcement by the leader of `ballot` that every slot up to `through` is chosen. */
+  private learnThrough(ballot: Ballot, through: Slot, leader: NodeId): void {
+    this.learner.executeThrough(through, ballot, this);
+    const isBehind = this.learner.lacks(through) || this.catchUp.receiving !== null;
+    if (isBehind && this.catchUp.source === null) this.catchUp.fetchFrom(leader, this);
+  }
+
+  private onExecuteTimer(): void {
+    const { chosen, membership } = this.learner;
+    this.catchUp.adopt(this);
+    this.learner.continueExecuting(this);
+    this.leader.executeChosen(this);
+    if (this.learner.chosen !== chosen) this.onChosenAdvanced(membership);
+  }
+
+  /** Runs after `chosen` has advanced: refills the pipeline and answers the reads that were waiting. */
+  private onChosenAdvanced(before: Membership): void {
+    const { chosen, membership } = this.learner;
+    const hasChanged = membership !== before && !equal(membership, before);
+    if (hasChanged) this.output({ type: 'members', membership }, EARLY);
+    this.reader.answerExecuted(this);
+    if (!this.isLeader) return;
+    this.leader.releaseChosenProposals(chosen);
+    // Send a heartbeat now, so that a new member finds the leader and a removed member learns of its removal.
+    if (hasChanged) this.leader.sendHeartbeat(this.affectedMembers(before, membership), this);
+    this.leader.propose(this);
+    this.leader.announceChosenSoon(this);
+    this.reader.answerConfirmed(this);
+  }
+
+  private affectedMembers(before: Membership, after: Membership): Set<NodeId> {
+    const staying = new Set(after.learners);
+    const gone = before.learners.filter((node) => !staying.has(node));
+    return new Set([...this.participants(before), ...this.participants(after), ...gone]);
+  }
+
+  private onRoom({ isShort: isLowOnSpace, flushBytesMax }: Room): void {
+    this.learner.flushBytesMax = flushBytesMax;
+    if (isLowOnSpace === this.isLowOnSpace) return;
+    this.isLowOnSpace = isLowOnSpace;
+    this.quiescence?.wake(this);
+    if (this.isLeader) this.setTimer('heartbeat', 0); // announce the change at once
+    // The local disk decides if there is no leader to announce a verdict, or no other voter.
+    if (this.isLeader ? this.isAlone : this.election.leader === null) this.isFull = isLowOnSpace;
+  }
+
+  // ---------------------------------------------------------------------------------------------- damaged storage
+
+  /** Whether this group has fewer than two voters, so that no peer can replace a damaged row. */
+  get isAlone(): boolean {
+    return this.learner.membership.voters.length < 2;
+  }
+
+  /**
+   * Runs `step`. If it reads a damaged storage row, abandons it, starts the repair and runs `afterwards`. The repair
+   * fetches a snapshot from a peer, which has both the row and the effects of the abandoned work. Rethrows the error if
+   * no repair is possible.
+   */
+  protected withSoundRows(step: () => void, afterwards: () => void = () => undefined): void {
+    for (let next = step; ; ) {
+      try {
+        return next();
+      } catch (error) {
+        if (!(error instanceof DamagedRowError) || (this.isAlone && !this.isDerived(error.row))) throw error;
+        next = () => {
+          this.replaceRow(error.row);
+          afterwards();
+        };
+      }
+    }
+  }
+
+  private isDerived(row: string): boolean {
+    return row.startsWith(this.learner.machine.derived);
+  }
+
+  private replaceRow(row: string): void {
+    if (this.isDerived(row)) {
+      this.learner.machine.derive();
+      return this.output({ type: 'damaged', row }, EARLY);
+    }
+    if (this.isAlone) return;
+    this.catchUp.replaceRow(row, this);
+    if (this.isLeader || this.election.candidacy !== null) this.resign('lagging');
+  }
+
+  // ---------------------------------------------------------------------------------------- leading and following
+
+  get isLeader(): boolean {
+    return this.leader.term !== null;
+  }
+
+  /** Returns the members that receive proposals and heartbeats: all except passive learners. */
+  participants(membership: Membership = this.learner.membership): NodeId[] {
+    return this.passiveLearners?.activeMembers(membership) ?? everyone(membership);
+  }
+
+  /**
+   * Returns whether the group may become quiescent. A subclass returns false while it has work that needs heartbeats.
+   */
+  mayRest(): boolean {
+    return this.learner.machine.mayRest?.() ?? true;
+  }
+
+  /**
+   * Returns whether this replica holds the leader lease at `nowMs` of its own clock, and so may serve reads locally.
+   */
+  holdsLease(nowMs: number): boolean {
+    return this.leader.holdsLease(nowMs, this);
+  }
+
+  /** Becomes a follower of `leader`, whose ballot the acceptor has just accepted. */
+  private follow(leader: NodeId): void {
+    const { election } = this;
+    if (leader === this.node || (election.leader === leader && !this.isLeader && election.candidacy === null)) return;
+    this.standDown();
+    election.setLeader(leader, this);
+    election.awaitLeader(this);
+  }
+
+  private yieldTo(ballot: Ballot): void {
+    const own = this.leader.term ?? this.election.candidacy;
+    if (own !== null && compareBallots(ballot, own.ballot) > 0) this.resign('outvoted');
+  }
+
+  /** Stops leading or campaigning, and waits for another leader. */
+  resign(why: LeaderLoss): void {
+    this.standDown();
+    this.election.loseLeader(why);
+    this.election.awaitLeader(this);
+  }
+
+  private standDown(): void {
+    this.election.withdraw();
+    if (!this.isLeader) return;
+    this.leader.stepDown();
+    this.reconfiguration.finish('the leader stepped down, and the change may still take effect: ask again');
+    this.reader.stepDown();
+  }
+}

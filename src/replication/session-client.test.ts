@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { address, step } from '../kernel/index.ts';
+import { DEFAULT_LIMITS } from './options.ts';
+import { SessionClient, type SessionClientMessage } from './session-client.ts';
+
+const REPLICA = address('a', 'replica');
+
+test('after long idleness a client opens another session before it sends: none of a burst is lost to an expired one', () => {
+  const client = new SessionClient({ node: 'a', life: 1, replica: REPLICA, retryMs: 100 });
+  const self = address('a', 'client');
+  let nowMs = 0;
+  /** Returns what it sends for a message. */
+  const give = (message: SessionClientMessage): unknown[] => {
+    const effects = step(client, { type: 'message', from: REPLICA, message }, { self, now: nowMs, choose: () => 0 });
+    return effects.flatMap((effect) =>
+      effect.type === 'send' && 'command' in effect.message ? effect.message.command : [],
+    );
+  };
+  const call = (id: number) => give({ type: 'call', id, body: new Uint8Array(0), timeoutMs: 5_000 });
+  const sessionsOf = (commands: unknown[]) => commands.map((command) => (command as { session?: number }).session);
+  step(client, { type: 'start' }, { self, now: nowMs, choose: () => 0 });
+  assert.deepEqual(sessionsOf(call(1)), [undefined], 'it opens one');
+  assert.deepEqual(sessionsOf(give({ type: 'opened', nonce: '1-1', session: 7 })), [7]);
+  give({ type: 'reply', session: 7, sequence: 1, reply: null });
+  nowMs = DEFAULT_LIMITS.sessionTtlMs / 2;
+  assert.deepEqual(sessionsOf(call(2)), [7]);
+  give({ type: 'reply', session: 7, sequence: 2, reply: null });
+  nowMs += DEFAULT_LIMITS.sessionTtlMs / 2 + 1;
+  assert.deepEqual([...sessionsOf(call(3)), ...sessionsOf(call(4))], [undefined], 'both wait for another one');
+  assert.deepEqual(sessionsOf(give({ type: 'opened', nonce: '1-2', session: 8 })), [8, 8]);
+});
+
+test('a native client turns to the next replica when one refuses, is silent or is gone, and to the leader when it hears of one', () => {
+  const [a, b, c] = [address('a'), address('b'), address('c')];
+  const client = new SessionClient({ node: 'client', life: 1, replica: [a, b, c], retryMs: 100 });
+  const asked = (event: Parameters<typeof step>[1], now: number): string[] =>
+    step(client, event, { self: address('client'), now, choose: () => 0 }).flatMap((effect) =>
+      effect.type === 'send' ? effect.to : [],
+    );
+  const give = (from: typeof a, message: SessionClientMessage, now = 0) =>
+    asked({ type: 'message', from, message }, now);
+  const refusal = { type: 'refused', of: 1, session: 0, reason: 'noLeader', definite: true } as const;
+  assert.deepEqual(give(a, { type: 'query', id: 1, query: null, consistency: 'linearizable', timeoutMs: 5_000 }), [a]);
+  assert.deepEqual([give(a, refusal), give(b, refusal), give(c, refusal)], [[b], [c], []], 'it goes round once');
+  assert.deepEqual(asked({ type: 'timer', timer: 'retry' }, 100), [a]);
+  assert.deepEqual(give(a, { type: 'reachable', replicas: [b, c] }, 100), [b]);
+  assert.deepEqual(give(b, { type: 'leaderFound', leader: c, round: 2 }, 100), [c]);
+  assert.deepEqual(give(b, { type: 'leaderFound', leader: b, round: 1 }, 100), [], 'old news');
+  assert.deepEqual(give(b, { type: 'leaderFound', leader: a, round: 3 }, 100), [b], 'who knows the leader forwards');
+});
+
+test('while nobody answers a client sends a few of many calls again, and the rest when one of those is answered', () => {
+  const client = new SessionClient({ node: 'a', life: 1, replica: REPLICA, retryMs: 100 });
+  const sent = (event: Parameters<typeof step>[1], now: number): number =>
+    step(client, event, { self: address('a'), now, choose: () => 0 }).filter(({ type }) => type === 'send').length;
+  const give = (message: SessionClientMessage, now = 0) => sent({ type: 'message', from: REPLICA, message }, now);
+  for (let id = 1; id <= 100; id += 1) give({ type: 'call', id, body: new Uint8Array(0), timeoutMs: 5_000 });
+  assert.equal(give({ type: 'opened', nonce: '1-1', session: 7 }), 100);
+  assert.equal(sent({ type: 'timer', timer: 'retry' }, 100), 8);
+  assert.equal(give({ type: 'reply', session: 7, sequence: 1, reply: null }, 150), 92);
+});

@@ -1,0 +1,466 @@
+import { renewed } from '../kernel/data/renewed.ts';
+import { type Address, type Boot, type NodeId, nodeOf, Process } from '../kernel/index.ts';
+import type { Opened, PaxosMessage, ReadReply, Refused, Reply } from './messages.ts';
+import { DEFAULT_LIMITS } from './options.ts';
+import { NO_SESSION } from './sessions.ts';
+
+/** Asks a `SessionClient` to execute a command within `timeoutMs`. */
+export type Call = {
+  readonly type: 'call';
+  readonly id: number;
+  /** The authenticated caller. Default: empty, which means a trusted caller. */
+  readonly principal?: string;
+  readonly body: Uint8Array;
+  readonly timeoutMs: number;
+};
+/** Asks a `SessionClient` for a read. A stale read is served by any replica from its local state. */
+export type Query = {
+  readonly type: 'query';
+  readonly id: number;
+  readonly query: unknown;
+  readonly consistency: 'linearizable' | 'stale';
+  readonly timeoutMs: number;
+};
+/** Asks a `SessionClient` for the answer to a leader-only query. See `StateMachine.consult`. */
+export type Question = {
+  readonly type: 'question';
+  readonly id: number;
+  readonly question: Uint8Array;
+  readonly timeoutMs: number;
+};
+/** Stops retrying a request, and outputs nothing for it. A command may still be executed. */
+export type Cancel = { readonly type: 'cancel'; readonly id: number };
+/** Fails all requests in flight now, as if they had timed out. */
+type GiveUp = { readonly type: 'giveUp' };
+
+/**
+ * A refusal by a replica that works, but needs something for this one request that does not, such as a shard. If it is
+ * not definite, a reply may still follow.
+ */
+type Blocked = Omit<Refused, 'type' | 'reason'> & { readonly type: 'blocked' };
+
+/** Lists the replicas to which the client is connected. Stale reads go to the first one. */
+export type Reachable = { readonly type: 'reachable'; readonly replicas: readonly Address[] };
+/** A replica's report of the current leader and its ballot round. */
+export type LeaderFound = { readonly type: 'leaderFound'; readonly leader: Address; readonly round: number };
+
+/** Why a request was not executed: there is no leader, the leader's queue is full, or no quorum has disk space. */
+export type Unavailability = 'noLeader' | 'overloaded' | 'noSpace';
+
+/** The result of a request. Each request that is not cancelled gets exactly one. */
+export type CallOutcome =
+  | { readonly type: 'answered'; readonly id: number; readonly reply: unknown }
+  /** The request was definitely not executed, so it is safe to retry. */
+  | { readonly type: 'unavailable'; readonly id: number; readonly reason: Unavailability }
+  /** The command was sent but not answered. It may have been executed, or may still be. */
+  | { readonly type: 'unknownOutcome'; readonly id: number };
+
+export type SessionClientMessage =
+  | PaxosMessage
+  | Call
+  | Query
+  | Question
+  | Cancel
+  | GiveUp
+  | Blocked
+  | Reachable
+  | LeaderFound;
+
+interface Sent {
+  readonly deadlineMs: number;
+  sentAtMs: number;
+  /** Whether a replica has reported the request as `blocked`. It is then resent less often. */
+  isBlocked?: true;
+}
+
+interface Outstanding extends Sent {
+  readonly call: Call;
+  /**
+   * Number of times that the command was sent, minus the definite refusals. While it is above 0, the command may have
+   * been executed or may still be.
+   */
+  copies: number;
+}
+
+interface OutstandingQuery extends Sent {
+  readonly query: Query | Question;
+  copies: number;
+}
+
+/**
+ * Maximum number of requests that are resent while no replica responds. The group is probably electing a leader, and
+ * thousands of retries would delay that.
+ */
+const PROBES_MAX = 8;
+/** A blocked command is resent after this many retry intervals. */
+const BLOCKED_RETRY_INTERVALS = 4;
+/** While requests are blocked, the client stays with each replica for this many retry intervals. */
+const BLOCKED_TARGET_INTERVALS = 2;
+const SECRET = { isSecret: true } as const;
+
+type SessionState =
+  | { readonly type: 'none' }
+  | { readonly type: 'opening'; readonly nonce: string }
+  | { readonly type: 'open'; readonly session: number };
+
+export interface SessionClientOptions extends Pick<Boot, 'node' | 'life'> {
+  /** The replica or replicas to use until a `reachable` message lists others. */
+  readonly replica: Address | readonly Address[];
+  /** A random string that makes this client's session ids impossible to guess. Default: none, so ids are sequential. */
+  readonly secret?: string;
+  /**
+   * Whether the transport never duplicates messages, as with TCP. Only then does a remote replica's refusal prove that
+   * the refused message will not be executed. Default: false.
+   */
+  readonly isNeverDuplicated?: boolean;
+  readonly retryMs: number;
+  /** Idle time after which the client opens a new session. Default: half of the default `sessionTtlMs`. */
+  readonly idleMsMax?: number;
+}
+
+/**
+ * The client side of exactly-once execution. `Sessions` is the replicated side.
+ *   1. The client opens a session through the log.
+ *   2. It gives each command the next sequence number, and retries with the same number until a reply or the deadline.
+ *   3. Each command also acknowledges earlier replies, so that the replicas can drop their outcomes.
+ * A failover therefore only delays the caller. The outcome is unknown only if the deadline passes or the session
+ * expires while a copy of the command may still be executed.
+ *
+ * Every replica forwards to the leader. A member's gateway uses its local replica. The native client prefers the
+ * leader, and moves on to the next replica after a refusal, a timeout or a disconnect.
+ */
+export class SessionClient extends Process<SessionClientMessage, 'retry', never, CallOutcome> {
+  /** @internal */
+  session: SessionState = { type: 'none' };
+  /** Time at which the session was last known to exist. @internal */
+  usedAtMs = 0;
+  /** @internal */
+  nextSequence = 1;
+  /** Invariant: no call with `sequence < oldest` is in flight. @internal */
+  oldest = 1;
+  /** @internal */
+  nonces = 0;
+  /** Calls in flight, by sequence number. The numbering continues across sessions. @internal */
+  calls: Map<number, Outstanding> = new Map();
+  /** @internal */
+  queries: Map<number, OutstandingQuery> = new Map();
+  /** @internal */
+  isTimerSet = false;
+
+  /** @internal */
+  replicas: readonly Address[];
+  /** The replica to which requests are sent, or null if none is reachable. @internal */
+  target: Address | null;
+  /** @internal */
+  leader: Omit<LeaderFound, 'type'> | null = null;
+  /**
+   * Number of `noLeader` refusals since the last retry timer. Once all replicas have refused, the client waits.
+   * @internal
+   */
+  refusals = 0;
+  /**
+   * Time of the last reply to a command or a linearizable query, which shows that the group had a working leader.
+   * Replies to stale reads do not count. @internal
+   */
+  heardAtMs = 0;
+  /**
+   * Latest send time of an answered request. Unanswered requests that were sent earlier are presumed lost. @internal
+   */
+  overtakenAtMs = 0;
+  /**
+   * Time at which the last retry was limited to `PROBES_MAX` requests, or null if it was not limited. The remaining
+   * requests are resent once one of those is answered. @internal
+   */
+  probedAtMs: number | null = null;
+  /** Time at which a blocked request last made the client change its target, or null if none has. @internal */
+  divertedAtMs: number | null = null;
+
+  /** @internal */
+  readonly options: SessionClientOptions;
+
+  constructor(options: SessionClientOptions) {
+    super();
+    this.options = options;
+    this.replicas = [options.replica].flat();
+    this.target = this.replicas[0] ?? null;
+  }
+
+  override onMessage(from: Address, message: SessionClientMessage): void {
+    switch (message.type) {
+      case 'call':
+        return this.onCall(message);
+      case 'query':
+      case 'question':
+        return this.onQuery(message);
+      case 'cancel':
+        return this.onCancel(message);
+      case 'giveUp':
+        return this.endOverdue(Number.POSITIVE_INFINITY);
+      case 'opened':
+        return this.onOpened(message);
+      case 'reply':
+        return this.onReply(message);
+      case 'readReply':
+        return this.onReadReply(message);
+      case 'refused':
+        this.onRefused(message, nodeOf(from));
+        return message.reason === 'noLeader' ? this.onLeaderless(from) : undefined;
+      case 'blocked':
+        return this.onBlocked(from, message);
+      case 'reachable':
+        return this.onReachable(message);
+      case 'leaderFound':
+        return this.onLeaderFound(from, message);
+      default:
+        return; // messages between replicas
+    }
+  }
+
+  private onCall(call: Call): void {
+    this.scheduleRetry(call.timeoutMs);
+    if (this.isIdle()) this.session = { type: 'none' };
+    const sequence = this.nextSequence;
+    this.nextSequence += 1;
+    const outstanding = { call, deadlineMs: this.now() + call.timeoutMs, sentAtMs: this.now(), copies: 0 };
+    this.calls = renewed(this.calls, sequence).set(sequence, outstanding);
+    if (this.session.type === 'open') this.sendCopy(this.session.session, sequence, outstanding);
+    else if (this.session.type === 'none') this.open();
+  }
+
+  /**
+   * Returns whether the session may be about to expire. It is then replaced before use, because a `sessionExpired`
+   * refusal of one command would make the outcome of all other commands in flight unknown.
+   */
+  private isIdle(): boolean {
+    const { idleMsMax = DEFAULT_LIMITS.sessionTtlMs / 2 } = this.options;
+    return this.session.type === 'open' && this.calls.size === 0 && this.now() - this.usedAtMs > idleMsMax;
+  }
+
+  /** Sets the timer to `retryMs`, or sooner if a deadline is only `leftMs` away. */
+  private scheduleRetry(leftMs: number): void {
+    if (this.isTimerSet) return;
+    this.isTimerSet = true;
+    const { retryMs } = this.options;
+    this.setTimer('retry', Math.min(retryMs, Math.max(leftMs, retryMs / 10)));
+  }
+
+  private open(): void {
+    const { life, secret } = this.options;
+    if (this.session.type !== 'opening') this.nonces += 1;
+    const nonce = `${secret ?? ''}${life}-${this.nonces}`; // includes the incarnation, so replies from before a restart do not match
+    this.session = { type: 'opening', nonce };
+    const command = { type: 'open', client: this.self, nonce, ...(secret === undefined ? {} : SECRET) } as const;
+    if (this.target !== null) this.send(this.target, { type: 'request', command });
+  }
+
+  private onOpened({ nonce, session }: Opened): void {
+    if (this.session.type !== 'opening' || this.session.nonce !== nonce) return;
+    this.session = { type: 'open', session };
+    this.usedAtMs = this.now();
+    for (const [sequence, outstanding] of this.calls) this.sendCopy(session, sequence, outstanding);
+  }
+
+  private sendCopy(session: number, sequence: number, outstanding: Outstanding): void {
+    if (this.target === null) return;
+    outstanding.copies += 1;
+    outstanding.sentAtMs = this.now();
+    const { principal = '', body } = outstanding.call;
+    const acknowledged = this.acknowledged();
+    const command = { type: 'execute', client: this.self, session, sequence, acknowledged, principal, body } as const;
+    this.send(this.target, { type: 'request', command });
+  }
+
+  /** Returns the highest sequence number up to which all calls are answered or abandoned. */
+  private acknowledged(): number {
+    while (this.oldest < this.nextSequence && !this.calls.has(this.oldest)) this.oldest += 1;
+    return this.oldest - 1;
+  }
+
+  private onReply({ session, sequence, reply }: Reply): void {
+    if (this.session.type !== 'open' || this.session.session !== session) return;
+    const outstanding = this.calls.get(sequence);
+    if (outstanding === undefined) return;
+    this.calls.delete(sequence);
+    this.usedAtMs = this.now();
+    this.noteReply(outstanding);
+    this.output({ type: 'answered', id: outstanding.call.id, reply });
+  }
+
+  private noteReply({ sentAtMs }: Sent): void {
+    this.heardAtMs = this.now();
+    this.overtakenAtMs = Math.max(this.overtakenAtMs, sentAtMs);
+    const { probedAtMs } = this;
+    if (probedAtMs !== null && sentAtMs >= probedAtMs) this.sendAgain((other) => other.sentAtMs < probedAtMs);
+  }
+
+  private onQuery(query: Query | Question): void {
+    this.scheduleRetry(query.timeoutMs);
+    const outstanding = { query, deadlineMs: this.now() + query.timeoutMs, sentAtMs: this.now(), copies: 0 };
+    this.queries = renewed(this.queries, query.id).set(query.id, outstanding);
+    this.sendQuery(outstanding);
+  }
+
+  private sendQuery(outstanding: OutstandingQuery): void {
+    const { query, copies } = outstanding;
+    const to = isStale(query) ? (this.replicas[copies % this.replicas.length] ?? null) : this.target;
+    if (to === null) return;
+    outstanding.copies += 1;
+    outstanding.sentAtMs = this.now();
+    const { id } = query;
+    if (query.type === 'question') this.send(to, { type: 'consult', client: this.self, id, question: query.question });
+    else this.send(to, { type: 'read', id, query: query.query, consistency: query.consistency });
+  }
+
+  private onReadReply({ id, reply }: ReadReply): void {
+    const outstanding = this.queries.get(id);
+    if (outstanding === undefined) return;
+    this.queries.delete(id);
+    if (!isStale(outstanding.query)) this.noteReply(outstanding);
+    this.output({ type: 'answered', id, reply });
+  }
+
+  private onCancel({ id }: Cancel): void {
+    this.queries.delete(id);
+    for (const [sequence, { call }] of this.calls) if (call.id === id) this.calls.delete(sequence);
+  }
+
+  /**
+   * Handles a refusal. If the network can duplicate messages, a remote replica's refusal does not prove that the
+   * command was not executed, because a duplicate may have been accepted.
+   */
+  private onRefused({ of, session, reason, definite }: Refused, by: NodeId): void {
+    if (typeof of === 'string') {
+      // The request to open a session was refused, and the retry timer will resend it. The calls that wait for the
+      // session have not been sent, so they can safely fail as not executed.
+      if (reason === 'overloaded') for (const [sequence, call] of this.calls) this.fail(sequence, call, reason);
+      return;
+    }
+    if (this.session.type !== 'open' || this.session.session !== session) return;
+    const outstanding = this.calls.get(of);
+    if (outstanding === undefined) return;
+    if (definite && (by === this.options.node || this.options.isNeverDuplicated)) outstanding.copies -= 1;
+    if ((reason === 'overloaded' || reason === 'noSpace') && outstanding.copies === 0)
+      this.fail(of, outstanding, reason);
+    if (reason !== 'sessionExpired') return;
+    // The session has expired. Calls that were sent and may have been executed fail with `unknownOutcome`. The others
+    // are sent in a new session.
+    for (const [sequence, call] of this.calls) if (call.copies > 0) this.fail(sequence, call, 'noLeader');
+    this.open();
+  }
+
+  /**
+   * Fails a blocked request as soon as it is certain not to be executed, so that it does not hold back the
+   * acknowledgement of later commands. The client also moves on to another replica, in case only this one is cut off.
+   */
+  private onBlocked(from: Address, { of, session, definite }: Blocked): void {
+    const [nowMs, { retryMs, isNeverDuplicated }] = [this.now(), this.options];
+    if (typeof of !== 'number') return;
+    if (session === NO_SESSION) {
+      if (!this.queries.delete(of)) return;
+      this.output({ type: 'unavailable', id: of, reason: 'noLeader' });
+    } else {
+      const outstanding = this.calls.get(of);
+      if (outstanding === undefined || this.session.type !== 'open' || this.session.session !== session) return;
+      outstanding.isBlocked = true;
+      if (definite && isNeverDuplicated) outstanding.copies -= 1;
+      if (outstanding.copies === 0) this.fail(of, outstanding, 'noLeader');
+    }
+    if (from !== this.target) return;
+    if (this.divertedAtMs !== null && nowMs - this.divertedAtMs < BLOCKED_TARGET_INTERVALS * retryMs) return;
+    this.divertedAtMs = nowMs;
+    this.nextTarget();
+  }
+
+  private fail(sequence: number, { call: { id }, copies }: Outstanding, reason: Unavailability): void {
+    this.calls.delete(sequence);
+    this.output(copies > 0 ? { type: 'unknownOutcome', id } : { type: 'unavailable', id, reason });
+  }
+
+  // ------------------------------------------------------------------------------------ choice of replica and retries
+
+  private onReachable({ replicas }: Reachable): void {
+    this.replicas = replicas;
+    if (this.target !== null && replicas.includes(this.target)) return;
+    this.target = replicas[0] ?? null;
+    this.sendAgain();
+  }
+
+  /**
+   * Handles a replica's report of who leads, and resends all requests if the leader is new. A report of the already
+   * known leader is ignored unless it comes from that leader, which proves that it is reachable.
+   */
+  private onLeaderFound(from: Address, { leader, round }: LeaderFound): void {
+    if (round < (this.leader?.round ?? 0)) return;
+    const isNewLeader = round !== this.leader?.round || leader !== this.leader.leader;
+    if (!isNewLeader && from !== leader) return;
+    this.leader = { leader, round };
+    this.target = [leader, from].find((replica) => this.replicas.includes(replica)) ?? this.target;
+    if (isNewLeader) this.sendAgain();
+  }
+
+  private onLeaderless(replica: Address): void {
+    if (replica !== this.target || this.refusals >= this.replicas.length - 1) return;
+    this.refusals += 1;
+    this.nextTarget();
+    this.sendAgain(() => true, PROBES_MAX);
+  }
+
+  private nextTarget(): void {
+    if (this.target === null) return;
+    this.target = this.replicas[(this.replicas.indexOf(this.target) + 1) % this.replicas.length] ?? null;
+  }
+
+  override onTimer(_timer: 'retry'): void {
+    const nowMs = this.now();
+    this.isTimerSet = false;
+    this.refusals = 0;
+    this.endOverdue(nowMs);
+    const waiting = [...this.calls.values(), ...this.queries.values()];
+    if (waiting.length === 0) return;
+    this.retry(waiting);
+    this.scheduleRetry(
+      waiting.reduce((ms, { deadlineMs }) => Math.min(ms, deadlineMs), Number.POSITIVE_INFINITY) - nowMs,
+    );
+  }
+
+  private endOverdue(nowMs: number): void {
+    for (const [sequence, call] of this.calls) if (nowMs >= call.deadlineMs) this.fail(sequence, call, 'noLeader');
+    for (const [id, { deadlineMs }] of this.queries) {
+      if (nowMs >= deadlineMs && this.queries.delete(id)) this.output({ type: 'unavailable', id, reason: 'noLeader' });
+    }
+  }
+
+  /**
+   * Resends the requests that seem lost: those overtaken by the reply to a later request, or any if no replies arrive
+   * at all (as in RACK, RFC 8985). Other requests are probably just queued, and retries would lengthen the queue.
+   *
+   * Nothing is resent just before its deadline. A refusal could not arrive in time, so the caller would get
+   * `unknownOutcome` instead of a definite failure.
+   */
+  private retry(waiting: readonly Sent[]): void {
+    const [nowMs, { retryMs }] = [this.now(), this.options];
+    const isSilent = nowMs - this.heardAtMs >= retryMs;
+    const isDue = ({ sentAtMs, deadlineMs, isBlocked }: Sent): boolean =>
+      nowMs - sentAtMs >= retryMs * (isBlocked ? BLOCKED_RETRY_INTERVALS : 1) &&
+      (isSilent || sentAtMs < this.overtakenAtMs) &&
+      deadlineMs - nowMs > retryMs / 2;
+    if (!waiting.some(isDue)) return;
+    if (isSilent) this.nextTarget();
+    this.sendAgain(isDue, isSilent ? PROBES_MAX : Number.POSITIVE_INFINITY);
+  }
+
+  private sendAgain(isDue: (sent: Sent) => boolean = () => true, countMax = Number.POSITIVE_INFINITY): void {
+    const { session } = this;
+    const calls = [...this.calls].filter(([, call]) => isDue(call));
+    const queries = [...this.queries.values()].filter(isDue);
+    this.probedAtMs = Math.max(calls.length, queries.length) > countMax ? this.now() : null;
+    if (session.type === 'open') {
+      for (const [sequence, call] of calls.slice(0, countMax)) this.sendCopy(session.session, sequence, call);
+    } else if (this.calls.size > 0) this.open();
+    for (const [index, one] of queries.entries()) if (index < countMax || isStale(one.query)) this.sendQuery(one);
+  }
+}
+
+function isStale(query: Query | Question): boolean {
+  return query.type === 'query' && query.consistency === 'stale';
+}
