@@ -9,7 +9,7 @@ export {
   tellViolation,
   toldSteps,
   withoutHints,
-} from './deprecated/check.ts';
+} from '../compat/lab/check.ts';
 export { external } from './external/declaration.ts';
 export { type ExternalOptions, ExternalProcess } from './external/external-process.ts';
 export * from './histories/index.ts';

@@ -3,7 +3,7 @@
  * paper, with its specification beside it. Protocols import only the kernel.
  */
 
-export * as requestReply from './deprecated/request-reply-namespace.ts';
+export * as requestReply from '../compat/protocols/request-reply-namespace.ts';
 export type { About, Checked, Input, Larger, Nodes, TextFile } from './entry.ts';
 export * from './multi-paxos/index.ts';
 export type { Consequences, Executed, Moment, Outcome, StateMachine } from '../replication/state-machine.ts';

@@ -15,7 +15,7 @@ export type {
   ServiceDefinition,
 } from './call.ts';
 export type { Caller } from './client.ts';
-export * from './deprecated/index.ts';
+export * from '../compat/rpc/index.ts';
 export * from './errors.ts';
 export * from './interceptors.ts';
 export { lookup, NameTable, namingService, type Registered, Registration } from './naming.ts';

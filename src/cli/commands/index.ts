@@ -1,5 +1,5 @@
 import type { Command } from '../command.ts';
-import { withCrashRule } from '../deprecated/request-reply.ts';
+import { withCrashRule } from '../../compat/cli/request-reply.ts';
 
 /** A heading of the help, with its commands. */
 export interface Section {
@@ -59,17 +59,17 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
     role: async () => (await import('./auth.ts')).role,
   },
   'Request-reply calls over UDP': {
-    call: async () => (await import('../deprecated/call.ts')).call,
+    call: async () => (await import('../../compat/cli/call.ts')).call,
   },
   'Protocol lab': {
     protocols: async () => [(await import('./protocols.ts')).protocols],
     check: async () => [(await import('./check.ts')).check],
-    sim: async () => [(await import('../deprecated/sim.ts')).sim],
+    sim: async () => [(await import('../../compat/cli/sim.ts')).sim],
     run: async () => [(await import('./run.ts')).run],
     studio: async () => [(await import('./studio.ts')).studio],
     replay: async () => [(await import('./replay.ts')).replay],
     verify: async () => [(await import('./verify.ts')).verify],
-    ask: async () => [(await import('../deprecated/ask.ts')).ask],
+    ask: async () => [(await import('../../compat/cli/ask.ts')).ask],
   },
   Course: {
     lab: async () => (await import('./lab.ts')).lab,

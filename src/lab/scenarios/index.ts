@@ -4,7 +4,7 @@
  * printed as a counterexample and saved as a trace.
  */
 
-export { parseScenario } from './deprecated/parse.ts';
+export { parseScenario } from '../../compat/lab/parse-scenario.ts';
 export { type DescribedStep, describeStep, describeTrace, formatStep } from './describe-trace.ts';
 export { checkExports } from './exports.ts';
 export { nodesInTrace, type Protocol, protocolOf } from './protocol.ts';

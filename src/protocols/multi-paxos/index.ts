@@ -3,7 +3,7 @@
  * role has its own file. `SessionClient` is the client side of exactly-once execution. See
  * docs/internals/replication.md.
  */
-export * from '../deprecated/multi-paxos/index.ts';
+export * from '../../compat/protocols/multi-paxos/index.ts';
 export { type Ballot, compareBallots, formatBallot, NO_BALLOT } from '../../replication/ballot.ts';
 export { batchOf, commandsOf } from '../../replication/batch.ts';
 export { foundOn } from '../../replication/learner.ts';

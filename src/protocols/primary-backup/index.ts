@@ -7,7 +7,7 @@ import { Clients } from './clients.ts';
 import { Server } from './primary-backup.ts';
 import { ViewService } from './view-service.ts';
 
-export { cluster } from '../deprecated/primary-backup-counter.ts';
+export { cluster } from '../../compat/protocols/primary-backup-counter.ts';
 export type { Operation } from '../key-value.ts';
 export type { Workload } from '../key-value-clients.ts';
 export { spec } from './spec.ts';

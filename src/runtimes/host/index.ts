@@ -3,7 +3,7 @@
  * real timers, and a write-ahead log and storage engine in one data directory.
  */
 
-export * from './deprecated/index.ts';
+export * from '../../compat/host/index.ts';
 export type { Identity } from './directory/directory.ts';
 export { DirectoryError, type DirectoryErrorCode, ownerOf } from './directory/directory.ts';
 export type { HolderDetails } from './directory/lock.ts';

@@ -11,7 +11,7 @@ export type {
   Trigger,
   TriggeredFault,
 } from './aimed-faults.ts';
-export * from './deprecated/index.ts';
+export * from '../../compat/sim/index.ts';
 export { type Domains, EVERY_NODE, Names, nodesOfDomains, type Roles } from './domains.ts';
 export { type DirectedLink, type Fault, lastFaultEndsAtMs, linksBetween, oneWay, scheduleFault } from './faults.ts';
 export type { Slowness } from './machine.ts';

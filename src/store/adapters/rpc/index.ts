@@ -3,4 +3,4 @@
  * store.
  */
 export * from '../../../rpc/index.ts';
-export { openByName, RpcClient } from './deprecated/client.ts';
+export { openByName, RpcClient } from '../../../compat/store/rpc-client.ts';
