@@ -1,7 +1,7 @@
 import type { NodeId, TraceHeader } from '../kernel/index.ts';
 import { largerProtocolOf, type Protocol, protocolOf } from '../lab/scenarios/protocol.ts';
 import { settingOf } from '../lab/scenarios/setting.ts';
-import { STORE, type StoreGroup, storeProtocol, storeTrial } from '../lab/scenarios/store/system.ts';
+import { STORE, type StoreGroup, storeProtocol, storeTrial } from '../store/verification/scenarios/system.ts';
 import { type Plan, protocolTrial, type Trial } from '../lab/scenarios/trial.ts';
 import { shardableNode } from '../store/sharding/node.ts';
 import type { ProtocolModule } from './system.ts';

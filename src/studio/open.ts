@@ -1,6 +1,6 @@
 import { equal, parseTrace, replayTrace, type Trace, type TraceStep } from '../kernel/index.ts';
 import { isOfOtherVersion } from '../lab/scenarios/other-version.ts';
-import { STORE } from '../lab/scenarios/store/system.ts';
+import { STORE } from '../store/verification/scenarios/system.ts';
 import { type ProcessModel, runOfTrace, traceOfRun, type WorldState } from '../runtimes/check/index.ts';
 import { stepsOf } from '../runtimes/check/process/run-trace.ts';
 import type { Checkpoint } from './branch.ts';

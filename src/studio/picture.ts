@@ -8,8 +8,8 @@ import {
   type Replay,
 } from '../kernel/index.ts';
 import { errorMessage } from '../kernel/realms.ts';
-import { storePicture } from '../lab/scenarios/store/picture.ts';
-import { STORE } from '../lab/scenarios/store/system.ts';
+import { storePicture } from '../store/verification/scenarios/picture.ts';
+import { STORE } from '../store/verification/scenarios/system.ts';
 import { TracedWorld } from '../lab/scenarios/traced-world.ts';
 import { SUBJECT } from '../protocols/entry.ts';
 import type { Loader } from './loader.ts';

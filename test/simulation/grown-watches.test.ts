@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { encode, nodeOf, Random } from '../../src/kernel/index.ts';
-import type { WatchClient } from '../../src/lab/scenarios/store/shards/watch-client.ts';
+import type { WatchClient } from '../../src/store/verification/scenarios/shards/watch-client.ts';
 import { membershipOf } from '../../src/protocols/index.ts';
 import { type Fault, linksBetween } from '../../src/runtimes/sim/index.ts';
 import { AuthRequest, type StoreRequest } from '../../src/store/api/command_pb.ts';

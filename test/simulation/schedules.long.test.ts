@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { storeTrial } from '../../src/lab/scenarios/index.ts';
-import { ALL_DEFAULT_LIMITS } from '../../src/lab/scenarios/store/limits.ts';
+import { ALL_DEFAULT_LIMITS } from '../../src/store/verification/scenarios/limits.ts';
 import { Replica } from '../../src/protocols/index.ts';
 import { storeNode } from '../../src/store/machine/node.ts';
 import { scenarioOf, shipped, storeScenario } from './shipped.ts';

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../src/kernel/index.ts';
-import { WatchClient, WatchServers } from '../../src/lab/scenarios/store/shards/watch-client.ts';
+import { WatchClient, WatchServers } from '../../src/store/verification/scenarios/shards/watch-client.ts';
 import { WatchCreate } from '../../src/store/api/watch_pb.ts';
 import { SimulatedCluster } from '../../src/store/sharding/cluster.fixture.ts';
 

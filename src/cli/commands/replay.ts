@@ -3,9 +3,9 @@ import { printable } from '../../kernel/printable.ts';
 import { recordedNodes } from '../../kernel/recorded-state.ts';
 import { argumentWords, flagWords, shellLine } from '../../kernel/shell.ts';
 import { SHOWN_AS_RECORDED } from '../../lab/external/recorded-states.ts';
-import { recordingAt } from '../../lab/recordings/directory.ts';
-import type { RecordedRun } from '../../lab/recordings/recorded-run.ts';
-import { readableStep, withoutValues } from '../../lab/recordings/store-trace.ts';
+import { recordingAt } from '../../store/verification/recordings/directory.ts';
+import type { RecordedRun } from '../../store/verification/recordings/recorded-run.ts';
+import { readableStep, withoutValues } from '../../store/verification/recordings/store-trace.ts';
 import {
   type DescribedStep,
   describeStep,

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { printable } from '../../kernel/printable.ts';
 import { flagWords, shellLine } from '../../kernel/shell.ts';
-import { RECORDING } from '../../lab/recordings/directory.ts';
+import { RECORDING } from '../../store/verification/recordings/directory.ts';
 import { type Endpoint, formatEndpoint, isWildcard, schemesOf } from '../../runtimes/host/net/endpoint.ts';
 import { addressTowards, freeClientPort } from '../../store/admin/local-address.ts';
 import { checkPort } from '../../store/admin/ports.ts';

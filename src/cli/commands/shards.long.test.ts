@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { execute } from '../../../test/e2e/command.ts';
 import { until } from '../../../test/e2e/until.ts';
 import { encode, MAX_KEY } from '../../kernel/index.ts';
-import { withoutValues } from '../../lab/recordings/store-trace.ts';
+import { withoutValues } from '../../store/verification/recordings/store-trace.ts';
 import { recordingFiles } from '../../runtimes/host/recording/recording-ring.ts';
 import { maintenanceService } from '../../store/api/maintenance_pb.ts';
 import { shardsService } from '../../store/api/shards_pb.ts';

@@ -1,7 +1,7 @@
 import type { AddressInfo } from 'node:net';
 import { basename, extname, resolve } from 'node:path';
 import type { Trace } from '../../kernel/index.ts';
-import { recordingAt } from '../../lab/recordings/directory.ts';
+import { recordingAt } from '../../store/verification/recordings/directory.ts';
 import { STORE } from '../../lab/scenarios/index.ts';
 import { isOfOtherVersion } from '../../lab/scenarios/other-version.ts';
 import { nodesInTrace } from '../../lab/scenarios/protocol.ts';

@@ -1,4 +1,4 @@
-import { type RecordedRun, replayRecording, type StepRange } from '../../lab/recordings/recorded-run.ts';
+import { type RecordedRun, replayRecording, type StepRange } from '../../store/verification/recordings/recorded-run.ts';
 import { UsageError } from '../command.ts';
 import { tracedProtocol } from '../modules/trials.ts';
 

@@ -9,7 +9,7 @@ import type { Protocol } from './protocol.ts';
 import type { SeedTotals } from './seeds.ts';
 import type { FailingPlan } from './shrink.ts';
 import type { Plan, Trial } from './trial.ts';
-import { formatDuration } from './year/text-report.ts';
+import { formatDuration } from '../../store/verification/year/text-report.ts';
 
 const STEPS_SHOWN = 40;
 const LAST_STEPS_SHOWN = 10;

@@ -8,7 +8,7 @@ import type { Promised } from '../../replication/messages.ts';
 import { storeNode } from '../../store/machine/node.ts';
 import { parseScenario } from './parse.ts';
 import { type FailingPlan, failingPlan, shrink } from './shrink.ts';
-import { type StoreGroup, storeTrial } from './store/system.ts';
+import { type StoreGroup, storeTrial } from '../../store/verification/scenarios/system.ts';
 import { finish, type Trial } from './trial.ts';
 
 const SCENARIO = `{

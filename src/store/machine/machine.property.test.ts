@@ -5,7 +5,7 @@ import { clone } from '../../kernel/data/clone.ts';
 import { hashHex } from '../../kernel/data/hash.ts';
 import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import { afterPrefix, DamagedRowError } from '../../kernel/storage.ts';
-import { StoreSpecification } from '../../lab/scenarios/store/shards/specification.ts';
+import { StoreSpecification } from '../verification/scenarios/shards/specification.ts';
 import type { Outcome } from '../../replication/state-machine.ts';
 import { StoreRequest } from '../api/command_pb.ts';
 import { Compare } from '../api/kv_pb.ts';

@@ -1,4 +1,4 @@
-import { STORE } from '../../lab/scenarios/store/system.ts';
+import { STORE } from '../../store/verification/scenarios/system.ts';
 import { SUBJECT } from '../../protocols/entry.ts';
 import { embeddedFiles, isEmbedded } from '../run-link.ts';
 import { parseSource, type ServedSource, type SourceFile } from './file.ts';

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Address, address, type NodeDefinition, Process } from '../../../kernel/index.ts';
+import type { Call, CallOutcome } from '../../../protocols/index.ts';
+import { Simulation } from '../../../runtimes/sim/index.ts';
+import { GATEWAY } from '../../machine/process-names.ts';
+import { StoreClients } from './clients.ts';
+
+test('a client that insists pauses after a refusal, and goes on asking', () => {
+  let calls = 0;
+  class Full extends Process<Call | CallOutcome> {
+    override onMessage(from: Address, { id }: Call): void {
+      calls += 1;
+      this.send(from, { type: 'unavailable', id, reason: 'noSpace' });
+    }
+  }
+  class Insisting extends StoreClients {
+    override onStart(): void {
+      const what = { type: 'put', key: 'key', value: '1' } as const;
+      this.onMessage(address('clients'), { type: 'ask', client: 'ann', node: 'a', what, insists: true });
+    }
+  }
+  const nodes = new Map<string, NodeDefinition>([
+    ['a', () => new Map([[GATEWAY, new Full()]])],
+    ['clients', () => new Insisting({ nodes: ['a'], accounts: 0, timeoutMs: 100, valueBytes: 0, backlogMax: 1 })],
+  ]);
+  new Simulation({ seed: 1, nodes }).run({ untilMs: 1_000 });
+  assert.ok(calls >= 10 && calls <= 21, `${calls} calls in a second`);
+});
