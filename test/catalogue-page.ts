@@ -1,6 +1,6 @@
 /** Generates docs/lab/catalogue-entries.md from the exports of the catalogue's entries. */
 import assert from 'node:assert/strict';
-import { type Entry, entries } from '../src/cli/commands/protocols.ts';
+import { type Entry, entries } from '../src/cli/commands/lab/protocols.ts';
 import { loadCheckable } from '../src/cli/modules/checkable.ts';
 import { protocolNamed } from '../src/cli/modules/protocol-named.ts';
 import { type Protocol, settingOf } from '../src/lab/scenarios/index.ts';

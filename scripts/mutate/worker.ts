@@ -7,7 +7,7 @@ import { registerHooks } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parentPort } from 'node:worker_threads';
-import { SEEDS_DEFAULT } from '../../src/cli/commands/sim.ts';
+import { SEEDS_DEFAULT } from '../../src/cli/commands/lab/sim.ts';
 import { loadCheckable } from '../../src/cli/modules/checkable.ts';
 import { withoutTypes } from '../../src/cli/modules/import-module.ts';
 import { protocolNamed } from '../../src/cli/modules/protocol-named.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { entries } from '../cli/commands/protocols.ts';
+import { entries } from '../cli/commands/lab/protocols.ts';
 import { importModule } from '../cli/modules/import-module.ts';
 import { imports, withoutComments } from '../lab/source-text.ts';
 import { COURSE } from './course.ts';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import { entries } from '../../src/cli/commands/protocols.ts';
+import { entries } from '../../src/cli/commands/lab/protocols.ts';
 import { protocolNamed } from '../../src/cli/modules/protocol-named.ts';
 import {
   type Address,

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { serveMember } from '../../store/server/served.fixture.ts';
 import { parse } from '../arguments.ts';
-import { sim } from '../commands/sim.ts';
+import { sim } from '../commands/lab/sim.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
 import type { Terminal } from '../terminal.ts';
 import { createLogger } from './logger.ts';

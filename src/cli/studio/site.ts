@@ -7,7 +7,7 @@ import { imports, withoutComments } from '../../lab/source-text.ts';
 import { COURSE } from '../../protocols/course.ts';
 import type { ServedSource } from '../../studio/source/file.ts';
 import { CommandFailure } from '../command.ts';
-import { entries } from '../commands/protocols.ts';
+import { entries } from '../commands/lab/protocols.ts';
 import { withoutTypes } from '../modules/import-module.ts';
 import { packagedSources } from './packaged-sources.ts';
 import type { UserModules } from './user-modules.ts';

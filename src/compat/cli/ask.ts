@@ -1,5 +1,5 @@
 import type { Command } from '../../cli/command.ts';
-import { answerQuestion, ask as current } from '../../cli/commands/ask.ts';
+import { answerQuestion, ask as current } from '../../cli/commands/lab/ask.ts';
 
 /** `ask`, with the flag `--why` and the JSON fields of version 0.1. */
 export const ask: Command = {

@@ -1,6 +1,6 @@
 import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import type { Command } from '../../cli/command.ts';
-import { callCommands } from '../../cli/commands/call.ts';
+import { callCommands } from '../../cli/commands/request-reply/call.ts';
 import { parseHostPort } from '../../cli/flags/host-port.ts';
 import { DEFAULT_SERVER } from '../../cli/flags/request-reply.ts';
 import { withCrashRule } from './request-reply.ts';

@@ -1,8 +1,8 @@
 import { resized, type YearScenario, type YearSummary } from '../../lab/scenarios/index.ts';
 import type { Arguments } from '../../cli/arguments.ts';
 import { type Command, UsageError } from '../../cli/command.ts';
-import { sim as current } from '../../cli/commands/sim.ts';
-import { simulateYear } from '../../cli/commands/sim-year.ts';
+import { sim as current } from '../../cli/commands/lab/sim.ts';
+import { simulateYear } from '../../cli/commands/lab/sim-year.ts';
 import { subjectOf } from '../../cli/modules/catalogue.ts';
 import { loadTrial } from '../../cli/modules/trials.ts';
 

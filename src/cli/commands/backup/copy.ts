@@ -1,0 +1,153 @@
+import { resolve } from 'node:path';
+import { splitList } from '../../../runtimes/host/net/endpoint.ts';
+import { type CopyResult, copyStore, copyToNewDirectory, hasUsers, isSameStore } from '../../../store/admin/copy.ts';
+import { withOfflineStore } from '../../../store/admin/offline-store.ts';
+import { LONG_REVISION } from '../../../store/admin/start-revision.ts';
+import type { Backend, StoreStatus } from '../../../store/client/backends/backend.ts';
+import { EmbeddedBackend } from '../../../store/client/backends/embedded.ts';
+import { type ConnectOptions, connectNatively } from '../../../store/client/connect.ts';
+import { ownerAfterMigration } from '../../../store/migrations/index.ts';
+import { Arguments } from '../../arguments.ts';
+import { type Command, CommandFailure, UsageError } from '../../command.ts';
+import { holdsEtcdData } from '../../etcd/etcd-data.ts';
+import { parseStartRevision, REVISION_FLAGS, warnOfStartRevision } from '../../flags/start-revision.ts';
+import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
+import { counted } from '../../output/columns.ts';
+import { diagnose } from '../../output/diagnosis.ts';
+import { printResult, printWarning } from '../../output/json.ts';
+import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
+
+const OWN_TO_SOURCE = Object.entries(ENDPOINT_FLAGS).filter(([flag]) => flag !== 'endpoints');
+const SOURCE_FLAGS = OWN_TO_SOURCE.map(([flag, about]) => [
+  `from-${flag}`,
+  { ...about, help: `Like --${flag}, but only for FROM` },
+]);
+
+const USERS_NOT_COPIED =
+  'the source has users, which were not copied, and in a new store authentication is off. ' +
+  'Create the users and roles before you admit clients, or restore a snapshot instead';
+
+/** The source or the destination of a copy. */
+interface Side {
+  readonly store: Backend;
+  readonly status: StoreStatus;
+  hasUsers(): Promise<boolean>;
+}
+
+export const copy: Command = {
+  name: 'copy',
+  summary: 'Copy all keys and leases between data directories, clusters and etcd',
+  arguments: ['FROM'],
+  more: 'TO',
+  flags: { ...REVISION_FLAGS, ...ENDPOINT_FLAGS, ...Object.fromEntries(SOURCE_FLAGS) },
+  notes: `
+FROM and TO are each the client endpoints of a Coterie or etcd cluster (HOST:PORT,…), or the data directory of
+a stopped single-member store. A missing TO directory is created. TO defaults to --endpoints.
+
+The command copies the keys as of one revision, and the leases with their IDs and full TTLs. It does not copy
+history or users. An interrupted copy can be run again.
+
+In a new directory, keys keep their revisions and versions. As after 'restore', the store starts above FROM's
+revision, or at --revision, with its history compacted, which forces watchers to read again. In an existing store
+or an etcd, keys get new revisions, keys that exist only there are kept, and nothing is compacted: restart the
+watchers, so that they list again.
+
+Both sides use the same TLS and user flags. If any --from-… flag is given, FROM uses only the --from-… flags.
+An address that starts with http:// is reached without TLS.
+
+Example:
+
+  $0 copy 127.0.0.1:2379 ./copied
+`,
+  async run(given, terminal) {
+    const from = given.at(0);
+    const [named, ...others] = given.from(1);
+    if (others.length > 0)
+      throw new UsageError('copy takes only FROM and TO: separate the endpoints of a cluster with commas');
+    const to = named ?? parseEndpoints(given, terminal.env).join();
+    const remedy = named === undefined ? 'name the destination with --endpoints' : 'choose another TO';
+    const same = new UsageError(`the source, ${from}, and the destination are the same store: ${remedy}`);
+    if (resolve(from) === resolve(to)) throw same;
+    const access = parseConnectOptions(given, terminal.env);
+    for (const side of [from, to]) {
+      if (!(await isNewDirectory(side)) || !(await holdsEtcdData(side))) continue;
+      throw new CommandFailure(
+        `"${side}" holds etcd's data, which Coterie cannot open: start etcd, and give its HOST:PORT instead`,
+      );
+    }
+    const isNew = await isNewDirectory(to);
+    const revisionFlag = Object.keys(REVISION_FLAGS).find((flag) => given.has(flag));
+    if (!isNew && revisionFlag !== undefined)
+      throw new UsageError(
+        `--${revisionFlag} applies only to a copy into a new directory, but ${to} is an existing store`,
+      );
+    const copyFrom = async ({ store: source, status: one }: Side): Promise<CopyResult> => {
+      using progress = new ProgressLine(terminal, given.has('json'));
+      const show = (keys: number, bytes: number): void =>
+        progress.update(() => `copying: ${counted(keys, 'key')}, ${describeBytes(bytes, null)}`);
+      if (isNew) {
+        const result = await copyToNewDirectory(source, to, show, (revision) => parseStartRevision(given, revision));
+        warnOfStartRevision(given, terminal, result.startRevision, {
+          isLongExpected: result.revision >= LONG_REVISION,
+        });
+        return result;
+      }
+      return await withSide(to, access, ({ store: target, status: other }) => {
+        if (isSameStore(one, other)) throw same;
+        printWarning(
+          given,
+          terminal,
+          `keys get new revisions in an existing store (the source is at ${one.revision}, the destination at ${other.revision}). ` +
+            'Watchers that move over must list again: one that resumes from its old revision may miss events without an error',
+        );
+        return copyStore(source, target, show);
+      });
+    };
+    const done = await withSide(from, sourceAccessOf(given) ?? access, async (source) => {
+      const result = await copyFrom(source);
+      if (await source.hasUsers()) printWarning(given, terminal, USERS_NOT_COPIED);
+      return result;
+    });
+    const leases = done.leases === 0 ? '' : ` and ${counted(done.leases, 'lease')}`;
+    return printResult(given, terminal, done, `copied ${counted(done.copied, 'key')}${leases}\n`);
+  },
+};
+
+function sourceAccessOf(given: Arguments): ConnectOptions | null {
+  const flags = OWN_TO_SOURCE.flatMap(([flag]) => {
+    const value = given.text(`from-${flag}`);
+    return value === undefined ? [] : [[flag, value] as const];
+  });
+  return flags.length === 0 ? null : parseConnectOptions(new Arguments([], new Map(flags)), {});
+}
+
+function isServer(typed: string): boolean {
+  return /^[\s,]*https?:\/\/|^[^/\\]*:\d/i.test(typed);
+}
+
+/** Returns whether a side is a directory without a store. */
+async function isNewDirectory(typed: string): Promise<boolean> {
+  return !isServer(typed) && (await ownerAfterMigration(typed)) === null;
+}
+
+async function withSide<T>(typed: string, access: ConnectOptions, use: (side: Side) => Promise<T>): Promise<T> {
+  if (!isServer(typed)) {
+    return withOfflineStore(typed, (one) =>
+      use({
+        store: new EmbeddedBackend(one),
+        status: one.status(),
+        hasUsers: async () => one.auth.state.users.size > 0,
+      }),
+    );
+  }
+  const store = connectNatively(typed, access);
+  const letProcessEnd = store.clock.keepProcess();
+  try {
+    const status = await store.status(undefined).catch(async (error) => {
+      throw await diagnose(error, splitList(typed), access);
+    });
+    return await use({ store, status, hasUsers: () => hasUsers(splitList(typed), access) });
+  } finally {
+    await store.close().finally(letProcessEnd);
+  }
+}

@@ -1,0 +1,36 @@
+import { printable } from '../../../kernel/printable.ts';
+import { forceNewCluster as recover, TlsProbeError } from '../../../store/admin/force-new-cluster.ts';
+import { type Command, CommandFailure } from '../../command.ts';
+import { parseConnectOptions } from '../../flags/store-access.ts';
+import { TLS_FLAGS } from '../../flags/tls.ts';
+import { printResult } from '../../output/json.ts';
+
+export const forceNewCluster: Command = {
+  name: 'member force-new-cluster',
+  summary: 'Recover from permanent loss of quorum by making one member a new cluster',
+  arguments: ['DIR'],
+  flags: TLS_FLAGS,
+  notes: `
+DIR is the data directory of a stopped member. That member becomes the only member of a new cluster and keeps
+its data. Acknowledged writes that it had not received are lost, so choose the surviving member with the
+highest revision. Members of the old cluster cannot rejoin. The command refuses to run while another member
+responds. For a sharded store, see 'recover'.
+
+Example:
+
+  $0 member force-new-cluster ./coterie-data/c
+`,
+  async run(given, terminal) {
+    const cluster = await recover(given.at(0), parseConnectOptions(given, terminal.env)).catch((error: unknown) => {
+      if (!(error instanceof TlsProbeError)) throw error;
+      throw new CommandFailure(
+        `${error.message}. Pass --ca, --cert and --key, or stop the process that listens on that address`,
+      );
+    });
+    const { name, revision, lost } = cluster;
+    const text =
+      `${printable(name)} is the only member of a new cluster, at revision ${revision}; ${printable(lost.join(' and '))} cannot rejoin. ` +
+      "Start it as before, and add members with 'serve --join' on empty directories\n";
+    return printResult(given, terminal, cluster, text);
+  },
+};

@@ -1,0 +1,36 @@
+import { printable } from '../../../kernel/printable.ts';
+import type { Command } from '../../command.ts';
+import { counted } from '../../output/columns.ts';
+import { printResult, printWarning } from '../../output/json.ts';
+
+export const salvage: Command = {
+  name: 'member salvage',
+  summary: 'Copy the keys of a stopped or removed member into a new store',
+  arguments: ['DIR', 'NEW_DIR'],
+  flags: {},
+  notes: `
+DIR is the data directory of a stopped member, such as one that 'recover' or 'member force-new-cluster' has
+removed. No other member is needed, and DIR is not changed. NEW_DIR becomes a single-member store with the
+latest version of each key that the member had, to read with 'serve --data NEW_DIR', 'copy' or open().
+
+The keys keep their revisions, and may include writes that were never acknowledged. Leases, users and history
+are left out. A node of a sharded store has only some of the shards, and the command lists the others.
+NEW_DIR needs space for two copies of DIR while the command runs.
+
+Example:
+
+  $0 member salvage ./coterie-data/b ./salvaged
+`,
+  async run(given, terminal) {
+    // Imported lazily, so that other commands do not load the storage engine.
+    const admin = await import('../../../store/admin/salvage.ts');
+    const result = await admin.salvage(given.at(0), given.at(1));
+    const { keys, revision, missingShards } = result;
+    if (missingShards.length > 0) {
+      const what = `the keys of these shards are missing, because this node has no replica: ${missingShards.join(', ')}`;
+      printWarning(given, terminal, `${what}. Salvage the other nodes too`);
+    }
+    const text = `salvaged ${counted(keys, 'key')}, written up to revision ${revision}, into ${printable(given.at(1))}\n`;
+    return printResult(given, terminal, result, text);
+  },
+};

@@ -1,0 +1,88 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { checkCluster } from '../../../store/admin/findings.ts';
+import type { MemberReport } from '../../../store/admin/status.ts';
+import type { StoreStatus } from '../../../store/client/index.ts';
+import { put } from '../../../store/machine/requests.ts';
+import { FakeMember } from '../../../store/server/member/fake-member.fixture.ts';
+import { serveMember } from '../../../store/server/served.fixture.ts';
+import { Arguments } from '../../arguments.ts';
+import { describeFindings } from '../../output/findings.ts';
+import { SuggestedCommands } from '../../output/suggestions.ts';
+import { runRecorded } from '../../recorded-terminal.fixture.ts';
+
+type State = (Partial<StoreStatus> & Partial<Pick<MemberReport, 'lag' | 'learner'>>) | null;
+
+function described(...states: State[]): string {
+  const members = states.map((state, at): MemberReport => {
+    const name = 'abcde'.charAt(at);
+    const status = state && { ...new FakeMember().status(), name, ...state };
+    return {
+      name,
+      address: `${name}:2379`,
+      peerAddress: '',
+      learner: state?.learner ?? false,
+      lag: state?.lag ?? 0,
+      status,
+    };
+  });
+  return describeFindings(checkCluster(members, new SuggestedCommands(new Arguments([], new Map()))));
+}
+
+test('status says what is wrong, with whom, and what to do', () => {
+  assert.equal(described({}, { lag: 5 }, {}), '');
+  assert.match(described(null, {}, {}), /from a; one more failure stops.*--join b:2379 --replace a/s);
+  assert.match(described({}, {}, {}, {}, null), /from e; 1 more may fail/);
+  assert.match(
+    described({ leader: null }, null, null, { learner: true }),
+    /from b, c: without a quorum.*at least 1 of the voters b, c.*force-new-cluster --help\n$/s,
+  );
+  assert.match(described({}, {}, { leader: null, lag: 500 }), /no leader is known to c.*c by 500 revisions/s);
+  assert.match(described({ isFull: true, revision: 9 }), /writes are rejected.*compact 9/s);
+  assert.match(described({ storageBytesInUse: 90, quotaBytes: 100 }), /^note: 90% of the quota/);
+  assert.match(described({ storageBytes: 1e9 }, {}), /^note: the files of a .*note: 2 voters/s);
+});
+
+test('status reports under-replicated groups, as a problem if the nodes could hold more replicas', () => {
+  const sharded = { groups: 3, underReplicatedGroups: 1, replicationFactor: 3 };
+  assert.match(described(sharded, {}, {}), /^problem: fewer than 3 replicas in 1 of 3 groups.*shards set --moves 8/s);
+  assert.match(described(sharded, {}), /^note: fewer than 3 replicas in 1 of 3 groups.*--join a:2379/s);
+  const learner = { learner: true };
+  assert.match(described({ groups: 3 }, learner, learner), /^problem: the core has only 1 of 3 voters.*--moves 8/s);
+});
+
+test('status notices endpoints of two clusters, though their members have one name', async () => {
+  await using one = await serveMember();
+  await using other = await serveMember();
+  for (const { member } of [one, other]) await member.call(put(Buffer.of(1), Buffer.of(1)));
+  const { code, stdout } = await runRecorded(['status', '--json', '--endpoints', `${one.address},${other.address}`]);
+  assert.deepEqual([code, JSON.parse(stdout).findings[0].code], [1, 'severalClusters']);
+});
+
+test('doctor says what is too slow, with the numbers, and leaves nothing behind', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'coterie-doctor-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  await using served = await serveMember({ peerAddress: { host: '127.0.0.1', port: 1 } });
+  await served.member.call(put(Buffer.of(1), Buffer.of(1)));
+  let nowMs = Math.ceil(performance.now());
+  t.mock.method(performance, 'now', () => {
+    if (new Error().stack?.includes('timeOf')) nowMs += 100;
+    return nowMs;
+  });
+  const { code, stdout } = await runRecorded([
+    'doctor',
+    '--data',
+    join(directory, 'new'),
+    '--endpoints',
+    served.address,
+  ]);
+  assert.match(stdout, /problem: disk: write 4 KiB and sync: 100.00 ms, but should be <= 10 ms/);
+  assert.match(stdout, /^disk: write 32 MB and sync +320 MB\/s/m);
+  assert.doesNotMatch(stdout, /problem: disk: write 32 MB/);
+  assert.match(stdout, /problem: network: call a at .* should be <= 50 ms/);
+  assert.match(stdout, /problem: cannot reach a at 127.0.0.1:1:/);
+  assert.deepEqual([code, readdirSync(directory)], [1, []]);
+});

@@ -1,0 +1,90 @@
+import { checkCluster, isHealthy } from '../../../store/admin/findings.ts';
+import { clusterStatus, failuresTolerated, isSharded, type MemberReport } from '../../../store/admin/status.ts';
+import { expiryDate, isQuarantinedMember } from '../../../store/api/calls/member-warnings.ts';
+import { type Command, EXIT } from '../../command.ts';
+import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
+import { columns, counted } from '../../output/columns.ts';
+import { diagnose } from '../../output/diagnosis.ts';
+import { describeFindings } from '../../output/findings.ts';
+import { printResult } from '../../output/json.ts';
+import { SuggestedCommands } from '../../output/suggestions.ts';
+
+export const status: Command = {
+  name: 'status',
+  summary: 'Show the health of every member, with advice for each problem',
+  arguments: [],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Queries the endpoints and every other member that they know. Exits with 1 if a member is unreachable, has no
+leader or lags behind, if replicas differ, if a certificate has expired, or if the store is rejecting writes.
+
+Example:
+
+  $0 status
+`,
+  async run(given, terminal) {
+    const [endpoints, options] = [parseEndpoints(given, terminal.env), parseConnectOptions(given, terminal.env)];
+    const members = await clusterStatus(endpoints, options).catch(async (error) => {
+      throw await diagnose(error, endpoints, options);
+    });
+    const findings = checkCluster(members, new SuggestedCommands(given));
+    const healthy = isHealthy(findings);
+    const margin = isSharded(members)
+      ? 'every group has a leader (the roles above refer to the core group)'
+      : `the cluster tolerates ${counted(failuresTolerated(members), 'failure')}`;
+    const verdict = healthy ? `healthy: all members are reachable, and ${margin}\n` : '';
+    const text = `${table(members)}\n${verdict}${describeFindings(findings)}`;
+    await printResult(given, terminal, { healthy, members: members.map(toJson), findings }, text);
+    return healthy ? EXIT.ok : EXIT.failed;
+  },
+};
+
+function table(members: readonly MemberReport[]): string {
+  const hasCertificates = members.some(({ status }) => status?.certificates?.length);
+  return columns([
+    [
+      'MEMBER',
+      'CLIENTS',
+      'ROLE',
+      'LEADER',
+      'ROUND',
+      'REVISION',
+      'SIZE',
+      'VERSION',
+      ...(hasCertificates ? ['CERTIFICATES EXPIRE'] : []),
+    ],
+    ...members.map((member) => {
+      const row = [member.name, member.address || '?', roleOf(member)];
+      if (member.status === null) return row;
+      const { leader, round, revision, storageBytes, version, etcdVersion, certificates = [] } = member.status;
+      const expiry = certificates.map((certificate) => `${certificate.kind} ${expiryDate(certificate)}`).join(', ');
+      return [
+        ...row,
+        leader ?? 'none',
+        round,
+        revision,
+        formatBytes(storageBytes),
+        version ?? `etcd ${etcdVersion}`,
+        ...(expiry === '' ? [] : [expiry]),
+      ];
+    }),
+  ]);
+}
+
+function toJson(member: MemberReport): Record<string, unknown> {
+  const { name, address, status, lag } = member;
+  if (status === null) return { name, clientAddress: address, answers: false };
+  const { members, leaderId, ...report } = status;
+  return { ...report, name, clientAddress: address, answers: true, role: roleOf(member), lag };
+}
+
+function roleOf({ status, learner }: MemberReport): string {
+  if (status === null) return 'unreachable';
+  if (isQuarantinedMember(status)) return 'quarantined';
+  if (status.leaderId === status.memberId) return 'leader';
+  return learner ? 'learner' : 'follower';
+}
+
+function formatBytes(bytes: number): string {
+  return bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
+}

@@ -1,0 +1,81 @@
+import { CronError, type CronStatus } from '../../../store/client/index.ts';
+import type { Command } from '../../command.ts';
+import { EXIT } from '../../command.ts';
+import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
+import { printResult } from '../../output/json.ts';
+import { printListing } from '../../output/listing.ts';
+
+const list: Command = {
+  name: 'cron list',
+  summary: 'List the crons, with their next run and last outcome',
+  arguments: [],
+  flags: { prefix: { value: 'TEXT', help: 'List only crons whose name starts with TEXT' }, ...ENDPOINT_FLAGS },
+  notes: `
+Programs create crons with store.cron(). INSTANCES is the number of live processes that run the cron. Times
+are in UTC. With --json, prints one line per cron.
+
+Example:
+
+  $0 cron list
+`,
+  async run(given, terminal) {
+    const crons = await withStore(given, terminal, (store) => store.crons({ prefix: given.text('prefix') ?? '' }));
+    const header = ['NAME', 'PATTERN', 'TIME ZONE', 'INSTANCES', 'NEXT RUN', 'LAST RUN', 'OUTCOME'];
+    await printListing(given, terminal, crons, { header, toRow, whenEmpty: 'no crons' });
+    return EXIT.ok;
+  },
+};
+
+const trigger: Command = {
+  name: 'cron trigger',
+  summary: 'Run a cron once, now',
+  arguments: ['NAME'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+One instance starts the run at once, or when the current run has ended. The schedule does not change. The
+command does not wait for the run: 'cron list' shows its outcome. Exits with 4 if there is no such cron, and
+with 1 if no live process runs it.
+
+Example:
+
+  $0 cron trigger cleanup
+`,
+  async run(given, terminal) {
+    await withStore(given, terminal, (store) => store.triggerCron(given.at(0)));
+    return printResult(given, terminal, { triggered: true }, 'triggered\n');
+  },
+};
+
+const remove: Command = {
+  name: 'cron remove',
+  summary: 'Delete a cron that no process runs any more',
+  arguments: ['NAME'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Deletes the cron's schedule and last outcome. Exits with 4 if there is no such cron, and with 1 if a live
+process runs it.
+
+Example:
+
+  $0 cron remove cleanup
+`,
+  async run(given, terminal) {
+    const name = given.at(0);
+    if (!(await withStore(given, terminal, (store) => store.removeCron(name)))) {
+      throw new CronError('cronNotFound', `there is no cron "${name}": see 'coterie cron list'`);
+    }
+    return printResult(given, terminal, { removed: true }, 'removed\n');
+  },
+};
+
+export const cron: readonly Command[] = [list, trigger, remove];
+
+function toRow({ name, pattern, timeZone, instances, nextRun, lastRun, isRunning }: CronStatus): (string | number)[] {
+  const ended = lastRun?.error == null ? (lastRun?.outcome ?? '-') : `${lastRun.outcome}: ${lastRun.error}`;
+  const outcome = isRunning ? `${ended} (running now)` : ended;
+  return [name, pattern ?? '-', timeZone ?? '-', instances, formatTime(nextRun), formatTime(lastRun?.at), outcome];
+}
+
+function formatTime(time: Date | null | undefined): string {
+  return time?.toISOString().replace(/\.\d+/, '') ?? '-';
+}

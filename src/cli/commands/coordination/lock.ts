@@ -1,0 +1,74 @@
+import type { Held } from '../../../store/client/index.ts';
+import { type Command, CommandFailure } from '../../command.ts';
+import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
+import { parseTtlSeconds } from '../../flags/ttl.ts';
+import { reportOutages } from '../../output/outages.ts';
+import { runChild } from '../../processes/child.ts';
+import type { Terminal } from '../../terminal.ts';
+
+export const lock: Command = {
+  name: 'lock',
+  summary: 'Run a command while holding a distributed lock',
+  arguments: ['NAME'],
+  rest: 'COMMAND',
+  flags: {
+    ttl: { value: 'TIME', help: 'Lease TTL: how long the lock outlasts a crash of this process (default: 10s)' },
+    try: { help: 'Fail without running the command if the lock is held, instead of waiting' },
+    ...ENDPOINT_FLAGS,
+  },
+  notes: `
+Exits with the command's exit code. If the lock is lost, for example because the store was unreachable for
+longer than the TTL, the command receives SIGTERM, and SIGKILL five seconds later.
+
+The command gets the lock's key in $COTERIE_LOCK_KEY and its fencing token in $COTERIE_LOCK_TOKEN. A
+transaction with the condition 'if create KEY = TOKEN' writes only while the lock is held. Compatible with
+'etcdctl lock'.
+
+Example:
+
+  $0 lock nightly -- echo 'I am the only one'
+`,
+  async run(given, terminal) {
+    const ttlSeconds = parseTtlSeconds(given);
+    const interrupted = new AbortController();
+    void terminal
+      .interrupted()
+      .then(() =>
+        interrupted.abort(
+          new CommandFailure(`interrupted by a signal while acquiring or holding the lock '${given.at(0)}'`),
+        ),
+      );
+    const { signal } = interrupted;
+    return withStore(given, terminal, async (store) => {
+      using _ = reportOutages(store, given, terminal);
+      const name = given.at(0);
+      const options = { ttlSeconds, signal };
+      await using held = given.has('try')
+        ? await store.lock(name, { ...options, ifAvailable: true })
+        : await store.lock(name, options);
+      if (held === null)
+        throw new CommandFailure(`the lock '${name}' is held by another client: omit --try to wait for it`);
+      return await runUnder(held, given.rest, signal, terminal);
+    });
+  },
+};
+
+/**
+ * Runs the user's program while the lock is held, and returns its exit code. Terminates the program if the lock is
+ * lost.
+ */
+async function runUnder(
+  { signal, holds, token }: Held,
+  command: readonly string[],
+  interrupted: AbortSignal,
+  terminal: Terminal,
+): Promise<number> {
+  const env = { COTERIE_LOCK_KEY: Buffer.from(holds.key).toString(), COTERIE_LOCK_TOKEN: String(token) };
+  const warn = (): void => terminal.warn('coterie: the lock was lost; terminating the command');
+  signal.addEventListener('abort', warn, { once: true });
+  try {
+    return await runChild(command, { env, signal: AbortSignal.any([signal, interrupted]) });
+  } finally {
+    signal.removeEventListener('abort', warn);
+  }
+}

@@ -1,0 +1,132 @@
+import { once } from 'node:events';
+import { type Job, NonRetryableError, type QueueOptions } from '../../../store/client/index.ts';
+import { describeFailure } from '../../../store/client/recipes/job-failure.ts';
+import { RESULT_BYTES_MAX } from '../../../store/client/recipes/job-outcomes.ts';
+import { type Arguments, wholeNumber } from '../../arguments.ts';
+import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
+import { TIMEOUT, withQueue } from '../../flags/queue-access.ts';
+import { ENDPOINT_FLAGS } from '../../flags/store-access.ts';
+import { parseTtlSeconds } from '../../flags/ttl.ts';
+import { parseJobValue } from '../../input/job-value.ts';
+import { reportOutages } from '../../output/outages.ts';
+import { runChild } from '../../processes/child.ts';
+import { parseDuration } from '../../values/duration.ts';
+
+export const work: Command = {
+  name: 'queue work',
+  summary: 'Run a command for each job in a queue, until Ctrl-C',
+  arguments: ['QUEUE'],
+  rest: 'COMMAND',
+  flags: {
+    concurrency: { value: 'N', help: 'Number of jobs to run at once (default: 1)' },
+    attempts: { value: 'N', help: 'Mark a job as failed after N failed attempts (default: 5)' },
+    'no-retry-code': { value: 'N', help: 'Mark a job as failed at once if the command exits with this code' },
+    timeout: { value: 'TIME', help: 'Fail an attempt that takes longer than this, unless the job has its own timeout' },
+    'rate-limit': { value: 'N/TIME', help: 'Start at most N jobs per TIME, counting all workers, such as 100/1m' },
+    result: { help: "Store the command's output as the job's result: as JSON if it is JSON, or else as text" },
+    'shutdown-timeout': {
+      value: 'TIME',
+      help: 'After Ctrl-C or SIGTERM, wait at most this long for running commands (default: no limit)',
+    },
+    ttl: {
+      value: 'TIME',
+      help: 'Lease TTL: how long after a crash of this worker its jobs are reassigned (default: 10s)',
+    },
+    ...ENDPOINT_FLAGS,
+  },
+  notes: `
+Any number of workers can serve a queue, and each job goes to one of them. The command receives the job's
+value as JSON on stdin, and the job ID in $COTERIE_JOB_ID. If the command exits with a non-zero code, the job
+is retried with exponential backoff until --attempts is reached. Use 'queue list' and 'queue retry' for failed
+jobs. Ctrl-C waits for running commands to finish.
+
+A command gets SIGTERM, and SIGKILL five seconds later, if its job times out or is cancelled, or when
+--shutdown-timeout has passed. In the last case the job goes back to the queue.
+
+Example:
+
+  $0 queue work mail -- sh -c 'echo "$COTERIE_JOB_ID: $(cat)"'
+`,
+  async run(given, terminal) {
+    const shutdownMs = given.duration('shutdown-timeout', { ...TIMEOUT, minMs: 0 });
+    const noRetryCode = given.number('no-retry-code', { min: 1, max: 255 });
+    const options = {
+      concurrency: given.number('concurrency', { min: 1, max: 1_000 }) ?? 1,
+      ttlSeconds: parseTtlSeconds(given),
+      // Print only the errors of individual jobs. Any other error stops the worker, and is rethrown below.
+      onError: (error: unknown, job: Job<unknown> | undefined): void => {
+        if (job !== undefined) terminal.warn(`coterie: job '${job.id}': ${describeFailure(error).error}`);
+      },
+    };
+    await withQueue(
+      given,
+      terminal,
+      async (queue, store) => {
+        await queue.counts(); // fail fast if the store is unreachable; a worker would wait for it
+        using _ = reportOutages(store, given, terminal);
+        const worker = queue.work((job) => runJob(given, job, noRetryCode), options);
+        await Promise.race([terminal.interrupted(), once(worker.signal, 'abort')]);
+        const failure: unknown = worker.signal.reason;
+        await worker.close(shutdownMs === undefined ? {} : { timeoutMs: shutdownMs });
+        if (failure !== undefined) throw failure;
+      },
+      parseQueueOptions(given),
+    );
+    return EXIT.ok;
+  },
+};
+
+/** Returns the job's result. */
+async function runJob(given: Arguments, job: Job<unknown>, noRetryCode: number | undefined): Promise<unknown> {
+  const { id, value, attempt, signal } = job;
+  const output: Buffer[] = [];
+  let outputBytes = 0;
+  const onOutput = (chunk: Buffer): void => {
+    outputBytes += chunk.length;
+    if (outputBytes <= RESULT_BYTES_MAX) output.push(chunk);
+  };
+  const code = await runChild(given.rest, {
+    env: { COTERIE_JOB_ID: id, COTERIE_JOB_ATTEMPT: String(attempt) },
+    signal,
+    input: JSON.stringify(value),
+    onOutput: given.has('result') ? onOutput : undefined,
+  });
+  const failure = `the command exited with code ${code}`;
+  if (code === noRetryCode) throw new NonRetryableError(failure);
+  if (code !== 0) throw new CommandFailure(failure);
+  if (outputBytes > RESULT_BYTES_MAX) {
+    throw new NonRetryableError(`with --result, the command may print ${RESULT_BYTES_MAX} bytes: got ${outputBytes}`);
+  }
+  return given.has('result') ? toResult(Buffer.concat(output).toString()) : undefined;
+}
+
+function toResult(output: string): unknown {
+  try {
+    return parseJobValue(output, 'the output');
+  } catch {
+    return output.replace(/\r?\n$/, '');
+  }
+}
+
+function parseQueueOptions(given: Arguments): QueueOptions {
+  const attempts = given.number('attempts', { min: 1, max: 1_000_000 });
+  const timeoutMs = given.duration('timeout', TIMEOUT);
+  const rate = given.text('rate-limit');
+  return {
+    ...(attempts !== undefined && { attempts }),
+    ...(timeoutMs !== undefined && { timeoutMs }),
+    ...(rate !== undefined && { rateLimit: parseRateLimit(rate) }),
+  };
+}
+
+/** Parses `100/1m`, or `100/m`. */
+function parseRateLimit(typed: string): { readonly limit: number; readonly windowMs: number } {
+  const [, limit, window] = /^([^/]+)\/([^/]+)$/.exec(typed) ?? [];
+  if (limit === undefined || window === undefined) {
+    throw new UsageError(`--rate-limit must be N/TIME, such as 10/1s or 100/1m: got '${typed}'`);
+  }
+  return {
+    limit: wholeNumber(limit, 'N in --rate-limit', { min: 1, max: Number.MAX_SAFE_INTEGER }),
+    windowMs: parseDuration(/^[a-z]/i.test(window) ? `1${window}` : window, 'TIME in --rate-limit', TIMEOUT),
+  };
+}

@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { until } from '../../../../test/e2e/until.ts';
+import { connect } from '../../../store/client/index.ts';
+import { LONG_TIMEOUT, serveMember } from '../../../store/server/served.fixture.ts';
+import { runRecorded } from '../../recorded-terminal.fixture.ts';
+
+async function setUp(t: TestContext) {
+  const served = await serveMember();
+  const store = connect(served.address, LONG_TIMEOUT);
+  t.after(async () => {
+    await store.close();
+    await served[Symbol.asyncDispose]();
+  });
+  const env = { COTERIE_ENDPOINTS: served.address };
+  const run = (line: string, input = '') => runRecorded(line.split(' '), { env, input: async () => input });
+  const printed = async (line: string, input = ''): Promise<string> => {
+    const { code, stdout, stderr } = await run(line, input);
+    assert.deepEqual([code, stderr], [0, '']);
+    return stdout;
+  };
+  const refused = async (line: string, expected: number, why: RegExp, input = ''): Promise<void> => {
+    const { code, stderr } = await run(line, input);
+    assert.match(stderr, why);
+    assert.equal(code, expected);
+  };
+  /** Starts `queue work`, and returns a function that interrupts it. */
+  const work = (flags: string, script: string) => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const words = ['queue', 'work', ...flags.split(' '), '--', 'sh', '-c', script];
+    const ended = runRecorded(words, { env, interrupted: () => promise });
+    return () => {
+      resolve();
+      return ended;
+    };
+  };
+  return { served, store, printed, refused, work };
+}
+
+test('jobs are added from stdin, shown, cancelled and paused', async (t) => {
+  const { printed, refused } = await setUp(t);
+  assert.equal(await printed('queue list'), 'no queues\n');
+  await refused('queue add mail -', 2, /line 2 of stdin must be JSON/, '1\nnope\n');
+  await refused('queue add mail - --with-options', 2, /unknown field "delay"/, '{"value":1,"delay":5}');
+  await refused('queue add mail 1 --priority high', 2, /--priority must be an integer/);
+  await refused('queue work mail --rate-limit 5 -- true', 2, /N\/TIME/);
+  assert.match(await printed('queue add mail -', '1\n\n"two"\r\n'), /^\w+\n\w+\n$/);
+  assert.equal(await printed('queue add mail - --with-options --priority -5', '{"value":[3],"id":"c"}'), 'c\n');
+  assert.match(await printed('queue get mail c'), /^id +c\nstate +waiting\nattempts +0\npriority +-5\nvalue +\[3\]\n$/);
+  await printed('queue pause mail');
+  assert.match(await printed('queue list'), /\nmail +3 +0 +0 +0 +0 +\d+s +yes\n$/);
+  await printed('queue resume mail');
+  assert.equal(await printed('queue cancel mail c --json'), '{"cancelled":true}\n');
+  const { isPaused, counts } = JSON.parse(await printed('queue list --json'));
+  assert.deepEqual([isPaused, counts.waiting], [false, 2]);
+  await refused('queue cancel mail c', 1, /its state is cancelled/);
+  await refused('queue result mail c', 1, /cancelled/);
+  for (const verb of ['get', 'cancel', 'result']) await refused(`queue ${verb} mail other --json`, 4, /"jobNotFound"/);
+});
+
+test('a worker stores results, fails without a retry, and gives up a job at its shutdown deadline', async (t) => {
+  const { store, printed, refused, work } = await setUp(t);
+  const script = 'v=$(cat); case $v in 0) exit 65;; 1) sleep 600;; *) echo "[$v]";; esac';
+  const stop = work('q --result --no-retry-code 65 --rate-limit 100/s --shutdown-timeout 0', script);
+  assert.equal(await printed('queue add q - --wait', '7\n8\n'), '[7]\n[8]\n');
+  await refused('queue add q 0 --id bad --wait', 1, /exited with code 65/);
+  assert.equal(JSON.parse(await printed('queue get q bad --json')).attempts, 1);
+  await printed('queue add q 1 --id slow');
+  const state = async () => (await store.queue('q').get('slow'))?.state;
+  await until(
+    async () => (await state()) === 'active' || undefined,
+    () => 'the job to start',
+  );
+  assert.equal((await stop()).code, 0);
+  await using _next = store.queue('q').work(async () => 'second try');
+  assert.equal(await printed('queue result q slow'), '"second try"\n');
+});
+
+test('crons are listed, triggered and removed', async (t) => {
+  const { store, printed, refused } = await setUp(t);
+  const failed = Promise.withResolvers<unknown>();
+  const fail = () => Promise.reject(new Error('no\ndisk'));
+  const worker = await store.cron('report', '0 0 0 1 1 * 2199', fail, { onError: failed.resolve });
+  await refused('cron remove report', 1, /1 live process runs it/);
+  await printed('cron trigger report');
+  await failed.promise;
+  await worker.close();
+  assert.match(await printed('cron list'), /\nreport .* UTC +0 +2199-01-01T00:00:00Z +\S+Z +failed: no\\ndisk\n$/);
+  assert.equal(JSON.parse(await printed('cron list --json')).lastRun.isTriggered, true);
+  await refused('cron trigger report', 1, /no live process/);
+  await printed('cron remove report');
+  for (const verb of ['trigger', 'remove']) await refused(`cron ${verb} report`, 4, /no cron/);
+});
+
+test('with authentication, listings follow permissions, and /metrics has totals without names', async (t) => {
+  const { served, printed, refused } = await setUp(t);
+  const setup = [
+    ...['queue add secret 1', 'queue add team-a 1', 'user add root', 'user grant root root', 'user add ann'],
+    ...['role add team', 'role grant team read queue/team- --prefix', 'user grant ann team', 'auth enable'],
+  ];
+  for (const line of setup) await printed(line, 'pw');
+  for (const line of ['queue list', 'cron list', 'cron trigger c', 'cron remove c', 'queue pause team-a']) {
+    await refused(`${line} --user ann:pw`, 1, /permission denied/);
+  }
+  assert.match(await printed('queue list --prefix team- --user ann:pw'), /\nteam-a +1 /);
+  const text = await until(
+    async () => {
+      const scraped = await (await fetch(`http://${served.address}/metrics`)).text();
+      return scraped.includes('\ncoterie_queue_metrics_complete 1') ? scraped : undefined;
+    },
+    () => 'a complete scrape',
+  );
+  assert.match(text, /^coterie_queue_jobs\{state="waiting"\} 2$/m);
+  assert.doesNotMatch(text, /secret|team/);
+});

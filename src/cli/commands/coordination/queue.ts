@@ -1,0 +1,237 @@
+import { printable, printableLines } from '../../../kernel/printable.ts';
+import { type JobDetails, JobError, type Queue, type QueueStatus } from '../../../store/client/index.ts';
+import { JobState } from '../../../store/client/recipes/job-keys.ts';
+import type { Arguments } from '../../arguments.ts';
+import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
+import { withQueue } from '../../flags/queue-access.ts';
+import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
+import { columns } from '../../output/columns.ts';
+import { printResult, toJsonLine } from '../../output/json.ts';
+import { printListing } from '../../output/listing.ts';
+import type { Terminal } from '../../terminal.ts';
+import { add, result } from './queue-add.ts';
+import { work } from './queue-work.ts';
+
+const list: Command = {
+  name: 'queue list',
+  summary: 'List the queues, or the jobs in one queue',
+  arguments: [],
+  more: 'QUEUE',
+  flags: {
+    state: { value: 'STATE', help: `List only jobs in this state: ${JobState.join(', ')}` },
+    prefix: { value: 'TEXT', help: 'Without QUEUE, list only queues whose name starts with TEXT' },
+    ...ENDPOINT_FLAGS,
+  },
+  notes: `
+Without QUEUE, prints one line per queue, with its number of jobs in each state. With QUEUE, prints one line
+per job: ID, state, number of attempts, value, and the last error, if any.
+
+Example:
+
+  $0 queue list mail --state failed
+`,
+  async run(given, terminal) {
+    const state = given.oneOf('state', JobState);
+    const [name, extra] = given.from(0);
+    if (extra !== undefined) throw new UsageError(`queue list takes at most one QUEUE: unexpected '${extra}'`);
+    if (name === undefined) return listQueues(given, terminal);
+    if (given.has('prefix')) throw new UsageError('--prefix selects queues, so it cannot be combined with QUEUE');
+    await withQueue(given, terminal, async (queue) => {
+      for (const each of state === undefined ? JobState : [state]) {
+        for await (const job of queue.list(each)) {
+          const { id, state, attempts, value, error } = job;
+          const cells = [
+            printable(id),
+            state,
+            attempts,
+            JSON.stringify(value),
+            ...(error === null ? [] : [JSON.stringify(error)]),
+          ];
+          await terminal.write(given.has('json') ? toJsonLine(job) : `${cells.join('\t')}\n`);
+        }
+      }
+    });
+    return EXIT.ok;
+  },
+};
+
+const counts: Command = {
+  name: 'queue counts',
+  summary: 'Count the jobs in a queue by state',
+  arguments: ['QUEUE'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Example:
+
+  $0 queue counts mail
+`,
+  async run(given, terminal) {
+    const found = await withQueue(given, terminal, (queue) => queue.counts());
+    const lines = JobState.map((state) => `${state}\t${found[state]}\n`);
+    return printResult(given, terminal, found, lines.join(''));
+  },
+};
+
+const get: Command = {
+  name: 'queue get',
+  summary: "Show a job's state, progress, error or result",
+  arguments: ['QUEUE', 'ID'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Exits with 4 if the queue has no record of the job. By default, a job that has ended is remembered for an hour.
+
+Example:
+
+  $0 queue get mail welcome-ada
+`,
+  async run(given, terminal) {
+    const id = given.at(1);
+    const job = await withQueue(given, terminal, (queue) => queue.get(id));
+    if (job === null) throw notFound(given);
+    return printResult(given, terminal, job, describeJob(job));
+  },
+};
+
+const cancel: Command = {
+  name: 'queue cancel',
+  summary: 'Remove a waiting or delayed job, or abort a running one',
+  arguments: ['QUEUE', 'ID'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Exits with 1 if the job has already ended, and with 4 if the queue has no record of it.
+
+Example:
+
+  $0 queue cancel mail welcome-ada
+`,
+  run: (given, terminal) =>
+    withQueue(given, terminal, async (queue) => {
+      const id = given.at(1);
+      if (await queue.cancel(id)) return printResult(given, terminal, { cancelled: true }, 'cancelled\n');
+      const job = await queue.get(id);
+      if (job === null) throw notFound(given);
+      const advice = job.state === 'failed' ? "; 'queue discard' deletes failed jobs" : '';
+      throw new CommandFailure(`cannot cancel job '${id}': its state is ${job.state}${advice}`);
+    }),
+};
+
+const pause: Command = {
+  name: 'queue pause',
+  summary: 'Stop all workers of a queue from starting jobs',
+  arguments: ['QUEUE'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Running jobs finish, and jobs can still be added. Workers of Coterie 0.2 ignore the pause.
+
+Example:
+
+  $0 queue pause mail
+`,
+  async run(given, terminal) {
+    await withQueue(given, terminal, (queue) => queue.pause());
+    return printResult(given, terminal, { isPaused: true }, 'paused\n');
+  },
+};
+
+const resume: Command = {
+  name: 'queue resume',
+  summary: 'Let the workers of a paused queue start jobs again',
+  arguments: ['QUEUE'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Example:
+
+  $0 queue resume mail
+`,
+  async run(given, terminal) {
+    await withQueue(given, terminal, (queue) => queue.resume());
+    return printResult(given, terminal, { isPaused: false }, 'resumed\n');
+  },
+};
+
+const FAILED_FLAGS = { id: { value: 'ID', help: 'Only the job with this ID' }, ...ENDPOINT_FLAGS };
+
+const retry: Command = {
+  name: 'queue retry',
+  summary: 'Retry the failed jobs in a queue',
+  arguments: ['QUEUE'],
+  flags: FAILED_FLAGS,
+  notes: `
+Prints the number of jobs retried.
+
+Example:
+
+  $0 queue retry mail
+`,
+  run: (given, terminal) => endFailures(given, terminal, 'retried', (queue) => queue.retry(given.text('id'))),
+};
+
+const discard: Command = {
+  name: 'queue discard',
+  summary: 'Delete the failed jobs in a queue',
+  arguments: ['QUEUE'],
+  flags: FAILED_FLAGS,
+  notes: `
+Prints the number of jobs deleted.
+
+Example:
+
+  $0 queue discard mail
+`,
+  run: (given, terminal) => endFailures(given, terminal, 'discarded', (queue) => queue.discard(given.text('id'))),
+};
+
+export const queue: readonly Command[] = [add, list, counts, get, result, cancel, pause, resume, retry, discard, work];
+
+async function endFailures(
+  given: Arguments,
+  terminal: Terminal,
+  what: 'retried' | 'discarded',
+  end: (queue: Queue<unknown>) => Promise<number>,
+): Promise<number> {
+  const count = await withQueue(given, terminal, end);
+  return printResult(given, terminal, { [what]: count }, `${count}\n`);
+}
+
+async function listQueues(given: Arguments, terminal: Terminal): Promise<number> {
+  if (given.has('state')) throw new UsageError('--state selects jobs, so it needs a QUEUE');
+  const queues = await withStore(given, terminal, (store) => store.queues({ prefix: given.text('prefix') ?? '' }));
+  const header = ['NAME', ...JobState.map((state) => state.toUpperCase()), 'WORKERS', 'OLDEST WAITING', 'PAUSED'];
+  await printListing(given, terminal, queues, { header, toRow, whenEmpty: 'no queues' });
+  return EXIT.ok;
+}
+
+function toRow({ name, counts, workers, oldestWaitingMs, isPaused }: QueueStatus): (string | number)[] {
+  const oldest = oldestWaitingMs === null ? '-' : `${Math.floor(oldestWaitingMs / 1_000)}s`;
+  return [name, ...JobState.map((state) => counts[state]), workers, oldest, isPaused ? 'yes' : 'no'];
+}
+
+function describeJob({
+  id,
+  state,
+  attempts,
+  priority,
+  value,
+  progress,
+  result,
+  error,
+  stack,
+}: JobDetails<unknown>): string {
+  const json = (field: unknown): string | undefined => JSON.stringify(field);
+  const fields = {
+    id,
+    state,
+    attempts,
+    priority,
+    value: json(value),
+    progress: json(progress),
+    result: json(result),
+    error,
+  };
+  const rows = Object.entries(fields).flatMap(([name, field]) => (field == null ? [] : [[name, field]]));
+  return columns(rows) + (stack === undefined ? '' : `\n${printableLines(stack)}\n`);
+}
+
+function notFound(given: Arguments): JobError {
+  return new JobError('jobNotFound', given.at(1), `is not in queue "${given.at(0)}", or its record has expired`);
+}

@@ -1,0 +1,103 @@
+import { relative, resolve } from 'node:path';
+import { shellLine } from '../../../kernel/shell.ts';
+import { LABS } from '../../../lab/course/labs/index.ts';
+import { createWorkspace, LANGUAGES } from '../../../lab/course/workspace.ts';
+import { type Command, UsageError } from '../../command.ts';
+import { isLabModule, loadLab } from '../../course/load-lab.ts';
+import { coterieCommand, totalPoints } from '../../course/report.ts';
+import { testSolution } from '../../course/test-solution.ts';
+import { columns } from '../../output/columns.ts';
+import { printResult } from '../../output/json.ts';
+
+const list: Command = {
+  name: 'lab list',
+  summary: "List the course's labs, or the tests of one",
+  arguments: [],
+  more: 'LAB',
+  flags: {},
+  notes: `
+Example:
+
+  $0 lab list
+`,
+  async run(given, terminal) {
+    const names = given.from(0);
+    const labs = names.length === 0 ? LABS : await Promise.all(names.map((name) => loadLab(name)));
+    const json = labs.map(({ name, summary, tests }) => ({
+      name,
+      summary,
+      points: totalPoints(tests),
+      tests: tests.map(({ name, points, description }) => ({ name, points, description })),
+    }));
+    const rows =
+      names.length === 0
+        ? [['LAB', 'TESTS', 'SUMMARY'], ...json.map(({ name, tests, summary }) => [name, tests.length, summary])]
+        : [['TEST', 'POINTS', 'DESCRIPTION'], ...json.flatMap(({ tests }) => tests.map(Object.values))];
+    const next = `\nto start: ${coterieCommand()} lab new ${shellLine([names[0] ?? 'rpc'])}\n`;
+    return printResult(given, terminal, { labs: json }, columns(rows) + next);
+  },
+};
+
+const ALIASES: Readonly<Record<string, string>> = { ts: 'typescript', py: 'python' };
+
+const create: Command = {
+  name: 'lab new',
+  summary: 'Create a directory with the handout and skeleton of a lab',
+  arguments: ['LAB'],
+  more: 'DIRECTORY',
+  flags: { lang: { value: 'LANGUAGE', help: 'typescript (the default), python, or other for no skeleton' } },
+  notes: `
+LAB is a name from 'lab list', or the module of your own lab (see docs/lab/new-labs.md). DIRECTORY defaults to
+the lab's name, and must be new or empty.
+
+Example:
+
+  $0 lab new rpc --lang python
+`,
+  async run(given, terminal) {
+    const [, place, extra] = given.from(0);
+    if (extra !== undefined) throw new UsageError(`lab new takes one directory: unexpected '${extra}'`);
+    const wanted = given.text('lang')?.toLowerCase() ?? 'typescript';
+    const language = LANGUAGES.find((known) => known === wanted || known === ALIASES[wanted]);
+    if (language === undefined)
+      throw new UsageError(
+        `--lang must be typescript or python (got '${wanted}'). For any other language, use --lang other, and test with --exec COMMAND`,
+      );
+    const name = given.at(0);
+    const lab = await loadLab(name);
+    const directory = place ?? lab.name;
+    const manifest = { lab: isLabModule(name) ? relative(resolve(directory), resolve(name)) : name, language };
+    const files = createWorkspace(directory, lab, manifest, coterieCommand(resolve(directory)));
+    const test = `${coterieCommand()} lab test ${shellLine([directory])}${language === 'other' ? " --exec 'COMMAND'" : ''}`;
+    const text = `created ${directory}: ${files.join(', ')}\n\nREADME.md is the handout. To test your solution: ${test}\n`;
+    return printResult(given, terminal, { ...manifest, directory, files }, text);
+  },
+};
+
+const test: Command = {
+  name: 'lab test',
+  summary: 'Grade a solution to a lab',
+  arguments: [],
+  more: 'DIRECTORY',
+  flags: {
+    only: { value: 'TESTS', help: 'Run only these tests, separated by commas' },
+    logs: { help: 'Show what the solution writes to stderr' },
+    exec: { value: 'COMMAND', help: 'Run this shell command in DIRECTORY, instead of solution.ts or solution.py' },
+    lab: { value: 'LAB', help: 'Grade against this lab or module, instead of the one in lab.json' },
+    gradescope: { help: "Print the result in the format of Gradescope's results.json" },
+    'exec-timeout': { value: 'TIME', help: 'Real time after which one step counts as a hang (default: 10s)' },
+  },
+  notes: `
+DIRECTORY defaults to the working directory. The trace of each failed test is saved in its folder 'failures'.
+The solution runs with your permissions: grade other people's code in a container (see docs/lab/course.md).
+
+Exit codes: 0 all tests pass, 1 a test fails, 2 usage error.
+
+Example:
+
+  $0 lab test rpc --only one-client
+`,
+  run: testSolution,
+};
+
+export const lab: readonly Command[] = [list, create, test];

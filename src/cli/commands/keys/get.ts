@@ -1,0 +1,143 @@
+import { assert } from '../../../kernel/assert.ts';
+import {
+  type KeyValue,
+  op,
+  type RangeOptions,
+  RefusedError,
+  type Selection,
+  type Store,
+} from '../../../store/client/index.ts';
+import { type Command, CommandFailure, EXIT } from '../../command.ts';
+import { ENDPOINT_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withStore } from '../../flags/store-access.ts';
+import { dataLine, toHex, valueLine } from '../../output/escaped-output.ts';
+import { toJsonLine } from '../../output/json.ts';
+import type { Terminal } from '../../terminal.ts';
+
+const HELD_BYTES_MAX = 64 * 1024 * 1024;
+/** Estimated memory of a key in addition to its bytes. */
+const KEY_OVERHEAD_BYTES = 256;
+
+interface Found {
+  readonly revision: number;
+  readonly count: number;
+  readonly kvs: readonly KeyValue[];
+}
+
+export const get: Command = {
+  name: 'get',
+  summary: 'Get a key or a range of keys',
+  arguments: ['KEY'],
+  flags: {
+    ...SELECTION_FLAGS,
+    rev: { value: 'N', help: 'Read at revision N' },
+    consistency: {
+      value: 'linearizable|stale',
+      help: 'linearizable (default) sees every acknowledged write; stale reads locally and needs no quorum',
+    },
+    limit: { value: 'N', help: 'Return at most N keys' },
+    'keys-only': { help: 'Print only the keys' },
+    ...HEX_FLAG,
+    ...ENDPOINT_FLAGS,
+  },
+  notes: `
+For a single key, prints the value and a newline. With --prefix or --range, prints one line per key: the key,
+a tab and the value. A missing key prints nothing and is not an error.
+
+With --json, keys and values are printed in base64, and also as text if they are valid UTF-8. The output
+includes the store's revision, the number of matching keys, and whether --limit left any out.
+
+On a terminal, control characters are escaped. A pipe or a file receives the exact bytes.
+
+Example:
+
+  $0 put greeting hello && $0 get greeting
+`,
+  async run(given, terminal) {
+    const keys = parseSelection(given);
+    const keysOnly = given.has('keys-only');
+    const hex = given.has('hex');
+    const revision = given.number('rev', { min: 1, max: Number.MAX_SAFE_INTEGER });
+    const limit = given.number('limit', { min: 1, max: Number.MAX_SAFE_INTEGER });
+    const consistency = given.oneOf('consistency', ['linearizable', 'stale']);
+    const options: RangeOptions = {
+      keysOnly,
+      ...(revision === undefined ? {} : { revision }),
+      ...(limit === undefined ? {} : { limit }),
+      ...(consistency === undefined ? {} : { consistency }),
+    };
+    await withStore(given, terminal, async (store) => {
+      if (given.has('json')) return terminal.write(toJsonLine(await jsonOf(store, keys, options)));
+      const shown = keysOnly ? 'key' : 'key' in keys ? 'value' : 'both';
+      for await (const kv of readAll(store, keys, options)) await terminal.write(lineOf(terminal, kv, shown, hex));
+    });
+    return EXIT.ok;
+  },
+};
+
+/**
+ * Reads the keys at one revision. The first keys are held back, so that a read that a compaction overtakes can start
+ * again as a single request.
+ */
+async function* readAll(store: Store, keys: Selection, options: RangeOptions): AsyncGenerator<KeyValue> {
+  const held: KeyValue[] = [];
+  let bytes = 0;
+  try {
+    for await (const kv of store.range(keys, options)) {
+      held.push(kv);
+      bytes += KEY_OVERHEAD_BYTES + kv.key.length + kv.value.length;
+      if (bytes > HELD_BYTES_MAX) yield* held.splice(0);
+    }
+  } catch (error) {
+    if (!isOvertaken(error, options)) throw error;
+    if (bytes <= HELD_BYTES_MAX) return yield* (await readAtOnce(store, keys, options)).kvs;
+    const message =
+      'the output is incomplete: the keys changed and were compacted while they were printed. Use --json, which prints after it has read all keys';
+    throw Object.assign(new CommandFailure(message, { cause: error }), { code: 'compacted' });
+  }
+  yield* held;
+}
+
+function isOvertaken(error: unknown, { revision }: RangeOptions): boolean {
+  return revision === undefined && error instanceof RefusedError && error.code === 'compacted';
+}
+
+/** Reads the keys and their total count in one request. */
+async function readAtOnce(
+  store: Store,
+  keys: Selection,
+  { consistency = 'linearizable', ...shape }: RangeOptions,
+): Promise<Found> {
+  const { revision, results } = await store.commit({ success: [op.get(keys, shape)] }, { consistency });
+  const [read] = results;
+  assert(read?.type === 'get', 'the result of a get must be a get');
+  return { revision, count: read.count, kvs: read.kvs };
+}
+
+function lineOf(terminal: Terminal, kv: KeyValue, shown: 'key' | 'value' | 'both', hex: boolean): Uint8Array | string {
+  const [key, value] = hex ? [toHex(kv.key), toHex(kv.value)] : [kv.key, kv.value];
+  if (shown === 'value') return valueLine(terminal, value);
+  return dataLine(terminal, shown === 'key' ? [key] : [key, value]);
+}
+
+/**
+ * Returns the keys and their total count for `--json`. Both are read at the same revision: the one that the user
+ * requested, or else the store's revision at the time of the count.
+ */
+async function jsonOf(store: Store, keys: Selection, options: RangeOptions): Promise<Record<string, unknown>> {
+  const readInPages = async (): Promise<Found> => {
+    const counted = await readAtOnce(store, keys, { ...options, limit: 1, keysOnly: true });
+    const all: KeyValue[] = [];
+    for await (const kv of store.range(keys, { ...options, revision: options.revision ?? counted.revision }))
+      all.push(kv);
+    return { ...counted, kvs: all };
+  };
+  const { revision, count, kvs } = await readInPages().catch((error) =>
+    isOvertaken(error, options) ? readAtOnce(store, keys, options) : Promise.reject(error),
+  );
+  const toJson = (kv: KeyValue): object => {
+    const json = kv.toJSON();
+    const { value, valueBase64, ...withoutValue } = json;
+    return options.keysOnly ? withoutValue : json;
+  };
+  return { revision, count, more: kvs.length < count, kvs: kvs.map(toJson) };
+}

@@ -1,0 +1,157 @@
+import { setTimeout } from 'node:timers/promises';
+import { printable } from '../../../kernel/printable.ts';
+import {
+  LeaseGrantRequest,
+  LeaseKeepAliveRequest,
+  LeaseRevokeRequest,
+  LeasesRequest,
+  LeaseTimeToLiveRequest,
+} from '../../../store/api/lease_pb.ts';
+import type { ResponseTo } from '../../../store/api/response.ts';
+import type { EtcdRequest } from '../../../store/client/backends/backend.ts';
+import { toText } from '../../../store/client/bytes.ts';
+import { connectBackend } from '../../../store/client/connect.ts';
+import { RefusedError } from '../../../store/client/errors.ts';
+import { leaseDigits } from '../../../store/machine/lease/leases.ts';
+import { isRefused } from '../../../store/machine/refusal.ts';
+import type { Arguments } from '../../arguments.ts';
+import { type Command, CommandFailure, EXIT } from '../../command.ts';
+import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints, parseLeaseId } from '../../flags/store-access.ts';
+import { diagnose } from '../../output/diagnosis.ts';
+import { printResult } from '../../output/json.ts';
+import type { Terminal } from '../../terminal.ts';
+import { parseDuration, SECOND_MS, wholeUnits } from '../../values/duration.ts';
+
+const grant: Command = {
+  name: 'lease grant',
+  summary: 'Create a lease',
+  arguments: ['TTL'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Prints the lease ID. TTL is a duration such as 60 or 5m, and is raised to 2s if shorter. Unless the lease is
+kept alive, it expires after TTL and its keys are deleted.
+
+Example:
+
+  $0 put workers/7 here --lease $($0 lease grant 60)
+`,
+  async run(given, terminal) {
+    const ttlSeconds = parseDuration(given.at(0), 'TTL', wholeUnits(SECOND_MS, 1, 9_000_000_000)) / SECOND_MS;
+    const granted = await send(given, terminal, LeaseGrantRequest.of({ ttlSeconds }));
+    const id = leaseDigits(granted.id);
+    return printResult(given, terminal, { id, ttlSeconds: granted.ttlSeconds }, `${id}\n`);
+  },
+};
+
+const revoke: Command = {
+  name: 'lease revoke',
+  summary: 'Revoke a lease and delete its keys',
+  arguments: ['ID'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+The keys are deleted atomically, at one revision.
+
+Example:
+
+  $0 lease revoke $($0 lease grant 60)
+`,
+  async run(given, terminal) {
+    const { revision } = await send(given, terminal, LeaseRevokeRequest.of({ id: parseLeaseId(given.at(0)) }));
+    return printResult(given, terminal, { revision }, `revision ${revision}\n`);
+  },
+};
+
+/** Caps the interval, because a Node timer of 2^31 ms or more fires immediately. */
+const KEEP_ALIVE_INTERVAL_MS_MAX = 86_400_000;
+
+const keepAlive: Command = {
+  name: 'lease keep-alive',
+  summary: 'Keep a lease alive until Ctrl-C',
+  arguments: ['ID'],
+  flags: { once: { help: 'Renew the lease once and exit' }, ...ENDPOINT_FLAGS },
+  notes: `
+Prints the TTL after each renewal. Exits with an error if the lease has expired or was revoked.
+
+Example:
+
+  $0 lease keep-alive $($0 lease grant 60) --once
+`,
+  async run(given, terminal) {
+    const request = LeaseKeepAliveRequest.of({ id: parseLeaseId(given.at(0)) });
+    const interrupted = new AbortController();
+    void terminal.interrupted().then(() => interrupted.abort());
+    while (!interrupted.signal.aborted) {
+      const { ttlSeconds } = await send(given, terminal, request);
+      if (ttlSeconds <= 0) throw leaseNotFound(given.at(0));
+      await printResult(given, terminal, { ttlSeconds }, `${ttlSeconds} s from now\n`);
+      if (given.has('once')) break;
+      const waitMs = Math.min((ttlSeconds * 1_000) / 3, KEEP_ALIVE_INTERVAL_MS_MAX);
+      await setTimeout(waitMs, undefined, { signal: interrupted.signal }).catch(() => {});
+    }
+    return EXIT.ok;
+  },
+};
+
+const ttl: Command = {
+  name: 'lease ttl',
+  summary: "Show a lease's remaining TTL and its keys",
+  arguments: ['ID'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Prints the remaining and the granted TTL, followed by one line per attached key.
+
+Example:
+
+  $0 lease ttl $($0 lease grant 60)
+`,
+  async run(given, terminal) {
+    const request = LeaseTimeToLiveRequest.of({ id: parseLeaseId(given.at(0)), keys: true });
+    const { ttlSeconds, grantedTtlSeconds, keys } = await send(given, terminal, request);
+    if (ttlSeconds < 0) throw leaseNotFound(given.at(0));
+    const names = keys.map(toText);
+    const text = [`${ttlSeconds} s of ${grantedTtlSeconds} s`, ...names.map(printable), ''].join('\n');
+    return printResult(given, terminal, { ttlSeconds, grantedTtlSeconds, keys: names }, text);
+  },
+};
+
+const list: Command = {
+  name: 'lease list',
+  summary: 'List all lease IDs, in order of expiry',
+  arguments: [],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Example:
+
+  $0 lease list
+`,
+  async run(given, terminal) {
+    const { leases } = await send(given, terminal, LeasesRequest.of());
+    const ids = leases.map(({ id }) => leaseDigits(id));
+    return printResult(given, terminal, { leases: ids }, ids.map((id) => `${id}\n`).join(''));
+  },
+};
+
+export const lease: readonly Command[] = [grant, revoke, keepAlive, ttl, list];
+
+function leaseNotFound(id: string): CommandFailure {
+  return new CommandFailure(`lease ${id} not found: it has expired, was revoked, or was never granted`);
+}
+
+async function send<Request extends EtcdRequest>(
+  given: Arguments,
+  terminal: Terminal,
+  request: Request,
+): Promise<ResponseTo<Request>> {
+  const endpoints = parseEndpoints(given, terminal.env);
+  const options = parseConnectOptions(given, terminal.env);
+  const backend = connectBackend(endpoints, options);
+  try {
+    const response = await backend.call(request, undefined);
+    if (isRefused(response)) throw new RefusedError(response.code, response.message);
+    return response;
+  } catch (error) {
+    throw await diagnose(error, endpoints, options);
+  } finally {
+    await backend.close();
+  }
+}

@@ -1,0 +1,38 @@
+import { type Command, EXIT, UsageError } from '../../command.ts';
+import { ENDPOINT_FLAGS, HEX_FLAG, parseBytes, parseLeaseId, withStore } from '../../flags/store-access.ts';
+import { parseKeyTtlMs } from '../../flags/ttl.ts';
+import { printResult } from '../../output/json.ts';
+
+export const put: Command = {
+  name: 'put',
+  summary: 'Set the value of a key',
+  arguments: ['KEY', 'VALUE'],
+  flags: {
+    ttl: { value: 'DURATION', help: 'Delete the key after this time, such as 90s or 1h' },
+    'if-absent': { help: 'Write only if the key does not exist, and exit with 1 if it does' },
+    lease: { value: 'ID', help: 'Attach the key to this lease, so that it is deleted when the lease expires' },
+    ...HEX_FLAG,
+    ...ENDPOINT_FLAGS,
+  },
+  notes: `
+Prints the revision of the write. Example:
+
+  $0 put greeting hello
+`,
+  async run(given, terminal) {
+    const key = parseBytes(given, given.at(0), 'KEY');
+    const value = parseBytes(given, given.at(1), 'VALUE');
+    const typed = given.text('lease');
+    const lease = typed === undefined ? 0n : parseLeaseId(typed);
+    const ttlMs = parseKeyTtlMs(given);
+    if (ttlMs !== undefined && typed !== undefined)
+      throw new UsageError('--ttl and --lease cannot be combined: give only one');
+    const ifAbsent = given.has('if-absent');
+    const { revision, succeeded } = await withStore(given, terminal, (store) =>
+      store.put(key, value, { lease, ttlMs, ifAbsent }),
+    );
+    const text = succeeded ? `revision ${revision}\n` : 'not written: the key exists\n';
+    await printResult(given, terminal, ifAbsent ? { revision, succeeded } : { revision }, text);
+    return succeeded ? EXIT.ok : EXIT.failed;
+  },
+};

@@ -1,0 +1,73 @@
+import { bytesToJson } from '../../../store/client/bytes.ts';
+import type { Change, WatchOptions } from '../../../store/client/index.ts';
+import { RefusedError, UnavailableError } from '../../../store/client/index.ts';
+import { type Command, CommandFailure, EXIT } from '../../command.ts';
+import { ENDPOINT_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withStore } from '../../flags/store-access.ts';
+import { dataLine, toHex } from '../../output/escaped-output.ts';
+import { toJsonLine } from '../../output/json.ts';
+import { reportOutages } from '../../output/outages.ts';
+
+export const watch: Command = {
+  name: 'watch',
+  summary: 'Watch a key or a range of keys for changes',
+  arguments: ['KEY'],
+  flags: {
+    ...SELECTION_FLAGS,
+    rev: { value: 'N', help: 'Start at revision N, which may be in the past (default: now)' },
+    initial: { help: 'Print the current values first' },
+    ...HEX_FLAG,
+    ...ENDPOINT_FLAGS,
+  },
+  notes: `
+Prints one tab-separated line per event: 'put' or 'delete', the key and, for a put, the value. With --json,
+each line is an object that also has the revision. The watch resumes after member failures without missing
+events, and runs until Ctrl-C. While the store is unavailable, it says so on stderr and keeps waiting.
+
+Example:
+
+  $0 watch flags/ --prefix --initial
+`,
+  async run(given, terminal) {
+    const keys = parseSelection(given);
+    const revision = given.number('rev', { min: 1, max: Number.MAX_SAFE_INTEGER });
+    const interrupted = new AbortController();
+    void terminal.interrupted().then(() => interrupted.abort());
+    const options: WatchOptions = {
+      signal: interrupted.signal,
+      initial: given.has('initial'),
+      ...(revision === undefined ? {} : { revision }),
+    };
+    const line = given.has('json')
+      ? jsonLineOf
+      : (change: Change) => dataLine(terminal, fieldsOf(change, given.has('hex')));
+    await withStore(given, terminal, async (store) => {
+      using _ = reportOutages(store, given, terminal);
+      // A watch retries unreachable members forever. Fail now on a TLS error, which retrying cannot fix.
+      await store.status({ signal: interrupted.signal }).catch((error) => {
+        if (error instanceof UnavailableError && error.tlsFailure !== null) throw error;
+      });
+      try {
+        for await (const change of store.watch(keys, options)) await terminal.write(line(change));
+      } catch (error) {
+        if (!interrupted.signal.aborted) throw withFlagName(error);
+      }
+    });
+    return EXIT.ok;
+  },
+};
+
+/** Rewrites the option that the client library suggests after a compaction to the matching flag. */
+function withFlagName(error: unknown): unknown {
+  if (!(error instanceof RefusedError) || error.code !== 'compacted') return error;
+  const failure = new CommandFailure(error.message.replace('`initial: true`', '--initial'), { cause: error });
+  return Object.assign(failure, { code: error.code });
+}
+
+function fieldsOf({ type, key, kv }: Change, hex: boolean): Uint8Array[] {
+  const parts = [key, ...(kv === null ? [] : [kv.value])];
+  return [Buffer.from(type), ...(hex ? parts.map(toHex) : parts)];
+}
+
+function jsonLineOf({ type, revision, key, kv }: Change): string {
+  return toJsonLine({ type, revision, ...(kv === null ? bytesToJson('key', key) : kv.toJSON()) });
+}

@@ -1,0 +1,205 @@
+import { nodeOf } from '../../../kernel/index.ts';
+import {
+  type Action,
+  exploration,
+  grouped,
+  type Model,
+  type Options,
+  type ProcessModel,
+  type ProcessModelOptions,
+  type Progress,
+  processModel,
+  type Result,
+  unrepeatableStep,
+  type WorldState,
+} from '../../../runtimes/check/index.ts';
+import type { Arguments } from '../../arguments.ts';
+import { type Command, EXIT, type ExitCode, UsageError } from '../../command.ts';
+import { EXEC_FLAGS } from '../../flags/exec.ts';
+import {
+  describeFurtherSearches,
+  describeSearchWithFault,
+  parseFaults,
+  type Searchable,
+  STATES_DEFAULT,
+  searchOptions,
+} from '../../flags/search-options.ts';
+import { MISTAKE_FLAG, subjectOf } from '../../modules/catalogue.ts';
+import { blamingModule, type CheckableProcesses, loadCheckable } from '../../modules/checkable.ts';
+import { trappingNondeterminism } from '../../modules/determinism.ts';
+import { type ExternalNodes, withExternalNodes } from '../../modules/external-nodes.ts';
+import { describeSearch, toReport } from '../../output/check-report.ts';
+import { toJsonLine } from '../../output/json.ts';
+import { ProgressTicker } from '../../output/progress.ts';
+import { suggestStudio } from '../../output/studio-line.ts';
+import type { Terminal } from '../../terminal.ts';
+import { firstTraceable, saveTrace, startOf } from './check-trace.ts';
+
+export const check: Command = {
+  name: 'check',
+  summary: 'Model-check a protocol: explore every execution and report violations',
+  arguments: ['FILE'],
+  flags: {
+    search: {
+      value: 'bfs|dfs|best-first|walk',
+      help: 'Search strategy; bfs finds a shortest counterexample (default: bfs)',
+    },
+    depth: { value: 'N', help: 'Limit runs to N steps' },
+    states: { value: 'N', help: 'Stop after N distinct states (default: 5000000)' },
+    seconds: { value: 'TIME', help: 'Stop after this time, such as 90 or 5m' },
+    walks: { value: 'N', help: 'Number of random runs for --search walk (default: 10000)' },
+    seed: { value: 'N', help: 'Random seed for --search walk (default: 1)' },
+    faults: {
+      value: 'crashes=N,drops=N,…',
+      help: 'Maximum faults per run: crashes, drops, duplicates, partitions, corruptions, timers',
+    },
+    all: { help: 'Continue after the first violation, and report one for each property' },
+    ...MISTAKE_FLAG,
+    'no-symmetry': { help: 'Disable symmetry reduction' },
+    'no-reduction': { help: 'Disable partial-order reduction' },
+    trace: { value: 'OUT', help: 'Save the counterexample as a trace' },
+    from: { value: 'TRACE', help: 'Start the search from the last state of a saved trace' },
+    step: { value: 'N', help: 'With --from, start from the state after N steps' },
+    ...EXEC_FLAGS,
+  },
+  notes: `
+FILE is a protocol from the catalogue, or a module (.ts, .js) that exports either a protocol's nodes and
+properties or a model. See docs/lab/checker.md for both forms. The checker tries every order of message
+deliveries and timers, with as many faults as allowed, and prints a counterexample step by step.
+
+Exit codes: 0 all properties hold (within the bounds, if any), 1 a property is violated, 2 usage error, 3 the
+search was cut short without finding a violation, which proves nothing.
+
+Example:
+
+  $0 check examples/lock/naive.ts --faults crashes=1
+`,
+  run: trappingNondeterminism(
+    withExternalNodes(async (given, terminal, external) => {
+      const file = subjectOf(given);
+      const checkable = await loadCheckable(file);
+      if (checkable.type === 'processes') return checkProcesses(given, terminal, checkable, external);
+      for (const flag of ['faults', 'no-symmetry', 'no-reduction', 'trace', 'from', 'step', 'exec']) {
+        if (given.has(flag))
+          throw new UsageError(
+            `--${flag} requires a module that exports nodes (processes that exchange messages), but ${file} exports a model (a plain state machine): remove the flag`,
+          );
+      }
+      const { model, score } = checkable;
+      const result = await search(given, terminal, model, searchOptions(given, score));
+      await suggest(given, terminal, result, {
+        scoreToAdd: score === null ? 'export const score = (state) => JSON.stringify(state).length' : null,
+        timers: null,
+      });
+      return EXIT_CODES[result.verdict];
+    }),
+  ),
+};
+
+const EXIT_CODES = { holds: EXIT.ok, holdsWithinBound: EXIT.ok, violated: EXIT.violated, cut: EXIT.cutShort } as const;
+
+async function checkProcesses(
+  given: Arguments,
+  terminal: Terminal,
+  module: CheckableProcesses,
+  external: ExternalNodes,
+): Promise<ExitCode> {
+  const { options, score } = module;
+  const system = withFlags(external.connectForCheck(subjectOf(given), options), given);
+  const model = blamingModule(() => processModel(system));
+  const from = await startOf(given, model);
+  const result = await search(given, terminal, model, {
+    ...searchOptions(given, score && ((state: WorldState) => score(model.world(state)))),
+    ...(from && { from }),
+  });
+  warnAboutModule(terminal, system, model, result);
+  if (!given.has('json')) await terminal.write(describeSearchWithFault(given, result, model.scope));
+  const timers = system.budgets?.timers ?? (setsTimers(model) ? Number.POSITIVE_INFINITY : null);
+  await suggest(given, terminal, result, {
+    scoreToAdd: score === null ? 'export const score = (world) => -[...world.processes()].length' : null,
+    timers,
+  });
+  if (given.has('trace'))
+    await saveTrace(given, terminal, model, result, (trace) => external.record(trace, system.nodes));
+  else if (!given.has('json')) await terminal.write(suggestStudio(given, system, model, result));
+  return EXIT_CODES[result.verdict];
+}
+
+async function suggest(
+  given: Arguments,
+  terminal: Terminal,
+  result: Result<unknown, unknown>,
+  module: Searchable,
+): Promise<void> {
+  if (!given.has('json')) await terminal.write(describeFurtherSearches(given, result, module));
+}
+
+function setsTimers<H>({ cache: { states } }: ProcessModel<H>): boolean {
+  for (let id = 0; id < states.size; id += 1) if (states.get(id).timers.length > 0) return true;
+  return false;
+}
+
+function writes<H>({ cache: { states } }: ProcessModel<H>): boolean {
+  for (let id = 0; id < states.size; id += 1) {
+    const { records, storages } = states.get(id);
+    if (records.size + storages.size > 0) return true;
+  }
+  return false;
+}
+
+/** Warns about likely mistakes in the user's protocol module, such as messages to unknown nodes or nondeterminism. */
+function warnAboutModule<H>(
+  terminal: Terminal,
+  { inputs = [], budgets = {}, disk }: ProcessModelOptions<H>,
+  model: ProcessModel<H>,
+  { violations }: Result<WorldState, Action>,
+): void {
+  if (violations.length === 0 && disk === undefined && (budgets.crashes ?? 0) > 0 && writes(model)) {
+    const others = "set `disk: 'explicit'` in the module's `check` to also test crashes that lose unsynced writes";
+    terminal.warn(`crashes were tested only with all writes on disk: ${others}`);
+  }
+  const outside = new Set(['outside', ...inputs.map(({ from }) => from && nodeOf(from))]);
+  for (const node of model.cache.unknownNodes) {
+    if (!outside.has(node)) terminal.warn(`messages are sent to '${node}', but there is no such node`);
+  }
+  const found = firstTraceable(violations);
+  const step = found === null ? null : unrepeatableStep(model, found.run);
+  if (step !== null) terminal.warn(`'${step}' is not deterministic: does a process use state outside its own fields?`);
+}
+
+function withFlags(options: ProcessModelOptions<unknown>, given: Arguments): ProcessModelOptions<unknown> {
+  const { symmetric, ...rest } = options;
+  return {
+    ...rest,
+    ...(symmetric && !given.has('no-symmetry') && { symmetric }),
+    ...(given.has('no-reduction') && { reduce: false }),
+    budgets: { ...options.budgets, ...parseFaults(given) },
+  };
+}
+
+/** Runs the search and prints the result. Without `--states`, it stops at `STATES_DEFAULT`. */
+async function search<S, A>(
+  given: Arguments,
+  terminal: Terminal,
+  model: Model<S, A>,
+  options: Options<S, A>,
+): Promise<Result<S, A>> {
+  const ticker = new ProgressTicker(terminal);
+  const searching = blamingModule(() => exploration(model, options));
+  let next = blamingModule(() => searching.next());
+  while (!next.done) {
+    const progress = next.value;
+    const shouldContinue = await ticker.tick(() => describeProgress(progress, ticker.seconds));
+    const isBelowLimit = given.has('states') || progress.states < STATES_DEFAULT;
+    next = blamingModule(() => searching.next(shouldContinue && isBelowLimit));
+  }
+  terminal.progress(null);
+  const searched = { file: subjectOf(given), model, result: next.value, seconds: ticker.seconds, options };
+  await terminal.write(given.has('json') ? toJsonLine(toReport(searched)) : describeSearch(searched));
+  return next.value;
+}
+
+function describeProgress({ states, depth, waiting }: Progress, seconds: number): string {
+  const rate = grouped(states / Math.max(seconds, 0.001));
+  return `${grouped(states)} states, ${rate}/s, depth ${depth}, queue ${grouped(waiting)}`;
+}

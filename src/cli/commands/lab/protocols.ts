@@ -1,0 +1,76 @@
+import type { About, Lesson } from '../../../protocols/entry.ts';
+import { FAULT_KINDS } from '../../../runtimes/sim/index.ts';
+import { type Command, EXIT } from '../../command.ts';
+import { entryFile, folders } from '../../modules/catalogue.ts';
+import { importModule } from '../../modules/import-module.ts';
+import { columns } from '../../output/columns.ts';
+import { toJsonLine } from '../../output/json.ts';
+
+export const protocols: Command = {
+  name: 'protocols',
+  summary: 'List the catalogue of classic protocols',
+  arguments: [],
+  flags: {},
+  notes: `
+The commands check, sim, run and studio accept these names in place of a file. Each protocol is a small folder
+of source code. Add --mistake to use the variant that contains the protocol's classic bug.
+
+Example:
+
+  $0 check bully --mistake
+`,
+  async run(given, terminal) {
+    const catalogue = await entries();
+    if (given.has('json')) {
+      for (const entry of catalogue) await terminal.write(toJsonLine(entry));
+      return EXIT.ok;
+    }
+    const rows = catalogue.map(({ name, about: { year, what, cost }, faults }) => [
+      ...[name, year, what, describe(faults)],
+      cost,
+    ]);
+    await terminal.write(columns([['PROTOCOL', 'YEAR', 'WHAT IT DOES', 'WITHSTANDS', 'COSTS'], ...rows]));
+    return EXIT.ok;
+  },
+};
+
+/** Lists the faults that a protocol tolerates, or writes "all but …" with the other faults if that is shorter. */
+function describe(faults: readonly string[]): string {
+  const others = FAULT_KINDS.filter((kind) => !faults.includes(kind));
+  if (others.length === 0) return 'everything';
+  return others.length < faults.length ? `all but ${others.join(', ')}` : faults.join(', ');
+}
+
+export interface Entry {
+  readonly name: string;
+  readonly about: About;
+  readonly mistake: string | null;
+  /**
+   * An exercise that shows the effect of the protocol's deliberately buggy variant (`--mistake`), or null if there is
+   * none.
+   */
+  readonly lesson: Lesson | null;
+  /** Kinds of fault that the protocol tolerates. */
+  readonly faults: readonly string[];
+}
+
+interface EntryModule {
+  /** The protocol's description. Absent in helper modules that other protocols build on, which are not listed. */
+  readonly about?: About;
+  readonly faults?: readonly string[];
+  readonly mistake?: string;
+  readonly lesson?: Lesson;
+}
+
+/** Returns all protocols in the catalogue, oldest first. */
+export async function entries(): Promise<readonly Entry[]> {
+  const found: Entry[] = [];
+  for (const name of folders()) {
+    const { about, faults = FAULT_KINDS } = await importModule<EntryModule>(name);
+    if (about === undefined) continue;
+    const broken = `${name}/mistake`;
+    const { mistake = null, lesson = null } = entryFile(broken) === null ? {} : await importModule<EntryModule>(broken);
+    found.push({ name, about, mistake, lesson, faults });
+  }
+  return found.sort((a, b) => a.about.year - b.about.year);
+}

@@ -1,0 +1,80 @@
+import { printable } from '../../../kernel/printable.ts';
+import { argumentWords, shellLine } from '../../../kernel/shell.ts';
+import {
+  formatDuration,
+  htmlReport,
+  resized,
+  textReport,
+  Year,
+  type YearScenario,
+  type YearSummary,
+} from '../../../lab/scenarios/index.ts';
+import { MACHINES_MAX } from '../../../lab/scenarios/limits.ts';
+import { grouped } from '../../../runtimes/check/index.ts';
+import type { Arguments } from '../../arguments.ts';
+import { EXIT, type ExitCode, UsageError } from '../../command.ts';
+import { saveText } from '../../input/files.ts';
+import { toJsonLine } from '../../output/json.ts';
+import { ProgressTicker } from '../../output/progress.ts';
+import { programName } from '../../program-name.ts';
+import type { Terminal } from '../../terminal.ts';
+import { DAY_MS, wholeUnits } from '../../values/duration.ts';
+
+/** The replica groups to include in the report, and the command-line flags that selected them. */
+interface Selection {
+  readonly flags: readonly string[];
+  readonly groups: (all: YearSummary['groups']) => YearSummary['groups'];
+}
+
+/**
+ * Simulates a large cluster over a long period, typically a year, and prints the report. `--machines` and `--days`
+ * override the scenario's size and duration.
+ */
+export async function simulateYear(
+  scenario: YearScenario,
+  given: Arguments,
+  terminal: Terminal,
+  selection?: Selection,
+): Promise<ExitCode> {
+  for (const flag of ['seeds', 'trace', 'without']) {
+    if (given.has(flag))
+      throw new UsageError(
+        `--${flag} does not apply to a year-of-a-cluster scenario (a long-term simulation): it runs a single seed, generates its own faults and records no trace`,
+      );
+  }
+  const durationMs = given.duration('days', wholeUnits(DAY_MS, 1, 365));
+  const days = durationMs === undefined ? scenario.days : durationMs / DAY_MS;
+  const seed = given.number('seed', { min: 0, max: Number.MAX_SAFE_INTEGER }) ?? 1;
+  const machines = given.number('machines', { min: 2 * scenario.replicas, max: MACHINES_MAX }) ?? scenario.machines;
+  const year = new Year({ ...resized(scenario, machines), days }, seed);
+  const ticker = new ProgressTicker(terminal);
+  const whole = await ticker.finish(year.run());
+  const summary = { ...whole, groups: selection?.groups(whole.groups) ?? whole.groups };
+  const size = selection?.flags ?? ['--machines', `${machines}`];
+  if (given.has('report')) await saveText(given.text('report') ?? '', 'the report', htmlReport(year, summary));
+  const verdict = summary.failure !== null ? 'violated' : summary.days < days ? 'cutShort' : 'holds';
+  const { seconds } = ticker;
+  const groups = summary.groups.map((group) => ({ ...group, outages: group.outages.length }));
+  const json = { scenario: scenario.name, verdict, seed, machines, seconds, ...summary, groups };
+  await terminal.write(given.has('json') ? toJsonLine(json) : describe(given.at(0), year, summary, seconds, size));
+  return verdict === 'holds' ? EXIT.ok : EXIT[verdict];
+}
+
+function describe(name: string, year: Year, summary: YearSummary, seconds: number, size: readonly string[]): string {
+  const { failure, days, simulatedMs, steps } = summary;
+  const { scenario, seed } = year;
+  if (failure !== null) {
+    const flags = ['--seed', `${seed}`, ...size, '--days', `${scenario.days}`];
+    const repeat = `${programName()} sim ${shellLine(argumentWords([name], flags))}`;
+    return (
+      `${printable(name)}: violated\n\nthe store violates ${failure.property} after ${days} days: ` +
+      `${failure.what}\n\nto reproduce: ${repeat}\n`
+    );
+  }
+  const verdict = days < scenario.days ? `cut short after ${days} of ${scenario.days} days` : 'holds';
+  const cost = `${grouped(steps)} steps, ${formatDuration(simulatedMs)} simulated in ${seconds.toFixed(1)} s`;
+  return (
+    `${printable(name)}, seed ${seed}: ${verdict}: no acknowledged write was ` +
+    `lost\n${cost}\n\n${textReport(year, summary)}`
+  );
+}

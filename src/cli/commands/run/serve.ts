@@ -1,0 +1,383 @@
+import { existsSync } from 'node:fs';
+import { join as joinPath } from 'node:path';
+import { printable } from '../../../kernel/printable.ts';
+import { flagWords, shellLine } from '../../../kernel/shell.ts';
+import { RECORDING } from '../../../store/verification/recordings/directory.ts';
+import { type Endpoint, formatEndpoint, isWildcard, schemesOf } from '../../../runtimes/host/net/endpoint.ts';
+import { addressTowards, freeClientPort } from '../../../store/admin/local-address.ts';
+import { checkPort } from '../../../store/admin/ports.ts';
+import { WITHOUT_TLS } from '../../../store/api/security/options.ts';
+import { memberConsole } from '../../../store/client/console/member.ts';
+import type { ConnectOptions } from '../../../store/client/index.ts';
+import { join } from '../../../store/client/join.ts';
+import { ownerAfterMigration } from '../../../store/migrations/index.ts';
+import type { MemberOptions } from '../../../store/server/index.ts';
+import { checkExposure, checkPeerPort, type Security } from '../../../store/server/security.ts';
+import type { Listener, ServerParts } from '../../../store/server/start.ts';
+import { advertisedHosts } from '../../../store/server/transport/udp/advertised-hosts.ts';
+import { type Arguments, JSON_FLAG } from '../../arguments.ts';
+import { type Command, CommandFailure, EXIT, settings, UsageError } from '../../command.ts';
+import { checkServeDirectory } from '../../etcd/etcd-data.ts';
+import { CONSOLE_FLAG, parseConsoleMode } from '../../flags/console.ts';
+import { parseCluster, parseHostPort, parseMemberName, refuseHttps } from '../../flags/host-port.ts';
+import { MAINTENANCE_FLAGS, parseMaintenance } from '../../flags/maintenance.ts';
+import { MEMORY_FLAG, parseMemory } from '../../flags/memory.ts';
+import {
+  ADVERTISE_FLAG,
+  advertisedHost,
+  callFlags,
+  parseRequestReply,
+  REQUEST_REPLY_FLAGS,
+  type RequestReplyFlags,
+} from '../../flags/request-reply.ts';
+import { DEFAULT_ENDPOINT, parseConnectOptions } from '../../flags/store-access.ts';
+import { clientWords, readSecurity, SECURITY_FLAGS, securityWords } from '../../flags/tls.ts';
+import { parseTokenTtlMs, SERVE_USER_FLAGS } from '../../flags/user.ts';
+import { diagnose } from '../../output/diagnosis.ts';
+import { toJsonLine } from '../../output/json.ts';
+import { createLogger } from '../../output/logger.ts';
+import { nextSteps } from '../../output/next-steps.ts';
+import { onStartError, runUntilStopped, tuneGarbageCollector } from '../../processes/member-process.ts';
+import { programName } from '../../program-name.ts';
+import type { Terminal } from '../../terminal.ts';
+import { DAY_MS, type DurationRule } from '../../values/duration.ts';
+
+/** The minimum is the same as etcd's. */
+const WATCH_PROGRESS_INTERVAL: DurationRule = { minMs: 100, maxMs: DAY_MS };
+
+const RECORDING_BYTES = 256 * 2 ** 20;
+const RECORDING_BYTES_MIN = 4 * 2 ** 20;
+
+export const serve: Command = {
+  name: 'serve',
+  summary: 'Start a member, either standalone or as part of a cluster',
+  arguments: [],
+  flags: settings({
+    name: { value: 'NAME', help: 'Member name, which cannot change once it has data (default: a)' },
+    data: { value: 'DIR', help: 'Data directory, created if missing (default: ./coterie-data/NAME)' },
+    client: { value: 'HOST:PORT', help: `Address to listen on for clients (default: ${DEFAULT_ENDPOINT})` },
+    peer: {
+      value: 'HOST:PORT',
+      help: 'Address to listen on for other members (default: from --cluster, or as last time)',
+    },
+    metrics: {
+      value: 'HOST:PORT',
+      help: 'Additional address that serves only /metrics and health probes, without TLS',
+    },
+    ...CONSOLE_FLAG,
+    ...SECURITY_FLAGS,
+    ...SERVE_USER_FLAGS,
+    ...REQUEST_REPLY_FLAGS,
+    ...ADVERTISE_FLAG,
+    cluster: {
+      value: 'NAME=HOST:PORT,…',
+      help: 'Initial members, including this one (default: a single-member store)',
+    },
+    join: { value: 'HOST:PORT', help: 'Join an existing cluster through the client address of one of its members' },
+    domain: { value: 'NAME', help: 'Failure domain (rack or zone); a sharded store spreads replicas across domains' },
+    ...MAINTENANCE_FLAGS,
+    ...MEMORY_FLAG,
+    'watch-progress-interval': {
+      value: 'TIME',
+      help: 'Interval of progress notifications for idle watches that ask for them (default: 60s)',
+    },
+    record: { help: "Record the member's inputs for deterministic replay after an incident" },
+    'record-to': { value: 'DIR', help: 'Directory for --record (default: recording/ in the data directory)' },
+    'record-bytes': {
+      value: 'SIZE',
+      help: 'Size limit for --record; the oldest steps are discarded (default: 256MiB)',
+    },
+    replace: { value: 'MEMBER', help: 'With --join, replace this member, for example after it lost its disk' },
+    json: JSON_FLAG, // unlike in other commands, also read from the environment or config file: it selects the log format
+  }),
+  notes: `
+Runs until interrupted. Start the initial members of a cluster with the same --cluster. After that, the
+membership is stored with the data. A standalone member started with --peer becomes a cluster when others join
+it.
+
+A new machine needs only --join. It joins as a learner and becomes a voter once it has caught up. In a sharded
+store (see '$0 shards --help'), it receives a share of the replicas instead. To restart it, run the same
+command.
+
+Listening on an address other than loopback requires --cert, --key and --ca (see '$0 certs --help'), or
+--insecure. With --client 0.0.0.0:2379, the member listens on all interfaces and advertises the host given by
+--advertise. Without --advertise, the naming service of --request-reply lists all of the machine's addresses.
+
+With --record, '$0 replay DIR' and '$0 studio DIR' show what the member did, even after a crash. Recordings
+contain keys and values, so protect them like the data.
+
+The client address also serves a web console, /metrics, /livez and /readyz. With --json, the log is written as
+JSON lines. The file for --request-reply-key needs at least 16 bytes: create one with 'head -c 32 /dev/urandom
+> FILE'.
+
+Example:
+
+  $0 serve
+`,
+  async run(given, terminal) {
+    const tokenTtlMs = parseTokenTtlMs(given);
+    const watchProgressIntervalMs = given.duration('watch-progress-interval', WATCH_PROGRESS_INTERVAL);
+    const maintenance = parseMaintenance(given);
+    const memoryBytes = parseMemory(given.text('memory'), '--memory', terminal);
+    const console = memberConsole(parseConsoleMode(given));
+    const security = readSecurity(given);
+    const { tls, allowedHosts } = security;
+    checkSchemes(given, tls !== undefined, terminal);
+    const access = { ...parseConnectOptions(given, terminal.env), tls: tls !== undefined };
+    await checkServeDirectory(given, terminal);
+    const { options, client, requestReply } = await optionsOf(given, access, security);
+    await checkExposure(security, client);
+    tuneGarbageCollector();
+    // Imported lazily, so that other commands do not load the storage engine.
+    const { startServer } = await import('../../../store/server/start.ts');
+    const { serveEtcd, serveMetrics } = await import('../../../store/server/etcd.ts');
+    const interrupted = terminal.interrupted();
+    await checkPorts(options.listen, client, requestReply);
+    const metrics = given.has('metrics') ? parseHostPort(given.text('metrics') ?? '', '--metrics') : null;
+    if (metrics !== null) await checkPort(metrics, 'metrics');
+    const failed = Promise.withResolvers<Error>();
+    const logger = createLogger(options.name, given.has('json') ? 'json' : 'text', (line) => terminal.warn(line));
+    const onLog = logger.note.bind(logger);
+    if (tls !== undefined) tls.credentials.onLog = onLog;
+    const recording = recordingOf(given, options.directory);
+    const listeners: ((parts: ServerParts) => Promise<Listener>)[] = [
+      (parts) => serveEtcd({ ...parts, console, tls, allowedHosts, advertised: options.clientAddress, ...client }),
+    ];
+    if (metrics !== null) listeners.push(({ member, monitor }) => serveMetrics(member, metrics, monitor));
+    if (requestReply !== null) {
+      const { serveRequestReply } = await import('../../../store/server/request-reply.ts');
+      const udp = { directory: options.directory, onFailed: failed.resolve, ...requestReply };
+      listeners.push(({ member, monitor }) => serveRequestReply({ member, calls: monitor.calls, ...udp }));
+    }
+    const server = await startServer({
+      ...options,
+      ...recording,
+      ...maintenance,
+      ...security,
+      memoryBytes,
+      tokenTtlMs,
+      watchProgressIntervalMs,
+      domain: given.text('domain'),
+      onLog,
+      onFailed: failed.resolve,
+      listeners,
+    }).catch(onStartError(onLog, (error) => withRemedy(error, options, client, given)));
+    if (server === null) return EXIT.ok;
+    if (tls === undefined) onLog(WITHOUT_TLS, { level: 'warn', event: 'insecure' });
+    void announceReady(given, terminal, { options, client, requestReply }); // nobody may be reading stdout
+    onLog('serving clients', { level: 'info', event: 'serving', client: formatEndpoint(client) });
+    const failure = await runUntilStopped(server, Promise.race([interrupted, failed.promise]), onLog);
+    if (failure !== null) throw withRemedy(failure, options, client, given);
+    return EXIT.ok;
+  },
+};
+
+type DurableOptions = MemberOptions & { readonly directory: string };
+
+/**
+ * Checks that the http:// or https:// in each address flag agrees with the certificate flags, which alone decide
+ * whether the member uses TLS.
+ */
+function checkSchemes(given: Arguments, hasTls: boolean, terminal: Terminal): void {
+  refuseHttps(
+    given.text('metrics'),
+    '--metrics',
+    'that port never uses TLS; use http://, or read /metrics at the --client address',
+  );
+  for (const flag of ['client', 'peer', 'cluster', 'advertise']) {
+    const addresses = given.text(flag);
+    if (!hasTls) refuseHttps(addresses, `--${flag}`, 'pass --cert, --key and --ca, or use http://');
+    else if (/http:\/\//i.test(addresses ?? '')) {
+      terminal.warn(
+        `coterie: warning: --${flag} has http://, but with --cert the member accepts only TLS: write https://`,
+      );
+    }
+  }
+}
+
+function recordingOf(given: Arguments, data: string): Pick<MemberOptions, 'recording'> {
+  const bytesMax = given.bytes('record-bytes', { min: RECORDING_BYTES_MIN }) ?? RECORDING_BYTES;
+  if (given.has('record'))
+    return { recording: { directory: given.text('record-to') ?? joinPath(data, RECORDING), bytesMax } };
+  const other = ['record-to', 'record-bytes'].find((flag) => given.has(flag));
+  if (other !== undefined) throw new UsageError(`--${other} requires --record`);
+  return {};
+}
+
+interface ServeOptions {
+  readonly options: DurableOptions;
+  readonly client: Endpoint;
+  readonly requestReply: RequestReplyFlags | null;
+}
+
+async function optionsOf(given: Arguments, access: ConnectOptions, security: Security): Promise<ServeOptions> {
+  const typed = given.text('name');
+  if (typed !== undefined) parseMemberName(typed, '--name');
+  if (given.has('join')) return joiningOptionsOf(given, typed ?? '', access, security);
+  if (given.has('replace')) throw new UsageError('--replace requires --join with the client address of a member');
+  const data = given.text('data');
+  const name = typed ?? (data === undefined ? null : await ownerAfterMigration(data))?.node ?? 'a';
+  const directory = data ?? `./coterie-data/${name}`;
+  const client = parseHostPort(given.text('client') ?? DEFAULT_ENDPOINT, '--client');
+  const clusterText = given.text('cluster');
+  const cluster = clusterText === undefined ? null : parseCluster(clusterText);
+  if (cluster !== null && !cluster.has(name)) {
+    throw new UsageError(
+      `--cluster must include this member, '${name}', but lists only ${[...cluster.keys()].join(', ')}: set ` +
+        '--name to one of them',
+    );
+  }
+  const peerText = given.text('peer');
+  const listen = peerText === undefined ? cluster?.get(name) : parseHostPort(peerText, '--peer');
+  if (listen !== undefined) checkApart(listen, client);
+  const advertised = advertisedHost(given);
+  const clientAddress = formatEndpoint(reachableFrom(client, advertised));
+  const peerAddress =
+    listen === undefined || cluster !== null ? {} : { peerAddress: reachableFrom(listen, advertised) };
+  const options = { name, directory, cluster, clientAddress, ...peerAddress };
+  const requestReply = await parseRequestReply(given, client.host, advertised);
+  return { options: listen === undefined ? options : { ...options, listen }, client, requestReply };
+}
+
+/** Returns the address at which other machines reach a listener. */
+function reachableFrom({ host, port }: Endpoint, advertised: string | undefined): Endpoint {
+  return { host: advertised ?? advertisedHosts(host)[0] ?? host, port };
+}
+
+/** Adds this machine to the cluster, and returns the options with which to start its member. */
+async function joiningOptionsOf(
+  given: Arguments,
+  typedName: string,
+  access: ConnectOptions,
+  security: Security,
+): Promise<ServeOptions> {
+  if (given.has('cluster'))
+    throw new UsageError(
+      '--join cannot be combined with --cluster: a joining member gets the membership from the cluster',
+    );
+  const url = given.text('join') ?? '';
+  if (schemesOf(url).includes('https') && !security.tls)
+    throw new UsageError('joining a cluster over TLS requires --cert, --key and --ca');
+  const through = parseHostPort(url, '--join');
+  const directory = given.text('data') ?? `./coterie-data/${typedName || 'joined'}`;
+  const advertised = advertisedHost(given);
+  const own = await addressTowards(through, (await ownerAfterMigration(directory)) !== null);
+  const clientText = given.text('client');
+  const client =
+    clientText === undefined ? { host: own, port: await freeClientPort(own) } : parseHostPort(clientText, '--client');
+  const peerText = given.text('peer');
+  const listen = peerText === undefined ? { host: own, port: client.port + 1 } : parseHostPort(peerText, '--peer');
+  checkApart(listen, client);
+  const requestReply = await parseRequestReply(given, client.host, advertised);
+  await checkPorts(listen, client, requestReply);
+  const peerAddress = isWildcard(listen.host) ? { host: advertised ?? own, port: listen.port } : listen;
+  // Validate before joining, so that the cluster does not add a member that then fails to start.
+  await checkExposure(security, client);
+  await checkPeerPort(security, listen, peerAddress);
+  const replaces = given.text('replace') ?? null;
+  const onLost = (member: string): never => {
+    const what =
+      `member "${member}" already has the peer address ${formatEndpoint(peerAddress)}, but its data is not in ` +
+      `"${directory}"`;
+    const typed = `${programName()} serve ${given.commandLine({ replace: member })}`;
+    throw new CommandFailure(`${what}. Start it with its own data directory or, if the data is lost, run: ${typed}`);
+  };
+  const joined = await join({
+    ...{ through: [formatEndpoint(through)], directory, name: typedName, peer: peerAddress },
+    ...{ access, replaces, isReserved: true, onLost },
+  }).catch(async (error) => {
+    if (error.code === 'permissionDenied')
+      throw new CommandFailure(`${error.message}: joining requires --user with a user that has the root role`);
+    throw await diagnose(error, [formatEndpoint(through)], access);
+  });
+  const clientAddress = formatEndpoint({
+    ...client,
+    host: advertised ?? (isWildcard(client.host) ? own : client.host),
+  });
+  const { name, clusterId: joins, cluster } = joined;
+  return { options: { name, directory, cluster, joins, listen, peerAddress, clientAddress }, client, requestReply };
+}
+
+async function announceReady(
+  given: Arguments,
+  terminal: Terminal,
+  { options, client: clientAt, requestReply }: ServeOptions,
+): Promise<void> {
+  const { name, directory, cluster, listen } = options;
+  const client = formatEndpoint(clientAt);
+  const peer = listen === undefined ? null : formatEndpoint(listen);
+  const calls = requestReply === null ? null : formatEndpoint(requestReply);
+  const found = (requestReply?.advertised ?? []).map((host) => formatEndpoint({ host, port: requestReply?.port ?? 0 }));
+  terminal.notifyParent({ event: 'serving', name });
+  if (given.has('json')) {
+    const event = { event: 'serving', name, pid: process.pid, client, peer, data: directory };
+    const requestReplyAt =
+      calls === null ? {} : { requestReply: calls, ...(found.length > 0 && { advertised: found }) };
+    await terminal.write(toJsonLine({ ...event, ...requestReplyAt }));
+    return;
+  }
+  const foundAt = found.length === 0 ? '' : ` (advertised as ${found.join(', ')})`;
+  const callsOn = calls === null ? '' : `, request-reply on ${calls}${foundAt}`;
+  const others = `${peer === null ? '' : `, peers on ${peer}`}${callsOn}`;
+  await terminal.write(
+    `${printable(name)}: serving clients on ${client}${others}; pid ${process.pid}, data in ${printable(directory)}\n`,
+  );
+  if (cluster !== null) return;
+  const callAt = requestReply === null ? null : callFlags(given, reachable(requestReply));
+  await terminal.write(nextSteps([reachable(clientAt)], callAt, clientWords(given)));
+}
+
+/**
+ * If the startup error says that this member has lost its data, appends the `serve --join --replace` command that
+ * replaces the member with a new one on this machine.
+ */
+function withRemedy(
+  error: Error,
+  { name, directory, listen }: DurableOptions,
+  client: Endpoint,
+  given: Arguments,
+): Error {
+  const joinAddress = 'door' in error && typeof error.door === 'string' ? error.door : '';
+  if (joinAddress === '' || listen === undefined) return error;
+  let number = 2;
+  while (existsSync(`${directory}-${number}`)) number += 1;
+  const at = [
+    ...flagWords('data', `${directory}-${number}`),
+    '--client',
+    formatEndpoint(client),
+    '--peer',
+    formatEndpoint(listen),
+  ];
+  const typed = shellLine([
+    'serve',
+    ...flagWords('join', joinAddress),
+    ...flagWords('replace', name),
+    ...at,
+    ...securityWords(given),
+    ...given.words(['user']),
+  ]);
+  return new CommandFailure(`${error.message}. On this machine, run: ${programName()} ${typed}`, { cause: error });
+}
+
+/** Checks that the ports are free, before a data directory is created for a member that could not listen. */
+async function checkPorts(
+  listen: Endpoint | undefined,
+  client: Endpoint,
+  requestReply: Endpoint | null,
+): Promise<void> {
+  await checkPort(client, 'clients');
+  if (requestReply !== null) await checkPort(requestReply, 'request-reply');
+  if (listen !== undefined) await checkPort(listen, 'peers');
+}
+
+function checkApart(listen: Endpoint, client: Endpoint): void {
+  const isAnyHost = isWildcard(listen.host) || isWildcard(client.host);
+  if (listen.port !== client.port || (listen.host !== client.host && !isAnyHost)) return;
+  const what = `the client and peer addresses must differ, but both are ${formatEndpoint(listen)}`;
+  throw new UsageError(`${what}: choose another port for --client or --peer`);
+}
+
+/** Formats a listen address for a local client, replacing a wildcard host with loopback. */
+function reachable({ host, port }: Endpoint): string {
+  return formatEndpoint({ host: host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host, port });
+}

@@ -1,0 +1,58 @@
+import { printable } from '../../../kernel/printable.ts';
+import { argumentWords, shellLine } from '../../../kernel/shell.ts';
+import { describeSize } from '../../../store/server/describe-shards.ts';
+import type { Overview } from '../../../store/sharding/placement/messages.ts';
+import { type Command, CommandFailure } from '../../command.ts';
+import { withShards } from '../../flags/shards-access.ts';
+import { ENDPOINT_FLAGS } from '../../flags/store-access.ts';
+import { counted } from '../../output/columns.ts';
+import { printResult } from '../../output/json.ts';
+
+export const drain: Command = {
+  name: 'drain',
+  summary: 'Move all replicas off a node of a sharded store, and remove the node',
+  arguments: ['NODE'],
+  flags: { cancel: { help: 'Cancel the drain, if the node has not been removed yet' }, ...ENDPOINT_FLAGS },
+  notes: `
+Waits until the node can be shut down. After Ctrl-C, the drain continues in the background. Also use this
+command to remove a node that is permanently lost. A restart needs no drain: a node transfers its leaderships
+when it stops.
+
+Example:
+
+  $0 drain d
+`,
+  run: (given, terminal) =>
+    withShards(given, terminal, async (store) => {
+      const node = given.at(0);
+      if ((await store.show()).version === 0)
+        throw new CommandFailure(
+          "the store is not sharded, so there is nothing to drain; to remove the member, run 'coterie member remove " +
+            `${shellLine(argumentWords([node]))}'`,
+        );
+      await store.change({ type: given.has('cancel') ? 'undrain' : 'drain', node });
+      if (given.has('cancel'))
+        return printResult(given, terminal, { node, drained: false }, `${printable(node)} stays\n`);
+      await store.avoid(node);
+      await store.waitFor((overview) => progressOf(node, overview));
+      return printResult(
+        given,
+        terminal,
+        { node, drained: true },
+        `${printable(node)} is drained and removed from the cluster: it can be shut down\n`,
+      );
+    }),
+};
+
+function progressOf(node: string, { nodes, groups, settings }: Overview): string | null {
+  const view = nodes.find((one) => one.node === node);
+  if (view === undefined) return null;
+  if (!view.isDraining) throw new CommandFailure(`the drain of ${node} was cancelled by another client`);
+  if (settings.movesMax === 0)
+    throw new CommandFailure(
+      `${node} cannot drain while replica moves are disabled: to allow 8 at a time, run 'coterie shards set --moves 8'`,
+    );
+  const held = groups.filter(({ replicas }) => replicas.includes(node));
+  if (held.length === 0) return `${node} holds no more replicas and is leaving the core group`;
+  return `${node} still holds ${counted(held.length, 'replica')}, ${describeSize(held.reduce((sum, { bytes }) => sum + bytes, 0))}`;
+}

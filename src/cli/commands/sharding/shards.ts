@@ -1,0 +1,319 @@
+import { ANY_DURATION } from '../../../kernel/duration.ts';
+import { printable } from '../../../kernel/printable.ts';
+import { MAX_KEY } from '../../../kernel/storage.ts';
+import { describeKey } from '../../../store/api/calls/describe-key.ts';
+import { describeChanges, describeSize } from '../../../store/server/describe-shards.ts';
+import type { GroupView, Overview } from '../../../store/sharding/placement/messages.ts';
+import { DEFAULT_MERGE_AFTER_MS, DEFAULT_SETTINGS, type Settings } from '../../../store/sharding/placement/settings.ts';
+import { type Arguments, wholeNumber } from '../../arguments.ts';
+import { type Command, CommandFailure, UsageError } from '../../command.ts';
+import { withShards } from '../../flags/shards-access.ts';
+import { ENDPOINT_FLAGS, HEX_FLAG, parseBytes } from '../../flags/store-access.ts';
+import { printResult } from '../../output/json.ts';
+import { describeOverview, describeSettings, overviewToJson } from '../../output/shards-report.ts';
+import { SuggestedCommands } from '../../output/suggestions.ts';
+import { parseDuration } from '../../values/duration.ts';
+
+const { replicas, splitBytes, splitLoad, deadMs, movesMax } = DEFAULT_SETTINGS;
+const ANY = { min: 1, max: Number.MAX_SAFE_INTEGER };
+
+const SETTING_FLAGS = {
+  replicas: { value: 'N', help: `Number of replicas per group (initially ${replicas})` },
+  'core-voters': {
+    value: '3|5',
+    help: 'Number of voters in the core group (initially 3, or 5 with five voters or replicas)',
+  },
+  'split-size': {
+    value: 'SIZE',
+    help: `Split a range above this size, including history (initially ${splitBytes / 2 ** 20}MiB)`,
+  },
+  'split-load': { value: 'N', help: `Split a range above this many requests per second (initially ${splitLoad})` },
+  'merge-after': {
+    value: 'TIME|never',
+    help: `Merge adjacent ranges that have been small and idle this long (initially ${DEFAULT_MERGE_AFTER_MS / 1000}s)`,
+  },
+  'dead-after': {
+    value: 'TIME',
+    help: `Replace a node's replicas after it has been unreachable this long (initially ${deadMs / 1000}s)`,
+  },
+  moves: {
+    value: 'N',
+    help: `Maximum concurrent moves, splits and merges; 0 disables automatic ones (initially ${movesMax})`,
+  },
+};
+
+const show: Command = {
+  name: 'shards',
+  summary: 'Show the shard map, replica placement, and splits, merges and moves in progress',
+  arguments: [],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+A store has a single replication group until you run 'shards grow'. After that it splits, merges and moves
+groups automatically, within the limits set by 'shards set'. Use 'shards split', 'shards merge', 'shards move'
+and 'drain' to do so manually. With authentication enabled, all of these commands require the root role. See
+docs/operations/sharding.md.
+
+Example:
+
+  $0 shards
+`,
+  async run(given, terminal) {
+    const overview = await withShards(given, terminal, (store) => store.show());
+    return printResult(
+      given,
+      terminal,
+      overviewToJson(overview),
+      describeOverview(overview, new SuggestedCommands(given)),
+    );
+  },
+};
+
+const grow: Command = {
+  name: 'shards grow',
+  summary: 'Convert a running store to a sharded store',
+  arguments: [],
+  flags: {
+    at: { value: 'KEY,…', help: 'Initial split keys (default: chosen from the size of the store)' },
+    partitions: { value: 'N', help: 'Use N hash partitions instead of ranges; N cannot be changed later' },
+    ...SETTING_FLAGS,
+    ...HEX_FLAG,
+    ...ENDPOINT_FLAGS,
+  },
+  notes: `
+Clients keep working unchanged, but revisions are no longer consecutive. Ranges never merge automatically
+across the keys in --at. To return to an unsharded store, back up and restore. Waits until all keys have
+moved. After Ctrl-C, the conversion continues in the background.
+
+Example:
+
+  $0 shards grow --at g,p
+`,
+  run(given, terminal) {
+    const settings = parseShardSettings(given);
+    return withShards(given, terminal, async (store) => {
+      await store.change({ type: 'grow', settings });
+      const overview = await store.waitFor(describeGrowth);
+      return printResult(
+        given,
+        terminal,
+        overviewToJson(overview),
+        describeOverview(overview, new SuggestedCommands(given)),
+      );
+    });
+  },
+};
+
+const set: Command = {
+  name: 'shards set',
+  summary: 'Change the replication factor and the thresholds for splits, merges and moves',
+  arguments: [],
+  flags: { ...SETTING_FLAGS, ...ENDPOINT_FLAGS },
+  notes: `
+Settings that you omit keep their values.
+
+Example:
+
+  $0 shards set --split-size 64MiB --dead-after 5m
+`,
+  run(given, terminal) {
+    const settings = parseShardSettings(given);
+    return withShards(given, terminal, async (store) => {
+      if ((await store.show()).version === 0)
+        throw new CommandFailure(
+          "the store is not sharded: to shard it with these settings, pass the same flags to 'coterie shards grow'",
+        );
+      await store.change({ type: 'grow', settings });
+      const overview = await store.show();
+      return printResult(given, terminal, overviewToJson(overview), describeSettings(overview.settings));
+    });
+  },
+};
+
+const split: Command = {
+  name: 'shards split',
+  summary: 'Split a range at KEY',
+  arguments: ['KEY'],
+  flags: { ...HEX_FLAG, ...ENDPOINT_FLAGS },
+  notes: `
+KEY need not exist. Waits until a new group serves the range that starts at KEY. Ranges never merge
+automatically across KEY, even if a range already started there.
+
+Example:
+
+  $0 shards split orders/
+`,
+  run(given, terminal) {
+    const at = parseSplitKey(given, given.at(0), 'KEY');
+    const newGroupIn = ({ groups }: Overview) => groups.find(({ shard }) => shard?.from === at);
+    return withShards(given, terminal, async (store) => {
+      await store.change({ type: 'split', at });
+      const overview = await store.waitFor((now) => (newGroupIn(now) === undefined ? copied(now) : null));
+      const { group, replicas = [] } = newGroupIn(overview) ?? {};
+      return printResult(
+        given,
+        terminal,
+        { group, replicas },
+        `group ${group} holds the range from ${describeKey(at)}, on ${printable(replicas.toSorted().join(', '))}\n`,
+      );
+    });
+  },
+};
+
+const merge: Command = {
+  name: 'shards merge',
+  summary: 'Merge the range that starts at KEY with the range before it',
+  arguments: ['KEY'],
+  flags: { ...HEX_FLAG, ...ENDPOINT_FLAGS },
+  notes: `
+Copies both ranges to a new group while they keep serving. Waits until the new group serves them and the two
+old groups are deleted. After Ctrl-C, the merge continues in the background. A range above --split-size or
+--split-load splits again.
+
+Example:
+
+  $0 shards merge orders/
+`,
+  run(given, terminal) {
+    const at = parseSplitKey(given, given.at(0), 'KEY');
+    return withShards(given, terminal, async (store) => {
+      requireBoundary(await store.show(), at);
+      await store.change({ type: 'merge', at });
+      const overview = await store.waitFor((now) => describeMerge(now, at));
+      const { group, replicas = [] } = findRange(overview, at) ?? {};
+      return printResult(
+        given,
+        terminal,
+        { group, replicas },
+        `group ${group} holds the ranges that met at ${describeKey(at)}, on ${printable(replicas.toSorted().join(', '))}\n`,
+      );
+    });
+  },
+};
+
+const move: Command = {
+  name: 'shards move',
+  summary: "Move a group's replicas to the given nodes",
+  arguments: ['GROUP', 'NODE,…'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Waits until the move is complete. Automatic rebalancing may move the replicas again, unless it is disabled
+with 'shards set --moves 0'.
+
+Example:
+
+  $0 shards move 2 a,b,d
+`,
+  run(given, terminal) {
+    const group = wholeNumber(given.at(0), 'GROUP', ANY);
+    const groupIn = ({ groups }: Overview) => groups.find((one) => one.group === group);
+    return withShards(given, terminal, async (store) => {
+      const to = given
+        .at(1)
+        .split(',')
+        .map((name) => name.trim())
+        .filter((name) => name !== '');
+      const before = await store.waitFor(() => null);
+      const least = Math.min(before.settings.replicas, groupIn(before)?.replicas.length ?? 0);
+      if (to.length < least) {
+        throw new CommandFailure(
+          `group ${group} needs ${least} replicas, but the list has ${to.length}: list every node that should hold a replica, or first ` +
+            `run 'coterie shards set --replicas ${to.length}'`,
+        );
+      }
+      await store.change({ type: 'move', group, to });
+      const overview = await store.waitFor((now) => (groupIn(now)?.move ? describeChanges(now).join('; ') : null));
+      const { replicas = [] } = groupIn(overview) ?? {};
+      return printResult(
+        given,
+        terminal,
+        { group, replicas },
+        `group ${group} is on ${printable(replicas.toSorted().join(', '))}\n`,
+      );
+    });
+  },
+};
+
+export const shards: readonly Command[] = [show, grow, set, split, merge, move];
+
+function findRange({ groups }: Overview, key: string): GroupView | undefined {
+  return groups.find(({ shard }) => shard?.partition === null && shard.from <= key && key < shard.to);
+}
+
+/**
+ * Refuses a key at which no range starts. The store would grant that merge, because it cannot tell the request from the
+ * retry of one that has finished.
+ */
+function requireBoundary(overview: Overview, at: string): void {
+  if (overview.version === 0)
+    throw new CommandFailure(
+      "the store is not sharded, so it has no ranges to merge: see 'coterie shards grow --help'",
+    );
+  if (overview.settings.partitions > 0) return; // the store explains why it refuses
+  const shard = findRange(overview, at)?.shard;
+  if (!shard)
+    throw new CommandFailure("the store is still being sharded: wait until 'coterie shards' shows its ranges");
+  const isSplittingThere = overview.splits.some(({ kept }) => kept.to === at);
+  if (shard.from === at || isSplittingThere || describeMerge(overview, at) !== null) return;
+  const bounds = [shard.from, shard.to].filter((bound) => bound !== '' && bound !== MAX_KEY).map(describeKey);
+  throw new CommandFailure(
+    `no range starts at ${describeKey(at)}: ${bounds.length === 0 ? 'the store has only one range' : `the nearest ${bounds.length === 1 ? 'boundary is' : 'boundaries are'} ${bounds.join(' and ')}`}`,
+  );
+}
+
+/** Describes the progress of the merge that removes the boundary `at`, or returns null if there is no such merge. */
+function describeMerge(overview: Overview, at: string): string | null {
+  const merge = overview.merges?.find(({ right }) => right.from === at);
+  if (merge === undefined) return null;
+  const target = overview.groups.find(({ group }) => group === merge.merged.group);
+  return target?.shard ? 'deleting the old groups' : `${describeSize(target?.bytes ?? 0)} copied`;
+}
+
+/**
+ * Describes the progress of `shards grow`, or returns null when it is done. It is not done until every replica group
+ * has counted its keys, because the final report would otherwise show an empty store.
+ */
+function describeGrowth(overview: Overview): string | null {
+  const serving = overview.groups.filter(({ shard }) => shard !== null);
+  if (serving.length === 0) return copied(overview);
+  return serving.every(({ isFilled }) => isFilled) ? null : 'waiting for the groups to count their keys';
+}
+
+function copied({ groups }: Overview): string {
+  return `${describeSize(groups.reduce((sum, { shard, bytes }) => sum + (shard === null ? bytes : 0), 0))} copied`;
+}
+
+function parseShardSettings(given: Arguments): Partial<Settings> {
+  const [at, dead] = [given.text('at'), given.text('dead-after')];
+  if (at !== undefined && given.has('partitions'))
+    throw new UsageError('--at (ranges) cannot be combined with --partitions (hashing)');
+  const all = {
+    partitions: given.number('partitions', ANY),
+    bounds:
+      at === undefined
+        ? at
+        : [...new Set(at.split(',').map((key) => parseSplitKey(given, key, 'each key in --at')))].sort(),
+    replicas: given.number('replicas', ANY),
+    coreVoters: given.number('core-voters', { min: 3, max: 5 }),
+    splitBytes: given.bytes('split-size', { min: 1024 }),
+    splitLoad: given.number('split-load', ANY),
+    deadMs: dead === undefined ? dead : parseDuration(dead, '--dead-after', ANY_DURATION),
+    mergeAfterMs: parseMergeAfter(given.text('merge-after')),
+    movesMax: given.number('moves', { ...ANY, min: 0 }),
+  };
+  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
+}
+
+function parseMergeAfter(typed: string | undefined): number | undefined {
+  if (typed === undefined) return undefined;
+  if (Number.parseFloat(typed) === 0 && !/[1-9]/.test(typed))
+    throw new UsageError(
+      `--merge-after must be above 0 (got '${typed}'): use a short time such as 1s to merge soon, or 'never' to turn automatic merges off`,
+    );
+  return typed === 'never' ? 0 : parseDuration(typed, '--merge-after', ANY_DURATION);
+}
+
+function parseSplitKey(given: Arguments, typed: string, what: string): string {
+  const bound = Buffer.from(parseBytes(given, typed, what)).toString('latin1');
+  if (bound === '') throw new UsageError(`${what} must not be empty`);
+  return bound;
+}
