@@ -171,7 +171,7 @@ test('a client takes time, timers and chance from its clock', () => {
     'const late = AbortSignal.timeout(10);',
   ]) {
     assert.equal(found({ 'src/store/client/queue.ts': source }).length, 1, source);
-    assert.deepEqual(found({ 'src/store/client/clock.ts': source }), [], source);
+    assert.deepEqual(found({ 'src/store/client/kv/clock.ts': source }), [], source);
   }
   assert.deepEqual(found({ 'src/store/client/cron.ts': 'const next = new Date(at.getTime() + 1);' }), []);
 });

@@ -199,7 +199,7 @@ const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     from: ['src/store/client/'],
-    exceptFrom: ['src/store/client/backends/embedded.ts', 'src/store/client/instance.ts', ...CONSOLE_AT_MEMBER],
+    exceptFrom: ['src/store/client/backends/embedded.ts', 'src/store/client/embedded/instance.ts', ...CONSOLE_AT_MEMBER],
     to: [SERVER],
     reason: 'only the backends that run a member may import the server; shared code belongs in store/api',
   },
@@ -210,7 +210,7 @@ const IMPORT_RULES: readonly ImportRule[] = [
     reason: "the embedded backend may import only the server's entry point",
   },
   {
-    from: ['src/store/client/instance.ts', ...CONSOLE_AT_MEMBER],
+    from: ['src/store/client/embedded/instance.ts', ...CONSOLE_AT_MEMBER],
     to: [SERVER],
     exceptTo: inServer('index.ts', 'etcd.ts', 'security.ts'),
     reason: "a cluster instance may import only the server's entry point, its client listener and its security checks",

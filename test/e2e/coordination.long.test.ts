@@ -18,8 +18,8 @@ import { LockRequest, lockService, UnlockRequest } from '../../src/store/api/loc
 import { BackedStore } from '../../src/store/client/backed-store.ts';
 import { EmbeddedBackend } from '../../src/store/client/backends/embedded.ts';
 import { connect, type Store } from '../../src/store/client/index.ts';
-import { type LockFixture, lockSuite } from '../../src/store/client/recipes/lock.suite.ts';
-import { queueSuite } from '../../src/store/client/recipes/queue.suite.ts';
+import { type LockFixture, lockSuite } from '../../src/store/client/recipes/lock/lock.suite.ts';
+import { queueSuite } from '../../src/store/client/recipes/queue/queue.suite.ts';
 import { recipesSuite } from '../../src/store/client/recipes/recipes.suite.ts';
 import { storeSuite } from '../../src/store/client/store.suite.ts';
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compare, op } from '../../src/store/client/index.ts';
-import { CompletionBatches } from '../../src/store/client/recipes/completion-batches.ts';
-import { HeldJob } from '../../src/store/client/recipes/held-job.ts';
-import { Permits } from '../../src/store/client/recipes/permits.ts';
+import { CompletionBatches } from '../../src/store/client/recipes/queue/completion-batches.ts';
+import { HeldJob } from '../../src/store/client/recipes/queue/held-job.ts';
+import { Permits } from '../../src/store/client/recipes/rate-limiter/permits.ts';
 import { retryTransient } from '../../src/store/client/recipes/retry.ts';
 import { simulate } from '../../src/store/simulated/index.ts';
 

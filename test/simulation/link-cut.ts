@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { address, equal, type NodeId } from '../../src/kernel/index.ts';
 import { Replica } from '../../src/protocols/index.ts';
 import type { DirectedLink, Simulation } from '../../src/runtimes/sim/index.ts';
-import { op } from '../../src/store/client/operations.ts';
+import { op } from '../../src/store/client/kv/operations.ts';
 import type { Store } from '../../src/store/client/store.ts';
 import { REPLICA } from '../../src/store/machine/process-names.ts';
 import { CoreReplica } from '../../src/store/sharding/core/replica.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { DirectoryError, open } from '../../store/client/index.ts';
-import { collectWarnings } from '../../store/client/warnings.fixture.ts';
+import { collectWarnings } from '../../store/client/kv/warnings.fixture.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
 
 async function storeWithBackup(t) {

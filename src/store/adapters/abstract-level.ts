@@ -1,8 +1,8 @@
 import { type AbstractDatabaseOptions, AbstractIterator, AbstractLevel } from 'abstract-level';
-import { NO_BOUND, prefixEnd } from '../client/bytes.ts';
+import { NO_BOUND, prefixEnd } from '../client/kv/bytes.ts';
 import { type KeyValue, op, type Store } from '../client/index.ts';
-import { scan } from '../client/scan.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/unknown-options.ts';
+import { scan } from '../client/kv/scan.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
 
 export interface CoterieLevelOptions<K, V> extends AbstractDatabaseOptions<K, V> {
   /** Prefix for all keys. Default: `level/`. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { SessionData } from 'express-session';
 import { open, type Store } from '../client/index.ts';
-import { collectWarnings } from '../client/warnings.fixture.ts';
+import { collectWarnings } from '../client/kv/warnings.fixture.ts';
 import { CoterieLevel } from './abstract-level.ts';
 import { CoterieSessions } from './express-session.ts';
 import { KeyvCoterie } from './keyv.ts';

@@ -1,9 +1,9 @@
 import { type SessionData, Store as SessionStore } from 'express-session';
-import { describe } from '../client/bytes.ts';
+import { describe } from '../client/kv/bytes.ts';
 import { compare, InvalidArgumentError, type KeyValue, op, type Store } from '../client/index.ts';
-import { scan } from '../client/scan.ts';
-import { ttlOrForever } from '../client/ttl.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/unknown-options.ts';
+import { scan } from '../client/kv/scan.ts';
+import { ttlOrForever } from '../client/kv/ttl.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
 
 export interface CoterieSessionsOptions {
   /** Prefix for all keys. Default: `sessions/`. */

@@ -6,10 +6,10 @@
  * deleted. `clear` cannot know their namespace, so it hides them by writing the marker key `~bare/NAMESPACE`.
  */
 import { type KeyValue, op, type Store } from '../client/index.ts';
-import { scan } from '../client/scan.ts';
-import { ttlOrForever } from '../client/ttl.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/unknown-options.ts';
-import { warnOnce } from '../client/warnings.ts';
+import { scan } from '../client/kv/scan.ts';
+import { ttlOrForever } from '../client/kv/ttl.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
+import { warnOnce } from '../client/kv/warnings.ts';
 import { decodeEntry, encodeEntry } from './cache-entry.ts';
 
 export interface KeyvCoterieOptions {

@@ -1,6 +1,6 @@
 import { compare, op, type Store } from '../client/index.ts';
-import { ttlOrForever } from '../client/ttl.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/unknown-options.ts';
+import { ttlOrForever } from '../client/kv/ttl.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
 
 /**
  * Minimum TTL of the key that records that an instance has claimed a scheduled run. An instance whose clock is behind

@@ -14,7 +14,7 @@ import {
 import { methodName } from '../../rpc/stub.ts';
 import type { NativeBackend } from '../client/backends/native.ts';
 import { type ConnectOptions, connectNatively } from '../client/connect.ts';
-import { UnavailableError } from '../client/errors.ts';
+import { UnavailableError } from '../client/kv/errors.ts';
 import { keyHandlers } from '../server/services/request-reply/key-value-service.ts';
 
 const METHODS = new Map(KeyValue.methods.map((method) => [methodName(KeyValue, method), method]));

@@ -6,7 +6,7 @@ import { type KeyValue, RangeRequest } from '../api/kv_pb.ts';
 import type { ResponseTo } from '../api/response.ts';
 import type { Backend, EtcdRequest, StoreStatus } from '../client/backends/backend.ts';
 import { type ConnectOptions, connectBackend } from '../client/connect.ts';
-import { RefusedError, UnavailableError } from '../client/errors.ts';
+import { RefusedError, UnavailableError } from '../client/kv/errors.ts';
 import { LEASES_MAX } from '../machine/lease/leases.ts';
 import { isRefused } from '../machine/refusal.ts';
 import { EVERYTHING, put } from '../machine/requests.ts';

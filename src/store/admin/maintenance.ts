@@ -6,7 +6,7 @@ import { toCallFailure } from '../client/backends/call-failure.ts';
 import { GrpcEndpoint } from '../client/backends/grpc-endpoint.ts';
 import { cannotConnect, noMember, type RemoteBackend } from '../client/backends/remote.ts';
 import { type ConnectOptions, connectBackend, credentialsFor, toEndpoints } from '../client/connect.ts';
-import { RefusedError } from '../client/errors.ts';
+import { RefusedError } from '../client/kv/errors.ts';
 import { type Backup, BackupError, type OnProgress, saveBackup } from '../server/maintenance/backup-file.ts';
 
 const CONNECT_MS = 5_000;

@@ -3,7 +3,7 @@ import { clusterService, MemberListRequest } from '../api/cluster_pb.ts';
 import { shardsService } from '../api/shards_pb.ts';
 import { describeMember, type RemoteBackend } from '../client/backends/remote.ts';
 import { type ConnectOptions, connectBackend } from '../client/connect.ts';
-import { UnavailableError } from '../client/errors.ts';
+import { UnavailableError } from '../client/kv/errors.ts';
 import { describeChanges } from '../server/describe-shards.ts';
 import type { Shard } from '../sharding/map.ts';
 import { MERGES_NEED_UPGRADE } from '../sharding/placement/admin-requests.ts';

@@ -4,7 +4,7 @@ import { decode, encode } from '../../kernel/index.ts';
 import type { Method } from '../api/codec.ts';
 import type { Step } from '../api/shards_pb.ts';
 import { RejectedError, type RemoteBackend } from '../client/backends/remote.ts';
-import { UnavailableError, UnknownOutcomeError } from '../client/errors.ts';
+import { UnavailableError, UnknownOutcomeError } from '../client/kv/errors.ts';
 import { AdminError } from './errors.ts';
 
 /** Timeout of one attempt at a step. It is longer than the member's own, so that the member's error arrives. */

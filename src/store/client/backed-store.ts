@@ -18,21 +18,21 @@ import { compact } from '../machine/requests.ts';
 import { isUnbounded, type KeyRange } from '../machine/span.ts';
 import { isIdempotent } from '../machine/validate.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backends/backend.ts';
-import { type Bytes, describe, toText } from './bytes.ts';
-import type { Clock } from './clock.ts';
+import { type Bytes, describe, toText } from './kv/bytes.ts';
+import type { Clock } from './kv/clock.ts';
 import {
   type ConditionResult,
   conditionOf,
   type DeleteOptions,
   type PutOptions,
   withOutcome,
-} from './conditional-writes.ts';
-import { ClosedError, InvalidArgumentError, RefusedError, UnknownOutcomeError } from './errors.ts';
-import { getMany } from './get-many.ts';
-import { Counters, type IncrementOptions } from './increment.ts';
-import type { KeyValue } from './key-value.ts';
-import { ClientLease, type Lease, type LeaseCalls, type LeaseOptions } from './lease.ts';
-import { op, positive, rangeRequest, type Txn, wholeNumber } from './operations.ts';
+} from './kv/conditional-writes.ts';
+import { ClosedError, InvalidArgumentError, RefusedError, UnknownOutcomeError } from './kv/errors.ts';
+import { getMany } from './kv/get-many.ts';
+import { Counters, type IncrementOptions } from './kv/increment.ts';
+import type { KeyValue } from './kv/key-value.ts';
+import { ClientLease, type Lease, type LeaseCalls, type LeaseOptions } from './kv/lease.ts';
+import { op, positive, rangeRequest, type Txn, wholeNumber } from './kv/operations.ts';
 import {
   CALL_OPTIONS,
   GET_OPTIONS,
@@ -43,9 +43,9 @@ import {
   STORE_PUT_OPTIONS,
   WATCH_OPTIONS,
 } from './option-names.ts';
-import { type Collection, StoredCollection } from './recipes/collection.ts';
-import { type CronOptions, cron, type Run } from './recipes/cron.ts';
-import { type CronStatus, removeCron, triggerCron } from './recipes/cron-admin.ts';
+import { type Collection, StoredCollection } from './recipes/collection/collection.ts';
+import { type CronOptions, cron, type Run } from './recipes/cron/cron.ts';
+import { type CronStatus, removeCron, triggerCron } from './recipes/cron/cron-admin.ts';
 import { type ListOptions, listCrons, listQueues } from './recipes/listing.ts';
 import {
   acquire,
@@ -58,23 +58,23 @@ import {
   observeLeaders,
   type Semaphore,
   type Term,
-} from './recipes/lock.ts';
-import type { RateLimit } from './recipes/permits.ts';
-import { type Queue, type QueueOptions, StoredQueue } from './recipes/queue.ts';
-import { type RateLimiter, RateLimiters } from './recipes/rate-limiter.ts';
+} from './recipes/lock/lock.ts';
+import type { RateLimit } from './recipes/rate-limiter/permits.ts';
+import { type Queue, type QueueOptions, StoredQueue } from './recipes/queue/queue.ts';
+import { type RateLimiter, RateLimiters } from './recipes/rate-limiter/rate-limiter.ts';
 import type { StandardSchema } from './recipes/standard-schema.ts';
-import { StoredTopic, type Topic, type TopicOptions } from './recipes/topic.ts';
-import type { Worker } from './recipes/worker.ts';
-import { type DeleteResult, type PutResult, type TxnResult, toKeyValue, toKeyValues, toTxnResult } from './results.ts';
-import { type Selection, toKeyRange } from './selection.ts';
+import { StoredTopic, type Topic, type TopicOptions } from './recipes/topic/topic.ts';
+import type { Worker } from './recipes/queue/worker.ts';
+import { type DeleteResult, type PutResult, type TxnResult, toKeyValue, toKeyValues, toTxnResult } from './kv/results.ts';
+import { type Selection, toKeyRange } from './kv/selection.ts';
 import type { CallOptions, CountOptions, GetOptions, RangeOptions, ReadOptions, Store } from './store.ts';
-import { backgroundIterator, traced } from './traces.ts';
-import { type Transaction, transact } from './transact.ts';
-import { hasTtl, SharedLeases } from './ttl.ts';
-import { TxnBuilder } from './txn-builder.ts';
-import { warnOfUnknownOptions } from './unknown-options.ts';
-import { warnOnce } from './warnings.ts';
-import { type Change, type WatchOptions, watchChanges } from './watch.ts';
+import { backgroundIterator, traced } from './kv/traces.ts';
+import { type Transaction, transact } from './kv/transact.ts';
+import { hasTtl, SharedLeases } from './kv/ttl.ts';
+import { TxnBuilder } from './kv/txn-builder.ts';
+import { warnOfUnknownOptions } from './kv/unknown-options.ts';
+import { warnOnce } from './kv/warnings.ts';
+import { type Change, type WatchOptions, watchChanges } from './kv/watch.ts';
 
 /** Implements `Store` on top of a `Backend`, which decides where requests are executed. */
 export class BackedStore implements Store {

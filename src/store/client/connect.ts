@@ -17,12 +17,12 @@ import { GrpcEndpoint } from './backends/grpc-endpoint.ts';
 import type { NativeTransport } from './backends/links.ts';
 import { CALL_TIMEOUT_MS, NativeBackend } from './backends/native.ts';
 import { RemoteBackend } from './backends/remote.ts';
-import { describe } from './bytes.ts';
-import { localClock } from './clock.ts';
-import { InvalidArgumentError } from './errors.ts';
-import { positive } from './operations.ts';
+import { describe } from './kv/bytes.ts';
+import { localClock } from './kv/clock.ts';
+import { InvalidArgumentError } from './kv/errors.ts';
+import { positive } from './kv/operations.ts';
 import type { Store } from './store.ts';
-import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from './kv/unknown-options.ts';
 
 export interface ConnectOptions extends TlsOptions {
   /**

@@ -8,7 +8,7 @@ import { until } from '../../../test/e2e/until.ts';
 import { changeCorruptAlarms } from '../server/maintenance/corrupt-alarms.ts';
 import { LONG_TIMEOUT } from '../server/served.fixture.ts';
 import { CORE } from '../sharding/map.ts';
-import { startInstance } from './instance.ts';
+import { startInstance } from './embedded/instance.ts';
 
 test('a quarantined instance warns, does not start again, and is never told to just delete its data', async () => {
   await using cleanup = new AsyncDisposableStack();

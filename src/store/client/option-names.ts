@@ -2,12 +2,12 @@
  * The option names that each method of `Store` accepts, used to warn about unknown options. The lists for queues, crons
  * and the other helpers in `recipes/` are in their own files.
  */
-import type { DeleteOptions, PutOptions } from './conditional-writes.ts';
-import type { LeaseOptions } from './lease.ts';
-import type { DeleteShape, PutShape, ReadShape, Txn } from './operations.ts';
+import type { DeleteOptions, PutOptions } from './kv/conditional-writes.ts';
+import type { LeaseOptions } from './kv/lease.ts';
+import type { DeleteShape, PutShape, ReadShape, Txn } from './kv/operations.ts';
 import type { CallOptions, GetOptions, RangeOptions, ReadOptions } from './store.ts';
-import type { OptionNames } from './unknown-options.ts';
-import type { WatchOptions } from './watch.ts';
+import type { OptionNames } from './kv/unknown-options.ts';
+import type { WatchOptions } from './kv/watch.ts';
 
 export const CALL_OPTIONS: OptionNames<CallOptions> = { signal: true };
 export const READ_OPTIONS: OptionNames<ReadOptions> = { consistency: true, signal: true };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { type Change, compare, type KeyValue, op, type Store } from './index.ts';
-import { keysSuite } from './keys.suite.ts';
+import { keysSuite } from './kv/keys.suite.ts';
 
 /** Gives an empty store of its own, and takes it down again. */
 export interface StoreFixture {

@@ -1,6 +1,6 @@
 import { type NodeId, Random } from '../../kernel/index.ts';
 import type { Simulation } from '../../runtimes/sim/index.ts';
-import type { Clock } from '../client/clock.ts';
+import type { Clock } from '../client/kv/clock.ts';
 import type { Environment } from '../server/environment.ts';
 import { Connections } from './connection.ts';
 import { type HostedCode, IO, type IoCommand, type IoEvent } from './machine.ts';

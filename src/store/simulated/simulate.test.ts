@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { WatchCreate } from '../api/watch_pb.ts';
-import { op } from '../client/operations.ts';
+import { op } from '../client/kv/operations.ts';
 import type { Store } from '../client/store.ts';
 import { SimulatedEndpoint } from './grpc-transport.ts';
 import { Incarnation } from './incarnation.ts';

@@ -10,7 +10,7 @@ import {
   swarm,
 } from '../../runtimes/sim/index.ts';
 import type { Store } from '../client/store.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../client/unknown-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
 import { simulatedDiskSpace } from '../machine/node.ts';
 import { REPLICA } from '../machine/process-names.ts';
 import { connectFrom } from './client.ts';

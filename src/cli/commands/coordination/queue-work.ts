@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type Job, NonRetryableError, type QueueOptions } from '../../../store/client/index.ts';
-import { describeFailure } from '../../../store/client/recipes/job-failure.ts';
-import { RESULT_BYTES_MAX } from '../../../store/client/recipes/job-outcomes.ts';
+import { describeFailure } from '../../../store/client/recipes/queue/job-failure.ts';
+import { RESULT_BYTES_MAX } from '../../../store/client/recipes/queue/job-outcomes.ts';
 import { type Arguments, wholeNumber } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { TIMEOUT, withQueue } from '../../flags/queue-access.ts';

@@ -1,6 +1,6 @@
 import { printable, printableLines } from '../../../kernel/printable.ts';
 import { type JobDetails, JobError, type Queue, type QueueStatus } from '../../../store/client/index.ts';
-import { JobState } from '../../../store/client/recipes/job-keys.ts';
+import { JobState } from '../../../store/client/recipes/queue/job-keys.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { withQueue } from '../../flags/queue-access.ts';

@@ -9,9 +9,9 @@ import {
 } from '../../../store/api/lease_pb.ts';
 import type { ResponseTo } from '../../../store/api/response.ts';
 import type { EtcdRequest } from '../../../store/client/backends/backend.ts';
-import { toText } from '../../../store/client/bytes.ts';
+import { toText } from '../../../store/client/kv/bytes.ts';
 import { connectBackend } from '../../../store/client/connect.ts';
-import { RefusedError } from '../../../store/client/errors.ts';
+import { RefusedError } from '../../../store/client/kv/errors.ts';
 import { leaseDigits } from '../../../store/machine/lease/leases.ts';
 import { isRefused } from '../../../store/machine/refusal.ts';
 import type { Arguments } from '../../arguments.ts';

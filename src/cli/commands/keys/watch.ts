@@ -1,4 +1,4 @@
-import { bytesToJson } from '../../../store/client/bytes.ts';
+import { bytesToJson } from '../../../store/client/kv/bytes.ts';
 import type { Change, WatchOptions } from '../../../store/client/index.ts';
 import { RefusedError, UnavailableError } from '../../../store/client/index.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';

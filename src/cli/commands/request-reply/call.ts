@@ -1,6 +1,6 @@
 import { printable } from '../../../kernel/printable.ts';
 import type { CallOptions, Client, KeyValue, RpcClient, RpcClientOptions } from '../../../rpc/index.ts';
-import { bytesToJson } from '../../../store/client/bytes.ts';
+import { bytesToJson } from '../../../store/client/kv/bytes.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, EXIT_OF, type ExitCode, type Flag, UsageError } from '../../command.ts';
 import { refuseHttps } from '../../flags/host-port.ts';

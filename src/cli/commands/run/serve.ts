@@ -9,7 +9,7 @@ import { checkPort } from '../../../store/admin/ports.ts';
 import { WITHOUT_TLS } from '../../../store/api/security/options.ts';
 import { memberConsole } from '../../../store/client/console/member.ts';
 import type { ConnectOptions } from '../../../store/client/index.ts';
-import { join } from '../../../store/client/join.ts';
+import { join } from '../../../store/client/embedded/join.ts';
 import { ownerAfterMigration } from '../../../store/migrations/index.ts';
 import type { MemberOptions } from '../../../store/server/index.ts';
 import { checkExposure, checkPeerPort, type Security } from '../../../store/server/security.ts';

@@ -4,7 +4,7 @@ import type { NodeId } from '../../../kernel/index.ts';
 import { shardsService } from '../../api/shards_pb.ts';
 import type { RemoteBackend } from '../../client/backends/remote.ts';
 import { type ConnectOptions, connectBackend } from '../../client/connect.ts';
-import { UnavailableError } from '../../client/errors.ts';
+import { UnavailableError } from '../../client/kv/errors.ts';
 import { type NodeState, type RecoveryStep, recoveryStepV7 } from '../../server/maintenance/recovery-steps.ts';
 import { AdminError } from '../errors.ts';
 import { isListening } from '../local-address.ts';

@@ -8,7 +8,7 @@ import type {
 import type { MemberStatus } from '../../api/member-status.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../kv/clock.ts';
 
 /** The requests that both Coterie and etcd support. */
 export type EtcdRequest = Exclude<StoreRequest, AuthRequest | IncrementRequest | SetAlarmRequest>;

@@ -3,7 +3,7 @@ import { type Blocker, blocks } from '../../api/calls/blocker.ts';
 import { ShardUnavailableError } from '../../api/calls/errors.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { isReadOnly, isStale } from '../../machine/validate.ts';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../kv/clock.ts';
 
 /** Interval at which one waiting call is sent, to find out whether its group is back. */
 const TRIAL_INTERVAL_MS = 100;

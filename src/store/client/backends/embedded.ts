@@ -7,9 +7,9 @@ import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
 import type { Listener, Member, MemberOptions, ServerParts } from '../../server/index.ts';
-import { type Clock, localClock } from '../clock.ts';
-import { DirectoryError, type DirectoryErrorCode, InUseError, MemberError, type MemberErrorCode } from '../errors.ts';
-import { warn } from '../warnings.ts';
+import { type Clock, localClock } from '../kv/clock.ts';
+import { DirectoryError, type DirectoryErrorCode, InUseError, MemberError, type MemberErrorCode } from '../kv/errors.ts';
+import { warn } from '../kv/warnings.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
 import { StoppedError, watchStopped } from './stopped.ts';
 

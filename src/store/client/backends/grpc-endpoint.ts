@@ -10,7 +10,7 @@ import type { Method } from '../../api/codec.ts';
 import { Empty } from '../../api/header_pb.ts';
 import { maintenanceService } from '../../api/maintenance_pb.ts';
 import { type WatchCreate, type WatchResponse, watchService } from '../../api/watch_pb.ts';
-import { inBackground } from '../traces.ts';
+import { inBackground } from '../kv/traces.ts';
 import { toCallFailure } from './call-failure.ts';
 import type { Call, CallOutcome, Endpoint } from './endpoint.ts';
 import { describeProxyFailure, type HttpProxy, openTunnel, proxyFor } from './proxy.ts';

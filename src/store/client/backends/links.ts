@@ -9,9 +9,9 @@ import {
 } from '../../api/calls/native-messages.ts';
 import type { RandomSource } from '../../api/calls/pending-calls.ts';
 import type { StoreErrorCode } from '../../api/command_pb.ts';
-import type { Clock } from '../clock.ts';
-import { RefusedError } from '../errors.ts';
-import { inBackground } from '../traces.ts';
+import type { Clock } from '../kv/clock.ts';
+import { RefusedError } from '../kv/errors.ts';
+import { inBackground } from '../kv/traces.ts';
 import type { Login } from './login.ts';
 import type { RemoteBackend } from './remote.ts';
 

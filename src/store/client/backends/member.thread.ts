@@ -5,7 +5,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
-import { type InstanceOptions, startInstance } from '../instance.ts';
+import { type InstanceOptions, startInstance } from '../embedded/instance.ts';
 import { EmbeddedBackend } from './embedded.ts';
 import { serializeError, type ThreadMessage, type ThreadRequest } from './threaded.ts';
 

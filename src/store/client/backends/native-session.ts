@@ -15,7 +15,7 @@ import type { Blocker } from '../../api/calls/blocker.ts';
 import { type NativeReply, RANDOM_SESSION_MIN, type ToSession, type View } from '../../api/calls/native-messages.ts';
 import type { RandomSource } from '../../api/calls/pending-calls.ts';
 import { type StoreErrorCode, StoreResponse } from '../../api/command_pb.ts';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../kv/clock.ts';
 import type { Links } from './links.ts';
 
 const SELF = address('client');

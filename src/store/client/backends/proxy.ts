@@ -1,7 +1,7 @@
 /** Chooses the HTTP proxy for a gRPC connection from the environment, and opens a tunnel through it. */
 import { BlockList, isIP, type Socket } from 'node:net';
 import { type Endpoint, formatEndpoint, isLoopback, isWildcard } from '../../../runtimes/host/net/endpoint.ts';
-import { warnOnce } from '../warnings.ts';
+import { warnOnce } from '../kv/warnings.ts';
 
 /** The environment variables that name a proxy, in the same order of precedence as in grpc-js. */
 const PROXY_VARIABLES = ['grpc_proxy', 'https_proxy', 'http_proxy'] as const;

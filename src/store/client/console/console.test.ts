@@ -13,7 +13,7 @@ import { hashPassword } from '../../server/services/auth/passwords.ts';
 import { clientSite } from '../../server/services/http/site.ts';
 import { BackedStore } from '../backed-store.ts';
 import { EmbeddedBackend } from '../backends/embedded.ts';
-import { prefixEnd } from '../bytes.ts';
+import { prefixEnd } from '../kv/bytes.ts';
 import { type OpenConsoleOptions, op, open, type Store } from '../index.ts';
 import { failJob, linkTo, send } from './console.fixture.ts';
 import { createConsole } from './index.ts';

@@ -1,6 +1,6 @@
 import type { Span } from '../../machine/span.ts';
 import type { BackedStore } from '../backed-store.ts';
-import { InvalidArgumentError, RefusedError } from '../errors.ts';
+import { InvalidArgumentError, RefusedError } from '../kv/errors.ts';
 import type { Store } from '../store.ts';
 
 /** A store that can also read leases. Every store of this package can. */

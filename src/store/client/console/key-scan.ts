@@ -2,9 +2,9 @@
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import { fromByteString, toByteString } from '../../machine/byte-string.ts';
 import { justAfter, type Span, spanOf } from '../../machine/span.ts';
-import type { KeyValue } from '../key-value.ts';
-import { scan } from '../scan.ts';
-import { type Selection, toKeyRange } from '../selection.ts';
+import type { KeyValue } from '../kv/key-value.ts';
+import { scan } from '../kv/scan.ts';
+import { type Selection, toKeyRange } from '../kv/selection.ts';
 import type { Viewer } from './context.ts';
 import { yieldIfDue } from './time-slice.ts';
 

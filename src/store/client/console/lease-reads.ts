@@ -1,6 +1,6 @@
 /** Reads leases a page at a time. */
 import { LeasesRequest, LeaseTimeToLiveRequest, type LeaseTimeToLiveResponse } from '../../api/lease_pb.ts';
-import { InvalidArgumentError } from '../errors.ts';
+import { InvalidArgumentError } from '../kv/errors.ts';
 import type { ConsoleStore, PageContext } from './context.ts';
 import { yieldIfDue } from './time-slice.ts';
 

@@ -8,7 +8,7 @@ import type { Span } from '../../machine/span.ts';
 import type { Member, MemberConsole } from '../../server/index.ts';
 import { BackedStore } from '../backed-store.ts';
 import type { Backend } from '../backends/backend.ts';
-import { localClock } from '../clock.ts';
+import { localClock } from '../kv/clock.ts';
 
 /** @param mode  Default: `read`, except for anonymous requests from other machines */
 export function memberConsole(mode?: ConsoleMode): MemberConsole | undefined {

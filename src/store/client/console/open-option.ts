@@ -1,9 +1,9 @@
 /** The `console` option of `open()`. */
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { ConsoleMode } from '../../api/console.ts';
-import { describe } from '../bytes.ts';
-import { InvalidArgumentError } from '../errors.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../unknown-options.ts';
+import { describe } from '../kv/bytes.ts';
+import { InvalidArgumentError } from '../kv/errors.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../kv/unknown-options.ts';
 
 export interface OpenConsoleOptions {
   /**

@@ -4,7 +4,7 @@
  */
 import { printable } from '../../../kernel/printable.ts';
 import { toByteString } from '../../machine/byte-string.ts';
-import { type Bytes, toText } from '../bytes.ts';
+import { type Bytes, toText } from '../kv/bytes.ts';
 import { type Content, type Html, html } from './html.ts';
 
 /** Matches a run of well-formed UTF-8 in a byte string (The Unicode Standard, table 3-7), or else one invalid byte. */

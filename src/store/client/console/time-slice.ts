@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../kv/clock.ts';
 
 const SLICE_MS = 4;
 const sliceStarts = new WeakMap<Clock, number>();

@@ -1,10 +1,10 @@
 import { findNames, type QueueStatus, type ReadRanges, readQueueStatus } from '../../api/calls/queue-stats.ts';
-import { describe, toBytes } from '../bytes.ts';
-import { InvalidArgumentError } from '../errors.ts';
-import { wholeNumber } from '../operations.ts';
+import { describe, toBytes } from '../kv/bytes.ts';
+import { InvalidArgumentError } from '../kv/errors.ts';
+import { wholeNumber } from '../kv/operations.ts';
 import type { ReadOptions, Store } from '../store.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../unknown-options.ts';
-import { type CronStatus, readCronStatus } from './cron-admin.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../kv/unknown-options.ts';
+import { type CronStatus, readCronStatus } from './cron/cron-admin.ts';
 
 /** Options of `Store.queues` and `Store.crons`. */
 export interface ListOptions extends ReadOptions {

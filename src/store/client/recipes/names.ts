@@ -1,6 +1,6 @@
 import { namePrefix } from '../../api/queue-keys.ts';
-import { toKey } from '../bytes.ts';
-import type { Clock } from '../clock.ts';
+import { toKey } from '../kv/bytes.ts';
+import type { Clock } from '../kv/clock.ts';
 
 /** Validates the name of a cron, rate limiter, queue or topic, and returns its key prefix. */
 export function keyPrefix(kind: 'cron' | 'limiter' | 'queue' | 'topic', name: string): string {

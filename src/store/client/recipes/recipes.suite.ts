@@ -4,7 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import { consoleTests } from '../console/console.suite.ts';
 import { InvalidValueError, op, type Run, type StandardSchema, type Store } from '../index.ts';
 import { listingTests } from './listing.suite.ts';
-import type { LockFixture } from './lock.suite.ts';
+import type { LockFixture } from './lock/lock.suite.ts';
 
 /** Crons, topics, collections and leases that end pass this suite on every kind of store. */
 export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): void {

@@ -1,5 +1,5 @@
 /** Lists crons with their next and last runs. */
-import { type CronStatus, readCronStatus } from '../../recipes/cron-admin.ts';
+import { type CronStatus, readCronStatus } from '../../recipes/cron/cron-admin.ts';
 import { actionButton } from '../actions.ts';
 import type { PageContext } from '../context.ts';
 import type { View } from '../frame.ts';

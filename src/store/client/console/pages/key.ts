@@ -1,8 +1,8 @@
 /** Shows one key: its value, its lease and its history. */
-import { InvalidArgumentError } from '../../errors.ts';
-import type { KeyValue } from '../../key-value.ts';
-import { op } from '../../operations.ts';
-import { keysRead } from '../../results.ts';
+import { InvalidArgumentError } from '../../kv/errors.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
+import { op } from '../../kv/operations.ts';
+import { keysRead } from '../../kv/results.ts';
 import type { Store } from '../../store.ts';
 import { numberParameter, orRefusal, type PageContext, requiredParameter } from '../context.ts';
 import { type ConsoleResponse, SECURITY_HEADERS, type View } from '../frame.ts';

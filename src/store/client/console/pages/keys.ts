@@ -1,6 +1,6 @@
 /** Lists keys by prefix, and searches their names. */
 import { fromByteString, toByteString } from '../../../machine/byte-string.ts';
-import type { KeyValue } from '../../key-value.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
 import type { PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
 import { type Content, type Html, html, link, note, pager, table, url } from '../html.ts';

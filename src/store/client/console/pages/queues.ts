@@ -1,11 +1,11 @@
 /** Lists queues, and shows the jobs of one queue by state. */
 import { type QueueStatus, readQueueStatus } from '../../../api/calls/queue-stats.ts';
 import { toByteString } from '../../../machine/byte-string.ts';
-import { toBytes } from '../../bytes.ts';
-import { InvalidArgumentError } from '../../errors.ts';
-import type { KeyValue } from '../../key-value.ts';
-import { isBlank } from '../../recipes/job-body.ts';
-import { JobKeys, JobState, type StateKey, timeMs } from '../../recipes/job-keys.ts';
+import { toBytes } from '../../kv/bytes.ts';
+import { InvalidArgumentError } from '../../kv/errors.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
+import { isBlank } from '../../recipes/queue/job-body.ts';
+import { JobKeys, JobState, type StateKey, timeMs } from '../../recipes/queue/job-keys.ts';
 import { reader } from '../../recipes/listing.ts';
 import { keyPrefix } from '../../recipes/names.ts';
 import type { Store } from '../../store.ts';

@@ -1,0 +1,335 @@
+/**
+ * Starts the cluster member that is embedded in one instance (running copy) of an application, for `open()` with
+ * `cluster`. It bootstraps or repairs the cluster without an operator:
+ *
+ * - If the instance's directory has data, the instance resumes as the member stored there.
+ * - If it has no data and another instance is in a cluster, it joins that cluster. It replaces any earlier member at
+ *   its own address and takes a new name, because that member's Paxos promises were lost with the data.
+ * - If it has no data and all other instances report that they have none either, the instance whose name sorts first
+ *   creates the cluster. A majority of reports is not enough, because an unreachable instance may be the one with the
+ *   data.
+ */
+import { printable } from '../../../kernel/printable.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
+import { type Endpoint, formatEndpoint } from '../../../runtimes/host/index.ts';
+import { UnavailableError } from '../../api/calls/errors.ts';
+import { isQuarantinedMember } from '../../api/calls/member-warnings.ts';
+import type { SecurityOptions } from '../../api/security/options.ts';
+import { ownerAfterMigration } from '../../migrations/index.ts';
+import { createMemberServer, servePlaceholder } from '../../server/etcd.ts';
+import {
+  type MemberOptions,
+  RemovedAsCorruptError,
+  RemovedAsLostError,
+  type RunningMember,
+  type Server,
+  salvageAdvice,
+  startServer,
+} from '../../server/index.ts';
+import { checkPeerPort, hostCheckFor, loadSecurity, type Security } from '../../server/security.ts';
+import { localClock } from '../kv/clock.ts';
+import type { ConnectOptions } from '../connect.ts';
+import { consoleListener } from '../console/listener.ts';
+import { memberConsole } from '../console/member.ts';
+import type { ConsoleSettings } from '../console/open-option.ts';
+import { MemberError, RefusedError } from '../kv/errors.ts';
+import { join } from './join.ts';
+import { Members } from '../members.ts';
+
+export interface InstanceOptions {
+  readonly directory: string;
+  /**
+   * The instance's name in `cluster`, such as `a`. Its cluster member starts with the same name, and is replaced by
+   * `a.2`, `a.3`, … each time the instance loses its data.
+   */
+  readonly name: string;
+  /** Address of each instance. One port serves both peers and clients. */
+  readonly cluster: ReadonlyMap<string, Endpoint>;
+  /** Where this instance listens. Differs from its address in `cluster` behind a proxy. */
+  readonly listen: Endpoint;
+  /** TLS and credentials, both for this instance's port and for its requests to the other instances. */
+  readonly access: ConnectOptions & SecurityOptions;
+  readonly keepHistory?: MemberOptions['keepHistory'];
+  readonly memoryBytes?: MemberOptions['memoryBytes'];
+  readonly console?: ConsoleSettings;
+  /** Receives the URL of the console's own port, if it has one. */
+  readonly onConsole: (url: string) => void;
+  /** Receives the reason why start-up is slow, once for each new reason. */
+  readonly onWaiting: (reason: string) => void;
+  /** Receives warnings of possible data loss, of replicas that differ, and of history that fills the store. */
+  readonly onWarning: (message: string, code: string) => void;
+  /** Called if the member stops by itself. */
+  readonly onFailed: (error: Error) => void;
+}
+
+/** The member that an instance runs, and the cluster that it belongs to. */
+type Identity = Pick<MemberOptions, 'name' | 'cluster' | 'joins'>;
+
+const POLL_INTERVAL_MS = 50;
+/** Generous, because a busy instance may be slow to respond. An instance that is down refuses the connection at once. */
+const REQUEST_TIMEOUT_MS = 5_000;
+/** Waits shorter than this are normal, and are not reported. */
+const REPORT_WAIT_AFTER_MS = 3_000;
+
+/**
+ * Starts this instance's member. Resolves only once the member has joined and the cluster has its full fault tolerance
+ * back, so that a rolling deploy can then stop the next instance.
+ */
+export async function startInstance(options: InstanceOptions): Promise<Server> {
+  const { directory, name, cluster, listen } = options;
+  const advertised = cluster.get(name) ?? listen;
+  const security = loadSecurity(options.access);
+  if (security.tls) {
+    security.tls.credentials.onUnusable = (line) =>
+      process.emitWarning(printable(`instance "${name}" ${line}`), 'Coterie');
+  }
+  await checkPeerPort(security, listen, advertised);
+  const checkHost = await hostCheckFor(security, listen.host, formatEndpoint(advertised));
+  const { mode, at = null } = options.console ?? {};
+  const listeners = at === null ? [] : [await consoleListener(at, mode, options.access, options.onConsole)];
+  // Settings that come with a port apply only to that port, which is usually less exposed than the member's.
+  const console = memberConsole(at === null ? mode : undefined);
+  const owner = await ownerAfterMigration(directory);
+  await using peers = new OtherInstances(options);
+  const identity =
+    owner === null ? await joinOrFound(options, advertised, peers, security) : storedIdentity(owner, advertised);
+  const failed = Promise.withResolvers<never>();
+  failed.promise.catch(() => {}); // a failure after start-up is reported through `onFailed` alone
+  const server = await startServer({
+    ...identity,
+    ...security,
+    directory,
+    listen,
+    peerAddress: advertised,
+    clientAddress: formatEndpoint(advertised),
+    keepHistory: options.keepHistory,
+    memoryBytes: options.memoryBytes,
+    onFailed: (cause) => {
+      const error = withInstanceAdvice(cause, directory);
+      failed.reject(error);
+      options.onFailed(error);
+    },
+    onLog: (line, fields) => {
+      if (fields?.event === 'walTailDiscarded' || fields?.event === 'mostlyHistory')
+        options.onWarning(line, fields.event);
+      if (fields?.event === 'corrupt' && fields.level === 'error') options.onWarning(line, fields.event);
+    },
+    peerPortListener: ({ member, monitor }) =>
+      createMemberServer(member, security.tls, checkHost, monitor, { console }),
+    listeners,
+  }).catch((error) => {
+    throw withInstanceAdvice(error, directory);
+  });
+  const { member } = server;
+  try {
+    const instanceCount = owner === null ? cluster.size : 1;
+    await Promise.race([failed.promise, waitUntilReady(member, advertised, instanceCount, options)]);
+    // If two instances hold data from different clusters, the one that starts last detects it here.
+    requireOneCluster([...(await peers.fetchClusterIds()), [name, member.status().clusterId]]);
+  } catch (error) {
+    await server.close();
+    throw error;
+  }
+  return server;
+}
+
+function storedIdentity(
+  { node, clusterId }: { readonly node: string; readonly clusterId: string },
+  advertised: Endpoint,
+): Identity {
+  return clusterId === ''
+    ? { name: node, cluster: null }
+    : { name: node, cluster: new Map([[node, advertised]]), joins: clusterId };
+}
+
+/** For an instance without data: polls the other instances until it can join their cluster or found a new one. */
+async function joinOrFound(
+  options: InstanceOptions,
+  advertised: Endpoint,
+  peers: OtherInstances,
+  { tls }: Security,
+): Promise<Identity> {
+  const { directory, name, cluster, listen, access } = options;
+  const [founder] = [...cluster.keys()].sort();
+  const addressOf = (instance: string): string => formatEndpoint(cluster.get(instance) ?? advertised);
+  const reporter = new WaitReporter(options.onWaiting);
+  // Listen on the member's port in the meantime, so that the other instances can see that this one is up and has no
+  // data.
+  const placeholder = await servePlaceholder(listen, tls);
+  try {
+    for (;;) {
+      const reports = await peers.fetchClusterIds({ mustJoin: true });
+      requireOneCluster(reports);
+      const through = reports.flatMap(([instance, id]) => (id ? [addressOf(instance)] : []));
+      const unreachable = reports.flatMap(([instance, id]) => (id === null ? [instance] : []));
+      if (through.length > 0) {
+        try {
+          const self = { directory, name, peer: advertised, replaces: null, isReserved: false, onLost: () => {} };
+          const { clusterId: joins, ...joined } = await join({ ...self, through, access });
+          return { ...joined, joins };
+        } catch (error) {
+          reporter.report(`it cannot join the cluster yet: ${errorMessage(error)}`);
+        }
+      } else if (unreachable.length > 0) {
+        const names = unreachable.map((peer) => `"${peer}" at ${addressOf(peer)}${peers.describeFailure(peer)}`);
+        const pronoun = unreachable.length === 1 ? 'it' : 'them';
+        reporter.report(`${names.join(' and ')} cannot be reached, and may have the data: start ${pronoun}`);
+      } else if (name === founder) {
+        return { name, cluster: null };
+      } else {
+        reporter.report(`"${founder}" has not created the cluster yet`);
+      }
+      await localClock.wait(POLL_INTERVAL_MS);
+    }
+  } finally {
+    await placeholder.close();
+  }
+}
+
+/**
+ * Waits until all of these hold: the cluster has a leader, this member is a voter, the voters number more than half of
+ * `instanceCount`, and any member that this one replaces has been removed.
+ * @throws UnavailableError  if the member is quarantined, and so will never be ready
+ */
+async function waitUntilReady(
+  member: RunningMember,
+  advertised: Endpoint,
+  instanceCount: number,
+  { directory, onWaiting }: InstanceOptions,
+): Promise<void> {
+  const address = formatEndpoint(advertised);
+  const reporter = new WaitReporter(onWaiting);
+  for (;;) {
+    const status = member.status();
+    if (isQuarantinedMember(status)) throw new UnavailableError(describeDifferingData(directory));
+    const { leader, members, clusterId } = status;
+    const voters = members.filter(({ learner }) => !learner);
+    const ownsAddress = members.every(({ name, peerAddress }) => peerAddress !== address || name === member.name);
+    const isVoter = voters.some(({ name }) => name === member.name);
+    // In a sharded store, most members never become voters of the core (the Paxos group that holds the shard map). So
+    // wait instead until the shards have replaced their replicas on removed members.
+    const hasJoined = member.isSharded ? await areGroupsRepaired(member) : isVoter && 2 * voters.length > instanceCount;
+    if (leader !== null && clusterId !== 0n && hasJoined && ownsAddress) return;
+    const names = members.map(({ name }) => name).join(', ');
+    reporter.report(
+      leader === null
+        ? `there is no leader: a majority of ${names} must be running`
+        : 'it is catching up with the other members',
+    );
+    await localClock.wait(POLL_INTERVAL_MS);
+  }
+}
+
+/** Whether every Paxos group of a sharded store has replaced its replicas on removed members. */
+async function areGroupsRepaired(member: RunningMember): Promise<boolean> {
+  await member.refresh();
+  const names = new Set(member.status().members.map(({ name }) => name));
+  return member.keyspace.overview?.groups.every(({ replicas }) => replicas.every((node) => names.has(node))) ?? false;
+}
+
+/** Reports why a wait is long, without repeating the same reason. */
+class WaitReporter {
+  readonly #onWaiting: (reason: string) => void;
+  readonly #startedAtMs = localClock.now();
+  #lastReason = '';
+
+  constructor(onWaiting: (reason: string) => void) {
+    this.#onWaiting = onWaiting;
+  }
+
+  report(reason: string): void {
+    if (reason === this.#lastReason || localClock.now() - this.#startedAtMs < REPORT_WAIT_AFTER_MS) return;
+    this.#lastReason = reason;
+    this.#onWaiting(reason);
+  }
+}
+
+/** An instance's cluster id: 0 if it has no data, null if it is unreachable or its cluster has no id yet. */
+type ClusterReport = readonly [instance: string, clusterId: bigint | null];
+
+/** One connection to each of the other instances. */
+class OtherInstances implements AsyncDisposable {
+  readonly #clients: ReadonlyMap<string, Members>;
+
+  constructor({ name, cluster, access }: InstanceOptions) {
+    const options = { ...access, timeoutMs: REQUEST_TIMEOUT_MS };
+    const others = [...cluster].filter(([other]) => other !== name);
+    this.#clients = new Map(others.map(([other, at]) => [other, new Members([formatEndpoint(at)], options)]));
+  }
+
+  /** Returns the last TLS or proxy error for an instance, in parentheses, or an empty string. */
+  describeFailure(name: string): string {
+    const failure = this.#clients.get(name)?.tlsFailure ?? this.#clients.get(name)?.proxyFailure;
+    return failure ? ` (${failure})` : '';
+  }
+
+  /**
+   * Asks each other instance for its cluster id. With `mustJoin`, an authentication error is thrown instead of being
+   * treated as "unreachable", because waiting would not help.
+   */
+  fetchClusterIds({ mustJoin = false } = {}): Promise<ClusterReport[]> {
+    return Promise.all(
+      [...this.#clients].map(async ([name, client]): Promise<ClusterReport> => {
+        const list = await client.list().catch((error) => {
+          if (!(mustJoin && error instanceof RefusedError)) return null;
+          throw new RefusedError(
+            error.code,
+            `${error.message}: to join "${name}", set "user" and "password" to those of a user with the role root`,
+          );
+        });
+        const id = list?.clusterId ?? 0n;
+        return [name, id === 0n && list?.members.length !== 0 ? null : id];
+      }),
+    );
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const client of this.#clients.values()) await client[Symbol.asyncDispose]();
+  }
+}
+
+/** @throws MemberError  if the instances report different cluster ids */
+function requireOneCluster(reports: readonly ClusterReport[]): void {
+  const [first, second] = new Map(reports.flatMap(([name, id]) => (id ? [[id, name] as const] : []))).values();
+  if (first === undefined || second === undefined) return;
+  const remedy = 'empty the data directory of the instance whose data you do not need, and restart it';
+  throw new MemberError(
+    'foreignCluster',
+    `"${first}" and "${second}" have data from two different clusters: ${remedy}`,
+  );
+}
+
+function rejoinAdvice(directory: string): string {
+  return `delete "${directory}" and start again; this instance will then rejoin the cluster and copy its data`;
+}
+
+function describeDifferingData(directory: string): string {
+  return (
+    `the data in "${directory}" differs from that of the other instances. First save a copy of that directory, ` +
+    `which may hold the only correct data. Then ${rejoinAdvice(directory)}`
+  );
+}
+
+/**
+ * Replaces the advice in a `lostData` or `removed` error. The original suggests CLI commands to replace the member, but
+ * an embedded instance does that by itself when it starts with an empty directory.
+ */
+function withInstanceAdvice(error: Error, directory: string): Error {
+  const remedy = rejoinAdvice(directory);
+  if (error instanceof RemovedAsCorruptError) return new MemberError('removed', describeDifferingData(directory));
+  if (error instanceof RemovedAsLostError) {
+    const what = `the member in "${directory}" was replaced or removed while it was unreachable`;
+    return new MemberError('removed', `${what}. ${salvageAdvice(directory)}. Then ${remedy}`);
+  }
+  switch ('code' in error ? error.code : '') {
+    case 'lostData':
+      return new MemberError(
+        'lostData',
+        `"${directory}" is missing data that other members have seen it store: ${remedy}`,
+      );
+    case 'removed':
+      return new MemberError('removed', `the member in "${directory}" was replaced or removed: ${remedy}`);
+    default:
+      return error;
+  }
+}

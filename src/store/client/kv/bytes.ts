@@ -1,0 +1,112 @@
+import { isBytes } from '../../../kernel/realms.ts';
+import { toByteString } from '../../machine/byte-string.ts';
+import { InvalidArgumentError } from './errors.ts';
+
+/** A key or value. A string is encoded as UTF-8. */
+export type Bytes = string | Uint8Array;
+
+const encoder = new TextEncoder();
+/** Keeps a leading byte order mark (U+FEFF), because it is part of the key or value. */
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+/** Validates a key or value and returns its bytes. `what` names the argument in the error. */
+export function toBytes(bytes: Bytes, what: string): Uint8Array {
+  if (typeof bytes === 'string') {
+    if (bytes.isWellFormed()) return shortAscii(bytes) ?? encoder.encode(bytes);
+    throw new InvalidArgumentError(
+      `${what} must be well-formed Unicode: got a string with a lone surrogate; pass a Uint8Array for binary data`,
+    );
+  }
+  if (isBytes(bytes)) return bytes;
+  throw new InvalidArgumentError(`${what} must be a string or a Uint8Array: got ${describe(bytes)}`);
+}
+
+/** V8 allocates typed arrays up to this size on its own heap. A larger one with its own buffer costs five times as much. */
+const HEAP_BYTES_MAX = 64;
+/** Longer strings go to `TextEncoder`. Up to this length they share a buffer, as Node's small `Buffer`s do. */
+const SHORT_BYTES_MAX = 256;
+const POOL_BYTES = 8 * 1024;
+let pool = new ArrayBuffer(0);
+let poolBytesLeft = 0;
+
+function allocateShort(length: number): Uint8Array {
+  if (length <= HEAP_BYTES_MAX) return new Uint8Array(length);
+  if (length > poolBytesLeft) {
+    pool = new ArrayBuffer(POOL_BYTES);
+    poolBytesLeft = POOL_BYTES;
+  }
+  poolBytesLeft -= length;
+  return new Uint8Array(pool, poolBytesLeft, length);
+}
+
+function shortAscii(text: string): Uint8Array | null {
+  const { length } = text;
+  if (length > SHORT_BYTES_MAX) return null;
+  const bytes = allocateShort(length);
+  for (let at = 0; at < length; at += 1) {
+    const unit = text.charCodeAt(at);
+    if (unit >= 0x80) return null;
+    bytes[at] = unit;
+  }
+  return bytes;
+}
+
+/** Like `toBytes`, but also rejects an empty key. */
+export function toKey(key: Bytes, what = 'a key'): Uint8Array {
+  const bytes = toBytes(key, what);
+  if (bytes.length === 0) throw new InvalidArgumentError(`${what} must not be empty`);
+  return bytes;
+}
+
+export function toText(bytes: Uint8Array): string {
+  // `TextDecoder` would first move a short array off the heap.
+  return bytes.length <= HEAP_BYTES_MAX && isAscii(bytes) ? toByteString(bytes) : decoder.decode(bytes);
+}
+
+function isAscii(bytes: Uint8Array): boolean {
+  for (let at = 0; at < bytes.length; at += 1) if ((bytes[at] as number) >= 0x80) return false;
+  return true;
+}
+
+/**
+ * Returns the exclusive end of the range of keys with this prefix, or `NO_BOUND` if the prefix is empty or all 0xff.
+ */
+export function prefixEnd(prefix: Uint8Array): Uint8Array {
+  for (let last = prefix.length - 1; last >= 0; last -= 1) {
+    const byte = prefix[last] ?? 0xff;
+    if (byte === 0xff) continue;
+    const end = Uint8Array.from(prefix.subarray(0, last + 1)); // `slice` does not copy a Buffer
+    end[last] = byte + 1;
+    return end;
+  }
+  return NO_BOUND;
+}
+
+/** One zero byte. As a range's end, it means no upper bound; as both key and end, it selects every key. */
+export const NO_BOUND: Uint8Array = new Uint8Array(1);
+
+/** Describes a value for the "got …" part of an error message, without printing the contents of an object. */
+export function describe(value: unknown): string {
+  if (value === null) return 'null';
+  if (Array.isArray(value)) return value.length === 0 ? 'an empty array' : 'an array';
+  if (typeof value === 'object') return describeObject(value);
+  if (typeof value === 'string') return `'${value}'`;
+  return value === undefined ? 'undefined' : `${typeof value} ${String(value)}`;
+}
+
+function describeObject(value: object): string {
+  const name: string | undefined = value.constructor?.name;
+  return name === undefined || name === 'Object' ? 'an object' : `an instance of ${name}`;
+}
+
+const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+/** Returns JSON fields for bytes: `<name>Base64` always, and `<name>` as text if the bytes are valid UTF-8. */
+export function bytesToJson(name: string, bytes: Uint8Array): Record<string, string> {
+  const base64 = { [`${name}Base64`]: Buffer.from(bytes).toString('base64') };
+  try {
+    return { [name]: strictDecoder.decode(bytes), ...base64 };
+  } catch {
+    return base64;
+  }
+}

@@ -1,0 +1,35 @@
+import { keepProcess, monotonicNow, sleep, Timeout } from '../../../runtimes/host/time.ts';
+
+/**
+ * The source of time, timers and randomness for a store's client: the real machine, or a simulation. Code that uses
+ * only this interface behaves the same in both, so it can be tested with `simulate()`.
+ */
+export interface Clock {
+  /** Monotonic time in milliseconds, from an arbitrary origin. Use it to measure durations. */
+  now(): number;
+  /** Wall-clock time. It can jump, and it differs between machines. */
+  date(): Date;
+  /** Returns a random number in [0, 1). */
+  random(): number;
+  /** Resolves after `ms` milliseconds. Rejects with the signal's reason if the signal aborts first. */
+  wait(ms: number, signal?: AbortSignal): Promise<void>;
+  /**
+   * Calls `call` once after `ms` milliseconds, and returns a function that cancels the timer. The timer does not keep
+   * the process alive.
+   */
+  after(ms: number, call: () => void): () => void;
+  /** Keeps the process alive until the returned function is called. A pending promise alone does not. */
+  keepProcess(): () => void;
+}
+
+export const localClock: Clock = {
+  now: monotonicNow,
+  date: () => new Date(),
+  random: () => Math.random(),
+  wait: sleep,
+  after(ms, call) {
+    const timeout = new Timeout(ms, call, false);
+    return () => timeout.cancel();
+  },
+  keepProcess,
+};

@@ -1,0 +1,67 @@
+/** The conditions of `Store.put` and `Store.delete`. */
+import type { Compare } from '../../api/kv_pb.ts';
+import { compareBytes } from '../../machine/byte-string.ts';
+import type { KeyRange } from '../../machine/span.ts';
+import { describe, toText } from './bytes.ts';
+import { InvalidArgumentError } from './errors.ts';
+import type { KeyValue } from './key-value.ts';
+import { compare, type DeleteShape, type PutShape } from './operations.ts';
+import type { CallOptions } from '../store.ts';
+
+export interface DeleteOptions extends DeleteShape, CallOptions {
+  /**
+   * Deletes only if the key has not changed since this was read from it. It needs a single key, not a range. Default:
+   * unconditional.
+   */
+  readonly if?: KeyValue | null | undefined;
+}
+
+export interface PutOptions extends PutShape, CallOptions {
+  /**
+   * Compare-and-swap: writes only if the key has not changed since this was read from it. Null, which `get` returns for
+   * a missing key, writes only if the key does not exist. Default: unconditional.
+   */
+  readonly if?: KeyValue | null | undefined;
+  /** Writes only if the key does not exist. Default: false. */
+  readonly ifAbsent?: boolean | undefined;
+}
+
+/** The outcome of a write's condition. */
+export interface ConditionResult {
+  /** False if the `if` or `ifAbsent` condition did not hold. Nothing was then written, and `previous` is empty. */
+  readonly succeeded: boolean;
+}
+
+/** The result of an unconditional write prints and compares as it did in 0.2, so there `succeeded` is not enumerable. */
+export function withOutcome<R extends object>(
+  result: R,
+  condition: Compare | null,
+  succeeded: boolean,
+): R & ConditionResult {
+  return Object.defineProperty(result, 'succeeded', { value: succeeded, enumerable: condition !== null }) as R &
+    ConditionResult;
+}
+
+/** Returns the compare for a write's options, or null if the write is unconditional. */
+export function conditionOf(
+  { key, end }: Pick<KeyRange, 'key'> & Partial<KeyRange>,
+  { if: read, ifAbsent = false }: Pick<PutOptions, 'if' | 'ifAbsent'>,
+): Compare | null {
+  if (typeof ifAbsent !== 'boolean')
+    throw new InvalidArgumentError(`ifAbsent must be true or false: got ${describe(ifAbsent)}`);
+  if (ifAbsent && read !== undefined)
+    throw new InvalidArgumentError('put options "if" and "ifAbsent" cannot be combined: pass only one');
+  if (!ifAbsent && read === undefined) return null;
+  if (end !== undefined && end.length > 0)
+    throw new InvalidArgumentError('the option "if" needs a single key: for a range, use store.transact()');
+  return compare.modRevision(key).equals(read === undefined || read === null ? 0 : revisionRead(key, read));
+}
+
+function revisionRead(key: Uint8Array, read: KeyValue): number {
+  if (!(read.modRevision > 0) || !ArrayBuffer.isView(read.key))
+    throw new InvalidArgumentError(`"if" must be a KeyValue from store.get(), or null: got ${describe(read)}`);
+  if (compareBytes(read.key, key) === 0) return read.modRevision;
+  throw new InvalidArgumentError(
+    `"if" must be a read of the key being written, "${toText(key)}": got one of "${toText(read.key)}"; use store.txn() to compare another key`,
+  );
+}

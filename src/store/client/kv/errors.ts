@@ -1,0 +1,225 @@
+import { printable } from '../../../kernel/printable.ts';
+import type { ListenErrorCode } from '../../../runtimes/host/net/listen-error.ts';
+import type { StoreErrorCode } from '../../api/command_pb.ts';
+import type { SchemaIssue } from '../recipes/standard-schema.ts';
+
+export { AnswerGoneError, UnavailableError, UnknownOutcomeError } from '../../api/calls/errors.ts';
+
+/**
+ * The `code` of every error that this package throws:
+ *
+ * - a `StoreErrorCode` (`compacted`, `futureRevision`, …): the store rejected the request, and nothing was changed
+ * - `unavailable`: no member could execute the request in time; it had no effect and is safe to retry
+ * - `unknownOutcome`: a write was sent but got no response; it may have been applied, or may still be
+ * - `answerGone`: a write was applied once, at the error's `revision`, but its response is no longer available; do not
+ *   retry it
+ * - `closed`: the store was closed before the call, or during a read
+ * - `inUse`: the data directory is already open
+ * - `leaseLost`: a lease was closed or revoked, or may have expired; this is the reason on its `signal`
+ * - `invalidValue`: a value that a collection reads or writes does not match its schema
+ * - `invalidArgument`: an argument is invalid, regardless of the store's contents
+ * - `badCertificate`: the given `ca`, `cert`, `key` or `crl` is invalid
+ * - `bundled` (`open` only): a bundler inlined this package, which needs its own files; the message names the setting
+ *   to change
+ * - `responseTooLarge`: deprecated, and no longer thrown
+ * - a `CronErrorCode`: a cron cannot be triggered or removed, and nothing was changed
+ * - `nonRetryable`: a job's handler threw a `NonRetryableError`
+ * - a `JobErrorCode`: a job has no result, or its handler must stop
+ * - a `DirectoryErrorCode` (`open` only): the data directory cannot be opened
+ * - a `MemberErrorCode` (`open` with `cluster` only): this instance cannot join the cluster
+ *
+ * An aborted call rejects with its signal's `reason` instead.
+ */
+export type ErrorCode =
+  | StoreErrorCode
+  | 'unavailable'
+  | 'unknownOutcome'
+  | 'answerGone'
+  | 'closed'
+  | 'inUse'
+  | 'leaseLost'
+  | 'invalidValue'
+  | 'invalidArgument'
+  | 'badCertificate'
+  | 'bundled'
+  | 'responseTooLarge'
+  | CronErrorCode
+  | 'nonRetryable'
+  | JobErrorCode
+  | DirectoryErrorCode
+  | MemberErrorCode;
+
+/**
+ * Why a cron cannot be triggered or removed:
+ *
+ * - `cronNotFound`: there is no cron with this name
+ * - `cronNoInstance`: no live process runs it, so a trigger would not run now
+ * - `cronNotUpgraded`: an instance runs Coterie 0.2, which would drop the trigger
+ * - `cronInUse`: a live process runs it, so it cannot be removed
+ */
+export type CronErrorCode = 'cronNotFound' | 'cronNoInstance' | 'cronNotUpgraded' | 'cronInUse';
+
+/**
+ * Why `queue.result()` has no result, or why a job's signal aborted:
+ *
+ * - `jobFailed`: the job's last attempt failed
+ * - `jobCancelled`: `queue.cancel()` removed the job
+ * - `jobNotFound`: the queue has no record of the job, or the record has expired
+ * - `resultNotStored`: the job completed, but its result is too large or is not JSON data
+ * - `jobTimedOut` (signal only): the attempt took longer than `timeoutMs`
+ * - `workerClosed` (signal only): the deadline of `worker.close()` passed
+ */
+export type JobErrorCode =
+  | 'jobFailed'
+  | 'jobCancelled'
+  | 'jobNotFound'
+  | 'resultNotStored'
+  | 'jobTimedOut'
+  | 'workerClosed';
+
+/**
+ * Why a data directory cannot be opened:
+ *
+ * - `directoryUnusable`: it cannot be created, read or written
+ * - `directoryForeign`: it belongs to another member
+ * - `directoryFormat`: it was written by an incompatible version or by another program
+ * - `walCorrupt`: the write-ahead log is corrupt; the message gives the file and position
+ * - `walMissing`: the write-ahead log is missing
+ * - `storageOpen`: the storage engine's files cannot be read
+ * - `nodeCannotStart`: its files are inconsistent with each other
+ */
+export type DirectoryErrorCode =
+  | 'directoryUnusable'
+  | 'directoryForeign'
+  | 'directoryFormat'
+  | 'walCorrupt'
+  | 'walMissing'
+  | 'storageOpen'
+  | 'nodeCannotStart';
+
+/**
+ * Why an instance cannot join its cluster:
+ *
+ * - `portInUse`, `addressUnavailable`, `portForbidden`, `cannotListen`: it cannot listen on its address
+ * - `foreignCluster`: its data and another instance's data belong to different clusters
+ * - `insecure`: it would listen on a non-loopback address without a certificate or `insecure: true`
+ * - `lostData`: its directory lacks data that the other members know it once had
+ * - `removed`: the member in its directory was removed from the cluster, or replaced
+ */
+export type MemberErrorCode = ListenErrorCode | 'foreignCluster' | 'lostData' | 'removed' | 'insecure';
+
+/** The store rejected the request for the reason in `code`. Nothing was changed. */
+export class RefusedError extends Error {
+  override readonly name = 'RefusedError';
+  readonly code: StoreErrorCode;
+
+  constructor(code: StoreErrorCode, message: string) {
+    super(printable(message));
+    this.code = code;
+  }
+}
+
+/** The store was used after `close()`, or was closed during a read. */
+export class ClosedError extends Error {
+  override readonly name = 'ClosedError';
+  readonly code = 'closed';
+}
+
+/**
+ * A lease was closed or revoked, or may have expired. Treat its keys, and any lock or job that it protected, as lost.
+ */
+export class LeaseLostError extends Error {
+  override readonly name = 'LeaseLostError';
+  readonly code = 'leaseLost';
+
+  constructor(id: bigint, why: string) {
+    super(`lease ${id.toString(16)} is lost: ${why}; stop the work that depends on it, and acquire a new lease`);
+  }
+}
+
+/** A job has no result, or its handler must stop, for the reason in `code`. */
+export class JobError extends Error {
+  override readonly name = 'JobError';
+  readonly code: JobErrorCode;
+  readonly jobId: string;
+
+  constructor(code: JobErrorCode, jobId: string, what: string) {
+    super(printable(`job '${jobId}' ${what}`));
+    this.code = code;
+    this.jobId = jobId;
+  }
+}
+
+/** Throw this from a job's handler to fail the job at once, whatever attempts it has left. */
+export class NonRetryableError extends Error {
+  override readonly name: string = 'NonRetryableError';
+  readonly code = 'nonRetryable';
+}
+
+/** A value does not match its collection's schema. The message names the key and each invalid field. */
+export class InvalidValueError extends Error {
+  override readonly name = 'InvalidValueError';
+  readonly code = 'invalidValue';
+  readonly key: string;
+  readonly issues: readonly SchemaIssue[];
+
+  constructor(key: string, issues: readonly SchemaIssue[]) {
+    super(printable(`${key}: ${issues.map(describeIssue).join('; ')}`));
+    this.key = key;
+    this.issues = issues;
+  }
+}
+
+function describeIssue({ path = [], message }: SchemaIssue): string {
+  const fields = path.map((field) => String(typeof field === 'object' ? field.key : field));
+  return fields.length === 0 ? message : `${fields.join('.')}: ${message}`;
+}
+
+/** A cron cannot be triggered or removed, for the reason in `code`. Nothing was changed. */
+export class CronError extends Error {
+  override readonly name = 'CronError';
+  readonly code: CronErrorCode;
+
+  constructor(code: CronErrorCode, message: string) {
+    super(printable(message));
+    this.code = code;
+  }
+}
+
+/** The data directory is already open. The message names the process that has it. */
+export class InUseError extends Error {
+  override readonly name = 'InUseError';
+  readonly code = 'inUse';
+}
+
+/** The data directory cannot be opened, for the reason in `code`. The message says what to do. */
+export class DirectoryError extends Error {
+  override readonly name = 'DirectoryError';
+  readonly code: DirectoryErrorCode;
+
+  constructor(code: DirectoryErrorCode, message: string, options?: ErrorOptions) {
+    super(printable(message), options);
+    this.code = code;
+  }
+}
+
+/** This instance cannot join the cluster, for the reason in `code`. The message says what to do. */
+export class MemberError extends Error {
+  override readonly name = 'MemberError';
+  readonly code: MemberErrorCode;
+
+  constructor(code: MemberErrorCode, message: string) {
+    super(printable(message));
+    this.code = code;
+  }
+}
+
+/** An argument is invalid. The message says what was expected and what was given. */
+export class InvalidArgumentError extends TypeError {
+  override readonly name = 'InvalidArgumentError';
+  readonly code = 'invalidArgument';
+
+  constructor(message = '', options?: ErrorOptions) {
+    super(printable(message), options);
+  }
+}

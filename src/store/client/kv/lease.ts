@@ -1,0 +1,129 @@
+import { DEFAULT_TIMING, driftFactor } from '../../../replication/options.ts';
+import { StoppedError } from '../backends/stopped.ts';
+import type { Clock } from './clock.ts';
+import { LeaseLostError } from './errors.ts';
+import type { CallOptions } from '../store.ts';
+import { inBackground } from './traces.ts';
+
+/**
+ * A lease with a TTL. Keys attached to the lease are deleted when it expires or is revoked. It never expires earlier
+ * than one TTL after its last renewal.
+ */
+export interface Lease extends AsyncDisposable {
+  readonly id: bigint;
+  /** The granted TTL: the requested one, raised to the store's minimum. */
+  readonly ttlSeconds: number;
+  /**
+   * Aborts with a `LeaseLostError` when the lease is closed, is revoked, or may have expired because it was not renewed
+   * in time. To allow for clock drift, it aborts after 98% of the TTL. That is before the keys expire, unless this
+   * process is paused.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * Revokes the lease and deletes its keys. Never rejects: if the store is unreachable, the lease expires after its
+   * TTL.
+   */
+  close(): Promise<void>;
+}
+
+export interface LeaseOptions extends CallOptions {
+  /** Renews the lease in the background. Pass false for keys that should expire after the TTL. Default: true. */
+  readonly keepAlive?: boolean;
+}
+
+/** The store requests that a lease needs. */
+export interface LeaseCalls {
+  /** Renews the lease. Resolves with its new TTL in seconds, or 0 if the lease no longer exists. */
+  keepAlive(id: bigint): Promise<number>;
+  revoke(id: bigint): Promise<void>;
+}
+
+/** Renewals per TTL, chosen so that the lease survives one lost renewal. */
+const RENEWALS_PER_TTL = 3;
+/** After a failed renewal, the next attempt comes after TTL / RETRIES_PER_TTL. */
+const RETRIES_PER_TTL = 20;
+
+/** The client's side of a lease: renews it if `keepAlive` is set, and aborts `signal` once it may have expired. */
+export class ClientLease implements Lease {
+  readonly id: bigint;
+  readonly ttlSeconds: number;
+  readonly #clock: Clock;
+  readonly #calls: LeaseCalls;
+  readonly #lost: AbortController = new AbortController();
+  /** These two functions cancel the timer for the next renewal and the timer that marks the lease as expired. */
+  #cancelRenewal: () => void;
+  #cancelExpiry: () => void;
+  #closed: Promise<void> | null = null;
+
+  /** @param requestedAtMs  `clock.now()` before the grant was sent. The store starts the TTL no earlier than that. */
+  constructor(
+    id: bigint,
+    ttlSeconds: number,
+    requestedAtMs: number,
+    clock: Clock,
+    calls: LeaseCalls,
+    keepAlive: boolean,
+  ) {
+    this.id = id;
+    this.ttlSeconds = ttlSeconds;
+    this.#clock = clock;
+    this.#calls = calls;
+    this.#cancelExpiry = this.#scheduleExpiry(ttlSeconds, requestedAtMs);
+    this.#cancelRenewal = keepAlive ? this.#scheduleRenewal(RENEWALS_PER_TTL) : () => {};
+  }
+
+  get signal(): AbortSignal {
+    return this.#lost.signal;
+  }
+
+  close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Writes the id as a string, because a 64-bit id does not fit in a number. */
+  toJSON(): object {
+    return { id: String(this.id), ttlSeconds: this.ttlSeconds };
+  }
+
+  async #close(): Promise<void> {
+    this.#lose('it was closed');
+    // A failed revoke is harmless: the lease is no longer renewed, so it expires.
+    await this.#calls.revoke(this.id).catch(() => {});
+  }
+
+  async #keepAlive(): Promise<void> {
+    const requestedAtMs = this.#clock.now();
+    let timesPerTtl = RENEWALS_PER_TTL;
+    try {
+      const leftSeconds = await this.#calls.keepAlive(this.id);
+      if (leftSeconds <= 0) return this.#lose('it expired or was revoked');
+      if (this.signal.aborted) return;
+      this.#cancelExpiry();
+      this.#cancelExpiry = this.#scheduleExpiry(leftSeconds, requestedAtMs);
+    } catch (error) {
+      if (error instanceof StoppedError) return this.#lose(error.why);
+      timesPerTtl = RETRIES_PER_TTL;
+    }
+    if (!this.signal.aborted) this.#cancelRenewal = this.#scheduleRenewal(timesPerTtl);
+  }
+
+  #scheduleRenewal(timesPerTtl: number): () => void {
+    return this.#clock.after((this.ttlSeconds * 1000) / timesPerTtl, () => inBackground(() => this.#keepAlive()));
+  }
+
+  #scheduleExpiry(seconds: number, fromMs: number): () => void {
+    const leftMs = fromMs + Math.floor(seconds * 1000 * driftFactor(DEFAULT_TIMING)) - this.#clock.now();
+    return this.#clock.after(leftMs, () => this.#lose('it was not renewed within its TTL'));
+  }
+
+  #lose(why: string): void {
+    this.#cancelRenewal();
+    this.#cancelExpiry();
+    if (!this.signal.aborted) this.#lost.abort(new LeaseLostError(this.id, why));
+  }
+}

@@ -1,0 +1,212 @@
+import type { Compare, DeleteRequest, Operation, PutRequest, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import { NO_BYTES } from '../../api/wire.ts';
+import type { KeyRange } from '../../machine/span.ts';
+import { type Bytes, describe, toBytes, toKey } from './bytes.ts';
+import { InvalidArgumentError } from './errors.ts';
+import type { Lease } from './lease.ts';
+import { DELETE_OPTIONS, PUT_OPTIONS, READ_SHAPE, TXN_FIELDS } from '../option-names.ts';
+import { refuseMisnamedBound, type Selection, toKeyRange } from './selection.ts';
+import { type ExpiringPut, validTtl } from './ttl.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
+
+/** Options of a range read, for `op.get` and `store.range`. */
+export interface ReadShape {
+  /** Revision to read at. Default: the latest. */
+  readonly revision?: number;
+  /** Maximum number of keys to return. Default: 0, which means no limit. */
+  readonly limit?: number;
+  /** Sort direction. Default: `ascend`. */
+  readonly order?: 'ascend' | 'descend';
+  /** Field to sort by. `create` and `mod` are the create and mod revisions. Default: `key`. */
+  readonly sortBy?: 'key' | 'version' | 'create' | 'mod' | 'value';
+  /** Returns keys with empty values. Default: false. */
+  readonly keysOnly?: boolean;
+  /** Lowest `modRevision` to return. Default: no bound. */
+  readonly minModRevision?: number;
+  /** Highest `modRevision` to return. Default: no bound. */
+  readonly maxModRevision?: number;
+  /** Lowest `createRevision` to return. Default: no bound. */
+  readonly minCreateRevision?: number;
+  /** Highest `createRevision` to return. Default: no bound. */
+  readonly maxCreateRevision?: number;
+}
+
+/** Options of a put, for `op.put` and `store.put`. */
+export interface PutShape {
+  /** Returns the key's previous value in the result. Default: false. */
+  readonly previous?: boolean;
+  /**
+   * Attaches the key to a lease, given as a `Lease` or its id. The key is deleted when the lease expires or is revoked.
+   * Default: no lease.
+   */
+  readonly lease?: bigint | Pick<Lease, 'id'>;
+  /**
+   * Deletes the key this many milliseconds after the write takes effect: never earlier, and normally at most a tenth of
+   * the TTL plus 3 seconds later. A later put without `ttlMs` removes the TTL. It cannot be combined with `lease`.
+   * Default: no TTL.
+   */
+  readonly ttlMs?: number | undefined;
+}
+
+/** Options of a delete, for `op.delete` and `store.delete`. */
+export interface DeleteShape {
+  /** Returns the deleted keys and their values in the result. Default: false. */
+  readonly previous?: boolean;
+}
+
+/**
+ * An atomic if-then-else: runs `success` if all `compares` hold, and `failure` otherwise. Each list defaults to empty.
+ */
+export interface Txn {
+  readonly compares?: readonly Compare[];
+  readonly success?: readonly Operation[];
+  readonly failure?: readonly Operation[];
+}
+
+/**
+ * Builds the operations of a transaction, for `store.txn()` and `store.commit()`. Nothing is sent until the transaction
+ * is committed.
+ */
+export const op: {
+  get(keys: Selection | Bytes, shape?: ReadShape): RangeRequest;
+  count(keys: Selection | Bytes): RangeRequest;
+  put(key: Bytes, value: Bytes, shape?: PutShape): PutRequest;
+  delete(keys: Selection | Bytes, shape?: DeleteShape): DeleteRequest;
+  txn(txn: Txn): TxnRequest;
+} = {
+  get(keys, shape) {
+    warnOfUnknownOptions('op.get', shape, READ_SHAPE);
+    return rangeRequest(toKeyRange(keys), shape ?? {}, false);
+  },
+  count: (keys) => rangeRequest(toKeyRange(keys), {}, true),
+  put(key, value, shape) {
+    warnOfUnknownOptions('put', shape, PUT_OPTIONS);
+    const { lease = 0n, previous = false, ttlMs } = shape ?? {};
+    const put: PutRequest = {
+      type: 'put',
+      key: toKey(key),
+      value: toBytes(value, 'a value'),
+      lease: leaseId(lease),
+      previous,
+      ignoreValue: false,
+      ignoreLease: false,
+    };
+    return ttlMs === undefined ? put : expiring(put, ttlMs);
+  },
+  delete(keys, shape) {
+    warnOfUnknownOptions('delete', shape, DELETE_OPTIONS);
+    refuseMisnamedBound(keys);
+    const { key, end } = toKeyRange(keys);
+    return { type: 'delete', key, end, previous: shape?.previous ?? false };
+  },
+  txn(txn) {
+    // Callers may also pass an already built `TxnRequest`, recognized by its `type` field. Check only plain objects for
+    // unknown fields.
+    if (!('type' in txn)) warnOfUnknownOptions('commit', txn, TXN_FIELDS);
+    const { compares = [], success = [], failure = [] } = txn;
+    return { type: 'txn', compares, success, failure };
+  },
+};
+
+function expiring(put: PutRequest, ttlMs: number): ExpiringPut {
+  if (put.lease === 0n) return { ...put, ttlMs: validTtl(ttlMs) };
+  throw new InvalidArgumentError('put options "ttlMs" and "lease" cannot be combined: pass only one');
+}
+
+function leaseId(lease: bigint | Pick<Lease, 'id'>): bigint {
+  const id = typeof lease === 'bigint' ? lease : lease?.id;
+  if (typeof id === 'bigint') return id;
+  throw new InvalidArgumentError(
+    `lease must be a Lease from store.lease() or its id as a bigint: got ${describe(lease)}`,
+  );
+}
+
+export function rangeRequest(range: KeyRange, shape: ReadShape, countOnly: boolean): RangeRequest {
+  const { sortBy = 'key', order = sortBy === 'key' ? 'none' : 'ascend', keysOnly = false } = shape;
+  return {
+    type: 'range',
+    key: range.key,
+    end: range.end,
+    limit: wholeNumber(shape.limit, 'limit'),
+    revision: wholeNumber(shape.revision, 'revision'),
+    order,
+    sortBy,
+    stale: false,
+    keysOnly,
+    countOnly,
+    minModRevision: wholeNumber(shape.minModRevision, 'minModRevision'),
+    maxModRevision: wholeNumber(shape.maxModRevision, 'maxModRevision'),
+    minCreateRevision: wholeNumber(shape.minCreateRevision, 'minCreateRevision'),
+    maxCreateRevision: wholeNumber(shape.maxCreateRevision, 'maxCreateRevision'),
+    uncounted: false,
+  };
+}
+
+/**
+ * Validates a non-negative integer, such as a limit or a revision. Returns 0 for undefined. `what` names the argument
+ * in the error.
+ */
+export function wholeNumber(value: number | undefined, what: string): number {
+  if (value === undefined) return 0;
+  if (Number.isSafeInteger(value) && value >= 0) return value;
+  throw new InvalidArgumentError(`${what} must be a non-negative integer: got ${describe(value)}`);
+}
+
+/** Validates an integer that must be at least 1. `what` names the argument in the error. */
+export function positive(value: number, what: string): number {
+  if (wholeNumber(value, what) > 0) return value;
+  throw new InvalidArgumentError(`${what} must be a positive integer: got ${describe(value)}`);
+}
+
+/**
+ * The left-hand side of a comparison. Each method takes the right-hand side and returns a condition for a transaction.
+ */
+export interface Comparison<V> {
+  equals(value: V): Compare;
+  notEquals(value: V): Compare;
+  greaterThan(value: V): Compare;
+  lessThan(value: V): Compare;
+}
+
+/**
+ * Builds the conditions of a transaction. A condition on a range of keys holds if it holds for every key in the range.
+ *
+ * A missing key, or a range that contains no keys, is compared as one key whose version, create revision, mod revision
+ * and lease are 0. So `compare.version(keys).equals(0)` tests that no such key exists. A `value` comparison with a
+ * missing key or an empty range is always false, even `notEquals`.
+ */
+export const compare: {
+  version(keys: Selection | Bytes): Comparison<number>;
+  createRevision(keys: Selection | Bytes): Comparison<number>;
+  modRevision(keys: Selection | Bytes): Comparison<number>;
+  value(keys: Selection | Bytes): Comparison<Bytes>;
+  lease(keys: Selection | Bytes): Comparison<bigint>;
+} = {
+  version: (keys) => comparison(keys, 'version', (version: number) => ({ version: wholeNumber(version, 'version') })),
+  createRevision: (keys) =>
+    comparison(keys, 'create', (revision: number) => ({ createRevision: wholeNumber(revision, 'revision') })),
+  modRevision: (keys) =>
+    comparison(keys, 'mod', (revision: number) => ({ modRevision: wholeNumber(revision, 'revision') })),
+  value: (keys) => comparison(keys, 'value', (value: Bytes) => ({ value: toBytes(value, 'a value') })),
+  lease: (keys) => comparison(keys, 'lease', (lease: bigint) => ({ lease })),
+};
+
+function comparison<V>(
+  keys: Selection | Bytes,
+  target: Compare['target'],
+  operand: (value: V) => Partial<Compare>,
+): Comparison<V> {
+  const { key, end } = toKeyRange(keys);
+  const withRelation =
+    (relation: Compare['relation']) =>
+    (given: V): Compare => {
+      const { version = 0, createRevision = 0, modRevision = 0, value = NO_BYTES, lease = 0n } = operand(given);
+      return { relation, target, key, version, createRevision, modRevision, value, lease, end };
+    };
+  return {
+    equals: withRelation('equal'),
+    notEquals: withRelation('notEqual'),
+    greaterThan: withRelation('greater'),
+    lessThan: withRelation('less'),
+  };
+}

@@ -1,0 +1,35 @@
+import { isUnbounded, successor } from '../../machine/span.ts';
+import { RefusedError } from './errors.ts';
+import type { KeyValue } from './key-value.ts';
+import type { Selection } from './selection.ts';
+import { toKeyRange } from './selection.ts';
+import type { RangeOptions, Store } from '../store.ts';
+
+/**
+ * Iterates over keys in key order, for callers that need no snapshot. Unlike `Store.range`, it continues at the latest
+ * revision after a compaction. A key that exists throughout is yielded exactly once.
+ */
+export async function* scan(
+  store: Pick<Store, 'range'>,
+  keys: Selection,
+  options: Omit<RangeOptions, 'revision' | 'sortBy'> = {},
+): AsyncGenerator<KeyValue> {
+  const { key: from, end } = toKeyRange(keys);
+  let rest = keys;
+  let { limit = 0 } = options;
+  for (;;) {
+    let last: Uint8Array | null = null;
+    try {
+      for await (const kv of store.range(rest, { ...options, limit })) {
+        last = kv.key;
+        if (limit > 0) limit -= 1;
+        yield kv;
+      }
+      return;
+    } catch (error) {
+      if (last === null || !(error instanceof RefusedError && error.code === 'compacted')) throw error;
+    }
+    if (options.order === 'descend') rest = { from, to: last };
+    else rest = isUnbounded(end) ? { from: successor(last) } : { from: successor(last), to: end };
+  }
+}

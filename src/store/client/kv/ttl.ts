@@ -1,0 +1,246 @@
+/**
+ * Implements `ttlMs` with leases that are never renewed on a schedule, and that keys with similar deadlines share.
+ *
+ *   1. A put with `ttlMs` gets a lease that outlasts the TTL by some slack, which covers the write's own latency.
+ *   2. After the write, the client asks the store how long the lease has left. The client's clocks only guide the
+ *      choice of a lease, so it does not matter if they jump or stop.
+ *   3. If too little is left, the lease is renewed before the write is acknowledged. A renewal restarts the whole TTL
+ *      of the lease, which is longer than that of each key on it.
+ *   4. If that renewal fails, the key may not get its whole TTL, and the write ends with an unknown outcome.
+ *
+ * So the key of an acknowledged write lives for at least `ttlMs` from the moment at which the write took effect. Each
+ * client has its own leases, because attaching a key to a lease requires write access to all of its other keys.
+ */
+import { assert } from '../../../kernel/assert.ts';
+import { DEFAULT_TIMING } from '../../../replication/options.ts';
+import type { Operation, OperationResponse, PutRequest } from '../../api/kv_pb.ts';
+import { describe } from './bytes.ts';
+import type { Clock } from './clock.ts';
+import {
+  AnswerGoneError,
+  InvalidArgumentError,
+  RefusedError,
+  UnavailableError,
+  UnknownOutcomeError,
+} from './errors.ts';
+import { untilAborted } from './until-aborted.ts';
+
+/** 100 years. The store rejects leases of over 285 years. */
+export const TTL_MS_MAX: number = 100 * 365 * 24 * 60 * 60 * 1_000;
+const STORE_DRIFT_FACTOR = 1 + DEFAULT_TIMING.driftMax;
+/** The store's clock may be fast while the client's is slow. */
+const DRIFT_FACTOR = STORE_DRIFT_FACTOR / (1 - DEFAULT_TIMING.driftMax);
+const SLACK_SHARE = 1 / 64;
+const SLACK_MS_MIN = 250;
+/** The store rounds the remaining time of a lease down to whole seconds. */
+const ROUNDING_MS = 1_000;
+/** Deadlines are rounded up to a step of at most this share of the TTL. A larger step means fewer leases. */
+const STEP_SHARE = 1 / 16;
+const STEP_MS_MIN = 500;
+const MAGNITUDE_MS_MIN = 1_024;
+/** How often a write is sent before giving up, if its lease turns out to be unusable each time. */
+const ATTEMPTS_MAX = 4;
+
+/** A put whose lease is chosen when it is sent. `ttlMs` is not part of the wire format. */
+export interface ExpiringPut extends PutRequest {
+  readonly ttlMs: number;
+}
+
+/** The store requests that TTLs need. */
+export interface TtlCalls {
+  grant(ttlSeconds: number): Promise<bigint>;
+  /** Restarts the TTL of a lease. Resolves with false if the lease no longer exists. */
+  renew(id: bigint): Promise<boolean>;
+  /** Resolves with the whole seconds that a lease has left, or a negative number if it no longer exists. */
+  secondsLeft(id: bigint): Promise<number>;
+}
+
+interface SharedLease {
+  readonly name: string;
+  readonly id: Promise<bigint>;
+  readonly ttlMs: number;
+  /** Both clocks are read, because the monotonic one may stop during sleep and the wall clock may be set back. */
+  readonly requestedAt: { readonly monotonicMs: number; readonly wallMs: number };
+  hasKeys: boolean;
+  /** The latest query for the remaining time, and whether it has yet to be sent. */
+  query: { readonly secondsLeft: Promise<number | null>; isQueued: boolean } | null;
+}
+
+/** The lease chosen for each distinct `ttlMs` in a request. */
+type Assignment = ReadonlyMap<number, { readonly lease: SharedLease; readonly id: bigint }>;
+
+export function validTtl(ttlMs: number, what = 'ttlMs'): number {
+  if (typeof ttlMs === 'number' && ttlMs > 0 && ttlMs <= TTL_MS_MAX) return ttlMs;
+  throw new InvalidArgumentError(
+    `${what} must be a number of milliseconds above 0 and at most 100 years: got ${describe(ttlMs)}`,
+  );
+}
+
+/** Returns the `ttlMs` option for a duration that may be too long for a TTL, such as Infinity. */
+export function ttlOrForever(ttlMs: number): number | undefined {
+  return ttlMs > TTL_MS_MAX ? undefined : ttlMs;
+}
+
+/** Whether a request contains a put with `ttlMs`, at any depth. */
+export function hasTtl(request: Operation): boolean {
+  if (request.type === 'txn') return request.success.some(hasTtl) || request.failure.some(hasTtl);
+  return isExpiring(request);
+}
+
+/** The leases behind the TTLs of one client. */
+export class SharedLeases {
+  readonly #clock: Clock;
+  readonly #calls: TtlCalls;
+  readonly #leases = new Map<string, SharedLease>();
+
+  constructor(clock: Clock, calls: TtlCalls) {
+    this.#clock = clock;
+    this.#calls = calls;
+  }
+
+  /** Sends a request with a lease in place of each `ttlMs`. */
+  async write<Response extends OperationResponse>(
+    request: Operation,
+    signal: AbortSignal | undefined,
+    send: (request: Operation) => Promise<Response>,
+  ): Promise<Response> {
+    const ttls = new Set(ttlsIn(request));
+    for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
+      signal?.throwIfAborted();
+      const assignment = await untilAborted(this.#assign(ttls), signal);
+      let response: Response;
+      try {
+        response = await send(withLeases(request, assignment));
+      } catch (error) {
+        if (error instanceof RefusedError) {
+          if (await untilAborted(this.#dropUnusable(assignment, error), signal)) continue;
+        } else if (!(error instanceof UnavailableError)) {
+          // The write may have been applied. The caller gets its error whether or not the renewal succeeds.
+          this.#renewIfShort(assignment, ttls).catch(() => {});
+        }
+        throw error;
+      }
+      await untilAborted(this.#renewIfShort(assignment, new Set(ttlsApplied(request, response))), signal);
+      return response;
+    }
+    throw new UnavailableError(`not executed, the lease for ttlMs ended before the write ${ATTEMPTS_MAX} times: retry`);
+  }
+
+  async #assign(ttls: ReadonlySet<number>): Promise<Assignment> {
+    const choose = async (ttlMs: number) => {
+      let lease = this.#leaseFor(ttlMs);
+      await lease.id;
+      if (!this.#covers(lease, ttlMs)) lease = this.#leaseFor(ttlMs); // the grant was slow
+      return [ttlMs, { lease, id: await lease.id }] as const;
+    };
+    return new Map(await Promise.all([...ttls].map(choose)));
+  }
+
+  #leaseFor(ttlMs: number): SharedLease {
+    const nowMs = this.#clock.now();
+    // Only TTLs within a factor of two share a lease, so that a renewal cannot prolong a short TTL by a long one.
+    const magnitudeMs = 2 ** Math.floor(Math.log2(Math.max(ttlMs, MAGNITUDE_MS_MIN)));
+    const stepMs = Math.max(STEP_MS_MIN, magnitudeMs * STEP_SHARE);
+    const neededMs = ttlMs * DRIFT_FACTOR + ROUNDING_MS + Math.max(SLACK_MS_MIN, ttlMs * SLACK_SHARE);
+    const endMs = Math.ceil((nowMs + neededMs) / stepMs) * stepMs;
+    const name = `${magnitudeMs}/${endMs}`;
+    const known = this.#leases.get(name);
+    if (known !== undefined && this.#covers(known, ttlMs)) return known;
+
+    for (const old of this.#leases.values()) if (!this.#covers(old, 0)) this.#drop(old);
+    const ttlSeconds = Math.ceil((endMs - nowMs) / 1_000);
+    const requestedAt = { monotonicMs: nowMs, wallMs: this.#clock.date().getTime() };
+    const id = this.#calls.grant(ttlSeconds).catch((error: unknown) => {
+      this.#drop(lease);
+      throw grantFailure(error);
+    });
+    const lease: SharedLease = { name, id, ttlMs: ttlSeconds * 1_000, requestedAt, hasKeys: false, query: null };
+    this.#leases.set(name, lease);
+    return lease;
+  }
+
+  /** Whether the lease lasts for another `ttlMs`, judging by this machine's clocks. */
+  #covers({ requestedAt, ttlMs: leaseMs }: SharedLease, ttlMs: number): boolean {
+    const monotonicAgeMs = this.#clock.now() - requestedAt.monotonicMs;
+    const wallAgeMs = this.#clock.date().getTime() - requestedAt.wallMs;
+    return (Math.max(monotonicAgeMs, wallAgeMs) + ttlMs) * DRIFT_FACTOR <= leaseMs;
+  }
+
+  async #renewIfShort(assignment: Assignment, written: ReadonlySet<number>): Promise<void> {
+    for (const [ttlMs, { lease, id }] of assignment) {
+      if (!written.has(ttlMs)) continue;
+      lease.hasKeys = true;
+      const wasInTime = this.#covers(lease, ttlMs);
+      const seconds = await this.#secondsLeft(lease, id);
+      if (seconds === null ? wasInTime : seconds * 1_000 >= ttlMs * STORE_DRIFT_FACTOR) continue;
+      this.#drop(lease);
+      if (await this.#calls.renew(id).catch(() => false)) continue;
+      if (wasInTime && !this.#covers(lease, ttlMs)) continue; // only the query was slow
+      throw new UnknownOutcomeError(`the write was so slow that its key may expire before its ttlMs of ${ttlMs}`);
+    }
+  }
+
+  /** Asks the store after this call, in a query that concurrent writes share. Resolves with null if it does not answer. */
+  #secondsLeft(lease: SharedLease, id: bigint): Promise<number | null> {
+    if (lease.query?.isQueued) return lease.query.secondsLeft;
+    const send = (): Promise<number | null> => {
+      query.isQueued = false;
+      return this.#calls.secondsLeft(id).catch(() => null);
+    };
+    const query = { secondsLeft: Promise.resolve(lease.query?.secondsLeft).then(send), isQueued: true };
+    lease.query = query;
+    return query.secondsLeft;
+  }
+
+  /** Forgets the leases that may have caused a refusal. Returns whether there were any, so that a retry can succeed. */
+  async #dropUnusable(assignment: Assignment, { code }: RefusedError): Promise<boolean> {
+    let hasDropped = false;
+    for (const { lease, id } of assignment.values()) {
+      const isGone = code === 'leaseNotFound' && (await this.#calls.secondsLeft(id)) <= 0;
+      // The user may have lost access to an earlier key on the lease.
+      const isForbidden = code === 'permissionDenied' && lease.hasKeys;
+      if (!isGone && !isForbidden) continue;
+      this.#drop(lease);
+      hasDropped = true;
+    }
+    return hasDropped;
+  }
+
+  #drop(lease: SharedLease): void {
+    if (this.#leases.get(lease.name) === lease) this.#leases.delete(lease.name);
+  }
+}
+
+/** Whatever became of the grant, the write that needed it was not sent. */
+function grantFailure(error: unknown): unknown {
+  if (!(error instanceof UnknownOutcomeError || error instanceof AnswerGoneError)) return error;
+  return new UnavailableError('not executed, the store did not grant a lease for ttlMs in time: retry');
+}
+
+function isExpiring(request: Operation): request is ExpiringPut {
+  return 'ttlMs' in request;
+}
+
+function ttlsIn(request: Operation): number[] {
+  if (request.type === 'txn') return [...request.success, ...request.failure].flatMap(ttlsIn);
+  return isExpiring(request) ? [request.ttlMs] : [];
+}
+
+/** Returns the TTLs of the puts in the branches that ran. */
+function ttlsApplied(request: Operation, response: OperationResponse | undefined): number[] {
+  if (request.type !== 'txn' || response?.type !== 'txn') return ttlsIn(request);
+  const branch = response.succeeded ? request.success : request.failure;
+  return branch.flatMap((operation, index) => ttlsApplied(operation, response.responses[index]));
+}
+
+function withLeases(request: Operation, assignment: Assignment): Operation {
+  if (request.type === 'txn') {
+    const convert = (operation: Operation): Operation => withLeases(operation, assignment);
+    return { ...request, success: request.success.map(convert), failure: request.failure.map(convert) };
+  }
+  if (!isExpiring(request)) return request;
+  const { ttlMs, ...put } = request;
+  const assigned = assignment.get(ttlMs);
+  assert(assigned !== undefined, `a lease must have been chosen for the TTL of ${ttlMs} ms`);
+  return { ...put, lease: assigned.id };
+}

@@ -1,0 +1,33 @@
+import { printable } from '../../../kernel/printable.ts';
+
+/** The `code` of a process warning. docs/guide/integration.md explains each. */
+export type WarningCode =
+  | 'unknownOption'
+  | 'notAMember'
+  | 'cronNeverRuns'
+  | 'mostlyHistory'
+  | 'walTailDiscarded'
+  | 'corrupt'
+  | 'lookAlikeDirectory'
+  | 'jobFailed'
+  | 'workerFailed'
+  | 'unusableProxy'
+  | 'sharedAdapter';
+
+/** Maximum number of warnings remembered for deduplication. It bounds memory if option names come from data. */
+const REMEMBERED_MAX = 1_000;
+const emitted = new Set<string>();
+
+/** Emits a process warning named `Coterie`. `detail` is printed on the lines below the message. */
+export function warn(code: WarningCode, message: string, detail?: string): void {
+  const lines = detail?.split('\n').map(printable).join('\n');
+  process.emitWarning(printable(message), { type: 'Coterie', code, detail: lines });
+}
+
+/** Emits a warning at most once per process for each `code` and `mistake`. */
+export function warnOnce(code: WarningCode, mistake: string, message: string): void {
+  const id = `${code} ${mistake}`;
+  if (emitted.has(id) || emitted.size >= REMEMBERED_MAX) return;
+  emitted.add(id);
+  warn(code, message);
+}

@@ -1,0 +1,171 @@
+import { RangeRequest } from '../../api/kv_pb.ts';
+import { type Event, WatchCreate } from '../../api/watch_pb.ts';
+import { refuse } from '../../machine/refusal.ts';
+import { isUnbounded, type KeyRange } from '../../machine/span.ts';
+import type { Backend } from '../backends/backend.ts';
+import { StoppedError, watchStopped } from '../backends/stopped.ts';
+import { bytesToJson, toText } from './bytes.ts';
+import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
+import { KeyValue } from './key-value.ts';
+import { toKeyValue } from './results.ts';
+import type { CallOptions, Store } from '../store.ts';
+import { backgroundIterator } from './traces.ts';
+
+export interface WatchOptions extends CallOptions {
+  /**
+   * Yields the existing keys first, as puts in key order, and then every change. If the watch falls behind compaction,
+   * it reads the keys again and yields the differences as puts and deletes. Cannot be combined with `revision`.
+   * Default: false.
+   */
+  readonly initial?: boolean;
+  /** First revision to deliver, which may be in the past. Default: only changes made after the watch starts. */
+  readonly revision?: number;
+  /** Includes the key's previous value in each change, unless that value has been compacted. Default: false. */
+  readonly previous?: boolean;
+}
+
+/** A watch event. `kv` is the new key and value after a put, and null after a delete. */
+export type Change = {
+  readonly key: Uint8Array;
+  /** The key decoded as UTF-8. */
+  readonly keyText: string;
+  /** Revision of the change. Changes made by one transaction share a revision. */
+  readonly revision: number;
+  /** The key before the change. Null if it did not exist, was compacted, or the `previous` option was not set. */
+  readonly previous: KeyValue | null;
+} & ({ readonly type: 'put'; readonly kv: KeyValue } | { readonly type: 'delete'; readonly kv: null });
+
+/**
+ * The last change delivered for each existing key, by the key in hex. After a compaction, a new snapshot is compared
+ * with this so that only differences are delivered.
+ */
+type LastChanges = Map<string, Change>;
+
+interface WatchSpec extends WatchOptions {
+  readonly range: KeyRange;
+  /** First revision to deliver, or 0 to start at the current revision. */
+  readonly revision: number;
+}
+
+/** Initial delay before reconnecting. It doubles after each attempt that gets no response. */
+const BACKOFF_MS_MIN = 20;
+const BACKOFF_MS_MAX = 1_000;
+
+/**
+ * Streams changes across reconnects. Each new backend watch starts at the first revision not yet delivered, so no
+ * change is lost or repeated.
+ */
+export function watchChanges(
+  store: Store,
+  backend: Backend,
+  watched: WatchSpec,
+  signal: AbortSignal,
+): AsyncGenerator<Change, void> {
+  return backgroundIterator(streamChanges(store, backend, watched, signal));
+}
+
+async function* streamChanges(
+  store: Store,
+  backend: Backend,
+  { range, revision, initial = false, previous = false }: WatchSpec,
+  signal: AbortSignal,
+): AsyncGenerator<Change, void> {
+  const known: LastChanges = new Map();
+  let next = revision;
+  let backoffMs = BACKOFF_MS_MIN;
+  while (!signal.aborted) {
+    try {
+      if (next === 0) {
+        const now = await currentRevision(backend, range, signal);
+        if (initial) yield* readSnapshot(store, range, now, known);
+        next = now + 1;
+      }
+      const request = WatchCreate.of({ ...range, startRevision: next, previous, progressNotify: true });
+      for await (const response of backend.watch(request, signal)) {
+        backoffMs = BACKOFF_MS_MIN;
+        if (response.compactRevision > 0) throw compacted(next, response.compactRevision);
+        if (response.canceled)
+          throw new InvalidArgumentError(`the server cancelled the watch: ${response.cancelReason}`);
+        for (const event of response.events) {
+          const change = toChange(event);
+          if (initial) remember(known, change);
+          yield change;
+        }
+        // Find the last revision that this response covers. A revision's events are never split across responses. A
+        // response without events is a progress notification up to its own revision, unless it only confirms that the
+        // watch was created.
+        const last = response.events.at(-1)?.kv?.modRevision ?? (response.created ? 0 : response.revision);
+        next = Math.max(next, last + 1);
+      }
+    } catch (error) {
+      if (signal.aborted) return;
+      if (error instanceof StoppedError) throw watchStopped(error.cause);
+      if (error instanceof RefusedError && error.code === 'compacted' && initial) next = 0;
+      else if (!(error instanceof UnavailableError)) throw error;
+    }
+    await store.clock.wait(backoffMs, signal).catch(() => {});
+    backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX);
+  }
+}
+
+async function currentRevision(backend: Backend, range: KeyRange, signal: AbortSignal): Promise<number> {
+  const { key } = range;
+  const response = await backend.call(RangeRequest.of({ key, keysOnly: true }), signal);
+  if (response.type === 'refused') throw new RefusedError(response.code, response.message);
+  return response.revision;
+}
+
+async function* readSnapshot(
+  store: Store,
+  { key, end }: KeyRange,
+  revision: number,
+  known: LastChanges,
+): AsyncGenerator<Change> {
+  const deleted = new Map(known);
+  const isOne = end.length === 0;
+  const keys = isOne ? { key } : isUnbounded(end) ? { from: key } : { from: key, to: end };
+  for await (const kv of store.range(keys, { revision })) {
+    const change = createChange(kv.key, { type: 'put', revision: kv.modRevision, kv, previous: null });
+    const at = hex(kv.key);
+    deleted.delete(at);
+    if (known.get(at)?.revision === kv.modRevision) continue;
+    remember(known, change);
+    yield change;
+  }
+  for (const { key } of deleted.values()) {
+    const change = createChange(key, { type: 'delete', revision, kv: null, previous: null });
+    remember(known, change);
+    yield change;
+  }
+}
+
+function remember(known: LastChanges, change: Change): void {
+  if (change.type === 'put') known.set(hex(change.key), change);
+  else known.delete(hex(change.key));
+}
+
+function hex(key: Uint8Array): string {
+  return Buffer.from(key).toString('hex');
+}
+
+function toChange({ type, kv, previous }: Event): Change {
+  if (kv === null) throw new Error('the watch failed: the server sent a malformed event that has no key');
+  const held = new KeyValue(kv);
+  const common = { revision: held.modRevision, previous: toKeyValue(previous) };
+  return createChange(held.key, type === 'put' ? { ...common, type, kv: held } : { ...common, type, kv: null });
+}
+
+type ChangeFields = Pick<Change, 'revision' | 'previous'> &
+  ({ readonly type: 'put'; readonly kv: KeyValue } | { readonly type: 'delete'; readonly kv: null });
+
+/** Creates a change whose JSON form encodes the key as `KeyValue.toJSON` does. */
+function createChange(key: Uint8Array, fields: ChangeFields): Change {
+  const toJSON = (): object => ({ ...bytesToJson('key', key), ...fields });
+  return Object.defineProperty({ key, keyText: toText(key), ...fields }, 'toJSON', { value: toJSON });
+}
+
+function compacted(next: number, oldest: number): RefusedError {
+  const { code, message } = refuse('compacted');
+  const advice = `the watch needs revision ${next}, but history before revision ${oldest} is compacted; read the current keys and watch from their revision, or pass \`initial: true\``;
+  return new RefusedError(code, `${message}: ${advice}`);
+}

@@ -1,0 +1,147 @@
+/** Inspects, triggers and removes a cron, from any process. */
+import { CronError } from '../../kv/errors.ts';
+import { compare, op } from '../../kv/operations.ts';
+import { CALL_OPTIONS } from '../../option-names.ts';
+import { keysRead } from '../../kv/results.ts';
+import type { CallOptions, ReadOptions, Store } from '../../store.ts';
+import { warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import { CronKeys, type LastRun, newTriggerId, parseBody, parseLastRun, parseScheduleId } from './cron-keys.ts';
+import { nextRunOf } from './cron-schedule.ts';
+import { JobState } from '../queue/job-keys.ts';
+import { distinctMicros, sortableTimestamp } from '../names.ts';
+
+/** A cron as returned by `Store.crons`. */
+export interface CronStatus {
+  readonly name: string;
+  /**
+   * While a deploy changes the pattern or time zone, this is the newest schedule that a live instance follows. Null if
+   * the pattern has no future time and no instance is alive.
+   */
+  readonly pattern: string | null;
+  readonly timeZone: string | null;
+  /**
+   * The time of the next scheduled run that has not started, or null if there is none. It is in the past if the run is
+   * overdue, for example because no instance is alive.
+   */
+  readonly nextRun: Date | null;
+  /** Null until a run has ended. Instances of Coterie 0.2 do not record their runs. */
+  readonly lastRun: LastRun | null;
+  /** Whether a live instance is executing a run. */
+  readonly isRunning: boolean;
+  /** Number of live processes that run this cron. One that crashed counts until its `ttlSeconds` have passed. */
+  readonly instances: number;
+}
+
+/** Maximum number of schedules and triggered runs that one status reads. */
+const JOBS_MAX = 128;
+
+/** Returns null if the keys below `cron/NAME/` are not those of a cron, or if there are none. */
+export async function readCronStatus(store: Store, name: string, options: ReadOptions): Promise<CronStatus | null> {
+  const { jobs, lastRun: lastRunKey } = new CronKeys(name);
+  const success = [
+    op.get({ prefix: jobs.body('') }, { limit: JOBS_MAX }),
+    op.get({ prefix: jobs.worker() }),
+    op.get(jobs.stateKeys('active'), { limit: JOBS_MAX, keysOnly: true }),
+    op.get(lastRunKey),
+  ];
+  const { results } = await store.commit({ success }, options);
+  const [bodies = [], leased = [], active = [], [last] = []] = results.map(keysRead);
+  const workers = leased.filter(({ lease }) => lease !== 0n);
+  const dedications = workers.map(({ valueText }) => valueText);
+  const runningIds = workers.flatMap((worker) => {
+    const { prefix } = jobs.stateKeys('active', worker.keyText.slice(jobs.worker().length));
+    return active
+      .filter(({ keyText }) => keyText.startsWith(prefix))
+      .map(({ keyText }) => keyText.slice(prefix.length));
+  });
+  const stored = bodies
+    .toSorted((a, b) => b.createRevision - a.createRevision)
+    .flatMap((kv) => {
+      const [id, due] = [kv.keyText.slice(jobs.body('').length), parseBody(kv)];
+      return due === null || parseScheduleId(id) === null ? [] : [{ id, due }];
+    });
+  const lastRun = last === undefined ? null : parseLastRun(last);
+  if (stored.length === 0 && workers.length === 0 && lastRun === null) return null;
+
+  // Instances of version 0.2 do not say which schedule they follow, so any schedule may be theirs.
+  const isUnknown = workers.length === 0 || dedications.includes('');
+  const followed = stored.filter(({ id }) => isUnknown || dedications.includes(id));
+  const nextRuns = followed.flatMap(({ id, due }) => {
+    const isRetried = lastRun?.isTriggered === false && lastRun.at.getTime() === due.getTime();
+    if (!isRetried && !runningIds.includes(id)) return [due.getTime()];
+    return nextRunOf(id, Math.max(due.getTime(), store.clock.date().getTime())) ?? [];
+  });
+  const schedule = parseScheduleId(followed[0]?.id ?? dedications[0] ?? '');
+  return {
+    name,
+    pattern: schedule?.pattern ?? null,
+    timeZone: schedule?.timeZone ?? null,
+    nextRun: nextRuns.length === 0 ? null : new Date(Math.min(...nextRuns)),
+    lastRun,
+    isRunning: runningIds.length > 0,
+    instances: workers.length,
+  };
+}
+
+/**
+ * Adds a job beside the cron's schedule, which stays as it is. A worker of version 0.2 would delete that job without
+ * running it, and does not wait for other runs, so the trigger is refused while one is alive.
+ */
+export async function triggerCron(store: Store, name: string, options: CallOptions): Promise<void> {
+  warnOfUnknownOptions('triggerCron', options, CALL_OPTIONS);
+  const { jobs } = new CronKeys(name);
+  const { clock } = store;
+  const { signal } = options;
+  const id = newTriggerId(clock);
+  const workers = { prefix: jobs.worker() };
+  const { succeeded, results } = await store.commit(
+    {
+      // False if there is no worker, or if one has an empty value, as those of version 0.2 do.
+      compares: [compare.value(workers).notEquals('')],
+      success: [
+        op.put(jobs.body(id), JSON.stringify(clock.date())),
+        jobs.put('waiting', sortableTimestamp(distinctMicros(clock)), id, { attempts: 0 }),
+      ],
+      failure: [op.get(workers, { limit: 1 })],
+    },
+    { signal },
+  );
+  if (succeeded) return;
+  const refused = `cannot trigger cron "${name}"`;
+  if (keysRead(results[0]).length > 0) {
+    throw new CronError('cronNotUpgraded', `${refused}: an instance runs Coterie 0.2; upgrade or stop it first`);
+  }
+  if ((await readCronStatus(store, name, { signal })) === null) {
+    throw new CronError('cronNotFound', `${refused}: there is no cron with this name; list the crons to check it`);
+  }
+  throw new CronError('cronNoInstance', `${refused}: no live process runs it; start one first`);
+}
+
+export async function removeCron(store: Store, name: string, options: CallOptions): Promise<boolean> {
+  warnOfUnknownOptions('removeCron', options, CALL_OPTIONS);
+  const { jobs, claims, lastRun } = new CronKeys(name);
+  const { signal } = options;
+  if ((await readCronStatus(store, name, { signal })) === null) return false;
+  const workers = { prefix: jobs.worker() };
+  const own = [
+    ...JobState.map((state) => jobs.stateKeys(state)),
+    { prefix: jobs.body('') },
+    { prefix: claims },
+    lastRun,
+  ];
+  const { succeeded, results } = await store.commit(
+    {
+      compares: [compare.version(workers).equals(0)],
+      success: own.map((keys) => op.delete(keys)),
+      failure: [op.get(workers, { keysOnly: true })],
+    },
+    { signal },
+  );
+  if (succeeded) return results.some((result) => result.type === 'delete' && result.deleted > 0);
+  const { length } = keysRead(results[0]);
+  throw new CronError(
+    'cronInUse',
+    `cannot remove cron "${name}": ${length === 1 ? '1 live process runs' : `${length} live processes run`} it; ` +
+      'stop every instance first, and after a crash wait for its ttlSeconds',
+  );
+}

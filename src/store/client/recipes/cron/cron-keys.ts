@@ -1,0 +1,100 @@
+import { count, flag, nullable, oneOf, record, text } from '../../../../kernel/data/schema.ts';
+import type { PutRequest } from '../../../api/kv_pb.ts';
+import type { Clock } from '../../kv/clock.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
+import { op } from '../../kv/operations.ts';
+import { JobKeys } from '../queue/job-keys.ts';
+import { distinctMicros, keyPrefix } from '../names.ts';
+
+/** How the latest attempt at a run ended. */
+export interface LastRun {
+  /** The time for which the run was scheduled, or at which it was triggered. */
+  readonly at: Date;
+  readonly finishedAt: Date;
+  /** A run is `skipped` if it missed `startingDeadlineSeconds`. */
+  readonly outcome: 'completed' | 'failed' | 'skipped';
+  /** The error's message, cut to 1,000 characters, or null unless the attempt failed. */
+  readonly error: string | null;
+  /** Number of the attempt, starting at 1. */
+  readonly attempt: number;
+  /** Whether `triggerCron` started the run. */
+  readonly isTriggered: boolean;
+}
+
+type StoredLastRun = Omit<LastRun, 'at' | 'finishedAt'> & { readonly atMs: number; readonly finishedAtMs: number };
+
+const lastRunV1 = record<StoredLastRun>({
+  atMs: ['atMs', count],
+  finishedAtMs: ['finishedAtMs', count],
+  outcome: ['outcome', oneOf('completed', 'failed', 'skipped')],
+  error: ['error', nullable(text)],
+  attempt: ['attempt', count],
+  isTriggered: ['isTriggered', flag],
+});
+
+const TRIGGER = 'trigger-';
+
+/**
+ * The key layout of a cron, below `cron/NAME/`. It is that of a queue (see `JobKeys`), plus:
+ *
+ *     claims/TIME          the id of the schedule that executes the run at TIME
+ *     _last-run            how the latest attempt ended
+ *
+ * Both sort before `delayed/`, because workers of version 0.2 parse every key from there to `workers/` as a state key.
+ *
+ * A job is a schedule, whose id is `PATTERN ZONE`, or a triggered run, whose id is `trigger-RANDOM`. Its body is the
+ * time of its run.
+ */
+export class CronKeys {
+  readonly jobs: JobKeys;
+  readonly claims: string;
+  readonly lastRun: string;
+
+  constructor(name: string) {
+    const prefix = keyPrefix('cron', name);
+    this.jobs = new JobKeys(prefix);
+    this.claims = `${prefix}claims/`;
+    this.lastRun = `${prefix}_last-run`;
+  }
+
+  putLastRun({ at, finishedAt, ...rest }: LastRun): PutRequest {
+    const stored = { atMs: at.getTime(), finishedAtMs: finishedAt.getTime(), ...rest };
+    return op.put(this.lastRun, JSON.stringify(lastRunV1.save(stored)));
+  }
+}
+
+/** Returns null if the key holds anything else. */
+export function parseLastRun(kv: KeyValue): LastRun | null {
+  const stored = jsonOrNull(kv);
+  if (lastRunV1.check(stored, 'ignore') !== null) return null;
+  const { atMs, finishedAtMs, ...rest } = lastRunV1.load(stored);
+  return { at: new Date(atMs), finishedAt: new Date(finishedAtMs), ...rest };
+}
+
+/** Returns the time in a job's body, or null if the key holds anything else. */
+export function parseBody(kv: KeyValue): Date | null {
+  const stored = jsonOrNull(kv);
+  return typeof stored === 'string' && !Number.isNaN(Date.parse(stored)) ? new Date(stored) : null;
+}
+
+/** Returns null if `id` is not the id of a schedule. */
+export function parseScheduleId(id: string): { readonly pattern: string; readonly timeZone: string } | null {
+  const space = id.lastIndexOf(' ');
+  return space < 0 ? null : { pattern: id.slice(0, space), timeZone: id.slice(space + 1) };
+}
+
+export function newTriggerId(clock: Clock): string {
+  return `${TRIGGER}${distinctMicros(clock).toString(36)}${clock.random().toString(36).slice(2, 10)}`;
+}
+
+export function isTrigger(id: string): boolean {
+  return id.startsWith(TRIGGER);
+}
+
+function jsonOrNull(kv: KeyValue): unknown {
+  try {
+    return kv.json();
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,92 @@
+import { op, positive } from '../../kv/operations.ts';
+import type { Store } from '../../store.ts';
+import { inBackground } from '../../kv/traces.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import { warn } from '../../kv/warnings.ts';
+import { CronSchedule } from './cron-schedule.ts';
+import type { Job } from '../queue/held-job.ts';
+import { QueueWorker, type Worker } from '../queue/worker.ts';
+
+export interface CronOptions {
+  /**
+   * IANA time zone in which the pattern is evaluated, such as `Europe/Paris`. Default: `UTC`, because machines may have
+   * different local zones.
+   */
+  readonly timeZone?: string;
+  /**
+   * Skips a run that cannot start within this many seconds of its scheduled time, for example because all instances
+   * were down. Default: no deadline. After an outage, one run is made up, however many were missed.
+   */
+  readonly startingDeadlineSeconds?: number;
+  /**
+   * TTL of the worker's lease. If the process crashes during a run, another process retries the run after this time.
+   * Default: 10.
+   */
+  readonly ttlSeconds?: number;
+  /**
+   * Called when a run throws, and with an undefined `run` when an error stops the cron. Default: emits a process
+   * warning.
+   */
+  readonly onError?: (error: unknown, run: Run | undefined) => unknown;
+}
+
+/** One run of a cron. */
+export interface Run extends Pick<Job<never>, 'attempt' | 'signal' | 'holds' | 'token' | 'done'> {
+  /** The time for which the run was scheduled, or at which `triggerCron` was called. */
+  readonly at: Date;
+}
+
+const CRON_OPTIONS: OptionNames<CronOptions> = {
+  timeZone: true,
+  startingDeadlineSeconds: true,
+  ttlSeconds: true,
+  onError: true,
+};
+
+/** Starts a worker for a queue whose only jobs are the cron's schedules. See `CronSchedule`. */
+export async function cron(
+  store: Store,
+  name: string,
+  pattern: string,
+  work: (run: Run) => Promise<void>,
+  options: CronOptions,
+): Promise<Worker> {
+  warnOfUnknownOptions('cron', options, CRON_OPTIONS);
+  const { timeZone = 'UTC', startingDeadlineSeconds, ttlSeconds = 10, onError } = options;
+  positive(ttlSeconds, 'ttlSeconds');
+  if (startingDeadlineSeconds !== undefined) positive(startingDeadlineSeconds, 'startingDeadlineSeconds');
+  const lateMs = 1_000 * (startingDeadlineSeconds ?? Number.POSITIVE_INFINITY);
+  const schedule = new CronSchedule(store, name, pattern, timeZone);
+  const pending = await schedule.create();
+  const label = `cron "${name}"`;
+  if (pending === null) {
+    warn('cronNeverRuns', `${label} will never run: no future time in ${timeZone} matches the pattern '${pattern}'`);
+  }
+  const revision = pending?.revision ?? (await store.commit({ success: [op.count(schedule.keys.worker())] })).revision;
+  const worker = new QueueWorker<string>(store, schedule.keys, {
+    label,
+    ttlSeconds,
+    concurrency: 1,
+    completion: schedule,
+    dedicatedTo: schedule.id,
+    async handler(job) {
+      if (await inBackground(() => schedule.admit(job, lateMs))) await work(toRun(job));
+    },
+    onError: onError && ((error, job) => onError(error, job && toRun(job))),
+    background: (signal) => schedule.keepScheduled(pending, signal),
+  });
+  // From here on the caller expects `crons`, `triggerCron` and `removeCron` to see this instance. The worker keeps
+  // trying through an outage, so an outage ends only the wait.
+  const outage = new AbortController();
+  const stopTimer = store.clock.after(1_000 * ttlSeconds, () => outage.abort());
+  await inBackground(() => schedule.untilRegistered(revision, AbortSignal.any([worker.signal, outage.signal])));
+  stopTimer();
+  return worker;
+}
+
+function toRun(job: Job<string>): Run & { toJSON(): object } {
+  const { attempt, signal, holds, token } = job;
+  const at = new Date(job.value);
+  const done: Run['done'] = (...operations) => job.done(...operations);
+  return { at, attempt, signal, holds, token, done, toJSON: () => ({ at, attempt, token }) };
+}

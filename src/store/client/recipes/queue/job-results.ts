@@ -1,0 +1,210 @@
+/**
+ * Waits for the results of a queue's jobs.
+ *
+ * A call reads the job once, and then follows one watch on the whole queue, which all calls share. The watch starts before
+ * that read, and ends with the last call. If it falls behind compaction, it starts again and each call reads again.
+ */
+import { JobError, RefusedError } from '../../kv/errors.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
+import { op } from '../../kv/operations.ts';
+import type { CallOptions, Store } from '../../store.ts';
+import { inBackground } from '../../kv/traces.ts';
+import { untilAborted } from '../../kv/until-aborted.ts';
+import type { Change } from '../../kv/watch.ts';
+import { type FoundJob, findJob, requireJobId } from './find-job.ts';
+import { isBlank } from './job-body.ts';
+import { callListener } from './job-events.ts';
+import type { JobKeys, StateKey } from './job-keys.ts';
+import { type JobOutcome, readOutcome } from './job-outcomes.ts';
+import { retryTransient } from '../retry.ts';
+
+export interface ResultOptions extends CallOptions {
+  /** Called with the job's current progress, if it has any, and with each later one that is stored. Default: none. */
+  readonly onProgress?: (progress: unknown) => unknown;
+}
+
+type JobEvent =
+  | { readonly type: 'state'; readonly revision: number; readonly stateKey: StateKey }
+  | { readonly type: 'outcome'; readonly revision: number; readonly kv: KeyValue }
+  | { readonly type: 'removed'; readonly revision: number };
+
+/** The events of one job that one call has not handled yet. */
+interface Subscription {
+  readonly events: JobEvent[];
+  wake(): void;
+}
+
+interface SharedWatch {
+  readonly subscriptions: Map<string, Set<Subscription>>;
+  /** Aborts with the error that ended the watch, or when its last subscription ends. */
+  readonly ended: AbortController;
+  readonly started: PromiseWithResolvers<void>;
+}
+
+/** What a call has learned about its job. */
+interface Observer {
+  /** When the job was last known to be in the queue, on the monotonic clock. */
+  queuedAtMs: number;
+  /** How long the job's outcome is kept. */
+  keepMs: number;
+  report(progress: unknown): void;
+}
+
+export class JobResults {
+  readonly #store: Store;
+  readonly #keys: JobKeys;
+  readonly #keepMs: number;
+  #watch: SharedWatch | null = null;
+
+  constructor(store: Store, keys: JobKeys, keepMs: number) {
+    this.#store = store;
+    this.#keys = keys;
+    this.#keepMs = keepMs;
+  }
+
+  async wait(id: string, { signal, onProgress }: ResultOptions): Promise<unknown> {
+    requireJobId(id);
+    let lastReported: string | undefined;
+    const observer: Observer = {
+      queuedAtMs: Number.NEGATIVE_INFINITY,
+      keepMs: this.#keepMs,
+      report(progress) {
+        if (onProgress === undefined || progress === undefined || JSON.stringify(progress) === lastReported) return;
+        lastReported = JSON.stringify(progress);
+        callListener(`onProgress of job "${id}"`, () => onProgress(progress));
+      },
+    };
+    for (;;) {
+      signal?.throwIfAborted();
+      try {
+        const outcome = await this.#subscribed(id, signal, observer);
+        observer.report(outcome?.reported);
+        return resultOf(id, outcome);
+      } catch (error) {
+        if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
+      }
+    }
+  }
+
+  async #subscribed(id: string, signal: AbortSignal | undefined, observer: Observer): Promise<JobOutcome | null> {
+    if (this.#watch === null || this.#watch.ended.signal.aborted) this.#watch = this.#startWatch();
+    const { subscriptions, ended, started } = this.#watch;
+    const subscription: Subscription = { events: [], wake: () => {} };
+    const ofJob = subscriptions.get(id) ?? new Set();
+    subscriptions.set(id, ofJob.add(subscription));
+    const stop = AbortSignal.any(signal === undefined ? [ended.signal] : [ended.signal, signal]);
+    try {
+      await untilAborted(started.promise, stop);
+      return await this.#follow(id, subscription, observer, stop);
+    } finally {
+      ofJob.delete(subscription);
+      if (ofJob.size === 0) subscriptions.delete(id);
+      if (subscriptions.size === 0) ended.abort();
+    }
+  }
+
+  /** Resolves with the job's outcome, or with null if it completed and left none. */
+  async #follow(
+    id: string,
+    subscription: Subscription,
+    observer: Observer,
+    signal: AbortSignal,
+  ): Promise<JobOutcome | null> {
+    const { clock } = this.#store;
+    const read = (): Promise<FoundJob> =>
+      retryTransient(clock, signal, () => findJob(this.#store, this.#keys, id, { signal }, ['failed']));
+    const readAtMs = clock.now();
+    const first = await read();
+    if (first.type === 'removed') return first.outcome;
+    if (first.type === 'missing') {
+      // An outcome would not have expired yet, so the job has completed without one.
+      if (!first.hasExpired && clock.now() - observer.queuedAtMs < observer.keepMs) return null;
+      throw notFound(id);
+    }
+    observer.queuedAtMs = readAtMs;
+    if (first.type === 'queued') observe(first.stateKey, observer);
+    const { events } = subscription;
+    let hasStarted = first.type === 'queued' && first.stateKey.state === 'active';
+    let isRemoved = false;
+    let hasExpired = false;
+    for (;;) {
+      for (const event of events.splice(0).filter(({ revision }) => revision > first.revision)) {
+        if (event.type === 'outcome') return readOutcome(event.kv);
+        if (event.type === 'state') observe(event.stateKey, observer);
+        else isRemoved = true;
+        hasStarted ||= event.type === 'state';
+      }
+      if (hasExpired) throw notFound(id);
+      if (isRemoved) {
+        // An outcome is written together with the removal, but its event may come second.
+        const last = await read();
+        if (last.type === 'removed' && last.outcome !== null) return last.outcome;
+        // A job that no worker has claimed cannot have completed: someone has deleted its keys.
+        if (!hasStarted && events.length === 0) throw notFound(id);
+        if (last.type === 'removed' && hasStarted) return null;
+        hasExpired = last.type === 'missing' && last.hasExpired;
+        if (events.length === 0 && !hasExpired) return null;
+      } else {
+        await untilAborted(new Promise<void>((resolve) => Object.assign(subscription, { wake: resolve })), signal);
+      }
+    }
+  }
+
+  #startWatch(): SharedWatch {
+    const watch: SharedWatch = {
+      subscriptions: new Map(),
+      ended: new AbortController(),
+      started: Promise.withResolvers(),
+    };
+    inBackground(() => this.#dispatch(watch)).catch((error: unknown) => watch.ended.abort(error));
+    return watch;
+  }
+
+  async #dispatch({ subscriptions, ended: { signal }, started }: SharedWatch): Promise<void> {
+    const store = this.#store;
+    const { revision } = await retryTransient(store.clock, signal, () =>
+      store.commit({ success: [op.count(this.#keys.paused)] }, { signal }),
+    );
+    started.resolve();
+    for await (const change of store.watch(this.#keys.resultRange, { revision: revision + 1, signal })) {
+      const { kind, id } = this.#keys.identify(change.keyText);
+      for (const subscription of subscriptions.get(id) ?? []) {
+        const event = this.#toEvent(kind, change);
+        if (event === null) break;
+        subscription.events.push(event);
+        subscription.wake();
+      }
+    }
+  }
+
+  #toEvent(kind: string, { kv, revision }: Change): JobEvent | null {
+    if (kind === 'body') return kv === null || isBlank(kv) ? { type: 'removed', revision } : null;
+    if (kv === null) return null;
+    if (kind === 'completed') return { type: 'outcome', revision, kv };
+    return kind === 'active' || kind === 'failed' ? { type: 'state', revision, stateKey: this.#keys.read(kv) } : null;
+  }
+}
+
+/** @throws JobError if the job has failed */
+function observe({ id, state, progress }: StateKey, observer: Observer): void {
+  observer.keepMs = progress.keepResultsMs ?? observer.keepMs;
+  observer.report(progress.reported);
+  if (state === 'failed') throw failed(id, progress);
+}
+
+function resultOf(id: string, outcome: JobOutcome | null): unknown {
+  if (outcome?.state === 'cancelled') throw new JobError('jobCancelled', id, 'was cancelled');
+  if (outcome?.state === 'discarded') throw failed(id, outcome);
+  if (outcome?.error !== undefined)
+    throw new JobError('resultNotStored', id, `completed, but its result was not stored: ${outcome.error}`);
+  return outcome?.result;
+}
+
+function failed(id: string, { attempts, error }: Pick<JobOutcome, 'attempts' | 'error'>): JobError {
+  return new JobError('jobFailed', id, `failed at attempt ${attempts}: ${error}`);
+}
+
+function notFound(id: string): JobError {
+  const advice = 'check the id and the queue, or raise keepResultsMs';
+  return new JobError('jobNotFound', id, `does not exist, or its result has expired: ${advice}`);
+}

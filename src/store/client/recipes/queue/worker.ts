@@ -1,0 +1,296 @@
+import { onAbort } from '../../../api/calls/abort.ts';
+import { ClosedError, JobError, LeaseLostError, NonRetryableError, RefusedError } from '../../kv/errors.ts';
+import { wholeNumber } from '../../kv/operations.ts';
+import type { Store } from '../../store.ts';
+import { inBackground, inNewTrace } from '../../kv/traces.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import type { CompletionPolicy, HeldJob, Job } from './held-job.ts';
+import { callListener, JobEvents, type WorkerEvents, warnOfFailure } from './job-events.ts';
+import { describeFailure } from './job-failure.ts';
+import type { JobKeys } from './job-keys.ts';
+import type { QueueLimiter } from './queue-limiter.ts';
+import { isTransient } from '../retry.ts';
+import { WorkerSession } from './worker-session.ts';
+
+export interface CloseOptions {
+  /**
+   * How long to wait for running jobs, in milliseconds. After that their signals abort, and they return to the queue
+   * without using up an attempt. `close()` then resolves within a second, even if a handler keeps running or the store is
+   * unreachable. Default: no limit.
+   */
+  readonly timeoutMs?: number;
+  /** Ends the wait when it aborts, as `timeoutMs` does. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Processes the jobs of a queue, or the runs of a cron, until it is closed. */
+export interface Worker<T = unknown, Result = unknown> extends AsyncDisposable {
+  /**
+   * Aborts when the worker stops taking jobs: after `close()`, or after a fatal error, which is then the signal's
+   * reason.
+   */
+  readonly signal: AbortSignal;
+  /** Stops taking jobs, and resolves when the running ones have finished. */
+  close(options?: CloseOptions): Promise<void>;
+  /** Adds a listener. If a listener throws, the error becomes a process warning. */
+  on<Event extends keyof WorkerEvents>(
+    event: Event,
+    listener: (...given: WorkerEvents<T, Result>[Event]) => unknown,
+  ): this;
+  /** Removes a listener. */
+  off<Event extends keyof WorkerEvents>(
+    event: Event,
+    listener: (...given: WorkerEvents<T, Result>[Event]) => unknown,
+  ): this;
+}
+
+export interface WorkerConfig<T> {
+  /** Names the queue or cron in warnings, such as `queue "mail"`. */
+  readonly label: string;
+  readonly handler: (job: Job<T>) => Promise<unknown>;
+  readonly onError: ((error: unknown, job: Job<T> | undefined) => unknown) | undefined;
+  readonly concurrency: number;
+  readonly ttlSeconds: number;
+  readonly completion: CompletionPolicy;
+  /** Time limit for the attempts of jobs that have none of their own. */
+  readonly timeoutMs?: number | undefined;
+  readonly limiter?: QueueLimiter | undefined;
+  /**
+   * The id of the one job that this worker is meant to run, such as its own cron schedule. By default it takes any job.
+   */
+  readonly dedicatedTo?: string;
+  /** A task that runs alongside the worker until the signal aborts. If it rejects, the worker stops. */
+  readonly background?: (signal: AbortSignal) => Promise<void>;
+}
+
+const CLOSE_OPTIONS: OptionNames<CloseOptions> = { timeoutMs: true, signal: true };
+const RETRY_DELAY_MS = 100;
+/** How long `close()` waits after its deadline for the store to take the jobs back. */
+const HAND_BACK_MS = 1_000;
+
+export class QueueWorker<T> implements Worker<T> {
+  readonly #store: Store;
+  readonly #keys: JobKeys;
+  readonly #config: WorkerConfig<T>;
+  /** Aborts on `close()`, and on an error that stops the worker. */
+  readonly #stopping: AbortController = new AbortController();
+  readonly #stopped: AbortController = new AbortController();
+  /** Running jobs by id. A handler may outlive the lease under which it began. */
+  readonly #running: Map<string, HeldJob<T>> = new Map();
+  /** Resolves when no job is running. Null unless the worker waits for that. */
+  #whenIdle: PromiseWithResolvers<void> | null = null;
+  readonly #events: JobEvents<T>;
+  readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
+  #isPastDeadline = false;
+  #session: WorkerSession<T> | null = null;
+
+  constructor(store: Store, keys: JobKeys, work: WorkerConfig<T>) {
+    this.#store = store;
+    this.#keys = keys;
+    this.#config = work;
+    this.#events = new JobEvents(work.label);
+    void this.#ended.promise.then(store.clock.keepProcess());
+    void inBackground(() => this.#run()).finally(this.#ended.resolve);
+  }
+
+  get signal(): AbortSignal {
+    return this.#stopped.signal;
+  }
+
+  async close(options?: CloseOptions): Promise<void> {
+    warnOfUnknownOptions('close', options, CLOSE_OPTIONS);
+    const { timeoutMs, signal } = options ?? {};
+    wholeNumber(timeoutMs, 'timeoutMs');
+    this.#stopping.abort();
+    const abandon = (): void => inBackground(() => this.#abandonJobs());
+    const stopTimer = timeoutMs === undefined ? undefined : this.#store.clock.after(timeoutMs, abandon);
+    const stopListening = signal && onAbort(signal, abandon);
+    if (signal?.aborted) abandon();
+    await this.#ended.promise;
+    stopTimer?.();
+    stopListening?.();
+  }
+
+  on<Event extends keyof WorkerEvents>(event: Event, listener: (...given: WorkerEvents<T>[Event]) => unknown): this {
+    this.#events.listenersFor(event, listener).add(listener);
+    return this;
+  }
+
+  off<Event extends keyof WorkerEvents>(event: Event, listener: (...given: WorkerEvents<T>[Event]) => unknown): this {
+    this.#events.listenersFor(event, listener).delete(listener);
+    return this;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#store;
+    const { signal } = this.#stopping;
+    const background = this.#config.background?.(signal).catch((error: unknown) => this.#fail(error));
+    while (!signal.aborted) {
+      await this.#workUnderLease().catch(async (error: unknown) => {
+        if (!(isLeaseGone(error) || isTransient(error))) this.#fail(error);
+        await clock.wait(RETRY_DELAY_MS, signal).catch(() => {});
+      });
+    }
+    this.#stopped.abort();
+    await background;
+    await this.#idle();
+  }
+
+  /** Interrupts the running jobs. If the store does not take them back in time, the end of the lease returns them. */
+  #abandonJobs(): void {
+    if (this.#isPastDeadline) return;
+    this.#isPastDeadline = true;
+    for (const job of this.#running.values()) job.interrupt(workerClosed(job));
+    const stopTimer = this.#store.clock.after(HAND_BACK_MS, () => {
+      void this.#session?.endLease();
+      this.#stopped.abort();
+      this.#ended.resolve();
+    });
+    void this.#ended.promise.then(stopTimer);
+  }
+
+  #fail(error: unknown): void {
+    if (this.#stopping.signal.aborted) return;
+    this.#stopping.abort();
+    if (!isClosedByCaller(error)) this.#report(error, undefined);
+    this.#stopped.abort(error);
+  }
+
+  /** Waits until no job is running. It loops because a job that finishes can claim the next one. */
+  async #idle(): Promise<void> {
+    while (this.#running.size > 0) {
+      this.#whenIdle ??= Promise.withResolvers();
+      await this.#whenIdle.promise;
+      this.#whenIdle = null;
+    }
+  }
+
+  async #workUnderLease(): Promise<void> {
+    const { ttlSeconds, concurrency, completion, limiter = null, dedicatedTo = '' } = this.#config;
+    const stopping = this.#stopping.signal;
+    const lease = await this.#store.lease(ttlSeconds, { signal: stopping });
+    try {
+      const session: WorkerSession<T> = new WorkerSession(this.#store, this.#keys, lease, {
+        completion,
+        concurrency,
+        limiter,
+        dedicatedTo,
+        freeSlots: () => concurrency - this.#running.size,
+        isRunning: (id) => this.#running.has(id),
+        start: (job, needsPermit) => this.#process(job, session, needsPermit),
+      });
+      this.#session = session;
+      await session.run(AbortSignal.any([stopping, lease.signal]));
+    } finally {
+      // After close(), keep the lease until the running jobs finish. After an error, revoke it at once, which aborts
+      // them.
+      if (stopping.aborted && !this.signal.aborted) await this.#idle();
+      await lease.close();
+    }
+  }
+
+  async #process(job: HeldJob<T>, session: WorkerSession<T>, needsPermit: boolean): Promise<void> {
+    const { attempts } = this.#config.completion;
+    this.#running.set(job.id, job);
+    if (job.wasStalled) this.#events.emit('stalled', job);
+    try {
+      if (job.attempt > attempts)
+        throw new Error(`the job's worker died during attempt ${attempts}, which was the last one allowed`);
+      if (this.#isPastDeadline || (needsPermit && !(await this.#acquirePermit(job)))) job.interrupt(workerClosed(job));
+      const result = await this.#runHandler(job);
+      if (job.hasWritten) await job.settled();
+      if (!job.isFinished) await job.finish(result);
+    } catch (error) {
+      await job.settled();
+      await this.#handleError(job, job.fence ?? error, session);
+    } finally {
+      if (job.completed !== null) this.#events.emit('completed', job, job.completed.result);
+      this.#running.delete(job.id);
+      this.#session?.wake();
+      if (this.#running.size === 0) this.#whenIdle?.resolve();
+    }
+  }
+
+  /** Resolves with false if the worker stops first. */
+  async #acquirePermit(job: HeldJob<T>): Promise<boolean> {
+    try {
+      await this.#config.limiter?.acquire(AbortSignal.any([job.signal, this.#stopping.signal]));
+      return true;
+    } catch (error) {
+      if (this.#stopping.signal.aborted) return false;
+      throw error;
+    }
+  }
+
+  #runHandler(job: HeldJob<T>): Promise<unknown> {
+    const { timeoutMs = this.#config.timeoutMs } = job;
+    const stopTimer = timeoutMs === undefined ? undefined : job.limitTime(timeoutMs);
+    const handled = job.run(() => inNewTrace(() => this.#config.handler(job)));
+    return stopTimer === undefined ? handled : handled.finally(stopTimer);
+  }
+
+  async #handleError(job: HeldJob<T>, error: unknown, session: WorkerSession<T>): Promise<void> {
+    if (job.isCancelled) return;
+    const isHandedBack = job.fence?.code === 'workerClosed';
+    if (!isHandedBack && !isClosedByCaller(error)) this.#report(error, job);
+    if (job.isFinished) return;
+    try {
+      if (isHandedBack) return await job.handBack();
+      const isFinal = job.attempt >= this.#config.completion.attempts || isNonRetryable(error);
+      await job.failed(describeFailure(error), isFinal);
+      this.#events.emit('failed', job, error, { willRetry: !isFinal });
+    } catch (unrecorded) {
+      if (job.isCancelled || unrecorded instanceof LeaseLostError || unrecorded instanceof ClosedError) return;
+      // The job's next state could not be stored. Revoke the lease, or the job would stay active for as long as the
+      // lease is renewed.
+      this.#report(unrecorded, job);
+      await session.endLease();
+    }
+  }
+
+  /** Reports an error to `onError`, or as a process warning. */
+  #report(error: unknown, job: Job<T> | undefined): void {
+    const { onError, label, completion } = this.#config;
+    if (onError !== undefined) {
+      callListener(`onError of ${label}`, () => onError(error, job));
+    } else if (job === undefined) {
+      warnOfFailure('workerFailed', `the worker of ${label} has stopped`, error);
+    } else {
+      const attempt = `attempt ${Math.min(job.attempt, completion.attempts)} of ${completion.attempts}`;
+      warnOfFailure('jobFailed', `job "${job.id}" of ${label} failed at ${attempt}`, error);
+    }
+  }
+}
+
+/** The store can reject a request with `leaseNotFound` before the client has noticed that its lease expired. */
+function isLeaseGone(error: unknown): boolean {
+  return error instanceof LeaseLostError || (error instanceof RefusedError && error.code === 'leaseNotFound');
+}
+
+function workerClosed({ id }: Job<unknown>): JobError {
+  return new JobError('workerClosed', id, 'returns to the queue, because its worker is closing');
+}
+
+function isNonRetryable(error: unknown): boolean {
+  try {
+    return error instanceof NonRetryableError;
+  } catch {
+    return false; // a revoked Proxy
+  }
+}
+
+/**
+ * True if the program called `store.close()`, which is not a failure. A store that stopped after a failure sets
+ * `cause`.
+ */
+function isClosedByCaller(error: unknown): boolean {
+  try {
+    return error instanceof ClosedError && error.cause === undefined;
+  } catch {
+    return false; // `instanceof` itself throws if the handler threw a revoked Proxy
+  }
+}

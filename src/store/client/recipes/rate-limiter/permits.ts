@@ -1,0 +1,228 @@
+/**
+ * The state of one rate limit: a sliding window log that needs no synchronized clocks.
+ *
+ * Granted permits are recorded in buckets, which are keys under one prefix whose value is a count. A bucket counts
+ * against the limit until a whole window has passed since its last write. Nobody reads a timestamp to know that:
+ *
+ * - A client that has seen a bucket unchanged for a window, on its own monotonic clock, ignores and deletes it.
+ * - Each bucket has a TTL of one window, so the store deletes it even if no client has been watching.
+ *
+ * Both can only be late, provided that no clock runs more than `driftMax` fast. A bucket is written only by the client
+ * that created it.
+ */
+import { DEFAULT_TIMING } from '../../../../replication/options.ts';
+import type { Compare, Operation, RangeRequest } from '../../../api/kv_pb.ts';
+import { describe } from '../../kv/bytes.ts';
+import { InvalidArgumentError } from '../../kv/errors.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
+import { compare, op, positive } from '../../kv/operations.ts';
+import { keysRead } from '../../kv/results.ts';
+import type { Store } from '../../store.ts';
+import { validTtl } from '../../kv/ttl.ts';
+import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+
+/** At most `limit` permits in any period of `windowMs`. */
+export interface RateLimit {
+  /** Maximum number of permits per window. */
+  readonly limit: number;
+  /** Length of the sliding window in milliseconds. */
+  readonly windowMs: number;
+}
+
+/** Permits that are granted if a transaction with `compare` and `operations` succeeds. */
+export interface Reservation {
+  /** At least 1. */
+  readonly count: number;
+  /** Fails if anyone has taken permits since the last `read`, `observe` or `committed`. */
+  readonly compare: Compare;
+  /** One put, and at most one delete. */
+  readonly operations: readonly Operation[];
+  /** Records the successful transaction, so that the next reservation needs no read. */
+  committed(revision: number): void;
+}
+
+interface Bucket {
+  readonly key: string;
+  readonly count: number;
+  readonly modRevision: number;
+  /** 0 for a bucket whose write this client has just made. */
+  readonly lease: bigint;
+  /** Time on `clock.now()` from which the bucket no longer counts. */
+  readonly freeAtMs: number;
+}
+
+const OPTIONS: OptionNames<RateLimit> = { limit: true, windowMs: true };
+/** Up to this limit, each write gets its own bucket. Above it, a client adds to its bucket for a share of the window. */
+const EXACT_LIMIT_MAX = 32;
+const BUCKET_SHARE = 1 / 16;
+const REVISION_DIGITS = 16;
+
+/** @param call  names the function or option in warnings */
+export function validRateLimit(call: string, rate: RateLimit): RateLimit {
+  if (typeof rate !== 'object' || rate === null)
+    throw new InvalidArgumentError(`${call} needs { limit, windowMs }: got ${describe(rate)}`);
+  warnOfUnknownOptions(call, rate, OPTIONS);
+  return { limit: positive(rate.limit, 'limit'), windowMs: validTtl(rate.windowMs, 'windowMs') };
+}
+
+/** One client's view of a rate limit. Keep it for as long as the limit is in use: it knows how old the buckets are. */
+export class Permits {
+  /** Reads the buckets as part of a transaction. Pass the keys to `observe`. */
+  readonly query: RangeRequest;
+  /** How much longer than the window a permit counts, to allow for clock drift. */
+  readonly driftMarginMs: number;
+  readonly #store: Pick<Store, 'clock' | 'commit'>;
+  readonly #prefix: string;
+  readonly #rate: RateLimit;
+  /** In key order. */
+  #buckets: readonly Bucket[] = [];
+  /** The bucket that this client may add to. */
+  #own: { readonly key: string; readonly untilMs: number } | null = null;
+
+  /** @param prefix  holds the buckets, and no other keys */
+  constructor(store: Pick<Store, 'clock' | 'commit'>, prefix: string, rate: RateLimit) {
+    this.#store = store;
+    this.#prefix = prefix;
+    this.#rate = rate;
+    this.query = op.get({ prefix });
+    this.driftMarginMs = rate.windowMs * DEFAULT_TIMING.driftMax;
+  }
+
+  /** Number of free permits, as far as this client has seen. */
+  get available(): number {
+    return Math.max(0, this.#rate.limit - total(this.#live()));
+  }
+
+  /** Time after which a permit is free unless someone else takes it, or 0 if one is free now. */
+  get retryAfterMs(): number {
+    const next = this.#nextToFree();
+    return next === undefined ? 0 : Math.max(1, Math.ceil(next.freeAtMs - this.#store.clock.now()));
+  }
+
+  /** The lease of the bucket whose expiry frees the next permit, or 0 if there is none or its age is known exactly. */
+  get blockingLease(): bigint {
+    return this.#nextToFree()?.lease ?? 0n;
+  }
+
+  async read(signal?: AbortSignal): Promise<void> {
+    const { results } = await this.#store.commit({ success: [this.query] }, { signal });
+    this.observe(keysRead(results[0]));
+  }
+
+  /** Takes the result of `query`. */
+  observe(kvs: readonly KeyValue[]): void {
+    const known = new Map(this.#buckets.map((bucket) => [bucket.key, bucket]));
+    const freeAtMs = this.#windowEndMs();
+    this.#buckets = kvs.map(({ keyText: key, valueText, modRevision, lease }) => {
+      const seen = known.get(key);
+      return seen?.modRevision === modRevision
+        ? seen
+        : { key, count: countIn(valueText), modRevision, lease, freeAtMs };
+    });
+  }
+
+  /**
+   * Prepares to take up to `wanted` permits, and returns null if none is free. It changes nothing, so a reservation may
+   * be dropped. If its `compare` fails, read again.
+   */
+  reserve(wanted: number): Reservation | null {
+    const count = Math.min(wanted, this.available);
+    if (count <= 0) return null;
+    const buckets = this.#buckets;
+    const nowMs = this.#store.clock.now();
+    const bucket = this.#bucketToWrite(nowMs);
+    const firstKept = buckets.findIndex(({ key, freeAtMs }) => freeAtMs > nowMs || key === bucket.key);
+    const kept = firstKept < 0 ? [] : buckets.slice(firstKept);
+    const lastExpired = buckets[buckets.length - kept.length - 1];
+    const cleanup = lastExpired === undefined ? [] : [op.delete({ from: this.#prefix, to: `${lastExpired.key}\0` })];
+    return {
+      count,
+      compare: compare.modRevision({ prefix: this.#prefix }).lessThan(this.#lastRevision() + 1),
+      operations: [this.#put(bucket.key, bucket.count + count), ...cleanup],
+      committed: (modRevision) => {
+        if (this.#lastRevision() >= modRevision) return; // a later read has already shown the write
+        const written = {
+          key: bucket.key,
+          count: bucket.count + count,
+          modRevision,
+          lease: 0n,
+          freeAtMs: this.#windowEndMs(),
+        };
+        const others = kept.filter(({ key }) => key !== bucket.key);
+        this.#buckets = [...others, written].sort((a, b) => (a.key < b.key ? -1 : 1));
+        this.#own = bucket;
+      },
+    };
+  }
+
+  /**
+   * Takes up to `wanted` permits without a compare, so that it cannot lose to faster clients. It records the permits
+   * first, and keeps those that fit beside all earlier ones. The excess counts too, until its window ends. No other
+   * write of this object may be in flight. Resolves with the number granted.
+   */
+  async takeUnconditionally(wanted: number): Promise<number> {
+    const count = Math.min(wanted, this.available);
+    if (count <= 0) return 0;
+    const bucket = this.#bucketToWrite(this.#store.clock.now());
+    // After an unknown outcome, the write could still arrive and overwrite a later count. So give up the bucket.
+    this.#own = null;
+    // Ages must be judged before the write: a bucket that expires while the response is on its way still counted.
+    const live = new Set(this.#live());
+    const expired = new Set(this.#buckets.filter((each) => !live.has(each)));
+    const { results } = await this.#store.commit({
+      success: [this.#put(bucket.key, bucket.count + count), this.query],
+    });
+    this.#own = bucket;
+    this.observe(keysRead(results[1]));
+    const excess = total(this.#buckets.filter((each) => !expired.has(each))) - this.#rate.limit;
+    return Math.max(0, count - Math.max(0, excess));
+  }
+
+  #bucketToWrite(nowMs: number): { readonly key: string; readonly count: number; readonly untilMs: number } {
+    const own = this.#own;
+    const open = own !== null && nowMs < own.untilMs ? this.#buckets.find(({ key }) => key === own.key) : undefined;
+    if (own !== null && open !== undefined) return { key: own.key, count: open.count, untilMs: own.untilMs };
+    const { limit, windowMs } = this.#rate;
+    // The revision sorts a new bucket after all known ones, so one range delete can remove the oldest.
+    const order = String(this.#lastRevision()).padStart(REVISION_DIGITS, '0');
+    const key = `${this.#prefix}${order}-${this.#store.clock.random().toString(36).slice(2)}`;
+    return { key, count: 0, untilMs: limit > EXACT_LIMIT_MAX ? nowMs + windowMs * BUCKET_SHARE : nowMs };
+  }
+
+  /** Returns the bucket whose expiry frees the next permit, or undefined if one is free now. */
+  #nextToFree(): Bucket | undefined {
+    const live = this.#live().sort((a, b) => a.modRevision - b.modRevision);
+    let used = total(live);
+    if (used < this.#rate.limit) return undefined;
+    return live.find(({ count }) => {
+      used -= count;
+      return used < this.#rate.limit;
+    });
+  }
+
+  #put(key: string, count: number): Operation {
+    return op.put(key, String(count), { ttlMs: this.#rate.windowMs });
+  }
+
+  #live(): Bucket[] {
+    const nowMs = this.#store.clock.now();
+    return this.#buckets.filter(({ freeAtMs }) => freeAtMs > nowMs);
+  }
+
+  #windowEndMs(): number {
+    return this.#store.clock.now() + this.#rate.windowMs + this.driftMarginMs;
+  }
+
+  #lastRevision(): number {
+    return this.#buckets.reduce((last, { modRevision }) => Math.max(last, modRevision), 0);
+  }
+}
+
+function total(buckets: readonly Bucket[]): number {
+  return buckets.reduce((sum, { count }) => sum + count, 0);
+}
+
+/** A key that is not a bucket holds no permits. */
+function countIn(text: string): number {
+  return /^\d{1,16}$/.test(text) ? Number(text) : 0;
+}

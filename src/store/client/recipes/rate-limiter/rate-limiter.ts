@@ -1,0 +1,191 @@
+/** Serves the calls of rate limiters. `permits.ts` has the algorithm. */
+import { describe, toBytes } from '../../kv/bytes.ts';
+import { InvalidArgumentError } from '../../kv/errors.ts';
+import { CALL_OPTIONS } from '../../option-names.ts';
+import { keysRead } from '../../kv/results.ts';
+import type { CallOptions, Store } from '../../store.ts';
+import { warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import { untilAborted } from '../../kv/until-aborted.ts';
+import { keyPrefix } from '../names.ts';
+import { Permits, type RateLimit, validRateLimit } from './permits.ts';
+
+export interface RateLimitResult {
+  /** Whether the call got a permit. */
+  readonly allowed: boolean;
+  /** Number of permits that were left after this call. */
+  readonly remaining: number;
+  /** 0 if the call was allowed. Otherwise the time after which a permit is free, unless another caller takes it. */
+  readonly retryAfterMs: number;
+}
+
+/** A sliding-window rate limit that all clients of the store share. */
+export interface RateLimiter {
+  /**
+   * Takes one permit if one is free. A call that rejects has no permit, but may have used one up.
+   * @param key  each key, such as a user id, has its own limit. Default: the empty string.
+   */
+  take(key?: string, options?: CallOptions): Promise<RateLimitResult>;
+}
+
+/** Resolves with the whole seconds that a lease has left. */
+type SecondsLeft = (lease: bigint) => Promise<number>;
+
+interface Waiter extends PromiseWithResolvers<RateLimitResult> {
+  readonly signal: AbortSignal | undefined;
+}
+
+/** After this many failed compares, a client takes its permits without one. */
+const CONFLICTS_MAX = 2;
+/** A call waits out the margin for clock drift, instead of being denied, if the margin is no longer than this. */
+const MARGIN_WAIT_MS_MAX = 1_000;
+/** Covers the rounding of a lease's remaining time, and the store's delay in deleting its keys. */
+const EXPIRY_DELAY_MS = 2_000;
+const SWEEP_SIZE_MIN = 64;
+
+/** The limits that one client uses. Limiters with the same name and options share their state. */
+export class RateLimiters {
+  readonly #store: Store;
+  readonly #secondsLeft: SecondsLeft;
+  readonly #keys = new Map<string, LimitedKey>();
+  #sweepSize = SWEEP_SIZE_MIN;
+
+  constructor(store: Store, secondsLeft: SecondsLeft) {
+    this.#store = store;
+    this.#secondsLeft = secondsLeft;
+  }
+
+  named(name: string, options: RateLimit): RateLimiter {
+    const prefix = keyPrefix('limiter', name);
+    const rate = validRateLimit('rateLimiter', options);
+    return {
+      take: async (key = '', callOptions = {}) => {
+        if (typeof key !== 'string')
+          throw new InvalidArgumentError(`a rate limiter's key must be a string: got ${describe(key)}`);
+        toBytes(key, "a rate limiter's key");
+        warnOfUnknownOptions('take', callOptions, CALL_OPTIONS);
+        callOptions.signal?.throwIfAborted();
+        return this.#limitedKey(`${prefix}${encodeURIComponent(key)}/`, rate).take(callOptions.signal);
+      },
+    };
+  }
+
+  #limitedKey(prefix: string, rate: RateLimit): LimitedKey {
+    const id = `${prefix}${rate.limit}/${rate.windowMs}`;
+    const known = this.#keys.get(id);
+    if (known !== undefined) return known;
+    if (this.#keys.size >= this.#sweepSize) {
+      for (const [other, { isIdle }] of this.#keys) if (isIdle) this.#keys.delete(other);
+      this.#sweepSize = Math.max(SWEEP_SIZE_MIN, 2 * this.#keys.size);
+    }
+    const created = new LimitedKey(this.#store, prefix, rate, this.#secondsLeft);
+    this.#keys.set(id, created);
+    return created;
+  }
+}
+
+/** Serves the calls for one key in arrival order. Calls that arrive during a request share the next one. */
+class LimitedKey {
+  readonly #store: Store;
+  readonly #rate: RateLimit;
+  readonly #permits: Permits;
+  readonly #secondsLeft: SecondsLeft;
+  #waiters: Waiter[] = [];
+  #isServing = false;
+  #lastServedMs = 0;
+  /** When the store will have deleted the keys of the lease that was last asked about, on `clock.now()`. */
+  #expiry: { readonly lease: bigint; readonly atMs: number } | null = null;
+
+  constructor(store: Store, prefix: string, rate: RateLimit, secondsLeft: SecondsLeft) {
+    this.#store = store;
+    this.#rate = rate;
+    this.#permits = new Permits(store, prefix, rate);
+    this.#secondsLeft = secondsLeft;
+  }
+
+  /** Whether the store has normally deleted every bucket that this object has seen. */
+  get isIdle(): boolean {
+    return (
+      !this.#isServing && this.#store.clock.now() - this.#lastServedMs > 2 * (this.#rate.windowMs + EXPIRY_DELAY_MS)
+    );
+  }
+
+  take(signal: AbortSignal | undefined): Promise<RateLimitResult> {
+    const waiter = { ...Promise.withResolvers<RateLimitResult>(), signal };
+    this.#waiters.push(waiter);
+    if (!this.#isServing) void this.#serve();
+    return untilAborted(waiter.promise, signal);
+  }
+
+  async #serve(): Promise<void> {
+    this.#isServing = true;
+    while (this.#waiters.length > 0) {
+      const batch = this.#waiters.splice(0).filter(({ signal }) => !signal?.aborted);
+      try {
+        if (batch.length > 0) await this.#answer(batch);
+      } catch (error) {
+        for (const { reject } of batch) reject(error);
+      }
+    }
+    this.#lastServedMs = this.#store.clock.now();
+    this.#isServing = false;
+  }
+
+  async #answer(batch: readonly Waiter[]): Promise<void> {
+    const granted = await this.#acquire(batch.length);
+    if (granted === 0) {
+      const retryAfterMs = await this.#retryAfterMs();
+      for (const { resolve } of batch) resolve({ allowed: false, remaining: 0, retryAfterMs });
+      return;
+    }
+    const { available } = this.#permits;
+    for (const [index, { resolve }] of batch.slice(0, granted).entries()) {
+      const remaining = Math.min(available + granted - 1 - index, this.#rate.limit - 1);
+      resolve({ allowed: true, remaining, retryAfterMs: 0 });
+    }
+    this.#waiters = [...batch.slice(granted), ...this.#waiters];
+  }
+
+  /** Takes up to `wanted` permits. Returns 0 only after a request has shown that none is free. */
+  async #acquire(wanted: number): Promise<number> {
+    const permits = this.#permits;
+    let conflicts = 0;
+    if (permits.available === 0) await permits.read();
+    for (;;) {
+      const reservation = permits.reserve(wanted);
+      if (reservation === null) {
+        const { retryAfterMs } = permits;
+        if (retryAfterMs > this.#marginWaitMs()) return 0;
+        await this.#store.clock.wait(retryAfterMs);
+        continue;
+      }
+      if (conflicts === CONFLICTS_MAX) return permits.takeUnconditionally(wanted);
+      const txn = { compares: [reservation.compare], success: reservation.operations, failure: [permits.query] };
+      const { succeeded, revision, results } = await this.#store.commit(txn);
+      if (succeeded) {
+        reservation.committed(revision);
+        return reservation.count;
+      }
+      permits.observe(keysRead(results[0]));
+      conflicts += 1;
+    }
+  }
+
+  #marginWaitMs(): number {
+    const { driftMarginMs } = this.#permits;
+    return driftMarginMs <= MARGIN_WAIT_MS_MAX ? Math.ceil(driftMarginMs) + 1 : 0;
+  }
+
+  async #retryAfterMs(): Promise<number> {
+    const { clock } = this.#store;
+    const { blockingLease: lease, retryAfterMs: observedMs } = this.#permits;
+    // This client may have seen the bucket long after it was written. The bucket's lease then gives an earlier time.
+    if (lease !== 0n && observedMs > 2 * EXPIRY_DELAY_MS && this.#expiry?.lease !== lease) {
+      const seconds = await this.#secondsLeft(lease).catch(() => null);
+      if (seconds !== null) this.#expiry = { lease, atMs: clock.now() + seconds * 1_000 + EXPIRY_DELAY_MS };
+    }
+    const expiryMs = this.#expiry?.lease === lease ? this.#expiry.atMs - clock.now() : 0;
+    const waitMs = Math.min(this.#permits.retryAfterMs, expiryMs > 0 ? expiryMs : Number.POSITIVE_INFINITY);
+    // The next call waits out the margin itself.
+    return Math.max(1, Math.ceil(this.#marginWaitMs() > 0 ? Math.min(waitMs, this.#rate.windowMs) : waitMs));
+  }
+}
