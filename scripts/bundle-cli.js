@@ -13,7 +13,7 @@ const BUNDLE = 'cli/client-commands.cjs';
 const COMMANDS = JSON.parse(readFileSync(new URL('../bin/bundled-commands.json', import.meta.url), 'utf8'));
 
 /** What the bundle may import from the other copy: descriptions of commands, and the parser of config files. */
-const HARMLESS_IMPORT = /^cli\/(?:commands|deprecated)\/|^lab\/located-json\//;
+const HARMLESS_IMPORT = /^cli\/commands\/|^compat\/cli\/|^lab\/located-json\//;
 
 /** Requires a module when one of its exports is first read, and then keeps that export as a plain property. */
 const REQUIRE_LAZILY = `function requireLazily(id) {
@@ -25,7 +25,7 @@ const REQUIRE = /^(const [\w$]+ = )require(\('[^.][^']*'\);)/gm;
 /** Adds the bundle to the compiled modules in `output`, which must be a real path. */
 export async function bundleCli(output) {
   const pathOf = (file) => relative(output, file).replaceAll(sep, '/');
-  const isBundled = (path) => COMMANDS.some((name) => path === `cli/commands/${name}.js`);
+  const isBundled = (path) => path.startsWith('cli/commands/') && COMMANDS.includes(posix.basename(path, '.js'));
   const build = await rollup({
     input: join(output, 'cli/start.js'),
     external: (name) => !name.startsWith('.') && !isAbsolute(name),

@@ -78,6 +78,7 @@ function assignBundles(output) {
 
 /** Code stays in its top folder, by which `framesOf` tells the frames of a runtime from those of a protocol. */
 function folderOf(path) {
+  if (path.startsWith('compat/')) return path.split('/', 2).join('/'); // only some of its folders run in a browser
   return PURE_STORE.test(path) ? 'store/machine' : path.slice(0, path.indexOf('/'));
 }
 

@@ -1,7 +1,7 @@
 /** Lists the exports of every entry point with API Extractor, one line for each declaration or member. */
 import { execFileSync } from 'node:child_process';
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { Extractor, ExtractorConfig } from '@microsoft/api-extractor';
 import { type ApiDeclaredItem, type ApiItem, ApiPackage } from '@microsoft/api-extractor-model';
 import type { Export } from './reference.ts';
@@ -81,20 +81,20 @@ function membersOf(item: ApiItem, base: ApiItem | undefined): ApiItem[] {
   return [...item.members, ...(inherited ?? [])];
 }
 
-/** A class or interface in a `deprecated/` folder may extend the current one of the same name. The two are listed as one. */
+/** The folder of the current code for each folder of `src/compat/`. The first match counts. */
+const CURRENT_FOLDERS = [
+  ['protocols/multi-paxos/', 'replication/'],
+  ['protocols/', 'protocols/request-reply/'],
+  ['rpc/', 'rpc/'],
+] as const;
+
+/** A class or interface in `src/compat/` may extend the current one of the same name. The two are listed as one. */
 function baseOf(item: ApiItem, candidates: readonly ApiItem[]): ApiItem | undefined {
   const fileOf = (each: ApiItem): string => (each as ApiDeclaredItem).fileUrlPath ?? '';
   const nameOf = ({ kind, displayName }: ApiItem): string => `${kind} ${displayName.replace(/_\d+$/, '')}`;
-  const [area, rest] = fileOf(item).split('/deprecated/');
-  if (rest === undefined || !/^[^{]* extends (?:Omit<)?current/i.test((item as ApiDeclaredItem).excerpt.text)) return;
-  const namesakes = candidates.filter(
-    (each) =>
-      nameOf(each) === nameOf(item) &&
-      fileOf(each).includes(`/${basename(area)}/`) &&
-      !fileOf(each).includes('/deprecated/'),
-  );
-  // Several protocols have a `Replica`: the one in the folder of the same name is meant.
-  return namesakes.find((each) => fileOf(each).includes(`/${dirname(rest)}/`)) ?? namesakes[0];
+  const [, folder] = CURRENT_FOLDERS.find(([old]) => fileOf(item).includes(`src/compat/${old}`)) ?? [];
+  if (folder === undefined || !/^[^{]* extends (?:Omit<)?current/i.test((item as ApiDeclaredItem).excerpt.text)) return;
+  return candidates.find((each) => nameOf(each) === nameOf(item) && fileOf(each).includes(`src/${folder}`));
 }
 
 /** Returns a namespace `entryN` for each file, followed by the declarations that no file exports. */

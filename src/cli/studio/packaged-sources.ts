@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 
 /** The catalogue, and the processes in a run of the store. */
-const FOLDERS = ['protocols', 'store/sharding', 'lab/scenarios/store'];
+const FOLDERS = ['protocols', 'replication', 'compat/protocols', 'store/sharding', 'store/verification/scenarios'];
 /** A second dot marks test code, as in `paxos.test.ts`. */
 const MODULE = /^[^.]+\.ts$/;
 const CODE = fileURLToPath(new URL('../../', import.meta.url));

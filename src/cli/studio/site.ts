@@ -23,6 +23,7 @@ const IS_BUILT = !import.meta.url.endsWith('.ts');
  */
 const FOLDERS = [
   'kernel',
+  'replication',
   'protocols',
   'runtimes/sim',
   'runtimes/check',
@@ -31,6 +32,10 @@ const FOLDERS = [
   'store/api',
   'store/machine',
   'store/sharding',
+  'store/verification',
+  'compat/lab',
+  'compat/protocols',
+  'compat/sim',
 ];
 /**
  * The studio's UI libraries. They are only development dependencies, because the build bundles them into the browser
@@ -48,9 +53,9 @@ const ENTRIES: Readonly<Record<string, string>> = {
 };
 const CATALOGUE_ENTRY = /^coterie\/(protocols\/[a-z-]+)$/;
 const SERVED = new RegExp(`^(?:examples/questions|src/(?:${FOLDERS.join('|')}))/.*\\.(?:m?js|css)$`);
-/** Matches files that are never served: test code, type declarations, and the lab's folders that need Node's APIs. */
+/** Matches files that are never served: test code, type declarations, and the folders that need Node's APIs. */
 const NOT_FOR_BROWSERS =
-  /\/lab\/+(?:\.\/+)*(?:recordings|external\/+(?:\.\/+)*child)\/|\.(?:test|suite|fixture|thread|d)\.[jt]s$/;
+  /\/(?:verification\/+(?:\.\/+)*recordings|lab\/+(?:\.\/+)*external\/+(?:\.\/+)*child)\/|\.(?:test|suite|fixture|thread|d)\.[jt]s$/;
 /** Matches the `ts` at the end of a relative import, which becomes `js` for a browser. */
 const TYPED_IMPORT = /(?<=(['"])\.\.?\/[^'"\n]*\.m?)ts(?=\1)/g;
 const NAMED_IMPORT = /(?<=\b(?:from|import)\s*\(?\s*(['"]))[@\w][^'"\n]*(?=\1)/g;

@@ -30,7 +30,7 @@ export async function loadSources(
 }
 
 function addressOf(subject: string): string {
-  if (subject === STORE) return 'src/lab/scenarios/store/system.js';
+  if (subject === STORE) return 'src/store/verification/scenarios/system.js';
   const [, entry, file = 'index'] = SUBJECT.exec(subject) ?? [];
   return entry === undefined ? subject : `src/protocols/${entry}/${file}.js`;
 }
