@@ -199,7 +199,11 @@ const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     from: ['src/store/client/'],
-    exceptFrom: ['src/store/client/backends/embedded.ts', 'src/store/client/embedded/instance.ts', ...CONSOLE_AT_MEMBER],
+    exceptFrom: [
+      'src/store/client/backends/embedded.ts',
+      'src/store/client/embedded/instance.ts',
+      ...CONSOLE_AT_MEMBER,
+    ],
     to: [SERVER],
     reason: 'only the backends that run a member may import the server; shared code belongs in store/api',
   },

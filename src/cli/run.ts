@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { nearest } from '../kernel/nearest.ts';
 import { VERSION } from '../kernel/version.ts';
-import type { ErrorCode } from '../store/client/index.ts';
+import type { ErrorCode } from '../store/client/kv/errors.ts';
 import { type Arguments, parse } from './arguments.ts';
 import { type Command, CommandFailure, EXIT, EXIT_OF, type ExitCode, UsageError } from './command.ts';
 import { allCommands, allSections, commandsOf } from './commands/index.ts';

@@ -52,5 +52,9 @@ const OWN_FOLDERS: readonly string[] = ownFolders();
 function ownFolders(): string[] {
   const [here] = parseStack(new Error('here'));
   const root = /^(.*\/)kernel\/[^/]*$/.exec(here?.file ?? '')?.[1];
-  return root === undefined ? [] : ['kernel', 'runtimes', 'lab', 'cli', 'compat/lab', 'compat/cli', 'compat/sim', 'store/verification'].map((folder) => `${root}${folder}/`);
+  return root === undefined
+    ? []
+    : ['kernel', 'runtimes', 'lab', 'cli', 'compat/lab', 'compat/cli', 'compat/sim', 'store/verification'].map(
+        (folder) => `${root}${folder}/`,
+      );
 }

@@ -1,5 +1,5 @@
 /** `coterie/check`: the model checker for protocols, and consistency checkers for client histories. */
-export * from '../runtimes/check/index.ts';
+
 export {
   type Envelope,
   processModel,
@@ -10,6 +10,7 @@ export {
   toldSteps,
   withoutHints,
 } from '../compat/lab/check.ts';
+export * from '../runtimes/check/index.ts';
 export { external } from './external/declaration.ts';
 export { type ExternalOptions, ExternalProcess } from './external/external-process.ts';
 export * from './histories/index.ts';

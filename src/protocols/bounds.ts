@@ -1,4 +1,4 @@
-import type { NodeId } from '../kernel/index.ts';
+import type { NodeId } from '../kernel/address.ts';
 
 /** Throws a RangeError unless `count` is an integer of at least `min`. */
 export function requireCount(what: string, count: number, min: number): void {

@@ -1,4 +1,6 @@
-import { type Address, type Message, Process, type Spec, type Timer } from '../kernel/index.ts';
+import type { Address } from '../kernel/address.ts';
+import { type Message, Process, type Timer } from '../kernel/process.ts';
+import type { Spec } from '../kernel/spec.ts';
 
 const WORK_MS = 10;
 

@@ -1,4 +1,6 @@
-import { type Address, type Goal, Process, type Spec, type World } from '../kernel/index.ts';
+import type { Address } from '../kernel/address.ts';
+import { Process } from '../kernel/process.ts';
+import type { Goal, Spec, World } from '../kernel/spec.ts';
 import { requireCount } from './bounds.ts';
 
 interface Alive {

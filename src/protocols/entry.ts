@@ -1,11 +1,5 @@
-import {
-  type Address,
-  type AnyProcess,
-  address,
-  type Message,
-  type NodeDefinition,
-  type NodeId,
-} from '../kernel/index.ts';
+import { type Address, address, type NodeId } from '../kernel/address.ts';
+import type { AnyProcess, Message, NodeDefinition } from '../kernel/process.ts';
 
 /** Description of a catalogue entry, as printed by `coterie protocols`. */
 export interface About {

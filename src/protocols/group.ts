@@ -1,5 +1,7 @@
 /** What the multicast entries share: a member that multicasts numbered messages, and the delivery properties. */
-import { type Address, type Message, Process, type Timer, type World } from '../kernel/index.ts';
+import type { Address } from '../kernel/address.ts';
+import { type Message, Process, type Timer } from '../kernel/process.ts';
+import type { World } from '../kernel/spec.ts';
 import { requireCount } from './bounds.ts';
 
 /** A multicast message, identified by its sender and its sequence number at that sender. */

@@ -1,5 +1,9 @@
+import type { Address } from '../kernel/address.ts';
 import { assert } from '../kernel/assert.ts';
-import { type Address, equal, type Message, Process, print, type World } from '../kernel/index.ts';
+import { equal } from '../kernel/data/equal.ts';
+import { print } from '../kernel/data/print.ts';
+import { type Message, Process } from '../kernel/process.ts';
+import type { World } from '../kernel/spec.ts';
 import { type Operation, perform, type Reply, type Request, type Values } from './key-value.ts';
 
 export interface Workload {

@@ -1,5 +1,5 @@
 /** Lays out the pictures that have one row per node. */
-import type { Drawing, DrawingColor, DrawingShape, DrawingStyle } from '../kernel/index.ts';
+import type { Drawing, DrawingColor, DrawingShape, DrawingStyle } from '../kernel/picture.ts';
 
 export type Captions = NonNullable<Drawing['captions']>;
 

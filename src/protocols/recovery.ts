@@ -5,16 +5,9 @@
  * more: the property must become true again after the last fault. Both runtimes also restart every crashed node, which
  * hides a protocol that merely waits for the restart.
  */
-import {
-  address,
-  type Goal,
-  type Message,
-  type NodeDefinition,
-  type NodeId,
-  Process,
-  type Spec,
-  type World,
-} from '../kernel/index.ts';
+import { address, type NodeId } from '../kernel/address.ts';
+import { type Message, type NodeDefinition, Process } from '../kernel/process.ts';
+import type { Goal, Spec, World } from '../kernel/spec.ts';
 import type { Checked, Nodes } from './entry.ts';
 
 type Goals = Readonly<Record<string, Goal>>;

@@ -1,4 +1,4 @@
-import { type Address, address, type NodeId } from '../kernel/index.ts';
+import { type Address, address, type NodeId } from '../kernel/address.ts';
 import { requireNames } from './bounds.ts';
 
 /**

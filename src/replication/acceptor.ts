@@ -1,5 +1,6 @@
+import type { Address } from '../kernel/address.ts';
 import { assert } from '../kernel/assert.ts';
-import { type Address, equal } from '../kernel/index.ts';
+import { equal } from '../kernel/data/equal.ts';
 import { type Ballot, compareBallots, formatBallot, isSameBallot, NO_BALLOT } from './ballot.ts';
 import { Log, NO_SLOT, sizeOf, slotAfter, type Vote } from './log.ts';
 import type { Accept, Heartbeat, News, Prepare, PreVote, ReplicaRecord } from './messages.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../kernel/index.ts';
+import type { NodeId } from '../kernel/address.ts';
 
 /** Identifies one attempt to lead, like a term in Raft. Ballots are ordered by round, then by node. */
 export interface Ballot {

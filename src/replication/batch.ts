@@ -1,4 +1,7 @@
-import { type Address, CodecError, decode, encode } from '../kernel/index.ts';
+import type { Address } from '../kernel/address.ts';
+import { CodecError } from '../kernel/data/codec.ts';
+import { decode } from '../kernel/data/decode.ts';
+import { encode } from '../kernel/data/encode.ts';
 import { isBytes } from '../kernel/realms.ts';
 import type { Command, Execute, Value } from './messages.ts';
 import { DEFAULT_LIMITS } from './options.ts';

@@ -4,10 +4,10 @@ import { Group, type GroupOptions, Journal } from '../../test/simulation/group.t
 import { replicaWith } from '../../test/simulation/replica-with.ts';
 import { DamagedRowError, decode, encode, type NodeId, type View } from '../kernel/index.ts';
 import { linksBetween } from '../runtimes/sim/index.ts';
-import type { Executed, Moment } from './state-machine.ts';
 import { CatchUp } from './catch-up.ts';
 import type { ReplicaTimer, SnapshotRows } from './messages.ts';
 import type { Replica } from './replica.ts';
+import type { Executed, Moment } from './state-machine.ts';
 
 /** They are so small that a member is behind the log after a few commands. */
 const SMALL = { flushBytes: 4_000, flushMs: 300, retainedBytes: 2_000, pageBytesMax: 1_000, batchBytesMax: 300 };

@@ -20,10 +20,12 @@
  * After a lost message, the next heartbeat restarts the fetch. A damaged row is repaired by deleting it and receiving a
  * snapshot.
  */
+
+import type { Address, NodeId } from '../kernel/address.ts';
 import { assert } from '../kernel/assert.ts';
+import { encode } from '../kernel/data/encode.ts';
 import { decodeRow } from '../kernel/data/stored.ts';
-import { type Address, afterPrefix, encode, MAX_KEY, type NodeId, type View } from '../kernel/index.ts';
-import type { StateMachine } from './state-machine.ts';
+import { afterPrefix, MAX_KEY, type View } from '../kernel/storage.ts';
 import { compareBallots } from './ballot.ts';
 import { FetchTimeout } from './fetch-timeout.ts';
 import { type Learner, pinnedThrough } from './learner.ts';
@@ -32,6 +34,7 @@ import type { Entry, Fetch, FetchRows, Learn, Snapshot, SnapshotRows } from './m
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 import { slotV4 } from './schema.ts';
+import type { StateMachine } from './state-machine.ts';
 
 /** A snapshot that this replica serves. It stays pinned in the storage until the requests for it stop. */
 interface Offer {

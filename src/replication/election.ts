@@ -11,7 +11,7 @@
  * timeout. Unlike in Raft, the winner does not need the longest log, but it cannot win while it lacks slots that the
  * acceptors have truncated.
  */
-import { type Address, type NodeId, nodeOf } from '../kernel/index.ts';
+import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
 import { type Ballot, compareBallots, isSameBallot } from './ballot.ts';
 import { type Slot, slotAfter, type Vote } from './log.ts';
 import { isMember, isPrepareQuorum, isVoter, type Membership } from './membership.ts';

@@ -1,5 +1,5 @@
+import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
 import { assert } from '../kernel/assert.ts';
-import { type Address, type NodeId, nodeOf } from '../kernel/index.ts';
 import { type Ballot, isSameBallot } from './ballot.ts';
 import { batchOf, CommandSet, commandsOf } from './batch.ts';
 import type { Candidate } from './election.ts';

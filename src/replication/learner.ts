@@ -1,8 +1,7 @@
 import { assert } from '../kernel/assert.ts';
 import { finite, tuple } from '../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../kernel/data/stored.ts';
-import type { Storage } from '../kernel/index.ts';
-import type { Consequences, Moment, Outcome, StateMachine } from './state-machine.ts';
+import type { Storage } from '../kernel/storage.ts';
 import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
 import { commandsOf } from './batch.ts';
 import { NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
@@ -13,6 +12,7 @@ import type { Replica, ReplicaOptions } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 import { ballotV4, membershipV4, slotV4 } from './schema.ts';
 import { Sessions } from './sessions.ts';
+import type { Consequences, Moment, Outcome, StateMachine } from './state-machine.ts';
 
 /** Key of the row that records the last slot whose effects are in the storage, like etcd's consistent index. */
 const APPLIED_ROW = 'p';

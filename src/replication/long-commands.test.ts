@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import { Group, Journal } from '../../test/simulation/group.ts';
 import { replicaWith } from '../../test/simulation/replica-with.ts';
 import { address, decode, encode } from '../kernel/index.ts';
-import type { Executed, Moment } from './state-machine.ts';
 import { Replica } from '../protocols/multi-paxos/index.ts';
 import { Leader } from './leader.ts';
 import { Learner } from './learner.ts';
 import { commandBytes, type Slot } from './log.ts';
 import type { ReplicaTimer, Request } from './messages.ts';
 import type { Replica as CurrentReplica } from './replica.ts';
+import type { Executed, Moment } from './state-machine.ts';
 
 const PARTS = 300;
 

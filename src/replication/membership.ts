@@ -1,4 +1,5 @@
-import { equal, type NodeId } from '../kernel/index.ts';
+import type { NodeId } from '../kernel/address.ts';
+import { equal } from '../kernel/data/equal.ts';
 
 /**
  * The voters and learners of a group. Phase-1 and phase-2 quorums must intersect. They are majorities by default, or

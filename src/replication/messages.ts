@@ -2,7 +2,7 @@
  * The messages, log values, timers and outputs of a replica. Messages, values and records are encoded as they are, so
  * their fields and `type` tags cannot be renamed (docs/internals/formats.md).
  */
-import type { Address, NodeId } from '../kernel/index.ts';
+import type { Address, NodeId } from '../kernel/address.ts';
 import type { Ballot } from './ballot.ts';
 import type { Slot, Vote } from './log.ts';
 import type { Membership, MembershipChange } from './membership.ts';

@@ -3,9 +3,9 @@ import { describe, test } from 'node:test';
 import { Group, Journal } from '../../test/simulation/group.ts';
 import { address, encode } from '../kernel/index.ts';
 import { linksBetween, oneWay } from '../runtimes/sim/index.ts';
-import type { Consequences, Executed, Moment } from './state-machine.ts';
 import { slotAfter } from './log.ts';
 import { membershipOf } from './membership.ts';
+import type { Consequences, Executed, Moment } from './state-machine.ts';
 
 /** They are so small that logs are cut and snapshots travel after a few commands. */
 const SMALL = { flushBytes: 2_000, flushMs: 300, retainedBytes: 1_000, pageBytesMax: 400, batchBytesMax: 300 };

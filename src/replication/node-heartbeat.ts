@@ -1,4 +1,5 @@
-import { type Address, address, type Boot, type NodeId, nodeOf, Process } from '../kernel/index.ts';
+import { type Address, address, type NodeId, nodeOf } from '../kernel/address.ts';
+import { type Boot, Process } from '../kernel/process.ts';
 import { FailureDetector } from './failure-detector.ts';
 import type { Alive, Disconnected, Silent, Vigil, Wake } from './messages.ts';
 import type { Timing } from './options.ts';

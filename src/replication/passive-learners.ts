@@ -1,4 +1,4 @@
-import type { NodeId } from '../kernel/index.ts';
+import type { NodeId } from '../kernel/address.ts';
 import { chosenValues, NO_SLOT, type Slot, slotAfter } from './log.ts';
 import { everyone, isVoter, type Membership, type MembershipChange, REMOVED_MAX } from './membership.ts';
 import type { News } from './messages.ts';

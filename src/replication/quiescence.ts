@@ -11,7 +11,7 @@
  * Safety does not depend on any of this. To the other roles, quiescence looks like late timers and lost heartbeats: the
  * leader lease expires, and the next read is confirmed by a round of heartbeats.
  */
-import { type Address, address, type NodeId, nodeOf } from '../kernel/index.ts';
+import { type Address, address, type NodeId, nodeOf } from '../kernel/address.ts';
 import { type Ballot, isSameBallot, NO_BALLOT } from './ballot.ts';
 import type { Term } from './leader.ts';
 import { NO_SLOT, type Slot } from './log.ts';

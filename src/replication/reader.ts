@@ -17,7 +17,7 @@
  * If the leader steps down or a message is lost, the read is refused or dropped, and the client retries. Stale reads
  * skip all of these steps.
  */
-import type { Address } from '../kernel/index.ts';
+import type { Address } from '../kernel/address.ts';
 import type { Term } from './leader.ts';
 import type { Slot } from './log.ts';
 import type { Consult, Read, ReadIndex, ReadIndexReply } from './messages.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../kernel/index.ts';
+import type { NodeId } from '../kernel/address.ts';
 import type { Ballot } from './ballot.ts';
 import type { Term } from './leader.ts';
 import { NO_SLOT, type Slot, slotAfter, type Vote } from './log.ts';

@@ -1,15 +1,8 @@
+import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
+import { equal } from '../kernel/data/equal.ts';
 import { loadStored } from '../kernel/data/stored.ts';
-import {
-  type Address,
-  type Boot,
-  DamagedRowError,
-  equal,
-  type NodeId,
-  nodeOf,
-  Process,
-  type Storage,
-} from '../kernel/index.ts';
-import type { StateMachine } from './state-machine.ts';
+import { type Boot, Process } from '../kernel/process.ts';
+import { DamagedRowError, type Storage } from '../kernel/storage.ts';
 import { Acceptor } from './acceptor.ts';
 import { type Ballot, compareBallots, isSameBallot } from './ballot.ts';
 import { CatchUp } from './catch-up.ts';
@@ -47,6 +40,7 @@ import { Reconfiguration } from './reconfiguration.ts';
 import { EARLY } from './role.ts';
 import { replicaRecordV4 } from './schema.ts';
 import { SoleMember } from './sole-member.ts';
+import type { StateMachine } from './state-machine.ts';
 
 export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
   readonly timing: Timing;

@@ -1,4 +1,5 @@
-import { type Address, address, isNodeId, type NodeId, Part, processOf } from '../kernel/index.ts';
+import { type Address, address, isNodeId, type NodeId, processOf } from '../kernel/address.ts';
+import { Part } from '../kernel/process.ts';
 import type { Command, PaxosMessage, RefusalReason, ReplicaOutput, ReplicaRecord, ReplicaTimer } from './messages.ts';
 
 /** Option for `send` and `output`: do not wait until this process's earlier records are durable. */

@@ -4,6 +4,8 @@
  *
  * The in-memory objects are encoded as they are, without conversion, so their fields cannot be renamed.
  */
+
+import type { Address } from '../kernel/address.ts';
 import { isCount } from '../kernel/data/plain.ts';
 import {
   anything,
@@ -25,7 +27,6 @@ import {
   tuple,
   union,
 } from '../kernel/data/schema.ts';
-import type { Address } from '../kernel/index.ts';
 import type { Ballot } from './ballot.ts';
 import type { Slot, Vote } from './log.ts';
 import type { Advertised, Membership, MembershipChange, NodeAddresses, QuorumSizes } from './membership.ts';

@@ -1,5 +1,6 @@
+import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
 import { renewed } from '../kernel/data/renewed.ts';
-import { type Address, type Boot, type NodeId, nodeOf, Process } from '../kernel/index.ts';
+import { type Boot, Process } from '../kernel/process.ts';
 import type { Opened, PaxosMessage, ReadReply, Refused, Reply } from './messages.ts';
 import { DEFAULT_LIMITS } from './options.ts';
 import { NO_SESSION } from './sessions.ts';

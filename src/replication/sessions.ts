@@ -1,11 +1,12 @@
 import { assert } from '../kernel/assert.ts';
+import { hash } from '../kernel/data/hash.ts';
 import { renewed } from '../kernel/data/renewed.ts';
 import { list, map, number, tuple } from '../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../kernel/data/stored.ts';
-import { afterPrefix, hash, type Storage } from '../kernel/index.ts';
-import type { Outcome } from './state-machine.ts';
+import { afterPrefix, type Storage } from '../kernel/storage.ts';
 import type { Execute } from './messages.ts';
 import type { Limits } from './options.ts';
+import type { Outcome } from './state-machine.ts';
 
 /** Result of `Sessions.execute`. After `unfinished`, pass the same command to `resume`. */
 export type Execution =

@@ -9,7 +9,7 @@
  * Safety does not depend on this. To the other roles it looks like a late timer: the leader lease expires, and the next
  * read waits for a heartbeat. Groups with several members need the protocol in `quiescence.ts` instead.
  */
-import { type Address, nodeOf } from '../kernel/index.ts';
+import { type Address, nodeOf } from '../kernel/address.ts';
 import type { Term } from './leader.ts';
 import type { PaxosMessage, ReplicaTimer } from './messages.ts';
 import type { Replica } from './replica.ts';

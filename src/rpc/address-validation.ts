@@ -1,5 +1,5 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
-import { encode } from '../kernel/index.ts';
+import { encode } from '../kernel/data/encode.ts';
 import { isBytes } from '../kernel/realms.ts';
 import { countRefusal } from '../runtimes/host/net/refusals.ts';
 

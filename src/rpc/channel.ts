@@ -1,6 +1,6 @@
-import { type Address, address } from '../kernel/index.ts';
+import { type Address, address } from '../kernel/address.ts';
 import type * as protocol from '../protocols/request-reply/index.ts';
-import type { Endpoint } from '../runtimes/host/index.ts';
+import type { Endpoint } from '../runtimes/host/net/endpoint.ts';
 import { AddressValidation } from './address-validation.ts';
 import { cut, Reassembler, type Seal } from './datagrams.ts';
 import { encodeMessage, parseMessage } from './message-codec.ts';

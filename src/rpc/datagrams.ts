@@ -1,7 +1,9 @@
 import { createHmac, createSecretKey, randomInt, timingSafeEqual } from 'node:crypto';
 import { crc32 } from 'node:zlib';
+import { CodecError } from '../kernel/data/codec.ts';
+import { decode } from '../kernel/data/decode.ts';
+import { encode } from '../kernel/data/encode.ts';
 import { isCount } from '../kernel/data/plain.ts';
-import { CodecError, decode, encode } from '../kernel/index.ts';
 import { isBytes } from '../kernel/realms.ts';
 import { countRefusal } from '../runtimes/host/net/refusals.ts';
 import { OptionError } from './options.ts';

@@ -3,6 +3,7 @@
  * integrity checks, fragmentation, typed stubs from `.proto` files, interceptors and a naming service.
  */
 
+export * from '../compat/rpc/index.ts';
 export { requestReply as protocol } from '../protocols/index.ts';
 export { formatEndpoint } from '../runtimes/host/index.ts';
 export type {
@@ -15,7 +16,6 @@ export type {
   ServiceDefinition,
 } from './call.ts';
 export type { Caller } from './client.ts';
-export * from '../compat/rpc/index.ts';
 export * from './errors.ts';
 export * from './interceptors.ts';
 export { lookup, NameTable, namingService, type Registered, Registration } from './naming.ts';

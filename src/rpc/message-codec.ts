@@ -1,5 +1,5 @@
+import { encode } from '../kernel/data/encode.ts';
 import { isCount } from '../kernel/data/plain.ts';
-import { encode } from '../kernel/index.ts';
 import { isBytes } from '../kernel/realms.ts';
 import type * as protocol from '../protocols/request-reply/index.ts';
 

@@ -1,6 +1,7 @@
-import { type Address, type AnyProcess, type Message, nodeOf } from '../kernel/index.ts';
+import { type Address, nodeOf } from '../kernel/address.ts';
+import type { AnyProcess, Message } from '../kernel/process.ts';
 import type * as protocol from '../protocols/request-reply/index.ts';
-import { Host } from '../runtimes/host/index.ts';
+import { Host } from '../runtimes/host/host.ts';
 import { ownerAfterMigration } from '../store/migrations/index.ts';
 import { type Channel, type NetworkCounters, openChannel } from './channel.ts';
 import { sealBy } from './datagrams.ts';

@@ -1,5 +1,5 @@
 import * as protocol from '../protocols/request-reply/index.ts';
-import type { Endpoint } from '../runtimes/host/index.ts';
+import type { Endpoint } from '../runtimes/host/net/endpoint.ts';
 import { chain, type ServerInterceptor, type ServiceDefinition } from './call.ts';
 import { CancelledError, DeadlineError } from './errors.ts';
 import { type NetworkCounters, openNode, type RpcNode } from './node.ts';

@@ -1,4 +1,6 @@
-import { type Endpoint, openUdpLink, type UdpLink } from '../runtimes/host/index.ts';
+import { openUdpLink } from '../compat/host/datagram-link.ts';
+import type { Endpoint } from '../runtimes/host/net/endpoint.ts';
+import type { UdpLink } from '../runtimes/host/net/udp-link.ts';
 import { type DatagramLimits, type Reassembler, type Seal, UDP_LIMITS } from './datagrams.ts';
 
 export type Link = Pick<UdpLink, 'endpoint' | 'send' | 'close'>;

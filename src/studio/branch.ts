@@ -1,5 +1,5 @@
-import type { Trace, TraceStep } from '../kernel/index.ts';
-import type { WorldState } from '../runtimes/check/index.ts';
+import type { Trace, TraceStep } from '../kernel/trace.ts';
+import type { WorldState } from '../runtimes/check/process/layout.ts';
 import type { Player, Scene } from './player.ts';
 import type { Branch, Edit, Violation } from './run.ts';
 import { type Timeline, timelineOf } from './timeline.ts';

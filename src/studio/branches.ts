@@ -1,7 +1,13 @@
-import { equal, type NodeId, Random, type Trace, type TraceStep } from '../kernel/index.ts';
+import type { NodeId } from '../kernel/address.ts';
+import { equal } from '../kernel/data/equal.ts';
+import { Random } from '../kernel/random.ts';
+import type { Trace, TraceStep } from '../kernel/trace.ts';
 import { THROWN } from '../lab/scenarios/causal-past.ts';
 import { stepNumberAt } from '../lab/scenarios/step-numbers.ts';
-import { type Action, type Budgets, traceOfRun, type WorldState } from '../runtimes/check/index.ts';
+import type { Action } from '../runtimes/check/process/action.ts';
+import type { WorldState } from '../runtimes/check/process/layout.ts';
+import type { Budgets } from '../runtimes/check/process/options.ts';
+import { traceOfRun } from '../runtimes/check/process/run-trace.ts';
 import { type Checkpoint, GrowingBranch } from './branch.ts';
 import { RandomScheduler } from './chance.ts';
 import { type Change, changesOf } from './changes.ts';

@@ -1,5 +1,8 @@
-import { keyOf, type NodeId, type Random, type TraceStep } from '../kernel/index.ts';
-import type { Action } from '../runtimes/check/index.ts';
+import type { NodeId } from '../kernel/address.ts';
+import { keyOf } from '../kernel/node.ts';
+import type { Random } from '../kernel/random.ts';
+import type { TraceStep } from '../kernel/trace.ts';
+import type { Action } from '../runtimes/check/process/action.ts';
 
 /** Minimum and mean latencies of messages and disk operations, as in the simulator. */
 const MESSAGE_MS = { min: 0.2, mean: 1 };

@@ -1,4 +1,8 @@
-import { type Address, type NodeDefinition, type NodeId, print, Replay, type Trace } from '../kernel/index.ts';
+import type { Address, NodeId } from '../kernel/address.ts';
+import { print } from '../kernel/data/print.ts';
+import type { NodeDefinition } from '../kernel/process.ts';
+import { Replay } from '../kernel/replay.ts';
+import type { Trace } from '../kernel/trace.ts';
 import { ABSENT, partAt } from './state-parts.ts';
 
 /** A new value of a field in a process's state. */

@@ -1,5 +1,9 @@
-import { address, equal, type NodeId, nodeOf, print, type SentMessage, type Trace } from '../kernel/index.ts';
-import type { Action } from '../runtimes/check/index.ts';
+import { address, type NodeId, nodeOf } from '../kernel/address.ts';
+import { equal } from '../kernel/data/equal.ts';
+import { print } from '../kernel/data/print.ts';
+import type { SentMessage } from '../kernel/node.ts';
+import type { Trace } from '../kernel/trace.ts';
+import type { Action } from '../runtimes/check/process/action.ts';
 import type { Choice } from './run.ts';
 import { MessageEnd, messageOf, type Timeline } from './timeline.ts';
 

@@ -1,5 +1,7 @@
-import type { Trace } from '../kernel/index.ts';
-import { explore, type ProcessModel, processModel, traceOfRun } from '../runtimes/check/index.ts';
+import type { Trace } from '../kernel/trace.ts';
+import { explore } from '../runtimes/check/explore.ts';
+import { type ProcessModel, processModel } from '../runtimes/check/process/process-model.ts';
+import { traceOfRun } from '../runtimes/check/process/run-trace.ts';
 import { type Branch, type Choice, FAULTS, type Moment } from './run.ts';
 import type { ProtocolModule } from './system.ts';
 import { type NothingFound, nothingFound } from './verdict.ts';

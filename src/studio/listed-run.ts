@@ -1,4 +1,4 @@
-import type { Trace } from '../kernel/index.ts';
+import type { Trace } from '../kernel/trace.ts';
 import { describeStep } from '../lab/scenarios/describe-trace.ts';
 import { whyNotExecuted } from '../lab/scenarios/other-version.ts';
 import { Branches } from './branches.ts';

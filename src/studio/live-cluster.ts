@@ -1,8 +1,9 @@
-import { type NodeId, nodeOf, type World } from '../kernel/index.ts';
+import { type NodeId, nodeOf } from '../kernel/address.ts';
+import type { World } from '../kernel/spec.ts';
 import { Clients } from '../protocols/raft/clients.ts';
 import { keyValueService } from '../protocols/raft/index.ts';
 import { Server } from '../protocols/raft/raft.ts';
-import { Simulation } from '../runtimes/sim/index.ts';
+import { Simulation } from '../runtimes/sim/simulation.ts';
 
 export const SERVERS: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e'];
 export const CLIENT: NodeId = 'clients';

@@ -1,9 +1,10 @@
-import type { NodeId, TraceHeader } from '../kernel/index.ts';
+import type { NodeId } from '../kernel/address.ts';
+import type { TraceHeader } from '../kernel/trace.ts';
 import { largerProtocolOf, type Protocol, protocolOf } from '../lab/scenarios/protocol.ts';
 import { settingOf } from '../lab/scenarios/setting.ts';
-import { STORE, type StoreGroup, storeProtocol, storeTrial } from '../store/verification/scenarios/system.ts';
 import { type Plan, protocolTrial, type Trial } from '../lab/scenarios/trial.ts';
 import { shardableNode } from '../store/sharding/node.ts';
+import { STORE, type StoreGroup, storeProtocol, storeTrial } from '../store/verification/scenarios/system.ts';
 import type { ProtocolModule } from './system.ts';
 
 export type Exports = Readonly<Record<string, unknown>>;

@@ -1,14 +1,10 @@
+import { type NodeId, nodeOf, processOf } from '../kernel/address.ts';
+import { diff } from '../kernel/data/diff.ts';
+import { print } from '../kernel/data/print.ts';
+import { NondeterminismError } from '../kernel/determinism/error.ts';
 import { guarded } from '../kernel/determinism/guard.ts';
-import {
-  type AnyProcess,
-  diff,
-  type NodeId,
-  NondeterminismError,
-  nodeOf,
-  print,
-  processOf,
-  type TraceStep,
-} from '../kernel/index.ts';
+import type { AnyProcess } from '../kernel/process.ts';
+import type { TraceStep } from '../kernel/trace.ts';
 import { describeStep } from '../lab/scenarios/describe-trace.ts';
 import { TracedWorld } from '../lab/scenarios/traced-world.ts';
 import { describeChange } from '../runtimes/check/describe-change.ts';

@@ -1,8 +1,11 @@
-import { equal, parseTrace, replayTrace, type Trace, type TraceStep } from '../kernel/index.ts';
+import { equal } from '../kernel/data/equal.ts';
+import { replayTrace } from '../kernel/replay.ts';
+import { parseTrace, type Trace, type TraceStep } from '../kernel/trace.ts';
 import { isOfOtherVersion } from '../lab/scenarios/other-version.ts';
+import type { WorldState } from '../runtimes/check/process/layout.ts';
+import type { ProcessModel } from '../runtimes/check/process/process-model.ts';
+import { runOfTrace, stepsOf, traceOfRun } from '../runtimes/check/process/run-trace.ts';
 import { STORE } from '../store/verification/scenarios/system.ts';
-import { type ProcessModel, runOfTrace, traceOfRun, type WorldState } from '../runtimes/check/index.ts';
-import { stepsOf } from '../runtimes/check/process/run-trace.ts';
 import type { Checkpoint } from './branch.ts';
 import { Branches } from './branches.ts';
 import { ListedRun } from './listed-run.ts';

@@ -1,17 +1,12 @@
+import { print } from '../kernel/data/print.ts';
 import { guarded } from '../kernel/determinism/guard.ts';
-import {
-  type Drawing,
-  type DrawingColor,
-  type DrawingShape,
-  type Picture,
-  print,
-  type Replay,
-} from '../kernel/index.ts';
+import type { Drawing, DrawingColor, DrawingShape, Picture } from '../kernel/picture.ts';
 import { errorMessage } from '../kernel/realms.ts';
-import { storePicture } from '../store/verification/scenarios/picture.ts';
-import { STORE } from '../store/verification/scenarios/system.ts';
+import type { Replay } from '../kernel/replay.ts';
 import { TracedWorld } from '../lab/scenarios/traced-world.ts';
 import { SUBJECT } from '../protocols/entry.ts';
+import { storePicture } from '../store/verification/scenarios/picture.ts';
+import { STORE } from '../store/verification/scenarios/system.ts';
 import type { Loader } from './loader.ts';
 
 /** Returns the `picture` export of a run's protocol, not yet validated. A catalogue variant inherits its entry's. */

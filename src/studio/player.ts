@@ -1,25 +1,17 @@
+import { type Address, address, type NodeId, nodeOf, processOf } from '../kernel/address.ts';
 import {
-  type Address,
-  type AnyProcess,
   type ArmedTimer,
-  address,
-  type Effect,
   keyOf,
-  type Message,
   Node,
-  type NodeDefinition,
-  type NodeId,
-  nodeOf,
-  type ProcessStep,
-  processOf,
-  Replay,
   type Resident,
   type Runtime,
   type SentMessage,
   type TimerSetting,
-  type TraceStep,
   type Writing,
-} from '../kernel/index.ts';
+} from '../kernel/node.ts';
+import type { AnyProcess, Effect, Message, NodeDefinition } from '../kernel/process.ts';
+import { Replay } from '../kernel/replay.ts';
+import type { ProcessStep, TraceStep } from '../kernel/trace.ts';
 import type { SetTimer } from '../runtimes/check/process/node-state.ts';
 
 /** Number of steps between the player's snapshots. Other steps are reached by replaying from the previous snapshot. */

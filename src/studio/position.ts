@@ -1,4 +1,4 @@
-import type { TraceStep } from '../kernel/index.ts';
+import type { TraceStep } from '../kernel/trace.ts';
 import { lastStepNumber, positionAfterStep, stepNumberAt } from '../lab/scenarios/step-numbers.ts';
 import type { Branch, Run } from './run.ts';
 import type { RunLink } from './run-link.ts';

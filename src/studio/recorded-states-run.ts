@@ -1,5 +1,5 @@
-import type { Trace } from '../kernel/index.ts';
 import { recordedNodes } from '../kernel/recorded-state.ts';
+import type { Trace } from '../kernel/trace.ts';
 import { SHOWN_AS_RECORDED } from '../lab/external/recorded-states.ts';
 import { ReadOnlyRun } from './listed-run.ts';
 import type { Moment, PropertyMoment } from './run.ts';

@@ -1,4 +1,4 @@
-import { nodeOf } from '../kernel/index.ts';
+import { nodeOf } from '../kernel/address.ts';
 import type { Role } from './diagram/frame.ts';
 import type { Run } from './run.ts';
 

@@ -1,4 +1,4 @@
-import { formatTrace, type Trace } from '../kernel/index.ts';
+import { formatTrace, type Trace } from '../kernel/trace.ts';
 import { positionAfterStep, stepNumberAt } from '../lab/scenarios/step-numbers.ts';
 import type { Run } from './run.ts';
 

@@ -1,4 +1,5 @@
-import type { NodeId, Trace } from '../kernel/index.ts';
+import type { NodeId } from '../kernel/address.ts';
+import type { Trace } from '../kernel/trace.ts';
 import type { Change } from './changes.ts';
 import type { Scene } from './player.ts';
 import type { System } from './system.ts';

@@ -1,5 +1,8 @@
-import type { Action, Budgets } from '../runtimes/check/index.ts';
-import { exploration, explore, type Violation, type WorldState } from '../runtimes/check/index.ts';
+import { exploration, explore } from '../runtimes/check/explore.ts';
+import type { Action } from '../runtimes/check/process/action.ts';
+import type { WorldState } from '../runtimes/check/process/layout.ts';
+import type { Budgets } from '../runtimes/check/process/options.ts';
+import type { Violation } from '../runtimes/check/result.ts';
 import type { Branches } from './branches.ts';
 import { startLike } from './open.ts';
 import type { Edit } from './run.ts';

@@ -1,4 +1,4 @@
-import type { Trace } from '../kernel/index.ts';
+import type { Trace } from '../kernel/trace.ts';
 import { failingPlan, shrink } from '../lab/scenarios/shrink.ts';
 import type { Resumable, Trial } from '../lab/scenarios/trial.ts';
 

@@ -1,4 +1,4 @@
-import { print } from '../kernel/index.ts';
+import { print } from '../kernel/data/print.ts';
 
 /** Returns a value's children as name-value pairs: object fields, array elements, map entries or set members. */
 export function partsOf(value: unknown): readonly (readonly [string, unknown])[] {

@@ -1,4 +1,7 @@
-import { type Message, type NodeId, nodeOf, print, type Timer, type TraceStep } from '../kernel/index.ts';
+import { type NodeId, nodeOf } from '../kernel/address.ts';
+import { print } from '../kernel/data/print.ts';
+import type { Message, Timer } from '../kernel/process.ts';
+import type { TraceStep } from '../kernel/trace.ts';
 import type { Run } from './run.ts';
 import { StepKind } from './timeline.ts';
 

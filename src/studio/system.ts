@@ -1,15 +1,13 @@
-import { address, type NodeDefinition, type NodeId, type Replay } from '../kernel/index.ts';
+import { address, type NodeId } from '../kernel/address.ts';
+import type { NodeDefinition } from '../kernel/process.ts';
+import type { Replay } from '../kernel/replay.ts';
 import { CLIENTS, nodesInTrace, type Protocol } from '../lab/scenarios/protocol.ts';
 import { TracedWorld } from '../lab/scenarios/traced-world.ts';
 import type { Lesson } from '../protocols/entry.ts';
-import {
-  type Budgets,
-  type CheckedWorld,
-  type ProcessModel,
-  type ProcessModelOptions,
-  processModel,
-} from '../runtimes/check/index.ts';
-import type { FaultKind } from '../runtimes/sim/index.ts';
+import type { Budgets, ProcessModelOptions } from '../runtimes/check/process/options.ts';
+import { type ProcessModel, processModel } from '../runtimes/check/process/process-model.ts';
+import type { CheckedWorld } from '../runtimes/check/process/world.ts';
+import type { FaultKind } from '../runtimes/sim/swarm.ts';
 
 /** The exports of a protocol module. The CLI validates them before the page loads the module. */
 export interface ProtocolModule {

@@ -1,17 +1,8 @@
-import {
-  type Address,
-  type Effect,
-  equal,
-  keyOf,
-  type Message,
-  type MessageFate,
-  type NodeId,
-  nodeOf,
-  type ProcessStep,
-  type SentMessage,
-  type Trace,
-  type TraceStep,
-} from '../kernel/index.ts';
+import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
+import { equal } from '../kernel/data/equal.ts';
+import { keyOf, type SentMessage } from '../kernel/node.ts';
+import type { Effect, Message } from '../kernel/process.ts';
+import type { MessageFate, ProcessStep, Trace, TraceStep } from '../kernel/trace.ts';
 import { stepNumberAt } from '../lab/scenarios/step-numbers.ts';
 
 /** The kinds of step in a trace. */

@@ -1,5 +1,5 @@
 import { counted } from '../runtimes/check/counted.ts';
-import type { Cut } from '../runtimes/check/index.ts';
+import type { Cut } from '../runtimes/check/result.ts';
 import { describeScope, hasFaults, type Scope } from '../runtimes/check/scope.ts';
 
 /** The result of a search that found no violation. */

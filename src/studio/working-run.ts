@@ -1,16 +1,14 @@
 /** Chooses the run with which a lesson shows the correct protocol working. */
-import { equal, type Trace, type TraceHeader } from '../kernel/index.ts';
+import { equal } from '../kernel/data/equal.ts';
+import type { Trace, TraceHeader } from '../kernel/trace.ts';
 import type { Lesson } from '../protocols/entry.ts';
-import {
-  type Action,
-  explore,
-  type ProcessModel,
-  type Run,
-  type Step,
-  traceOfRun,
-  type WorldState,
-} from '../runtimes/check/index.ts';
+import { explore } from '../runtimes/check/explore.ts';
+import type { Run, Step } from '../runtimes/check/model.ts';
+import type { Action } from '../runtimes/check/process/action.ts';
 import { describeAction, describeEvent } from '../runtimes/check/process/action.ts';
+import type { WorldState } from '../runtimes/check/process/layout.ts';
+import type { ProcessModel } from '../runtimes/check/process/process-model.ts';
+import { traceOfRun } from '../runtimes/check/process/run-trace.ts';
 import { modelOf } from './lesson.ts';
 import type { ProtocolModule } from './system.ts';
 

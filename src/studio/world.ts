@@ -1,16 +1,13 @@
-import {
-  type Address,
-  type AnyProcess,
-  equal,
-  type NodeId,
-  nodeOf,
-  offspringOf,
-  processOf,
-  type SentMessage,
-  type TraceStep,
-} from '../kernel/index.ts';
-import type { Action, NodeState, WorldState } from '../runtimes/check/index.ts';
+import { type Address, type NodeId, nodeOf, processOf } from '../kernel/address.ts';
+import { offspringOf } from '../kernel/child-processes.ts';
+import { equal } from '../kernel/data/equal.ts';
+import type { SentMessage } from '../kernel/node.ts';
+import type { AnyProcess } from '../kernel/process.ts';
+import type { TraceStep } from '../kernel/trace.ts';
+import type { Action } from '../runtimes/check/process/action.ts';
 import { toNodeEvent } from '../runtimes/check/process/describe-step.ts';
+import type { WorldState } from '../runtimes/check/process/layout.ts';
+import type { NodeState } from '../runtimes/check/process/node-state.ts';
 import { stepsOf } from '../runtimes/check/process/run-trace.ts';
 import type { Scene, Written } from './player.ts';
 import type { StudioModel } from './system.ts';

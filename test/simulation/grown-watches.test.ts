@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { encode, nodeOf, Random } from '../../src/kernel/index.ts';
-import type { WatchClient } from '../../src/store/verification/scenarios/shards/watch-client.ts';
 import { membershipOf } from '../../src/protocols/index.ts';
 import { type Fault, linksBetween } from '../../src/runtimes/sim/index.ts';
 import { AuthRequest, type StoreRequest } from '../../src/store/api/command_pb.ts';
@@ -21,6 +20,7 @@ import { Participant } from '../../src/store/sharding/txn/participant.ts';
 import { singleKeySpan } from '../../src/store/sharding/txn/read-write-set.ts';
 import { Feed } from '../../src/store/sharding/watch/feed.ts';
 import { Watcher } from '../../src/store/sharding/watch/watcher.ts';
+import type { WatchClient } from '../../src/store/verification/scenarios/shards/watch-client.ts';
 import { judgeWatch, Truth } from './watch-guarantees.ts';
 import { WatchedCluster } from './watched-cluster.ts';
 

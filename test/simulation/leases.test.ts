@@ -3,8 +3,6 @@ import { test } from 'node:test';
 import { type Address, address, type NodeId, Process } from '../../src/kernel/index.ts';
 import { CLIENTS } from '../../src/lab/scenarios/protocol.ts';
 import { settingOf } from '../../src/lab/scenarios/setting.ts';
-import type { StoreScenario } from '../../src/store/verification/scenarios/scenario.ts';
-import { replicaAt, type StoreNodeFactory, storeProtocol } from '../../src/store/verification/scenarios/system.ts';
 import { Trial } from '../../src/lab/scenarios/trial.ts';
 import type { Call, CallOutcome, Question } from '../../src/protocols/index.ts';
 import type { Candidate } from '../../src/replication/election.ts';
@@ -19,6 +17,8 @@ import { StoreMachine } from '../../src/store/machine/machine.ts';
 import { storeNode } from '../../src/store/machine/node.ts';
 import { GATEWAY } from '../../src/store/machine/process-names.ts';
 import { put, txn } from '../../src/store/machine/requests.ts';
+import type { StoreScenario } from '../../src/store/verification/scenarios/scenario.ts';
+import { replicaAt, type StoreNodeFactory, storeProtocol } from '../../src/store/verification/scenarios/system.ts';
 import { replicaWith } from './replica-with.ts';
 import { scenarioOf } from './shipped.ts';
 

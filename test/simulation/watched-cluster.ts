@@ -1,7 +1,7 @@
 import type { NodeId } from '../../src/kernel/index.ts';
-import { WatchClient, WatchServers } from '../../src/store/verification/scenarios/shards/watch-client.ts';
 import { WatchCreate } from '../../src/store/api/watch_pb.ts';
 import { SimulatedCluster } from '../../src/store/sharding/cluster.fixture.ts';
+import { WatchClient, WatchServers } from '../../src/store/verification/scenarios/shards/watch-client.ts';
 
 /** The nodes of this cluster serve watches, as members do. */
 export class WatchedCluster extends SimulatedCluster {

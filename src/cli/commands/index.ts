@@ -1,5 +1,5 @@
-import type { Command } from '../command.ts';
 import { withCrashRule } from '../../compat/cli/request-reply.ts';
+import type { Command } from '../command.ts';
 
 /** A heading of the help, with its commands. */
 export interface Section {

@@ -1,8 +1,8 @@
 /** `lab test`: finds the lab and the solution, runs the tests, and saves and prints the results. */
 import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { formatTrace } from '../../kernel/index.ts';
 import { nearest } from '../../kernel/nearest.ts';
+import { formatTrace } from '../../kernel/trace.ts';
 import { gradeTest, type TestResult } from '../../lab/course/grade.ts';
 import { type Lab, LabError, type LabTest } from '../../lab/course/lab.ts';
 import {

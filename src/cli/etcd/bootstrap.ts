@@ -1,7 +1,7 @@
 /** Decides from the data directory and the `initial-*` flags whether a member restarts, founds a cluster or joins one. */
 import { lookup } from 'node:dns/promises';
 import { setTimeout } from 'node:timers/promises';
-import type { NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
 import { shellLine } from '../../kernel/shell.ts';
 import type { Identity } from '../../runtimes/host/directory/directory.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../runtimes/host/net/endpoint.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
 import { formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import { UsageError } from '../command.ts';
 import type { EtcdConfig } from './config.ts';

@@ -1,4 +1,5 @@
-import type { Queue, QueueOptions, Store } from '../../store/client/index.ts';
+import type { Queue, QueueOptions } from '../../store/client/recipes/queue/queue.ts';
+import type { Store } from '../../store/client/store.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Terminal } from '../terminal.ts';
 import { DAY_MS, type DurationRule, SECOND_MS } from '../values/duration.ts';

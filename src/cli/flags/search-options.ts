@@ -1,4 +1,6 @@
-import type { Budgets, Limits, Options, Result } from '../../runtimes/check/index.ts';
+import type { Limits, Options } from '../../runtimes/check/options.ts';
+import type { Budgets } from '../../runtimes/check/process/options.ts';
+import type { Result } from '../../runtimes/check/result.ts';
 import { hasFaults, type Scope } from '../../runtimes/check/scope.ts';
 import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import { type Arguments, wholeNumber } from '../arguments.ts';

@@ -1,5 +1,8 @@
 import { schemesOf, splitList } from '../../runtimes/host/net/endpoint.ts';
-import { type Bytes, type ConnectOptions, connect, type Selection, type Store } from '../../store/client/index.ts';
+import { type ConnectOptions, connect } from '../../store/client/connect.ts';
+import type { Bytes } from '../../store/client/kv/bytes.ts';
+import type { Selection } from '../../store/client/kv/selection.ts';
+import type { Store } from '../../store/client/store.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Flag, settings, UsageError } from '../command.ts';
 import { diagnose } from '../output/diagnosis.ts';

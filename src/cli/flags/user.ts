@@ -1,5 +1,5 @@
 import { flagWords, shellLine } from '../../kernel/shell.ts';
-import type { ConnectOptions } from '../../store/client/index.ts';
+import type { ConnectOptions } from '../../store/client/connect.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Flag, UsageError } from '../command.ts';
 import type { Terminal } from '../terminal.ts';

@@ -1,5 +1,6 @@
 import { splitLines } from '../../kernel/text-file.ts';
-import { compare, op, type Selection, type Txn } from '../../store/client/index.ts';
+import { compare, op, type Txn } from '../../store/client/kv/operations.ts';
+import type { Selection } from '../../store/client/kv/selection.ts';
 import { UsageError } from '../command.ts';
 
 type Condition = NonNullable<Txn['compares']>[number];

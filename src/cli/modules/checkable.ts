@@ -1,15 +1,12 @@
-import { NondeterminismError } from '../../kernel/index.ts';
+import { NondeterminismError } from '../../kernel/determinism/error.ts';
 import { isObject } from '../../kernel/is-object.ts';
-import { checkExports, protocolOf } from '../../lab/scenarios/index.ts';
-import {
-  asksSomething,
-  type CheckedWorld,
-  checkModel,
-  checkOptionNames,
-  checkOptions,
-  type Model,
-  type ProcessModelOptions,
-} from '../../runtimes/check/index.ts';
+import { checkExports } from '../../lab/scenarios/exports.ts';
+import { protocolOf } from '../../lab/scenarios/protocol.ts';
+import { asksSomething, checkModel } from '../../runtimes/check/known-fields.ts';
+import type { Model } from '../../runtimes/check/model.ts';
+import { checkOptionNames, checkOptions } from '../../runtimes/check/process/check-options.ts';
+import type { ProcessModelOptions } from '../../runtimes/check/process/options.ts';
+import type { CheckedWorld } from '../../runtimes/check/process/world.ts';
 import { UsageError } from '../command.ts';
 import { importModule } from './import-module.ts';
 

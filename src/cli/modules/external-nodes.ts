@@ -1,22 +1,14 @@
+import { type Address, address, type NodeId, nodeOf } from '../../kernel/address.ts';
 import { classNameOf } from '../../kernel/data/plain.ts';
-import {
-  type Address,
-  type AnyProcess,
-  address,
-  MemoryStorage,
-  type NodeDefinition,
-  type NodeId,
-  nodeOf,
-  processesOf,
-  step,
-  type Trace,
-} from '../../kernel/index.ts';
+import { MemoryStorage } from '../../kernel/memory-storage.ts';
+import { type AnyProcess, type NodeDefinition, processesOf, step } from '../../kernel/process.ts';
+import type { Trace } from '../../kernel/trace.ts';
 import { type RunningProgram, startProgram } from '../../lab/external/child/index.ts';
 import { type Declaration, declarationOf } from '../../lab/external/declaration.ts';
 import { externalNode, ProgramError, withRecordedStates } from '../../lab/external/index.ts';
 import { type Specification, visibilityOf } from '../../lab/external/visibility.ts';
-import type { Protocol } from '../../lab/scenarios/index.ts';
-import type { ProcessModelOptions } from '../../runtimes/check/index.ts';
+import type { Protocol } from '../../lab/scenarios/protocol.ts';
+import type { ProcessModelOptions } from '../../runtimes/check/process/options.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Command, UsageError } from '../command.ts';
 import { type Exec, parseExec } from '../flags/exec.ts';

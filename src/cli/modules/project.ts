@@ -9,7 +9,7 @@ import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { argumentWords, flagWords, shellLine } from '../../kernel/shell.ts';
-import { STORE } from '../../lab/scenarios/index.ts';
+import { STORE } from '../../store/verification/scenarios/system.ts';
 import { type Flag, UsageError } from '../command.ts';
 import { entryFile } from './catalogue.ts';
 import { locate } from './import-module.ts';

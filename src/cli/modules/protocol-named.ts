@@ -1,4 +1,4 @@
-import type { Spec } from '../../kernel/index.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { largerProtocolOf, type Protocol } from '../../lab/scenarios/protocol.ts';
 import { UsageError } from '../command.ts';
 import { entryFile } from './catalogue.ts';

@@ -1,22 +1,18 @@
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, extname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { TraceHeader } from '../../kernel/index.ts';
+import { parseScenario } from '../../compat/lab/parse-scenario.ts';
 import { nearest } from '../../kernel/nearest.ts';
+import type { TraceHeader } from '../../kernel/trace.ts';
 import { ScenarioError } from '../../lab/scenarios/fields.ts';
-import {
-  type Protocol,
-  parseScenario,
-  protocolTrial,
-  STORE,
-  settingOf,
-  storeTrial,
-  type Trial,
-  type YearScenario,
-} from '../../lab/scenarios/index.ts';
 import type { Scenario } from '../../lab/scenarios/parse.ts';
-import { asksSomething } from '../../runtimes/check/index.ts';
-import type { FaultKind } from '../../runtimes/sim/index.ts';
+import type { Protocol } from '../../lab/scenarios/protocol.ts';
+import { settingOf } from '../../lab/scenarios/setting.ts';
+import { protocolTrial, type Trial } from '../../lab/scenarios/trial.ts';
+import { asksSomething } from '../../runtimes/check/known-fields.ts';
+import type { FaultKind } from '../../runtimes/sim/swarm.ts';
+import { STORE, storeTrial } from '../../store/verification/scenarios/system.ts';
+import type { YearScenario } from '../../store/verification/year/scenario.ts';
 import { type Exports, tracedProtocol as ofTrace } from '../../studio/loader.ts';
 import { UsageError } from '../command.ts';
 import { SCRIPT_BYTES_MAX } from '../input/files.ts';

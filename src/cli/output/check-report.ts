@@ -1,17 +1,9 @@
 import { printable } from '../../kernel/printable.ts';
-import {
-  counted,
-  describedStart,
-  describedStep,
-  describedSteps,
-  describeResult,
-  grouped,
-  lastState,
-  type Model,
-  type Options,
-  type Result,
-  type Violation,
-} from '../../runtimes/check/index.ts';
+import { counted, grouped } from '../../runtimes/check/counted.ts';
+import { describedStart, describedStep, describedSteps, describeResult } from '../../runtimes/check/describe.ts';
+import { lastState, type Model } from '../../runtimes/check/model.ts';
+import type { Options } from '../../runtimes/check/options.ts';
+import type { Result, Violation } from '../../runtimes/check/result.ts';
 import { displayPath } from './thrown.ts';
 
 export interface SearchReport<S, A> {

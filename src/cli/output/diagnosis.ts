@@ -1,7 +1,8 @@
 import { type ConnectFailure, findConnectFailure, findQuorumLoss, type QuorumLoss } from '../../store/admin/outage.ts';
 import { probe } from '../../store/admin/status.ts';
 import { RejectedError } from '../../store/client/backends/remote.ts';
-import { type ConnectOptions, UnavailableError, UnknownOutcomeError } from '../../store/client/index.ts';
+import type { ConnectOptions } from '../../store/client/connect.ts';
+import { UnavailableError, UnknownOutcomeError } from '../../store/client/kv/errors.ts';
 import { programName } from '../program-name.ts';
 
 /** Replaces an availability error with one that names the cause, if probing the cluster finds one. */

@@ -1,4 +1,4 @@
-import type { OperationResult, TxnResult } from '../../store/client/index.ts';
+import type { OperationResult, TxnResult } from '../../store/client/kv/results.ts';
 import type { Arguments } from '../arguments.ts';
 import { EXIT } from '../command.ts';
 import type { Terminal } from '../terminal.ts';

@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import { type Store, UnavailableError } from '../../store/client/index.ts';
+import { UnavailableError } from '../../store/client/kv/errors.ts';
+import type { Store } from '../../store/client/store.ts';
 import type { Arguments } from '../arguments.ts';
 import { parseConnectOptions, parseEndpoints } from '../flags/store-access.ts';
 import type { Terminal } from '../terminal.ts';

@@ -2,19 +2,12 @@
  * Entry point of the child process that runs one node for `coterie run`. It takes commands and sends reports over IPC.
  */
 import { flushCompileCache } from 'node:module';
-import {
-  type AnyProcess,
-  address,
-  type Boot,
-  clone,
-  type Message,
-  type NodeId,
-  print,
-  processesOf,
-  processOf,
-  type StackFrame,
-} from '../../kernel/index.ts';
+import { address, type NodeId, processOf } from '../../kernel/address.ts';
+import { clone } from '../../kernel/data/clone.ts';
+import { print } from '../../kernel/data/print.ts';
 import { printable } from '../../kernel/printable.ts';
+import { type AnyProcess, type Boot, type Message, processesOf } from '../../kernel/process.ts';
+import type { StackFrame } from '../../kernel/thrown.ts';
 import { changesOf } from '../../runtimes/check/describe.ts';
 import { Host } from '../../runtimes/host/host.ts';
 import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';

@@ -4,23 +4,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import {
-  type Address,
-  type AnyProcess,
-  address,
-  type Goal,
-  MemoryStorage,
-  type NodeDefinition,
-  type NodeId,
-  nodeOf,
-  print,
-  processesOf,
-  type Spec,
-  World,
-} from '../../kernel/index.ts';
+import { type Address, address, type NodeId, nodeOf } from '../../kernel/address.ts';
+import { print } from '../../kernel/data/print.ts';
+import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import { printable } from '../../kernel/printable.ts';
-import type { PlannedInput, Protocol } from '../../lab/scenarios/index.ts';
-import type { Endpoint } from '../../runtimes/host/index.ts';
+import { type AnyProcess, type NodeDefinition, processesOf } from '../../kernel/process.ts';
+import { type Goal, type Spec, World } from '../../kernel/spec.ts';
+import type { Protocol } from '../../lab/scenarios/protocol.ts';
+import type { PlannedInput } from '../../lab/scenarios/trial.ts';
+import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
 import { sleep } from '../../runtimes/host/time.ts';
 import type { Exec } from '../flags/exec.ts';
 import { toJsonLine } from '../output/json.ts';

@@ -1,5 +1,5 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http';
-import { formatTrace, type Trace } from '../../kernel/index.ts';
+import { formatTrace, type Trace } from '../../kernel/trace.ts';
 import type { HostCheck } from '../../store/api/security/host-check.ts';
 import { siteFile } from './site.ts';
 import type { UserModules } from './user-modules.ts';

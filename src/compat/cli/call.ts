@@ -1,8 +1,8 @@
-import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import type { Command } from '../../cli/command.ts';
 import { callCommands } from '../../cli/commands/request-reply/call.ts';
 import { parseHostPort } from '../../cli/flags/host-port.ts';
 import { DEFAULT_SERVER } from '../../cli/flags/request-reply.ts';
+import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import { withCrashRule } from './request-reply.ts';
 
 const TRANSPORT = { value: 'udp|tcp', help: "Deprecated: use 'put' and 'get' for large values (default: udp)" };

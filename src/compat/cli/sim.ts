@@ -1,10 +1,11 @@
-import { resized, type YearScenario, type YearSummary } from '../../lab/scenarios/index.ts';
 import type { Arguments } from '../../cli/arguments.ts';
 import { type Command, UsageError } from '../../cli/command.ts';
 import { sim as current } from '../../cli/commands/lab/sim.ts';
 import { simulateYear } from '../../cli/commands/lab/sim-year.ts';
 import { subjectOf } from '../../cli/modules/catalogue.ts';
 import { loadTrial } from '../../cli/modules/trials.ts';
+import { resized, type YearScenario } from '../../store/verification/year/scenario.ts';
+import type { YearSummary } from '../../store/verification/year/summary.ts';
 
 /**
  * `sim` with the version 0.1 flags `--groups` and `--group`, which choose how many replica groups a long-term cluster

@@ -1,16 +1,15 @@
 /** Deprecated exports of `coterie/check`, kept from version 0.1. See docs/reference/deprecated.md. */
-import type { SentMessage } from '../../kernel/index.ts';
+import type { SentMessage } from '../../kernel/node.ts';
+import type { SequentialModel } from '../../lab/histories/index.ts';
 import {
-  processModel as currentProcessModel,
   type DescribedStep,
   describedSteps,
   describeResult,
   describeRun,
   describeViolation,
-  type ProcessModel,
-  type ProcessModelOptions,
-} from '../../runtimes/check/index.ts';
-import type { SequentialModel } from '../../lab/histories/index.ts';
+} from '../../runtimes/check/describe.ts';
+import type { ProcessModelOptions } from '../../runtimes/check/process/options.ts';
+import { processModel as currentProcessModel, type ProcessModel } from '../../runtimes/check/process/process-model.ts';
 
 /** @deprecated Use `describeResult`. */
 export const tellResult: typeof describeResult = describeResult;

@@ -1,5 +1,6 @@
 /** The chain without a master that `chain-replication` was in 0.2. It replicates a version number. */
-import { type Address, type AnyProcess, address, type NodeId, Process } from '../../kernel/index.ts';
+import { type Address, address, type NodeId } from '../../kernel/address.ts';
+import { type AnyProcess, Process } from '../../kernel/process.ts';
 import type { Nodes } from '../../protocols/entry.ts';
 
 type Message =

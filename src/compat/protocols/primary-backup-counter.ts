@@ -1,5 +1,6 @@
 /** The view service and clients of the replicated counter that `primary-backup` was in 0.2. */
-import { type Address, type AnyProcess, address, type Boot, type NodeId, Process } from '../../kernel/index.ts';
+import { type Address, address, type NodeId } from '../../kernel/address.ts';
+import { type AnyProcess, type Boot, Process } from '../../kernel/process.ts';
 import type { Nodes } from '../../protocols/entry.ts';
 
 /** One incarnation of a server. A restarted server has lost its state. */

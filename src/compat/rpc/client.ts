@@ -1,9 +1,8 @@
 import { isIPv6 } from 'node:net';
 import type { DescService } from '@bufbuild/protobuf';
-import { address } from '../../kernel/index.ts';
+import { address } from '../../kernel/address.ts';
 import type { requestReply } from '../../protocols/index.ts';
-import { RequestClient } from '../../protocols/request-reply/index.ts';
-import { type Endpoint, formatEndpoint } from '../../runtimes/host/index.ts';
+import { RequestClient } from '../../protocols/request-reply/client.ts';
 import {
   anyPortFor,
   type ClientParts,
@@ -15,6 +14,7 @@ import {
 import { lookup } from '../../rpc/naming.ts';
 import { OptionError } from '../../rpc/options.ts';
 import type { Transport } from '../../rpc/transport.ts';
+import { type Endpoint, formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import { withoutCrashRule } from './agreement.ts';
 import { FailoverClient } from './failover-client.ts';
 import { type FragmentLimits, type TransportKind, tcpTransport, udpTransport } from './transports.ts';

@@ -1,4 +1,4 @@
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import * as protocol from '../../protocols/request-reply/index.ts';
 
 interface Incarnation {

@@ -1,8 +1,9 @@
-import { type Endpoint, openTcpLink } from '../../runtimes/host/index.ts';
 import { HEAD_BYTES_MAX } from '../../rpc/client.ts';
 import { type DatagramLimits, PART_OVERHEAD_BYTES, UDP_LIMITS } from '../../rpc/datagrams.ts';
 import { OptionError } from '../../rpc/options.ts';
 import { type Transport, udp } from '../../rpc/transport.ts';
+import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
+import { openTcpLink } from '../host/tcp-link.ts';
 
 /** @deprecated Use UDP, the default. For larger values use the store's client, `connect()`. */
 export type TransportKind = 'udp' | 'tcp';

@@ -3,17 +3,11 @@
  * interceptor, which is now required. This client installs it for them.
  */
 import type { DescService } from '@bufbuild/protobuf';
-import { lookUpServers } from '../rpc/client.ts';
-import {
-  type ClientInterceptor,
-  RpcClient as CurrentClient,
-  createClient,
-  KeyValue,
-  methodName,
-  type OutgoingCall,
-  RejectedError,
-  type RpcClientOptions,
-} from '../../rpc/index.ts';
+import type { ClientInterceptor, OutgoingCall } from '../../rpc/call.ts';
+import { RejectedError } from '../../rpc/errors.ts';
+import { createClient, methodName } from '../../rpc/stub.ts';
+import { KeyValue } from '../../rpc/stubs/key_value_pb.ts';
+import { RpcClient as CurrentClient, lookUpServers, type RpcClientOptions } from '../rpc/client.ts';
 
 type Next = Parameters<ClientInterceptor>[1];
 

@@ -1,5 +1,6 @@
-import { type Address, address, type Message, type NodeId, Process } from '../../kernel/index.ts';
-import type { Simulation } from '../../runtimes/sim/index.ts';
+import { type Address, address, type NodeId } from '../../kernel/address.ts';
+import { type Message, Process } from '../../kernel/process.ts';
+import type { Simulation } from '../../runtimes/sim/simulation.ts';
 import { type ClientEvent, checkHistory, checkReply } from './history.ts';
 import { APP, type Body, type Lab, type TestFailure } from './lab.ts';
 

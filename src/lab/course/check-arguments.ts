@@ -1,6 +1,6 @@
 /** Validates what a teacher's test passes to `Cluster`. A misspelled fault must not give a test that silently has none. */
 
-import { print } from '../../kernel/index.ts';
+import { print } from '../../kernel/data/print.ts';
 import { isObject } from '../../kernel/is-object.ts';
 import { COUNT, checkFields, FUNCTION, optional, type Rule } from './check-lab.ts';
 import type { NetworkConditions, SearchOptions } from './cluster.ts';

@@ -1,6 +1,7 @@
 /** Validates a teacher's lab, which may not have been type-checked. */
 
-import { isNodeId, print } from '../../kernel/index.ts';
+import { isNodeId } from '../../kernel/address.ts';
+import { print } from '../../kernel/data/print.ts';
 import { isObject } from '../../kernel/is-object.ts';
 import { nearest } from '../../kernel/nearest.ts';
 import { APP, type Lab, LabError } from './lab.ts';

@@ -1,5 +1,7 @@
-import type { NodeId, Random } from '../../kernel/index.ts';
-import type { DirectedLink, Fault, LinkOptions } from '../../runtimes/sim/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import type { Random } from '../../kernel/random.ts';
+import type { DirectedLink, Fault } from '../../runtimes/sim/faults.ts';
+import type { LinkOptions } from '../../runtimes/sim/options.ts';
 import type { Body } from './lab.ts';
 
 /** A message that one node of the solution sent to another, whether or not it arrived. */

@@ -1,4 +1,6 @@
-import type { NodeDefinition, NodeId, Trace } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
+import type { Trace } from '../../kernel/trace.ts';
 import { type Program, withRecordedStates } from '../external/index.ts';
 import { App } from './application.ts';
 import { describeCounterexample } from './counterexample.ts';

@@ -1,6 +1,7 @@
 /** The requests and replies of a run, and the rules that every test applies to them and to other messages. */
+
+import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import type { NodeId } from '../../kernel/index.ts';
 import { bodyText } from '../external/reply.ts';
 import type { Operation } from '../histories/history.ts';
 import { checkLinearizability } from '../histories/linearizability.ts';

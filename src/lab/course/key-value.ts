@@ -1,5 +1,5 @@
 /** The key-value service that all built-in labs implement: its requests, replies and sequential specification. */
-import type { NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
 import { ILLEGAL, type SequentialModel, UNKNOWN } from '../histories/sequential-model.ts';
 import type { Cluster } from './cluster.ts';
 import type { Body } from './lab.ts';

@@ -1,4 +1,5 @@
-import type { Json, NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import type { Json } from '../../kernel/data/json.ts';
 import type { SequentialModel } from '../histories/sequential-model.ts';
 import type { Cluster } from './cluster.ts';
 

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../kernel/index.ts';
-import { type Fault, linksBetween, oneWay } from '../../runtimes/sim/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import { type Fault, linksBetween, oneWay } from '../../runtimes/sim/faults.ts';
 import type { Cluster } from './cluster.ts';
 import { LabError } from './lab.ts';
 

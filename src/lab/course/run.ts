@@ -1,4 +1,4 @@
-import type { Trace, TraceStep } from '../../kernel/index.ts';
+import type { Trace, TraceStep } from '../../kernel/trace.ts';
 import type { Program } from '../external/index.ts';
 import { type Lab, LabError, type LabTest, TestFailure } from './lab.ts';
 import { type RunPlan, SimulatedCluster } from './simulated-cluster.ts';

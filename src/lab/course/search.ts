@@ -1,19 +1,19 @@
 /** Model checks a solution from a state that a simulation has reached. */
+
+import { address, type NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { address, type NodeDefinition, type NodeId, type SentMessage, type TraceStep } from '../../kernel/index.ts';
-import {
-  type Action,
-  explore,
-  type Input,
-  type Model,
-  type NodeState,
-  type ProcessModel,
-  processModel,
-  type Seen,
-  stepsOf,
-  type Violation,
-  type WorldState,
-} from '../../runtimes/check/index.ts';
+import type { SentMessage } from '../../kernel/node.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
+import type { TraceStep } from '../../kernel/trace.ts';
+import { explore } from '../../runtimes/check/explore.ts';
+import type { Model } from '../../runtimes/check/model.ts';
+import type { Action } from '../../runtimes/check/process/action.ts';
+import type { WorldState } from '../../runtimes/check/process/layout.ts';
+import type { NodeState, Seen } from '../../runtimes/check/process/node-state.ts';
+import type { Input } from '../../runtimes/check/process/options.ts';
+import { type ProcessModel, processModel } from '../../runtimes/check/process/process-model.ts';
+import { stepsOf } from '../../runtimes/check/process/run-trace.ts';
+import type { Violation } from '../../runtimes/check/result.ts';
 import type { SearchOptions } from './cluster.ts';
 import { type ClientEvent, checkDestination, checkHistory, checkReply, pendingRequest } from './history.ts';
 import { APP, type Body, type Lab, type LabTest, type TestFailure } from './lab.ts';

@@ -1,5 +1,6 @@
 /** Shrinks a failed run by leaving out requests and faults for as long as the same requirement is violated. */
-import { fewer, type Mishap, minimise } from '../../runtimes/sim/index.ts';
+import { fewer, minimise } from '../../runtimes/sim/minimise.ts';
+import type { Mishap } from '../../runtimes/sim/options.ts';
 import { ProgramError } from '../external/index.ts';
 import { type FailedRun, isFailed, type Run } from './run.ts';
 import type { RunPlan } from './simulated-cluster.ts';

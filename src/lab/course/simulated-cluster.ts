@@ -1,15 +1,12 @@
+import { address, type NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { address, type NodeId, Random, type TraceStep } from '../../kernel/index.ts';
+import { Random } from '../../kernel/random.ts';
+import type { TraceStep } from '../../kernel/trace.ts';
 import { grouped } from '../../runtimes/check/describe.ts';
-import {
-  type DirectedLink,
-  type Fault,
-  linksBetween,
-  type Mishap,
-  ProcessFailure,
-  Simulation,
-  scheduleFault,
-} from '../../runtimes/sim/index.ts';
+import { type DirectedLink, type Fault, linksBetween, scheduleFault } from '../../runtimes/sim/faults.ts';
+import type { Mishap } from '../../runtimes/sim/options.ts';
+import { Simulation } from '../../runtimes/sim/simulation.ts';
+import { ProcessFailure } from '../../runtimes/sim/world.ts';
 import { writeJson } from '../external/exact-json.ts';
 import { ExternalProcess, type Program } from '../external/index.ts';
 import { recordText } from '../external/reply.ts';

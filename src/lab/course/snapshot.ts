@@ -1,18 +1,13 @@
 /** Converts the current state of a simulation into a state of the model checker. */
-import {
-  type Address,
-  type AnyProcess,
-  address,
-  clone,
-  equal,
-  type NodeId,
-  type ProcessStep,
-  type SentMessage,
-  type TraceStep,
-} from '../../kernel/index.ts';
-import type { NodeState, SetTimer } from '../../runtimes/check/index.ts';
+import { type Address, address, type NodeId } from '../../kernel/address.ts';
+import { clone } from '../../kernel/data/clone.ts';
+import { equal } from '../../kernel/data/equal.ts';
+import type { SentMessage } from '../../kernel/node.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import type { ProcessStep, TraceStep } from '../../kernel/trace.ts';
+import type { NodeState, SetTimer } from '../../runtimes/check/process/node-state.ts';
 import { NEVER_BOOTED } from '../../runtimes/check/process/node-state.ts';
-import type { Simulation } from '../../runtimes/sim/index.ts';
+import type { Simulation } from '../../runtimes/sim/simulation.ts';
 import { bodyText } from '../external/reply.ts';
 
 /** Returns a node's state. Records that are written but not yet synced count as durable. */

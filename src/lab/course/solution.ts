@@ -1,5 +1,7 @@
 /** The nodes that run a student's program. */
-import type { NodeDefinition, NodeId } from '../../kernel/index.ts';
+
+import type { NodeId } from '../../kernel/address.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
 import { externalNode, type Program, ProgramError } from '../external/index.ts';
 import { type LabTest, TestFailure } from './lab.ts';
 

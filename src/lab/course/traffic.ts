@@ -1,6 +1,8 @@
-import type { Address, Effect, NodeId, SentMessage } from '../../kernel/index.ts';
+import type { Address, NodeId } from '../../kernel/address.ts';
+import type { SentMessage } from '../../kernel/node.ts';
+import type { Effect } from '../../kernel/process.ts';
 import { grouped } from '../../runtimes/check/describe.ts';
-import type { RunObserver } from '../../runtimes/sim/index.ts';
+import type { RunObserver } from '../../runtimes/sim/options.ts';
 import type { Program } from '../external/index.ts';
 import { bodyText, recordText } from '../external/reply.ts';
 import type { ObservedMessage } from './cluster.ts';

@@ -1,4 +1,6 @@
-import { type Json, type NodeDefinition, print } from '../../kernel/index.ts';
+import type { Json } from '../../kernel/data/json.ts';
+import { print } from '../../kernel/data/print.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
 import { checkFields } from '../../runtimes/check/known-fields.ts';
 import { isTexts } from '../scenarios/fields.ts';
 import { writeJson } from './exact-json.ts';

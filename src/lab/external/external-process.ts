@@ -1,5 +1,7 @@
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, type Json, type Message, type NodeDefinition, Process } from '../../kernel/index.ts';
+import type { Json } from '../../kernel/data/json.ts';
+import { type Message, type NodeDefinition, Process } from '../../kernel/process.ts';
 import { writeJson } from './exact-json.ts';
 import { excerpt, type Program, ProgramError } from './program.ts';
 import { bodyText, parseReply, type Reply, recordText } from './reply.ts';

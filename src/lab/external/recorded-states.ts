@@ -1,5 +1,8 @@
-import { type Address, type NodeDefinition, type NodeId, nodeOf, Replay, type Trace } from '../../kernel/index.ts';
+import { type Address, type NodeId, nodeOf } from '../../kernel/address.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
 import { snapshotOf, updatesBetween } from '../../kernel/recorded-state.ts';
+import { Replay } from '../../kernel/replay.ts';
+import type { Trace } from '../../kernel/trace.ts';
 
 /** Why a trace with recorded states is shown, but cannot be continued. */
 export const SHOWN_AS_RECORDED =

@@ -1,7 +1,11 @@
 /** Validates a program's reply, and converts its parts to and from the plain data that the runtimes hold. */
-import { type Address, equalInOrder, type Json, type Message, nodeOf, print } from '../../kernel/index.ts';
+import { type Address, nodeOf } from '../../kernel/address.ts';
+import { equalInOrder } from '../../kernel/data/equal.ts';
+import type { Json } from '../../kernel/data/json.ts';
+import { print } from '../../kernel/data/print.ts';
 import { nearest } from '../../kernel/nearest.ts';
 import { printableLines } from '../../kernel/printable.ts';
+import type { Message } from '../../kernel/process.ts';
 import { ParsedJson, writeJson } from './exact-json.ts';
 import { excerpt, LOG_TO_STDERR, ProgramError } from './program.ts';
 

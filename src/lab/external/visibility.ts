@@ -1,5 +1,7 @@
 /** Finds the properties that stop seeing a node when a program replaces it, because they look for its former class. */
-import { type Address, type AnyProcess, type ProcessClass, World } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import { type ProcessClass, World } from '../../kernel/spec.ts';
 import { ExternalProcess } from './external-process.ts';
 
 type Property = (world: never, after: never) => unknown;

@@ -1,4 +1,4 @@
-import { hash } from '../../kernel/index.ts';
+import { hash } from '../../kernel/data/hash.ts';
 import type { Operation } from './history.ts';
 
 /**

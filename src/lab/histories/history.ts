@@ -1,4 +1,4 @@
-import { print } from '../../kernel/index.ts';
+import { print } from '../../kernel/data/print.ts';
 
 /**
  * One client operation on a shared object: its invocation and its result. All times in a history come from one clock.

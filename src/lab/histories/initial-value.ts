@@ -1,6 +1,7 @@
 /** Support for objects with a non-default initial value (`verify --initial`). */
 
-import { equal, print } from '../../kernel/index.ts';
+import { equal } from '../../kernel/data/equal.ts';
+import { print } from '../../kernel/data/print.ts';
 import { HistoryError } from './history.ts';
 import type { Transaction } from './isolation/transaction.ts';
 import { readEdn } from './read/edn.ts';

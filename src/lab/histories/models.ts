@@ -1,4 +1,4 @@
-import { equal } from '../../kernel/index.ts';
+import { equal } from '../../kernel/data/equal.ts';
 import { decideQueue } from './queue/decide-queue.ts';
 import { ANY, deterministic, type Effect, ILLEGAL, type SequentialModel, UNKNOWN } from './sequential-model.ts';
 

@@ -1,4 +1,4 @@
-import { print } from '../../kernel/index.ts';
+import { print } from '../../kernel/data/print.ts';
 import { printable } from '../../kernel/printable.ts';
 import { describeOperation, type Operation } from './history.ts';
 import type { Counterexample, LinearizabilityResult } from './linearizability.ts';

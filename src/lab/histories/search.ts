@@ -1,4 +1,5 @@
-import { equal, toJson } from '../../kernel/index.ts';
+import { equal } from '../../kernel/data/equal.ts';
+import { toJson } from '../../kernel/data/json.ts';
 import { Cache } from './cache.ts';
 import type { Operation } from './history.ts';
 import { Pending } from './pending.ts';

@@ -1,4 +1,4 @@
-import { equal } from '../../kernel/index.ts';
+import { equal } from '../../kernel/data/equal.ts';
 import type { Operation } from './history.ts';
 import type { SearchResult } from './search.ts';
 

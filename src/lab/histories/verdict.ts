@@ -1,7 +1,7 @@
 /**
  * Runs the checker for a consistency or isolation level, and converts its result to one form for text, JSON and HTML.
  */
-import { print } from '../../kernel/index.ts';
+import { print } from '../../kernel/data/print.ts';
 import {
   type Bar,
   type BarMark,

@@ -11,13 +11,13 @@ import {
   type Trace,
   type World,
 } from '../../kernel/index.ts';
+import { storeTrial } from '../../store/verification/scenarios/system.ts';
 import { parseScenario } from './parse.ts';
 import { protocolOf } from './protocol.ts';
 import { describeFaults, describeTotals } from './report.ts';
 import { runSeeds } from './seeds.ts';
 import { settingOf } from './setting.ts';
 import { shrink } from './shrink.ts';
-import { storeTrial } from '../../store/verification/scenarios/system.ts';
 import * as threePhaseCommit from './three-phase-commit.fixture.ts';
 import { finish, type Plan, protocolTrial, type Trial } from './trial.ts';
 

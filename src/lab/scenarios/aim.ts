@@ -6,16 +6,15 @@
  *   3. Let most faults outlast a timeout, so that the protocol's recovery runs while the fault is in force.
  *   4. If the run is short, repeat the dry run with that fault, and aim the next fault at the recovery.
  */
+
+import { type NodeId, nodeOf } from '../../kernel/address.ts';
 import { corruptionsOf } from '../../kernel/data/corruption.ts';
-import { type NodeId, nodeOf, Random, type SentMessage } from '../../kernel/index.ts';
-import {
-  type AimedFault,
-  type FaultKind,
-  linksBetween,
-  type MessageSelector,
-  type RunObserver,
-  type Trigger,
-} from '../../runtimes/sim/index.ts';
+import type { SentMessage } from '../../kernel/node.ts';
+import { Random } from '../../kernel/random.ts';
+import type { AimedFault, MessageSelector, Trigger } from '../../runtimes/sim/aimed-faults.ts';
+import { linksBetween } from '../../runtimes/sim/faults.ts';
+import type { RunObserver } from '../../runtimes/sim/options.ts';
+import type { FaultKind } from '../../runtimes/sim/swarm.ts';
 import { isOfKinds, logUniform } from '../../runtimes/sim/swarm.ts';
 import type { CrashLimits } from './crash-limits.ts';
 

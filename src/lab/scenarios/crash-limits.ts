@@ -1,5 +1,5 @@
-import type { NodeId } from '../../kernel/index.ts';
-import type { Fault } from '../../runtimes/sim/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import type { Fault } from '../../runtimes/sim/faults.ts';
 
 /** Limits on the crashes that a seed generates. */
 export interface CrashLimits {

@@ -1,4 +1,5 @@
-import type { DirectedLink, Fault, MessageSelector, TriggeredFault } from '../../runtimes/sim/index.ts';
+import type { MessageSelector, TriggeredFault } from '../../runtimes/sim/aimed-faults.ts';
+import type { DirectedLink, Fault } from '../../runtimes/sim/faults.ts';
 
 /** @param cause  what triggered the fault. Default: nothing but the time. */
 export function describeFault(fault: Fault, cause = ''): string {

@@ -1,21 +1,12 @@
+import type { NodeId } from '../../kernel/address.ts';
+import { diff } from '../../kernel/data/diff.ts';
+import { print } from '../../kernel/data/print.ts';
 import { describeChoice, describeChoices } from '../../kernel/describe-choice.ts';
-import {
-  describeFrame,
-  diff,
-  framesOf,
-  type NodeDefinition,
-  type NodeId,
-  type ProcessStep,
-  print,
-  type Repeated,
-  type Replay,
-  type ReplayResult,
-  replayTrace,
-  type StackFrame,
-  type Trace,
-  type TraceStep,
-} from '../../kernel/index.ts';
 import { printable } from '../../kernel/printable.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
+import { type Repeated, type Replay, type ReplayResult, replayTrace } from '../../kernel/replay.ts';
+import { describeFrame, framesOf, type StackFrame } from '../../kernel/thrown.ts';
+import type { ProcessStep, Trace, TraceStep } from '../../kernel/trace.ts';
 import { describeChange } from '../../runtimes/check/describe-change.ts';
 import { describeTimer } from '../../runtimes/check/process/action.ts';
 import { describeEffect, describeError } from '../../runtimes/check/process/describe-step.ts';

@@ -1,17 +1,9 @@
-import type { Random } from '../../kernel/index.ts';
-import { nodesWithin } from '../../runtimes/sim/domains.ts';
-import {
-  type AimedFault,
-  type ClockOptions,
-  type DiskOptions,
-  EVERY_NODE,
-  type Fault,
-  type NetworkOptions,
-  nodesOfDomains,
-  swarm,
-  withoutKinds,
-} from '../../runtimes/sim/index.ts';
-import { logUniform } from '../../runtimes/sim/swarm.ts';
+import type { Random } from '../../kernel/random.ts';
+import type { AimedFault } from '../../runtimes/sim/aimed-faults.ts';
+import { EVERY_NODE, nodesOfDomains, nodesWithin } from '../../runtimes/sim/domains.ts';
+import type { Fault } from '../../runtimes/sim/faults.ts';
+import type { ClockOptions, DiskOptions, NetworkOptions } from '../../runtimes/sim/options.ts';
+import { logUniform, swarm, withoutKinds } from '../../runtimes/sim/swarm.ts';
 import { type CrashLimits, withinCrashLimits } from './crash-limits.ts';
 import { ScenarioError } from './fields.ts';
 import type { Protocol } from './protocol.ts';

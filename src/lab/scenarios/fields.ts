@@ -1,4 +1,4 @@
-import { print } from '../../kernel/index.ts';
+import { print } from '../../kernel/data/print.ts';
 import { isMisspelling } from '../../kernel/nearest.ts';
 import { fieldPath, isObject } from '../located-json/parts.ts';
 

@@ -5,6 +5,18 @@
  */
 
 export { parseScenario } from '../../compat/lab/parse-scenario.ts';
+export {
+  STORE,
+  type StoreGroup,
+  type StoreNodeFactory,
+  storeProtocol,
+  storeTrial,
+} from '../../store/verification/scenarios/system.ts';
+export { htmlReport } from '../../store/verification/year/html-report.ts';
+export { resized, type YearScenario } from '../../store/verification/year/scenario.ts';
+export type { YearSummary } from '../../store/verification/year/summary.ts';
+export { formatDuration, textReport } from '../../store/verification/year/text-report.ts';
+export { Year } from '../../store/verification/year/year.ts';
 export { type DescribedStep, describeStep, describeTrace, formatStep } from './describe-trace.ts';
 export { checkExports } from './exports.ts';
 export { nodesInTrace, type Protocol, protocolOf } from './protocol.ts';
@@ -12,10 +24,4 @@ export { describeFaults, describeShrinking, describeTotals, selectExcerpt } from
 export { neverReached, runSeeds, type SeedTotals } from './seeds.ts';
 export { settingOf } from './setting.ts';
 export { type FailingPlan, shrink } from './shrink.ts';
-export { STORE, type StoreGroup, type StoreNodeFactory, storeProtocol, storeTrial } from '../../store/verification/scenarios/system.ts';
 export { type Failure, type Plan, type PlannedInput, protocolTrial, type Trial } from './trial.ts';
-export { htmlReport } from '../../store/verification/year/html-report.ts';
-export { resized, type YearScenario } from '../../store/verification/year/scenario.ts';
-export type { YearSummary } from '../../store/verification/year/summary.ts';
-export { formatDuration, textReport } from '../../store/verification/year/text-report.ts';
-export { Year } from '../../store/verification/year/year.ts';

@@ -3,9 +3,11 @@
  * node or a link that it should not need. So before that, the run heals only a set of nodes that is enough for progress,
  * and the links among them. All other faults stay in force, no new fault starts, and the healed nodes must make progress.
  */
-import type { NodeId } from '../../kernel/index.ts';
-import type { Fault, SimulatedWorld, Simulation } from '../../runtimes/sim/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import type { Fault } from '../../runtimes/sim/faults.ts';
 import { canLast, type LastingFaults } from '../../runtimes/sim/lasting-faults.ts';
+import type { Simulation } from '../../runtimes/sim/simulation.ts';
+import type { SimulatedWorld } from '../../runtimes/sim/world.ts';
 import { describeKind } from './describe-fault.ts';
 import type { Input } from './protocol.ts';
 

@@ -2,8 +2,9 @@
  * Handles traces written by another Coterie version. Any version can print a trace's steps, because they include their
  * inputs and effects. Re-executing the steps requires the same protocol code, which another version may not have.
  */
-import type { TraceHeader } from '../../kernel/index.ts';
+
 import { printable } from '../../kernel/printable.ts';
+import type { TraceHeader } from '../../kernel/trace.ts';
 import { VERSION } from '../../kernel/version.ts';
 
 export type Stamp = Pick<TraceHeader, 'writtenBy'>;

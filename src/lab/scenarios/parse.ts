@@ -1,9 +1,9 @@
+import { parseStore, type StoreScenario } from '../../store/verification/scenarios/scenario.ts';
+import { parseYear, type YearScenario } from '../../store/verification/year/scenario.ts';
 import { withoutSchema } from '../located-json/parts.ts';
 import { type JsonProblem, readJson } from '../located-json/read-json.ts';
 import { field, type JsonNode, object, ScenarioError, text, where } from './fields.ts';
 import { checkFaultCount, SETTING, type Setting } from './setting.ts';
-import { parseStore, type StoreScenario } from '../../store/verification/scenarios/scenario.ts';
-import { parseYear, type YearScenario } from '../../store/verification/year/scenario.ts';
 
 /** A scenario for a user's protocol. `module` is a path relative to the scenario file. */
 export interface ProtocolScenario extends Setting {

@@ -1,26 +1,16 @@
-import {
-  type Address,
-  address,
-  type Message,
-  type NodeDefinition,
-  type NodeId,
-  print,
-  type Random,
-  type Spec,
-} from '../../kernel/index.ts';
+import { type Address, address, type NodeId } from '../../kernel/address.ts';
+import { print } from '../../kernel/data/print.ts';
 import { isObject } from '../../kernel/is-object.ts';
+import type { Message, NodeDefinition } from '../../kernel/process.ts';
+import type { Random } from '../../kernel/random.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { checkFields, checkProperties } from '../../runtimes/check/known-fields.ts';
-import {
-  ALL_FAULT_KINDS,
-  FAULT_KINDS,
-  type Fault,
-  type FaultKind,
-  type Roles,
-  type SimulatedSpec,
-  type SimulatedWorld,
-  type Simulation,
-  type SimulationOptions,
-} from '../../runtimes/sim/index.ts';
+import type { Roles } from '../../runtimes/sim/domains.ts';
+import type { Fault } from '../../runtimes/sim/faults.ts';
+import type { SimulationOptions } from '../../runtimes/sim/options.ts';
+import type { Simulation } from '../../runtimes/sim/simulation.ts';
+import { ALL_FAULT_KINDS, FAULT_KINDS, type FaultKind } from '../../runtimes/sim/swarm.ts';
+import type { SimulatedSpec, SimulatedWorld } from '../../runtimes/sim/world.ts';
 import type { CrashLimits } from './crash-limits.ts';
 import { checkExports } from './exports.ts';
 import { isTexts, ScenarioError } from './fields.ts';

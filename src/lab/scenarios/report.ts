@@ -1,7 +1,8 @@
-import type { Trace, TraceStep } from '../../kernel/index.ts';
 import { printable } from '../../kernel/printable.ts';
+import type { Trace, TraceStep } from '../../kernel/trace.ts';
 import { counted, grouped } from '../../runtimes/check/describe.ts';
-import type { StartedFault } from '../../runtimes/sim/index.ts';
+import type { StartedFault } from '../../runtimes/sim/aimed-faults.ts';
+import { formatDuration } from '../../store/verification/year/text-report.ts';
 import { causalPast } from './causal-past.ts';
 import { describeFault, describeTriggeredFault } from './describe-fault.ts';
 import { describeStep } from './describe-trace.ts';
@@ -9,7 +10,6 @@ import type { Protocol } from './protocol.ts';
 import type { SeedTotals } from './seeds.ts';
 import type { FailingPlan } from './shrink.ts';
 import type { Plan, Trial } from './trial.ts';
-import { formatDuration } from '../../store/verification/year/text-report.ts';
 
 const STEPS_SHOWN = 40;
 const LAST_STEPS_SHOWN = 10;

@@ -1,6 +1,6 @@
 import { counted, grouped } from '../../runtimes/check/describe.ts';
-import { ALL_FAULT_KINDS, DEFAULT_LINK, type FaultKind } from '../../runtimes/sim/index.ts';
-import { isOfKinds } from '../../runtimes/sim/swarm.ts';
+import { DEFAULT_LINK } from '../../runtimes/sim/options.ts';
+import { ALL_FAULT_KINDS, type FaultKind, isOfKinds } from '../../runtimes/sim/swarm.ts';
 import type { Outcome, Plan } from './trial.ts';
 
 /** What the seeds of a simulation have tried. A verdict says nothing about other faults, or larger or longer runs. */

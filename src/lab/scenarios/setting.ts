@@ -1,17 +1,9 @@
+import type { AimedFault, MessageSelector } from '../../runtimes/sim/aimed-faults.ts';
 import { selectorOf } from '../../runtimes/sim/aimed-faults.ts';
-import {
-  type AimedFault,
-  ALL_FAULT_KINDS,
-  type ClockOptions,
-  type Delay,
-  type DiskOptions,
-  type Domains,
-  type Fault,
-  type FaultKind,
-  type MessageSelector,
-  type NetworkOptions,
-  type SwarmBounds,
-} from '../../runtimes/sim/index.ts';
+import type { Domains } from '../../runtimes/sim/domains.ts';
+import type { Fault } from '../../runtimes/sim/faults.ts';
+import type { ClockOptions, Delay, DiskOptions, NetworkOptions } from '../../runtimes/sim/options.ts';
+import { ALL_FAULT_KINDS, type FaultKind, type SwarmBounds } from '../../runtimes/sim/swarm.ts';
 import { isObject } from '../located-json/parts.ts';
 import type { CrashLimits } from './crash-limits.ts';
 import {

@@ -6,9 +6,9 @@ import type { Replica } from '../../protocols/index.ts';
 import { type Candidate, Election } from '../../replication/election.ts';
 import type { Promised } from '../../replication/messages.ts';
 import { storeNode } from '../../store/machine/node.ts';
+import { type StoreGroup, storeTrial } from '../../store/verification/scenarios/system.ts';
 import { parseScenario } from './parse.ts';
 import { type FailingPlan, failingPlan, shrink } from './shrink.ts';
-import { type StoreGroup, storeTrial } from '../../store/verification/scenarios/system.ts';
 import { finish, type Trial } from './trial.ts';
 
 const SCENARIO = `{

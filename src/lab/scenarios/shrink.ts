@@ -1,12 +1,9 @@
-import { exponential, Random } from '../../kernel/index.ts';
-import {
-  type Fault,
-  fewer,
-  fewerFaults,
-  type Minimisation,
-  type Mishap,
-  type StartedFault,
-} from '../../runtimes/sim/index.ts';
+import { exponential } from '../../kernel/logarithm.ts';
+import { Random } from '../../kernel/random.ts';
+import type { StartedFault } from '../../runtimes/sim/aimed-faults.ts';
+import type { Fault } from '../../runtimes/sim/faults.ts';
+import { fewer, fewerFaults, type Minimisation } from '../../runtimes/sim/minimise.ts';
+import type { Mishap } from '../../runtimes/sim/options.ts';
 import type { Failure, Outcome, Plan, Resumable, Trial } from './trial.ts';
 
 export interface FailingPlan<D = unknown> {

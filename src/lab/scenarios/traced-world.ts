@@ -1,6 +1,9 @@
-import { type Address, type AnyProcess, type NodeId, nodeOf, World } from '../../kernel/index.ts';
-import type { CheckedWorld } from '../../runtimes/check/index.ts';
-import type { SimulatedWorld, Statistics } from '../../runtimes/sim/index.ts';
+import { type Address, type NodeId, nodeOf } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import { World } from '../../kernel/spec.ts';
+import type { CheckedWorld } from '../../runtimes/check/process/world.ts';
+import type { Statistics } from '../../runtimes/sim/statistics.ts';
+import type { SimulatedWorld } from '../../runtimes/sim/world.ts';
 
 /** Thrown when a property reads information that traces do not record. */
 export class NotInTraceError extends Error {

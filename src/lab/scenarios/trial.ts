@@ -1,28 +1,17 @@
+import { type NodeId, nodeOf, processOf } from '../../kernel/address.ts';
 import { guarded } from '../../kernel/determinism/guard.ts';
-import {
-  framesOf,
-  type Message,
-  type NodeId,
-  nodeOf,
-  processOf,
-  Random,
-  type StackFrame,
-  type Trace,
-} from '../../kernel/index.ts';
-import {
-  type AimedFault,
-  type Domains,
-  InvariantViolation,
-  lastFaultEndsAtMs,
-  type Mishap,
-  ProcessFailure,
-  type RunObserver,
-  type SimulatedWorld,
-  Simulation,
-  type StartedFault,
-} from '../../runtimes/sim/index.ts';
+import type { Message } from '../../kernel/process.ts';
+import { Random } from '../../kernel/random.ts';
+import { framesOf, type StackFrame } from '../../kernel/thrown.ts';
+import type { Trace } from '../../kernel/trace.ts';
+import type { AimedFault, StartedFault } from '../../runtimes/sim/aimed-faults.ts';
+import type { Domains } from '../../runtimes/sim/domains.ts';
+import { lastFaultEndsAtMs } from '../../runtimes/sim/faults.ts';
 import { LastingFaults } from '../../runtimes/sim/lasting-faults.ts';
+import type { Mishap, RunObserver } from '../../runtimes/sim/options.ts';
+import { Simulation } from '../../runtimes/sim/simulation.ts';
 import { LONGEST_FAULT_MS } from '../../runtimes/sim/swarm.ts';
+import { InvariantViolation, ProcessFailure, type SimulatedWorld } from '../../runtimes/sim/world.ts';
 import { AIMED_STEPS_MAX, type Aim, aimFaults, NO_AIM, RunProfile } from './aim.ts';
 import { THROWN } from './causal-past.ts';
 import { crashLimitsOf, type DrawnWorld, drawWorld } from './draw-world.ts';

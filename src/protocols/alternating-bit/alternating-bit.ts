@@ -3,7 +3,8 @@
  * Scantlebury and Wilkinson, 1969). The sender retransmits one message until it is acknowledged, and then flips the bit.
  * On a link that loses, damages and duplicates but never reorders, that one bit tells a retransmission from the next message.
  */
-import { type Address, address, Process } from '../../kernel/index.ts';
+import { type Address, address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 import { isDamaged, type Summed, withChecksum } from '../transport/checksum.ts';
 

@@ -1,4 +1,4 @@
-import type { Spec, World } from '../../kernel/index.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Receiver, Sender } from './alternating-bit.ts';
 

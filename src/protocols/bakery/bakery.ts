@@ -10,7 +10,7 @@
  * As in the paper, a customer may fail at any point, and restarts outside the critical section with the number 0. It
  * announces the restart, and the others repeat the requests that it has not answered.
  */
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import { Contender, precedes } from '../contender.ts';
 
 /** A reply repeats the `id` of its request. */

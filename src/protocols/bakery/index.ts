@@ -1,4 +1,4 @@
-import type { Spec } from '../../kernel/index.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { spec as exclusion, overtaken } from '../contender.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Customer, NONE } from './bakery.ts';

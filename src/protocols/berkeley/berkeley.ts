@@ -7,7 +7,8 @@
  *   3. Sends a correction to every clock that it has measured, faulty or not.
  * A node that misses a round, or loses its correction in a crash, is corrected in a later round.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 type Message =
   | { readonly type: 'what time?'; readonly askedMs: number }

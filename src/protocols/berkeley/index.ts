@@ -1,4 +1,6 @@
-import { type AnyProcess, address, type Spec, type World } from '../../kernel/index.ts';
+import { address } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { requireCount } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Clock, Leader, OUTLIER_MS, ROUND_TRIP_MS_MAX } from './berkeley.ts';

@@ -6,7 +6,8 @@
  * Two nodes may find a block at the same time. The chain then forks, until one branch is longer. A node that has missed
  * blocks notices the gap when it receives the next one, and requests them.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { type Block, GENESIS, hasProofOfWork, idOf, solve, spend, type Transaction, unspentCoins } from './ledger.ts';
 
 export type Message =

@@ -1,4 +1,5 @@
-import { address, type NodeId, type World } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { World } from '../../kernel/spec.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Input, type Larger, type Nodes, peers } from '../entry.ts';
 import { Miner } from './blockchain.ts';
 import { Forger } from './forger.ts';

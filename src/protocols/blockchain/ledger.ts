@@ -1,5 +1,5 @@
 /** Blocks and transactions, and the rules that make them valid (sections 2 to 6 of the paper). */
-import { hashHex } from '../../kernel/index.ts';
+import { hashHex } from '../../kernel/data/hash.ts';
 
 /** Transfers one coin. This spends the coin, and creates a new one whose id is the hash of the transaction. */
 export interface Transaction {

@@ -1,4 +1,5 @@
-import type { Drawing, DrawingShape, World } from '../../kernel/index.ts';
+import type { Drawing, DrawingShape } from '../../kernel/picture.ts';
+import type { World } from '../../kernel/spec.ts';
 import { errors } from '../picture-table.ts';
 import { Miner } from './blockchain.ts';
 import type { Block } from './ledger.ts';

@@ -1,4 +1,5 @@
-import { hashHex, type Spec, type World } from '../../kernel/index.ts';
+import { hashHex } from '../../kernel/data/hash.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { Miner } from './blockchain.ts';
 import { type Block, idOf, meetsTarget, pay } from './ledger.ts';
 

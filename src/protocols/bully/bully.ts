@@ -7,7 +7,8 @@
  * Step 2 ensures that nodes in normal operation never disagree on the coordinator. A node starts an election when it
  * boots, when its coordinator is silent, or, as the coordinator, when it finds a node that is not in normal operation.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 type Message = {
   readonly type:

@@ -1,4 +1,5 @@
-import { address, type NodeDefinition, type NodeId } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
 import { requireNames } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { checkRecovery, crashStop, simulateRecovery } from '../recovery.ts';

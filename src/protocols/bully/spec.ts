@@ -1,4 +1,4 @@
-import type { Goal, Spec } from '../../kernel/index.ts';
+import type { Goal, Spec } from '../../kernel/spec.ts';
 import { Candidate } from './bully.ts';
 
 export const liveness: Readonly<Record<string, Goal>> = {

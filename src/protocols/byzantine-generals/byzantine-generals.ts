@@ -6,7 +6,8 @@
  *   3. Each lieutenant takes the majority of the order that it received and of the results of the others' OM(m - 1).
  * The system is synchronous, so the absence of a message can be detected. A missing order counts as `retreat`.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 export type Order = 'attack' | 'retreat';
 

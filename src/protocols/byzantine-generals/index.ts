@@ -1,4 +1,4 @@
-import type { NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { generals } from './nodes.ts';
 import { areTooMany, exhaustiveGoals } from './spec.ts';

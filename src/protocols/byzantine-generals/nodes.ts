@@ -1,4 +1,5 @@
-import { address, type NodeDefinition, type NodeId } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
 import type { Nodes } from '../entry.ts';
 import { type Army, Commander, Crashed, Lieutenant } from './byzantine-generals.ts';
 

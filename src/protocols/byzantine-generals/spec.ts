@@ -1,4 +1,4 @@
-import type { Spec, World } from '../../kernel/index.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { Commander, Lieutenant, type Order } from './byzantine-generals.ts';
 
 function loyal<G extends Commander | Lieutenant>(generals: readonly (readonly [unknown, G])[]): G[] {

@@ -6,7 +6,8 @@
  * An unreachable or crashed cache delays a write by at most one term. An origin that restarts honours every lease that it
  * may have granted for a full term.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 /** Identifies a fetch by the cache's incarnation and local time. The term is counted from that time. */
 interface Request {

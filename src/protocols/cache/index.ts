@@ -1,4 +1,5 @@
-import { type AnyProcess, address, type NodeDefinition, type NodeId } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { AnyProcess, NodeDefinition } from '../../kernel/process.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes } from '../entry.ts';
 import { Cache, Origin, type Update, Writer } from './cache.ts';

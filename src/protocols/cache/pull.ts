@@ -1,5 +1,5 @@
 /** Caching by time to live: the origin never contacts its caches, so no write waits, and a read may be stale. */
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import type { Nodes } from '../entry.ts';
 import { Origin } from './cache.ts';
 import { SMALL, system } from './index.ts';

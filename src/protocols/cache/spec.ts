@@ -1,4 +1,4 @@
-import type { Spec, World } from '../../kernel/index.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { Cache, Origin, Writer } from './cache.ts';
 
 const acknowledged = (world: World): number => world.all(Writer)[0]?.[1].written ?? 0;

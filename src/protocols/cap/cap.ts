@@ -4,7 +4,8 @@
  * These replicas choose consistency. A write is acknowledged only when both have it, so no write completes during a
  * partition. `cap/silent` shows the lost availability, and `cap/mistake` the stale read of the opposite choice.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 /** Values only increase, so a value is also its own version. */
 type Message =

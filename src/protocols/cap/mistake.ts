@@ -1,4 +1,4 @@
-import type { Spec } from '../../kernel/index.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import type { Lesson, Nodes } from '../entry.ts';
 import { Copy } from './cap.ts';
 import { pair } from './index.ts';

@@ -1,5 +1,5 @@
 /** The price of consistency: the replicas of `cap` never return stale data, but a partition makes them unavailable. */
-import type { Spec, World } from '../../kernel/index.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import type { Checked } from '../entry.ts';
 import { Client, Copy } from './cap.ts';
 import { fresh } from './spec.ts';

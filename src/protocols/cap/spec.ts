@@ -1,4 +1,4 @@
-import type { World } from '../../kernel/index.ts';
+import type { World } from '../../kernel/spec.ts';
 import { Client } from './cap.ts';
 
 /** Consistency: a read returns the last acknowledged write or a later one. */

@@ -4,7 +4,7 @@
  *   VT(m)[i] = VT(p)[i] + 1, and VT(m)[k] <= VT(p)[k] for every other k.
  * Members relay every message, so a crashed sender cannot leave a dependency that only some correct members have.
  */
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import type { Post } from '../group.ts';
 import { DiffusingMember } from '../reliable-multicast/reliable-multicast.ts';
 

@@ -1,4 +1,4 @@
-import type { Spec } from '../../kernel/index.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { inOrderOfAuthors, inOrderOfCauses, integrity } from '../group.ts';
 import { group, type Make } from '../reliable-multicast/index.ts';

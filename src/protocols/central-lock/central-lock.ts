@@ -5,7 +5,8 @@
  *   3. The member sends `released` when it leaves, and the coordinator grants the next request.
  * The only crash that is tolerated is that of a member which neither holds nor has requested the lock.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { Contender } from '../contender.ts';
 
 type Message = { readonly type: 'ask' } | { readonly type: 'granted' } | { readonly type: 'released' };

@@ -1,4 +1,5 @@
-import { address, type NodeId, type Spec } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import { Contender, spec as exclusion } from '../contender.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';

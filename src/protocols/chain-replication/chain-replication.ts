@@ -7,8 +7,10 @@
  *   - A middle server: its predecessor sends the unacknowledged updates (the paper's Sent list) to the new successor.
  * A recovered server joins at the tail, and serves only once it has copied the history of its predecessor.
  */
+
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, Process } from '../../kernel/index.ts';
+import { Process } from '../../kernel/process.ts';
 import { EMPTY_STATE, execute, type KeyValueState, type Reply, type Request } from '../key-value.ts';
 import type { Configuration, Message, Propagate, Transfer, Update } from './messages.ts';
 

@@ -1,5 +1,6 @@
-import { type AnyProcess, address, type NodeId } from '../../kernel/index.ts';
 import { fixedChain, type Make } from '../../compat/protocols/fixed-chain.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import type { Operation } from '../key-value.ts';
 import { mixedWorkload, type Workload } from '../key-value-clients.ts';

@@ -1,4 +1,5 @@
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import type { Configuration, Member, Message } from './messages.ts';
 
 /** Must exceed the longest round trip, including the disk writes that a probe and its answer wait for. */

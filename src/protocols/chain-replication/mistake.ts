@@ -1,4 +1,4 @@
-import { type Address, address } from '../../kernel/index.ts';
+import { type Address, address } from '../../kernel/address.ts';
 import type { Checked, Lesson, Nodes } from '../entry.ts';
 import type { Request } from '../key-value.ts';
 import type { Workload } from '../key-value-clients.ts';

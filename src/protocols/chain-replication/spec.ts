@@ -1,4 +1,5 @@
-import type { Address, Spec, World } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { allOperationsComplete, linearizable } from '../key-value-clients.ts';
 import { Replica } from './chain-replication.ts';
 import { Master } from './master.ts';

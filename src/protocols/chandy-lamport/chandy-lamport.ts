@@ -6,7 +6,8 @@
  *      messages that arrive on it after the bank has recorded, and before that channel's marker.
  * Channels must be reliable and FIFO, and no bank may crash.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 
 type Message = { readonly type: 'money'; readonly amount: number } | { readonly type: 'marker' };

@@ -1,4 +1,4 @@
-import { address, type NodeId } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
 import { type About, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
 import { Bank } from './chandy-lamport.ts';
 import { BALANCE } from './spec.ts';

@@ -1,4 +1,4 @@
-import type { Spec, World } from '../../kernel/index.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { Bank } from './chandy-lamport.ts';
 
 /** The initial balance of each bank. */

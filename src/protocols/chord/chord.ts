@@ -12,7 +12,8 @@
  * With successor lists of length r, the ring must start with r + 1 members that stay up (the stable base), and failures
  * must leave every member a live successor.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { ceilLog2 } from '../ceil-log2.ts';
 import { clockwiseFrom, distance, isBetween, type Peer, RING } from './identifiers.ts';
 

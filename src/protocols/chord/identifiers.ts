@@ -1,4 +1,4 @@
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 
 export const IDENTIFIER_BITS = 6;
 /** Number of identifiers on the ring. Nodes and keys share this space. */

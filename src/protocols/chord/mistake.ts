@@ -1,4 +1,4 @@
-import type { Spec } from '../../kernel/index.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import type { Checked, Lesson, Nodes } from '../entry.ts';
 import { Node } from './chord.ts';
 import { ring, spec as whole } from './index.ts';

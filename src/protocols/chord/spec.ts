@@ -1,4 +1,5 @@
-import type { Address, Goal, Spec, World } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import type { Goal, Spec, World } from '../../kernel/spec.ts';
 import { ceilLog2 } from '../ceil-log2.ts';
 import { Node } from './chord.ts';
 import { clockwiseFrom, distance, isBetween, type Peer, RING } from './identifiers.ts';

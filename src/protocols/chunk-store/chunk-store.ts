@@ -7,8 +7,11 @@
  * Reads therefore succeed with one chunkserver down. A crash of the master aborts the operations in progress, and the
  * client must retry them.
  */
+
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, hashHex, Process } from '../../kernel/index.ts';
+import { hashHex } from '../../kernel/data/hash.ts';
+import { Process } from '../../kernel/process.ts';
 import { CODINGS, type Piece } from './coding.ts';
 
 /** Identifies a piece. A chunk's handle is the hash of its contents, so a late or repeated write changes nothing. */

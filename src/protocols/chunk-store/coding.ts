@@ -1,4 +1,5 @@
-import { decode, encode } from '../../kernel/index.ts';
+import { decode } from '../../kernel/data/decode.ts';
+import { encode } from '../../kernel/data/encode.ts';
 
 /** A copy of a chunk, half of it, or the parity of the halves. `length` is the size of the whole chunk in bytes. */
 export interface Piece {

@@ -1,4 +1,5 @@
-import { hashHex, type Spec, type World } from '../../kernel/index.ts';
+import { hashHex } from '../../kernel/data/hash.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { ChunkServer, FileService, keyOf, piecesOf } from './chunk-store.ts';
 
 function master(condition: (service: FileService, world: World) => boolean): (world: World) => boolean {

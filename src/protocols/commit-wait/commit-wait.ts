@@ -8,8 +8,10 @@
  *
  * The workload is a chain: when a site's transaction has committed, the next site begins its own.
  */
+
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, Process } from '../../kernel/index.ts';
+import { Process } from '../../kernel/process.ts';
 
 type Message =
   /** `seen` is the timestamp of the previous transaction. Only the specification uses it. */

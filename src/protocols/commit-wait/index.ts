@@ -1,4 +1,6 @@
-import { type AnyProcess, address, type Spec } from '../../kernel/index.ts';
+import { address } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import type { About, Checked, Input, Larger, Nodes } from '../entry.ts';
 import { FirstSite, Site, UNCERTAINTY_MS } from './commit-wait.ts';
 

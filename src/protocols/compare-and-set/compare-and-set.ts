@@ -6,7 +6,8 @@
  *   3. If the comparison fails, another adder has succeeded. The adder starts again.
  * No adder holds a lock, so an adder that crashes at any point blocks no other.
  */
-import { type Address, address, Process } from '../../kernel/index.ts';
+import { type Address, address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 type Message =
   | { readonly type: 'read' }

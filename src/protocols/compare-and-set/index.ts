@@ -1,4 +1,6 @@
-import type { AnyProcess, NodeId, Spec } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Adder, Cell } from './compare-and-set.ts';

@@ -5,7 +5,8 @@
  *   - From there on, each adds 1 / window, which is one packet every round trip: additive increase.
  *   - A timeout sets the limit to half the window, and the window to 1: multiplicative decrease.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 
 type Message =

@@ -1,4 +1,4 @@
-import type { Spec, World } from '../../kernel/index.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { Router, Sender } from './congestion-control.ts';
 
 /** Builds a step property from a check of one sender before and after the step. */

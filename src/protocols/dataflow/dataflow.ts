@@ -5,8 +5,10 @@
  *   2. The worker computes narrow dependencies itself, and fetches wide dependencies from the other workers.
  * After a timeout, the request goes to the next worker, which recomputes the partition from its lineage.
  */
+
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, Process } from '../../kernel/index.ts';
+import { Process } from '../../kernel/process.ts';
 
 export type Rows = readonly string[];
 

@@ -1,4 +1,4 @@
-import type { Spec, World } from '../../kernel/index.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { Driver, type Rows, Worker } from './dataflow.ts';
 
 /** Computes a dataset sequentially, without partitions. */

@@ -6,7 +6,8 @@
  * All acquire forks in the same global order, so the wait-for graph has no cycle and there is no deadlock.
  * A philosopher that crashes never releases its forks.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 interface Message {
   readonly type: 'take' | 'taken' | 'back';

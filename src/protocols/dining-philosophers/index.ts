@@ -1,4 +1,5 @@
-import { type Address, address, type Spec } from '../../kernel/index.ts';
+import { type Address, address } from '../../kernel/address.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { requireCount } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Fork, Philosopher } from './dining-philosophers.ts';

@@ -1,4 +1,5 @@
-import { type Address, address, Process } from '../../kernel/index.ts';
+import { type Address, address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 type Message =
   | { readonly type: 'acquire' }

@@ -3,7 +3,7 @@
  * Toueg, 1993). A member holds a message back until it has delivered all earlier messages of the same sender.
  * If a crashed sender leaves a gap, every correct member stops at that same gap.
  */
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import type { Post } from '../group.ts';
 import { DiffusingMember } from '../reliable-multicast/reliable-multicast.ts';
 

@@ -6,7 +6,8 @@
  *   3. The target commits the file only if the end-to-end checksum matches, and reports the result.
  * The source retries the whole transfer until it hears of a commit.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { checksum, isDamaged, type Summed, withChecksum } from '../transport/checksum.ts';
 
 interface Block {

@@ -1,4 +1,6 @@
-import { type AnyProcess, address, type Spec } from '../../kernel/index.ts';
+import { address } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { requireCount } from '../bounds.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes } from '../entry.ts';
 import { Relay, Source, Target } from './file-transfer.ts';

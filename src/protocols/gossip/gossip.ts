@@ -1,4 +1,5 @@
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 
 /** A grow-only counter: the highest known count of each node. */

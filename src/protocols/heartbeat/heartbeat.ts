@@ -1,4 +1,4 @@
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import { BEAT_MS, Detector } from '../detector.ts';
 
 const INITIAL_TIMEOUT_MS = 3 * BEAT_MS;

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
 import { requireNames } from '../bounds.ts';
 import { asynchronousLiveness } from '../detector.ts';
 import { type About, type Checked, type Larger, type Nodes, peers } from '../entry.ts';

@@ -1,4 +1,4 @@
-import type { Spec } from '../../kernel/index.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { BEAT_MS, spec as detector } from '../detector.ts';
 import { Heartbeat } from './heartbeat.ts';
 

@@ -3,7 +3,8 @@
  * and sends a request line and an empty line. The server sends a status line, headers, an empty line and the body.
  * The server is stateless and GET is safe, so a client that gets no complete response retries on a new connection.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { isDamaged } from '../transport/checksum.ts';
 import { Connection, connectionNumber, type Retransmit, type Segment } from '../transport/transport.ts';
 

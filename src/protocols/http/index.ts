@@ -1,4 +1,6 @@
-import { type AnyProcess, address, type NodeDefinition, type Spec, type World } from '../../kernel/index.ts';
+import { address } from '../../kernel/address.ts';
+import type { AnyProcess, NodeDefinition } from '../../kernel/process.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes } from '../entry.ts';
 import { Browser, NOT_FOUND, Server } from './http.ts';

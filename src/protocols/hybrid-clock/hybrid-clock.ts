@@ -5,7 +5,8 @@
  * increments c. Timestamps respect happened-before, and l differs from physical time by at most the clock skew.
  * A timestamp is durable before it is sent, so a restarted node never issues it again.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 export interface Hybrid {
   /** The paper's l: the highest physical time that the node has heard of. */

@@ -1,4 +1,5 @@
-import { type AnyProcess, address } from '../../kernel/index.ts';
+import { address } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Clock } from './hybrid-clock.ts';

@@ -1,4 +1,4 @@
-import type { Spec } from '../../kernel/index.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { Clock, type Hybrid, isLater } from './hybrid-clock.ts';
 
 const format = ({ ms, count }: Hybrid): string => `(${ms}, ${count})`;

@@ -5,7 +5,8 @@
  *   IR2. A message carries the sender's clock, and the receiver advances its own clock beyond that timestamp.
  * A timestamp is durable before it is sent, so a restarted process never issues it again.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 
 interface Stamped {

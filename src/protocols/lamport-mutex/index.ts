@@ -1,4 +1,5 @@
-import type { NodeId, Spec } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import { spec as exclusion, overtaken } from '../contender.ts';
 import { type About, type Checked, type Larger, type Nodes, peers } from '../entry.ts';

@@ -8,7 +8,7 @@
  *   5. Enter when the own request is first in the queue, and every other process has sent a later timestamp.
  * Channels must be FIFO: only then does rule 5 imply that no earlier request is in flight. Any crash halts the system.
  */
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import { Contender, precedes } from '../contender.ts';
 
 interface Message {

@@ -1,4 +1,6 @@
-import { type Address, type AnyProcess, address, nodeOf, type Spec, type World } from '../../kernel/index.ts';
+import { type Address, address, nodeOf } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes } from '../entry.ts';
 import { simulateRecovery } from '../recovery.ts';
 import { DRIFT_MAX, Grantor, Holder, type Message } from './lease.ts';

@@ -1,4 +1,5 @@
-import { type AnyProcess, address } from '../../kernel/index.ts';
+import { address } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes } from '../entry.ts';
 import { Crashed, Machine, Player, SharedStorage } from './lockstep.ts';
 

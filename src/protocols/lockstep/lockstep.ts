@@ -6,7 +6,8 @@
  *      cut off, so it first performs an atomic test-and-set on the shared storage. The loser halts: no split brain.
  * The replicated program adds up the rolls of a die.
  */
-import { type Address, address, Process } from '../../kernel/index.ts';
+import { type Address, address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 /** An input, with the outcome of the non-deterministic event that it caused. */
 interface LogEntry {

@@ -1,7 +1,8 @@
-import type { Spec } from '../../kernel/index.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import type { Checked, Lesson, Nodes } from '../entry.ts';
-import { spec as full, table } from './index.ts';
+import { table } from './index.ts';
 import { Machine } from './lockstep.ts';
+import { spec as full } from './spec.ts';
 
 export * from './index.ts';
 

@@ -1,4 +1,5 @@
-import type { Address, Spec, World } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { Crashed, Machine, Player, SharedStorage } from './lockstep.ts';
 
 const live = (world: World): (readonly [Address, Machine])[] =>

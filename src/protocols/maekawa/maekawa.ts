@@ -8,7 +8,7 @@
  *   3. The node enters when its whole quorum is locked, and sends `release` when it leaves.
  * Channels must be reliable and FIFO. A crashed node blocks every node whose quorum contains it.
  */
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import { Contender, precedes, type Request } from '../contender.ts';
 
 interface Message {

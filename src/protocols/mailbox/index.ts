@@ -1,4 +1,6 @@
-import { type AnyProcess, address, type NodeId, type Spec } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Mailbox, Reader, Writer } from './mailbox.ts';

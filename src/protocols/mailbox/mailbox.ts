@@ -5,7 +5,8 @@
  * The queues of blocked producers and consumers play the role of the paper's two counting semaphores.
  * Nothing is durable or retransmitted, so a crash or a lost message loses letters.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 
 type Message =

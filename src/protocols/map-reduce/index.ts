@@ -1,4 +1,5 @@
-import { type AnyProcess, address, type NodeId } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
 import {
   type About,
   ALL_BUT_CRASHES,

@@ -6,8 +6,10 @@
  * and only the first result counts. A completed map task runs again if its output is lost with its worker. If the
  * coordinator crashes, the job is aborted and the client must submit it again.
  */
+
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, Process } from '../../kernel/index.ts';
+import { Process } from '../../kernel/process.ts';
 import type { TextFile } from '../entry.ts';
 import { type Counts, countWords, partOf, sumOf } from './word-count.ts';
 

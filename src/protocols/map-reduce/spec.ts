@@ -1,4 +1,4 @@
-import type { Spec, World } from '../../kernel/index.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { Coordinator, Worker } from './map-reduce.ts';
 import { countWords } from './word-count.ts';
 

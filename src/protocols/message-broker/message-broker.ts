@@ -5,7 +5,8 @@
  *   3. The consumer logs its work before it acknowledges, and the broker then removes the message.
  * Delivery is at least once, whichever node crashes. The consumer discards redeliveries, so it processes a message once.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 interface Published {
   readonly number: number;

@@ -1,4 +1,4 @@
-import type { Spec, World } from '../../kernel/index.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { Broker, Consumer, matches, Publisher } from './message-broker.ts';
 
 interface QueueState {

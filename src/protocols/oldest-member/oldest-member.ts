@@ -4,7 +4,8 @@
  *   - Each member pings the next older one, and the leader pings all. A timeout is broadcast as a failure.
  *   - A restarted member asks all members for their ranks, and joins as the youngest.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 type Message =
   | { readonly type: 'join' }

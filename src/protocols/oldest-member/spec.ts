@@ -1,4 +1,4 @@
-import type { Goal, Spec } from '../../kernel/index.ts';
+import type { Goal, Spec } from '../../kernel/spec.ts';
 import { Member } from './oldest-member.ts';
 
 export const liveness: Readonly<Record<string, Goal>> = {

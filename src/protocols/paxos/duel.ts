@@ -3,7 +3,8 @@
  * promises a ballot to one proposer, and the other starts a higher ballot before any acceptor has voted. The
  * counterexample repeats this for three ballots, and could continue forever.
  */
-import type { AnyProcess, Spec, World } from '../../kernel/index.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import type { Checked, Nodes } from '../entry.ts';
 import { parliament, check as small } from './index.ts';
 import { Acceptor, type Message, Proposer } from './paxos.ts';

@@ -1,4 +1,4 @@
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import { type Message, Proposer } from './paxos.ts';
 
 const LOSSY_BALLOTS = 4;

@@ -8,7 +8,8 @@
  * Promises, votes and ballots are persisted before they are sent, so any node may crash and recover. A proposer that
  * times out starts a higher ballot.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 export type Message =
   | { readonly type: 'prepare'; readonly ballot: number }

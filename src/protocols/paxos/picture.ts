@@ -1,4 +1,5 @@
-import type { Drawing, DrawingColor, World } from '../../kernel/index.ts';
+import type { Drawing, DrawingColor } from '../../kernel/picture.ts';
+import type { World } from '../../kernel/spec.ts';
 import { colorOf, downRow, errors, type TableCell, type TableRow, table } from '../picture-table.ts';
 import { Acceptor, Proposer, type Vote } from './paxos.ts';
 

@@ -1,4 +1,4 @@
-import type { Goal, Invariant, Spec, World } from '../../kernel/index.ts';
+import type { Goal, Invariant, Spec, World } from '../../kernel/spec.ts';
 import { Acceptor, Proposer, type Vote } from './paxos.ts';
 
 const proposersOf = (world: World): Proposer[] => world.all(Proposer).map(([, proposer]) => proposer);

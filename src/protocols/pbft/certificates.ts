@@ -1,6 +1,8 @@
 /** Quorum sizes, and the validation of the proofs that replicas pass on (sections 4.3 and 4.4 of the paper). */
+
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, hashHex } from '../../kernel/index.ts';
+import { hashHex } from '../../kernel/data/hash.ts';
 import {
   digestOf,
   hasValidSignature,

@@ -1,4 +1,5 @@
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { faultyMaxOf, primaryOf } from './certificates.ts';
 import { type Message, type Reply, signRequest } from './messages.ts';
 import type { Options } from './pbft.ts';

@@ -1,4 +1,5 @@
-import { type Address, type AnyProcess, address, type NodeId } from '../../kernel/index.ts';
+import { type Address, address, type NodeId } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
 import type { Nodes } from '../entry.ts';
 import { faultyMaxOf } from './certificates.ts';
 import { Client } from './client.ts';

@@ -1,4 +1,5 @@
-import type { AnyProcess, NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Input, type Larger, type Nodes } from '../entry.ts';
 import { Client } from './client.ts';
 import { deploy, type Make, smallest } from './deployment.ts';

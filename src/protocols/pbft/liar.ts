@@ -2,7 +2,9 @@
  * Faulty replicas. They can send anything, except that they cannot sign for a correct replica or client.
  * They act as faulty clients too, and so have requests of their own to equivocate with.
  */
-import { type Address, hashHex, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { hashHex } from '../../kernel/data/hash.ts';
+import { Process } from '../../kernel/process.ts';
 import { primaryOf } from './certificates.ts';
 import {
   type Checkpoint,

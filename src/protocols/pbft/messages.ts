@@ -1,4 +1,5 @@
-import { type Address, hashHex } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { hashHex } from '../../kernel/data/hash.ts';
 
 /** The paper's ⟨REQUEST, o, t, c⟩: `text` is the operation, and `number` the client's timestamp. */
 export interface Request {

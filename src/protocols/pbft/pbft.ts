@@ -9,7 +9,9 @@
  * messages, and proposes again every request that they prove to be prepared. The timeout is for the oldest waiting
  * request, as in Castro's thesis, so a primary cannot keep its view by serving only some clients.
  */
-import { type Address, hashHex, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { hashHex } from '../../kernel/data/hash.ts';
+import { Process } from '../../kernel/process.ts';
 import {
   faultyMaxOf,
   isAuthentic,

@@ -2,6 +2,8 @@
  * The form of a valid message. A faulty replica can leave out a signature, pick a view between two whole numbers, or
  * put a signed message of another type into a proof, so a replica checks the form before it reads any field.
  */
+
+import type { Address } from '../../kernel/address.ts';
 import {
   count,
   type Fields,
@@ -16,7 +18,6 @@ import {
   union,
   type Variants,
 } from '../../kernel/data/schema.ts';
-import type { Address } from '../../kernel/index.ts';
 import type {
   Checkpoint,
   Message,

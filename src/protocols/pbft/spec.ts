@@ -1,4 +1,5 @@
-import type { Address, Invariant, Spec, World } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import type { Invariant, Spec, World } from '../../kernel/spec.ts';
 import { primaryOf } from './certificates.ts';
 import { Client } from './client.ts';
 import { BusyPrimary, Liar } from './liar.ts';

@@ -1,4 +1,4 @@
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import { asynchronousLiveness } from '../detector.ts';
 import { type Checked, type Larger, type Lesson, type Nodes, peers } from '../entry.ts';
 import { checkRecovery } from '../recovery.ts';

@@ -1,4 +1,4 @@
-import { logarithm } from '../../kernel/index.ts';
+import { logarithm } from '../../kernel/logarithm.ts';
 
 /** The Chebyshev fit of erfc from "Numerical Recipes", highest power first. Its relative error is about 1e-7. */
 const COEFFICIENTS = [

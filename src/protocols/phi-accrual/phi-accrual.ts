@@ -1,4 +1,4 @@
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import { requireCount } from '../bounds.ts';
 import { BEAT_MS, Detector } from '../detector.ts';
 import { deviationsAt } from './normal-tail.ts';

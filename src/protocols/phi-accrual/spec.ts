@@ -1,4 +1,5 @@
-import { type Invariant, nodeOf, type Spec, type World } from '../../kernel/index.ts';
+import { nodeOf } from '../../kernel/address.ts';
+import type { Invariant, Spec, World } from '../../kernel/spec.ts';
 import { BEAT_MS, spec as detector } from '../detector.ts';
 import { phiOf } from './normal-tail.ts';
 import { PHI, PhiAccrual } from './phi-accrual.ts';

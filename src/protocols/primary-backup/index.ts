@@ -1,5 +1,7 @@
+import { address, type NodeId, nodeOf } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type AnyProcess, address, type NodeId, nodeOf, type World } from '../../kernel/index.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import type { World } from '../../kernel/spec.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes } from '../entry.ts';
 import { mixedWorkload, type Workload } from '../key-value-clients.ts';
 import { serverAddresses } from '../server-names.ts';

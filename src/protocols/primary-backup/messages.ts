@@ -1,4 +1,4 @@
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import type { KeyValueState, Reply, Request } from '../key-value.ts';
 
 export interface View {

@@ -6,7 +6,8 @@
  *   3. If the primary fails, the view service promotes the backup.
  * A deposed primary may not know of the new view. It cannot reply, even to a read, because its former backup ignores it.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { EMPTY_STATE, execute, type KeyValueState, type Reply, type Request } from '../key-value.ts';
 import { type Forward, type Message, PING_INTERVAL_MS, type Transfer, type View } from './messages.ts';
 

@@ -1,4 +1,5 @@
-import { equal, type Spec, type World } from '../../kernel/index.ts';
+import { equal } from '../../kernel/data/equal.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { allOperationsComplete, clientsIn, linearizable } from '../key-value-clients.ts';
 import { Server } from './primary-backup.ts';
 import { ViewService } from './view-service.ts';

@@ -1,4 +1,4 @@
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import type { Checked, Nodes } from '../entry.ts';
 import { execute, type Request } from '../key-value.ts';
 import { keyValueService, check as small } from './index.ts';

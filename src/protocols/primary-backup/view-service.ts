@@ -1,5 +1,6 @@
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, Process } from '../../kernel/index.ts';
+import { Process } from '../../kernel/process.ts';
 import { type Message, PING_INTERVAL_MS, type View } from './messages.ts';
 
 type Timer = { readonly type: 'silent'; readonly server: Address };

@@ -7,7 +7,8 @@
  * Copies persist their version and clients their round, so any node may crash and recover. A write that a crash
  * interrupts may take effect at any later time, or never.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 /** Identifies one write, and stands for its value. Versions are ordered by number, then writer, then round. */
 export interface Version {

@@ -1,4 +1,5 @@
-import type { Address, Goal, Invariant, NodeId, Spec, World } from '../../kernel/index.ts';
+import type { Address, NodeId } from '../../kernel/address.ts';
+import type { Goal, Invariant, Spec, World } from '../../kernel/spec.ts';
 import { Client, Copy, type Done, isNewer, NONE, type Version } from './quorum-register.ts';
 
 const describe = ({ number, writer }: Version): string =>

@@ -1,4 +1,5 @@
-import type { Address, AnyProcess } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
 import { type Message, Server } from './raft.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import type { Request } from '../key-value.ts';
 import { KeyValueClients, type Workload } from '../key-value-clients.ts';
 import type { Redirect } from './raft.ts';

@@ -1,4 +1,6 @@
-import { type Address, type AnyProcess, type NodeId, nodeOf, type World } from '../../kernel/index.ts';
+import { type Address, type NodeId, nodeOf } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import type { World } from '../../kernel/spec.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
 import { mixedWorkload, type Workload } from '../key-value-clients.ts';
 import { serverAddresses } from '../server-names.ts';

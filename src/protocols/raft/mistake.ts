@@ -1,4 +1,4 @@
-import type { Spec } from '../../kernel/index.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import type { Checked, Lesson, Nodes } from '../entry.ts';
 import { BoundedServer } from './bounded.ts';
 import { servers, check as small } from './index.ts';

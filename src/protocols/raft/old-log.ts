@@ -1,4 +1,4 @@
-import type { Spec } from '../../kernel/index.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import type { Nodes } from '../entry.ts';
 import { BoundedServer } from './bounded.ts';
 import { servers } from './index.ts';

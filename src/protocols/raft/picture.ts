@@ -1,4 +1,5 @@
-import type { Drawing, World } from '../../kernel/index.ts';
+import type { Drawing } from '../../kernel/picture.ts';
+import type { World } from '../../kernel/spec.ts';
 import { colorOf, downRow, errors, lastNumbers, type TableCell, table } from '../picture-table.ts';
 import { Server } from './raft.ts';
 import { couldWin } from './spec.ts';

@@ -8,8 +8,10 @@
  *   3. An entry of the leader's term is committed once a majority has it, and so are all entries before it.
  * A server that crashes recovers its term, vote and log, and rebuilds its state machine as it learns the commit index.
  */
+
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, Process } from '../../kernel/index.ts';
+import { Process } from '../../kernel/process.ts';
 import { EMPTY_STATE, execute, type KeyValueState, type Reply, type Request } from '../key-value.ts';
 
 export interface LogEntry {

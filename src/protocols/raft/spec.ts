@@ -1,4 +1,6 @@
-import { type Address, equal, type Spec, type World } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { equal } from '../../kernel/data/equal.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { allOperationsComplete, linearizable } from '../key-value-clients.ts';
 import { type LogEntry, Server } from './raft.ts';
 

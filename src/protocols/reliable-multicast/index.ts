@@ -1,4 +1,5 @@
-import { type AnyProcess, address, type NodeDefinition, type NodeId } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { AnyProcess, NodeDefinition } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { ReliableMember } from './reliable-multicast.ts';

@@ -3,7 +3,7 @@
  * 1993). A member that receives a message for the first time relays it and delivers it.
  * If the sender crashes after it has reached only some members, any correct member among them completes the broadcast.
  */
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import { Member, nameOf, type Post } from '../group.ts';
 
 interface Message<P extends Post> {

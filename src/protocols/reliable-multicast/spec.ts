@@ -1,4 +1,5 @@
-import type { Address, Spec, World } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { allAreUp, integrity, isSame, type Post } from '../group.ts';
 import { DiffusingMember } from './reliable-multicast.ts';
 

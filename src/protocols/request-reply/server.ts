@@ -1,4 +1,5 @@
-import { type Address, nodeOf, Process } from '../../kernel/index.ts';
+import { type Address, nodeOf } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { type Agreement, duplicateLifetimeMs, isTimely, retrySpanMs } from './agreement.ts';
 import type { Abandon, CallId, Exterminate, Request, RequestReplyMessage, Result } from './messages.ts';
 import { bytesOf, type Entry, ReplyCache } from './reply-cache.ts';

@@ -5,7 +5,7 @@
  *   3. The node enters the critical section when all others have replied.
  * Messages may be reordered. Every node must reply, so one crash or lost message blocks the others.
  */
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import { Contender, precedes } from '../contender.ts';
 
 type Message = { readonly type: 'request'; readonly time: number } | { readonly type: 'reply' };

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
 import { type About, type Checked, type Larger, type Nodes, ring } from '../entry.ts';
 import { Candidate } from './ring-election.ts';
 import { requireValidRing } from './valid-ring.ts';

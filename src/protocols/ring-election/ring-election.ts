@@ -1,4 +1,5 @@
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 interface Candidacy {
   readonly type: 'candidacy';

@@ -5,8 +5,10 @@
  * Every hop is acknowledged. Without an ack, the sender tries the node after the silent one. Announcements of
  * concurrent elections can overtake each other, so the leader repeats its announcement periodically.
  */
+
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, Process } from '../../kernel/index.ts';
+import { Process } from '../../kernel/process.ts';
 
 /** `visited` lists the nodes that the message has passed, starting with its initiator. */
 type Token =

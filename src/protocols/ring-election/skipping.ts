@@ -1,5 +1,6 @@
 /** The variant `ring-election/skipping`, which tolerates crashes if timeouts are accurate. */
-import { address, type Goal, type NodeId, type Spec, type World } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { Goal, Spec, World } from '../../kernel/spec.ts';
 import type { Checked, Larger, Nodes } from '../entry.ts';
 import { checkRecovery, crashStop, simulateRecovery } from '../recovery.ts';
 import { SkippingCandidate } from './skipping-candidate.ts';

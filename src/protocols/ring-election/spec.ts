@@ -1,4 +1,4 @@
-import type { Spec } from '../../kernel/index.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { Candidate } from './ring-election.ts';
 
 export const spec: Spec = {

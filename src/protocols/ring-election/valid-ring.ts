@@ -1,4 +1,4 @@
-import type { NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
 import { requireNames } from '../bounds.ts';
 
 /** Throws a RangeError unless the ring has a node, and all names and numbers are distinct. */

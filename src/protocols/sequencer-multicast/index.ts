@@ -1,4 +1,6 @@
-import { type AnyProcess, address, type NodeId, type Spec, type World } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
 import { allAreShown, inOneOrder, integrity } from '../group.ts';

@@ -5,7 +5,8 @@
  *   3. Members deliver in sequence-number order, and ask the sequencer for whatever they are missing.
  * While the sequencer is down nothing is ordered. It recovers the sequence from its log.
  */
-import { type Address, address, Process } from '../../kernel/index.ts';
+import { type Address, address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { isSame, Member, type Post } from '../group.ts';
 
 type Message =

@@ -1,4 +1,5 @@
-import { address, type NodeDefinition, type NodeId } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
 import { type Guarantees, Replica, Session } from './sessions.ts';

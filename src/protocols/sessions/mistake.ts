@@ -1,5 +1,6 @@
 import type { Lesson, Nodes } from '../entry.ts';
-import { ALL, type Guarantees, store } from './index.ts';
+import { ALL, store } from './index.ts';
+import type { Guarantees } from './sessions.ts';
 
 export * from './index.ts';
 

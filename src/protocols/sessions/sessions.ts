@@ -9,8 +9,10 @@
  *
  * A replica that is behind does not respond, and the session retries.
  */
+
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, Process } from '../../kernel/index.ts';
+import { Process } from '../../kernel/process.ts';
 
 /** A set of writes: for each replica, the number of writes that it accepted. */
 export type Vector = ReadonlyMap<Address, number>;

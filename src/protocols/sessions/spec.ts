@@ -1,4 +1,4 @@
-import type { Invariant, Spec, World } from '../../kernel/index.ts';
+import type { Invariant, Spec, World } from '../../kernel/spec.ts';
 import { type Done, dominates, Replica, Session } from './sessions.ts';
 
 /** Each of a session's operations of the `later` type sees all of its previous operations of the `earlier` type. */

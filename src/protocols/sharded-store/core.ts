@@ -1,4 +1,5 @@
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import type { Merge, Message, Of, ShardMap, SourceState, Split } from './messages.ts';
 
 interface CoreRecord {

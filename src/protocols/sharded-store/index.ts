@@ -1,4 +1,6 @@
-import { type AnyProcess, address, type Boot, nodeOf, Process, type Spec } from '../../kernel/index.ts';
+import { address, nodeOf } from '../../kernel/address.ts';
+import { type AnyProcess, type Boot, Process } from '../../kernel/process.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import type { About, Checked, Input, Larger, Nodes } from '../entry.ts';
 import type { Request } from './client.ts';
 import type { Message } from './messages.ts';

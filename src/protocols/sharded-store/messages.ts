@@ -1,4 +1,4 @@
-import { type Address, address } from '../../kernel/index.ts';
+import { type Address, address } from '../../kernel/address.ts';
 import type { Receipt, Row, Transaction, Versions } from './transaction.ts';
 
 /** Keys are put into partitions by a number made of each key, or by where they lie in the order of keys. */

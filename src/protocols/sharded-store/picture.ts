@@ -1,4 +1,5 @@
-import type { Drawing, World } from '../../kernel/index.ts';
+import type { Drawing } from '../../kernel/picture.ts';
+import type { World } from '../../kernel/spec.ts';
 import { errors, stack, type TableCell, type TableRow, table } from '../picture-table.ts';
 import { Client } from './client.ts';
 import { Coordinator } from './coordinator.ts';

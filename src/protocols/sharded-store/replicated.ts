@@ -1,4 +1,4 @@
-import { Process } from '../../kernel/index.ts';
+import { Process } from '../../kernel/process.ts';
 import type { Message } from './messages.ts';
 
 const LEASE_MS = 50;

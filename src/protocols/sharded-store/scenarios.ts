@@ -1,5 +1,5 @@
 /** Each scenario is just large enough for some rules to matter. The group left has a and b; right has c and d. */
-import { address } from '../../kernel/index.ts';
+import { address } from '../../kernel/address.ts';
 import type { Request } from './client.ts';
 import type { Attempt, Entry, Order } from './messages.ts';
 import { at, type Scenario } from './system.ts';

@@ -1,4 +1,4 @@
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import type { Message } from './messages.ts';
 import { Replicated } from './replicated.ts';
 

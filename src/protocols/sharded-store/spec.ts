@@ -1,4 +1,4 @@
-import type { Goal, Invariant, Spec, World } from '../../kernel/index.ts';
+import type { Goal, Invariant, Spec, World } from '../../kernel/spec.ts';
 import { Client, isRead } from './client.ts';
 import { Core } from './core.ts';
 import { Group } from './group.ts';

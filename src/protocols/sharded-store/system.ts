@@ -1,4 +1,6 @@
-import { type AnyProcess, address, type Boot, type NodeId, type Spec, type World } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { AnyProcess, Boot } from '../../kernel/process.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import type { Checked, Input } from '../entry.ts';
 import { Client, type Request } from './client.ts';
 import { Coordinator } from './coordinator.ts';

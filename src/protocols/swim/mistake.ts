@@ -1,4 +1,4 @@
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import type { Checked, Lesson, Nodes } from '../entry.ts';
 import { group } from './index.ts';
 import { Member } from './swim.ts';

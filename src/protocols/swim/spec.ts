@@ -1,4 +1,5 @@
-import type { Address, Goal, Invariant, Spec, World } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import type { Goal, Invariant, Spec, World } from '../../kernel/spec.ts';
 import type { Suspicion } from '../detector.ts';
 import { INDIRECT_PROBES, Member, type News, UPDATES_PER_MESSAGE_MAX } from './swim.ts';
 

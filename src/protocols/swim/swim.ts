@@ -6,8 +6,10 @@
  *   4. Declare a suspect dead after a timeout, unless it refutes the suspicion with a higher incarnation number.
  * Membership updates are piggybacked on these messages: a few per message, and each update λ log n times.
  */
+
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, Process } from '../../kernel/index.ts';
+import { Process } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 import { ceilLog2 } from '../ceil-log2.ts';
 import type { Suspicion } from '../detector.ts';

@@ -7,7 +7,8 @@
  *   3. If the result is white and the sum is 0, the computation has terminated. Otherwise the initiator probes again.
  * Messages may be reordered. A lost message or a crash breaks the count.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 interface Token {
   readonly isBlack: boolean;

@@ -1,4 +1,5 @@
-import { address, type Spec } from '../../kernel/index.ts';
+import { address } from '../../kernel/address.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
 import { allAreShown, inOneOrder, integrity } from '../group.ts';
 import { TimedMember } from './timestamp-multicast.ts';

@@ -7,7 +7,7 @@
  * An undeliverable message blocks those behind it, because its final timestamp may still be lower than theirs.
  * Members log proposals and final timestamps, and retransmit until they have an answer, so a crash only delays delivery.
  */
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import { isSame, Member, type Post } from '../group.ts';
 
 type Message =

@@ -1,4 +1,5 @@
-import type { NodeId, Spec } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { spec as exclusion } from '../contender.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { tokenRing } from './ring.ts';

@@ -8,7 +8,7 @@
  * Links must be FIFO, so that a claim never overtakes the token. A claim names its election, because a delayed claim
  * from an earlier election would otherwise create a second token.
  */
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import { Contender } from '../contender.ts';
 
 interface Claim {

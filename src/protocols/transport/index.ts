@@ -1,4 +1,5 @@
-import { type AnyProcess, address, type NodeDefinition } from '../../kernel/index.ts';
+import { address } from '../../kernel/address.ts';
+import type { AnyProcess, NodeDefinition } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes } from '../entry.ts';
 import { Caller, Listener } from './transport.ts';

@@ -1,4 +1,4 @@
-import type { Address } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
 import type { Checked, Lesson, Nodes } from '../entry.ts';
 import { conversation, TEXTS } from './index.ts';
 import { Connection, Listener } from './transport.ts';

@@ -1,4 +1,4 @@
-import type { Spec, World } from '../../kernel/index.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { Caller, Listener, WINDOW } from './transport.ts';
 
 /** Returns both ends, or null while one is down. */

@@ -7,8 +7,10 @@
  * Segments are checksummed. Data is numbered and acknowledged cumulatively. After a timeout the whole window is retransmitted.
  * A crash aborts the connection: the rest of the data is not delivered, and nothing is delivered twice.
  */
+
+import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { type Address, Part, Process } from '../../kernel/index.ts';
+import { Part, Process } from '../../kernel/process.ts';
 import { isDamaged, type Summed, withChecksum } from './checksum.ts';
 
 /** `from` is the sender's connection number, and `to` is the receiver's. */

@@ -1,4 +1,5 @@
-import { address, type Spec } from '../../kernel/index.ts';
+import { address } from '../../kernel/address.ts';
+import type { Spec } from '../../kernel/spec.ts';
 import { requireCount } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { General, type Plan } from './two-generals.ts';

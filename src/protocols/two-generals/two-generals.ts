@@ -6,7 +6,8 @@
  *   3. At dawn, a general attacks if enough messengers have reached him.
  * No plan is safe: the sender of the last messenger who matters cannot know whether he arrived.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 interface Messenger {
   readonly type: 'messenger';

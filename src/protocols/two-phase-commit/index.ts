@@ -1,4 +1,5 @@
-import { type AnyProcess, address, type NodeId } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Coordinator, Participant } from './two-phase-commit.ts';

@@ -1,4 +1,4 @@
-import { address } from '../../kernel/index.ts';
+import { address } from '../../kernel/address.ts';
 import type { Lesson, Nodes } from '../entry.ts';
 import { participants } from './index.ts';
 import { Participant } from './two-phase-commit.ts';

@@ -1,4 +1,5 @@
-import type { Drawing, DrawingStyle, World } from '../../kernel/index.ts';
+import type { Drawing, DrawingStyle } from '../../kernel/picture.ts';
+import type { World } from '../../kernel/spec.ts';
 import { downRow, errors, lastNumbers, type TableCell, type TableRow, table } from '../picture-table.ts';
 import { Coordinator, Participant } from './two-phase-commit.ts';
 

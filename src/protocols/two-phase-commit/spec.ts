@@ -1,4 +1,4 @@
-import type { Goal, Invariant, Spec, StepInvariant, World } from '../../kernel/index.ts';
+import type { Goal, Invariant, Spec, StepInvariant, World } from '../../kernel/spec.ts';
 import { Coordinator, isOutcome, type Outcome, Participant } from './two-phase-commit.ts';
 
 const participantsOf = (world: World): readonly Participant[] => world.all(Participant).map(([, each]) => each);

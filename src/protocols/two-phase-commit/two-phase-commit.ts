@@ -6,7 +6,8 @@
  * A coordinator that recovers aborts its undecided transaction. A participant that has voted yes is in doubt: it may
  * not decide alone, and asks for the outcome until the coordinator answers.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 export type Outcome = 'committed' | 'aborted';
 type Message =

@@ -5,7 +5,8 @@
  * Event a happened before event b if and only if the vector of a is less than that of b. Otherwise they are concurrent.
  * The vector is not durable, so a restarted process would reuse timestamps.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 
 /** Number of known events of each process. A missing component is 0. */

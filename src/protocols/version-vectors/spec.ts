@@ -1,4 +1,4 @@
-import type { Spec, World } from '../../kernel/index.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
 import { Client, Replica } from './version-vectors.ts';
 
 /** Returns all replicas, or none while one is down and its writes cannot be seen. */

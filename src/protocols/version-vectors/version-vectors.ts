@@ -6,7 +6,8 @@
  *   3. Replicas exchange their state periodically, and apply the same rule to each other's siblings.
  * Every replica accepts writes during a partition, and the conflicts are detected when it heals.
  */
-import { type Address, Process } from '../../kernel/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Process } from '../../kernel/process.ts';
 
 /** A set of writes: for each replica, the number of writes that it accepted. */
 export type Vector = ReadonlyMap<Address, number>;

@@ -1,4 +1,5 @@
-import { type Change, print } from '../../kernel/index.ts';
+import type { Change } from '../../kernel/data/diff.ts';
+import { print } from '../../kernel/data/print.ts';
 
 /** Matches a set membership path such as `votes.has("a1")`, ignoring look-alikes inside quoted strings. */
 const PRESENCE = /^((?:[^"]|"(?:[^"\\]|\\.)*")+?)\.has\((.*)\)$/;

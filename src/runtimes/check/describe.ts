@@ -1,5 +1,7 @@
-import { describeFrame, diff, print } from '../../kernel/index.ts';
+import { diff } from '../../kernel/data/diff.ts';
+import { print } from '../../kernel/data/print.ts';
 import { printable } from '../../kernel/printable.ts';
+import { describeFrame } from '../../kernel/thrown.ts';
 import { counted, grouped } from './counted.ts';
 import { describeChange } from './describe-change.ts';
 import { lastState, type Model, type Run, type Step } from './model.ts';

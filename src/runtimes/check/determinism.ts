@@ -1,5 +1,5 @@
+import { NondeterminismError } from '../../kernel/determinism/error.ts';
 import { guarded, installTraps, report } from '../../kernel/determinism/guard.ts';
-import { NondeterminismError } from '../../kernel/index.ts';
 import type { Fingerprint } from './fingerprint.ts';
 import type { Model, PrintedModel } from './model.ts';
 

@@ -1,4 +1,6 @@
-import { describeReason, framesOf, NondeterminismError } from '../../kernel/index.ts';
+import { NondeterminismError } from '../../kernel/determinism/error.ts';
+import { describeReason } from '../../kernel/spec.ts';
+import { framesOf } from '../../kernel/thrown.ts';
 import { DeclarationError } from './declaration-error.ts';
 import type { Model, Run } from './model.ts';
 import type { Options } from './options.ts';

@@ -1,4 +1,4 @@
-import { hashInOrder } from '../../kernel/index.ts';
+import { hashInOrder } from '../../kernel/data/hash.ts';
 
 /** A 64-bit hash of a state, as two unsigned 32-bit words. */
 export interface Fingerprint {

@@ -1,4 +1,4 @@
-import { print } from '../../kernel/index.ts';
+import { print } from '../../kernel/data/print.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

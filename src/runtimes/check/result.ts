@@ -1,4 +1,4 @@
-import type { StackFrame } from '../../kernel/index.ts';
+import type { StackFrame } from '../../kernel/thrown.ts';
 import type { Run, Step } from './model.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { Random } from '../../kernel/index.ts';
+import { Random } from '../../kernel/random.ts';
 import { Findings } from './findings.ts';
 import { collisionProbability, type Fingerprint } from './fingerprint.ts';
 import { lastState, type Model, type PrintedModel, printed, type Run, type Step } from './model.ts';

@@ -2,7 +2,8 @@
  * Faults that are aimed at a step or a message instead of a time. The critical window of a short protocol lasts a few
  * message delays, so a fault at a random time almost always misses it.
  */
-import { type NodeId, nodeOf, type SentMessage } from '../../kernel/index.ts';
+import { type NodeId, nodeOf } from '../../kernel/address.ts';
+import type { SentMessage } from '../../kernel/node.ts';
 import { toUs } from './delay.ts';
 import { type Fault, startFault } from './faults.ts';
 import type { Simulation } from './simulation.ts';

@@ -1,4 +1,4 @@
-import { describeReason } from '../../kernel/index.ts';
+import { describeReason } from '../../kernel/spec.ts';
 import type { DeterminismCheck } from './determinism.ts';
 import type { SimulationOptions } from './options.ts';
 import type { SimulatedWorld, WorldBefore } from './world.ts';

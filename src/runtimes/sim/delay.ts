@@ -1,4 +1,4 @@
-import type { Random } from '../../kernel/index.ts';
+import type { Random } from '../../kernel/random.ts';
 import type { Delay } from './options.ts';
 
 /** Converts milliseconds to whole microseconds, the simulator's internal unit, in which sums are exact. */

@@ -1,18 +1,18 @@
+import { clone } from '../../kernel/data/clone.ts';
 import { guarded, installTraps } from '../../kernel/determinism/guard.ts';
 import { handlerOf } from '../../kernel/determinism/handler.ts';
 import { kindOfEvent, type RepeatableStep, StepRepeater } from '../../kernel/determinism/repeat.ts';
+import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import {
   type AnyProcess,
   type Boot,
-  clone,
   type Effect,
   type Event,
-  MemoryStorage,
   type NodeDefinition,
-  Random,
   type StepContext,
   step,
-} from '../../kernel/index.ts';
+} from '../../kernel/process.ts';
+import { Random } from '../../kernel/random.ts';
 import type { SimulationOptions } from './options.ts';
 
 /** After the first step of each kind, one in this many is repeated. The seed decides which. */

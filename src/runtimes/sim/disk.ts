@@ -1,5 +1,5 @@
-import { cloneAsSent } from '../../kernel/data/clone.ts';
-import { clone, MemoryStorage } from '../../kernel/index.ts';
+import { clone, cloneAsSent } from '../../kernel/data/clone.ts';
+import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import { drawUs } from './delay.ts';
 import type { Engine } from './engine.ts';
 import type { Delay } from './options.ts';

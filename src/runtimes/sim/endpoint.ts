@@ -1,12 +1,8 @@
-import {
-  type Address,
-  encode,
-  type Message,
-  type NodeId,
-  type PendingTimer,
-  type Resident,
-  type SentMessage,
-} from '../../kernel/index.ts';
+import type { Address, NodeId } from '../../kernel/address.ts';
+import { encode } from '../../kernel/data/encode.ts';
+import type { Resident, SentMessage } from '../../kernel/node.ts';
+import type { Message } from '../../kernel/process.ts';
+import type { PendingTimer } from '../../kernel/timers.ts';
 import type { Machine } from './machine.ts';
 
 /** The routing entry for an address. It is created once, so that delivering a message needs no address parsing. */

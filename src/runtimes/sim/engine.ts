@@ -1,25 +1,15 @@
-import { cloneAsSent } from '../../kernel/data/clone.ts';
+import { type Address, type NodeId, nodeOf } from '../../kernel/address.ts';
+import { clone, cloneAsSent } from '../../kernel/data/clone.ts';
 import { corruptionsOf } from '../../kernel/data/corruption.ts';
+import { equalInOrder } from '../../kernel/data/equal.ts';
+import { print } from '../../kernel/data/print.ts';
+import { NondeterminismError } from '../../kernel/determinism/error.ts';
 import { EventQueue } from '../../kernel/event-queue.ts';
-import {
-  type Address,
-  type AnyProcess,
-  clone,
-  type Effect,
-  type Event,
-  equalInOrder,
-  type Message,
-  type NodeId,
-  NondeterminismError,
-  nodeOf,
-  type PendingTimer,
-  print,
-  Random,
-  type Resident,
-  type SentMessage,
-  type StepContext,
-  type TraceHeader,
-} from '../../kernel/index.ts';
+import type { Resident, SentMessage } from '../../kernel/node.ts';
+import type { AnyProcess, Effect, Event, Message, StepContext } from '../../kernel/process.ts';
+import { Random } from '../../kernel/random.ts';
+import type { PendingTimer } from '../../kernel/timers.ts';
+import type { TraceHeader } from '../../kernel/trace.ts';
 import { VERSION } from '../../kernel/version.ts';
 import { type FaultInjector, NO_EFFECTS } from './aimed-faults.ts';
 import { Checks } from './checks.ts';

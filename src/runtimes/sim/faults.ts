@@ -1,4 +1,4 @@
-import type { NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
 import { EVERY_NODE } from './domains.ts';
 import type { Slowness } from './machine.ts';
 import type { Degradation } from './network.ts';

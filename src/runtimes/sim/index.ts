@@ -3,6 +3,7 @@
  * seed, and injects node, network, disk and clock faults.
  */
 
+export * from '../../compat/sim/index.ts';
 export type {
   AimedFault,
   MessageFault,
@@ -11,7 +12,6 @@ export type {
   Trigger,
   TriggeredFault,
 } from './aimed-faults.ts';
-export * from '../../compat/sim/index.ts';
 export { type Domains, EVERY_NODE, Names, nodesOfDomains, type Roles } from './domains.ts';
 export { type DirectedLink, type Fault, lastFaultEndsAtMs, linksBetween, oneWay, scheduleFault } from './faults.ts';
 export type { Slowness } from './machine.ts';

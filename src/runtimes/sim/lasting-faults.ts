@@ -1,4 +1,4 @@
-import type { NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
 import { beginFault, type Fault } from './faults.ts';
 import type { Simulation } from './simulation.ts';
 

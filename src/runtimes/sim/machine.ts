@@ -1,24 +1,9 @@
-import {
-  type Address,
-  address,
-  type Effect,
-  type Event,
-  encode,
-  HeldStorage,
-  type Message,
-  Node,
-  type NodeDefinition,
-  type NodeId,
-  type Nursery,
-  type PendingTimer,
-  type Resident,
-  type Runtime,
-  type StepContext,
-  type Time,
-  type TimerSetting,
-  Timers,
-  type Writing,
-} from '../../kernel/index.ts';
+import { type Address, address, type NodeId } from '../../kernel/address.ts';
+import { encode } from '../../kernel/data/encode.ts';
+import { Node, type Nursery, type Resident, type Runtime, type TimerSetting, type Writing } from '../../kernel/node.ts';
+import { HeldStorage } from '../../kernel/own-storage.ts';
+import type { Effect, Event, Message, NodeDefinition, StepContext } from '../../kernel/process.ts';
+import { type PendingTimer, type Time, Timers } from '../../kernel/timers.ts';
 import type { NodeClock } from './clock.ts';
 import { toUs } from './delay.ts';
 import { Disk } from './disk.ts';

@@ -1,4 +1,5 @@
-import type { NodeId, Random } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import type { Random } from '../../kernel/random.ts';
 import { type MessageEffects, NO_EFFECTS } from './aimed-faults.ts';
 import { drawUs, toUs } from './delay.ts';
 import type { Names } from './domains.ts';

@@ -1,4 +1,6 @@
-import type { Address, Effect, NodeDefinition, NodeId, SentMessage } from '../../kernel/index.ts';
+import type { Address, NodeId } from '../../kernel/address.ts';
+import type { SentMessage } from '../../kernel/node.ts';
+import type { Effect, NodeDefinition } from '../../kernel/process.ts';
 import type { AimedFault } from './aimed-faults.ts';
 import type { Domains, Roles } from './domains.ts';
 import type { Fault } from './faults.ts';

@@ -1,19 +1,16 @@
+import { clone } from '../../kernel/data/clone.ts';
 import type { Corruption } from '../../kernel/data/corruption.ts';
-import {
-  clone,
-  type Effect,
-  type Event,
-  type Message,
-  type MessageFate,
-  type NodeStep,
-  type ProcessStep,
-  type SentMessage,
-  type StepContext,
-  type Trace,
-  type TraceHeader,
-  type TraceNote,
-  type TraceStep,
-} from '../../kernel/index.ts';
+import type { SentMessage } from '../../kernel/node.ts';
+import type { Effect, Event, Message, StepContext } from '../../kernel/process.ts';
+import type {
+  MessageFate,
+  NodeStep,
+  ProcessStep,
+  Trace,
+  TraceHeader,
+  TraceNote,
+  TraceStep,
+} from '../../kernel/trace.ts';
 import { corruptionStep } from '../../kernel/trace.ts';
 
 /** Records a run as a trace. Steps are deep-copied, so later mutations do not affect them. */

@@ -1,4 +1,4 @@
-import { address, type NodeId } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
 import { nextHop, type Probe, type Route, Routes } from '../../kernel/routes.ts';
 import { toUs } from './delay.ts';
 import type { NetworkMessage } from './endpoint.ts';

@@ -1,14 +1,8 @@
-import {
-  type Address,
-  type AnyProcess,
-  address,
-  type Message,
-  type NodeDefinition,
-  type NodeId,
-  print,
-  type Trace,
-  World,
-} from '../../kernel/index.ts';
+import { type Address, address, type NodeId } from '../../kernel/address.ts';
+import { print } from '../../kernel/data/print.ts';
+import type { AnyProcess, Message, NodeDefinition } from '../../kernel/process.ts';
+import { World } from '../../kernel/spec.ts';
+import type { Trace } from '../../kernel/trace.ts';
 import { FaultInjector, type StartedFault } from './aimed-faults.ts';
 import { NodeClock } from './clock.ts';
 import { toUs } from './delay.ts';

@@ -1,4 +1,6 @@
-import { exponential, logarithm, type NodeId, type Random } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import { exponential, logarithm } from '../../kernel/logarithm.ts';
+import type { Random } from '../../kernel/random.ts';
 import type { AimedFault } from './aimed-faults.ts';
 import { type DirectedLink, type Fault, linksBetween, oneWay } from './faults.ts';
 import { type ClockOptions, DEFAULT_LINK, type DiskOptions, type NetworkOptions } from './options.ts';

@@ -1,4 +1,7 @@
-import { type Address, type AnyProcess, clone, type NodeId, type Spec, World } from '../../kernel/index.ts';
+import type { Address, NodeId } from '../../kernel/address.ts';
+import { clone } from '../../kernel/data/clone.ts';
+import type { AnyProcess } from '../../kernel/process.ts';
+import { type Spec, World } from '../../kernel/spec.ts';
 import type { Statistics } from './statistics.ts';
 
 /** The global view of a simulation that properties receive. Unlike a process, it can see true time and every clock. */

@@ -1,8 +1,10 @@
 import { type AbstractDatabaseOptions, AbstractIterator, AbstractLevel } from 'abstract-level';
 import { NO_BOUND, prefixEnd } from '../client/kv/bytes.ts';
-import { type KeyValue, op, type Store } from '../client/index.ts';
+import type { KeyValue } from '../client/kv/key-value.ts';
+import { op } from '../client/kv/operations.ts';
 import { scan } from '../client/kv/scan.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
+import type { Store } from '../client/store.ts';
 
 export interface CoterieLevelOptions<K, V> extends AbstractDatabaseOptions<K, V> {
   /** Prefix for all keys. Default: `level/`. */

@@ -3,7 +3,7 @@
  * time in the value, so such values are stored unchanged, and Coterie 0.2 can still read them during a rolling deploy.
  * Any other value with a TTL is prefixed with a header that holds the time.
  */
-import type { KeyValue } from '../client/index.ts';
+import type { KeyValue } from '../client/kv/key-value.ts';
 
 const HEADER_START = '\0expires:';
 const HEADER_END = '\n';

@@ -1,9 +1,12 @@
 import { type SessionData, Store as SessionStore } from 'express-session';
 import { describe } from '../client/kv/bytes.ts';
-import { compare, InvalidArgumentError, type KeyValue, op, type Store } from '../client/index.ts';
+import { InvalidArgumentError } from '../client/kv/errors.ts';
+import type { KeyValue } from '../client/kv/key-value.ts';
+import { compare, op } from '../client/kv/operations.ts';
 import { scan } from '../client/kv/scan.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
+import type { Store } from '../client/store.ts';
 
 export interface CoterieSessionsOptions {
   /** Prefix for all keys. Default: `sessions/`. */

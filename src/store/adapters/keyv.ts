@@ -5,11 +5,13 @@
  * Version 0.2 stored bare keys without their namespace. Those old entries stay readable until the key is written or
  * deleted. `clear` cannot know their namespace, so it hides them by writing the marker key `~bare/NAMESPACE`.
  */
-import { type KeyValue, op, type Store } from '../client/index.ts';
+import type { KeyValue } from '../client/kv/key-value.ts';
+import { op } from '../client/kv/operations.ts';
 import { scan } from '../client/kv/scan.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
 import { warnOnce } from '../client/kv/warnings.ts';
+import type { Store } from '../client/store.ts';
 import { decodeEntry, encodeEntry } from './cache-entry.ts';
 
 export interface KeyvCoterieOptions {

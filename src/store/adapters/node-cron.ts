@@ -1,6 +1,7 @@
-import { compare, op, type Store } from '../client/index.ts';
+import { compare, op } from '../client/kv/operations.ts';
 import { ttlOrForever } from '../client/kv/ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
+import type { Store } from '../client/store.ts';
 
 /**
  * Minimum TTL of the key that records that an instance has claimed a scheduled run. An instance whose clock is behind

@@ -1,17 +1,9 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import {
-  CallError,
-  type Caller,
-  type CallOptions,
-  CancelledError,
-  type ClientInterceptor,
-  createClient,
-  KeyValue,
-  RejectedError,
-  UnknownOutcomeError,
-  UnreachableError,
-} from '../../rpc/index.ts';
-import { methodName } from '../../rpc/stub.ts';
+import type { CallOptions, ClientInterceptor } from '../../rpc/call.ts';
+import type { Caller } from '../../rpc/client.ts';
+import { CallError, CancelledError, RejectedError, UnknownOutcomeError, UnreachableError } from '../../rpc/errors.ts';
+import { createClient, methodName } from '../../rpc/stub.ts';
+import { KeyValue } from '../../rpc/stubs/key_value_pb.ts';
 import type { NativeBackend } from '../client/backends/native.ts';
 import { type ConnectOptions, connectNatively } from '../client/connect.ts';
 import { UnavailableError } from '../client/kv/errors.ts';

@@ -1,5 +1,5 @@
 /** Checks whether a machine, and its network paths to a cluster's members, are fast enough to run a member. */
-import type { ConnectOptions } from '../client/index.ts';
+import type { ConnectOptions } from '../client/connect.ts';
 import { checkCertificates, checkGroups, checkHistory, type Finding, problem, type Suggestions } from './findings.ts';
 import { type Measurement, measureDisk, measureMember, measureSystem } from './measurements.ts';
 import { clusterStatus } from './status.ts';

@@ -9,7 +9,7 @@ import {
   isQuarantinedMember,
   RENEWAL_ADVICE,
 } from '../api/calls/member-warnings.ts';
-import type { StoreStatus } from '../client/index.ts';
+import type { StoreStatus } from '../client/backends/backend.ts';
 import { CORE_VOTERS_MIN } from '../sharding/placement/under-replication.ts';
 import { failuresTolerated, isServing, isSharded, type MemberReport } from './status.ts';
 

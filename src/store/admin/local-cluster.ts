@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { WITHOUT_TLS } from '../api/security/options.ts';
-import type { ConnectOptions } from '../client/index.ts';
+import type { ConnectOptions } from '../client/connect.ts';
 import { AdminError } from './errors.ts';
 import { type Exit, type LocalNode, LocalNodeProcess } from './local-member.ts';
 import { probe } from './status.ts';

@@ -1,9 +1,11 @@
 /** Finds out why a cluster is unavailable, by probing its endpoints after a request has failed. */
 import { connect } from 'node:net';
 import { splitScheme } from '../../runtimes/host/net/endpoint.ts';
+import type { StoreStatus } from '../client/backends/backend.ts';
 import { proxyFor } from '../client/backends/proxy.ts';
+import type { ConnectOptions } from '../client/connect.ts';
 import { credentialsFor, toEndpoints } from '../client/connect.ts';
-import { type ConnectOptions, type StoreStatus, UnavailableError } from '../client/index.ts';
+import { UnavailableError } from '../client/kv/errors.ts';
 import { Members } from '../client/members.ts';
 import { PROBE_TIMEOUT_MS, probe } from './status.ts';
 

@@ -1,7 +1,9 @@
 /** Collects the status of every member of a cluster. */
 import { isQuarantinedMember } from '../api/calls/member-warnings.ts';
+import type { StoreStatus } from '../client/backends/backend.ts';
 import { isUnconfirmed } from '../client/backends/login.ts';
-import { type ConnectOptions, connect, RefusedError, type StoreStatus, UnavailableError } from '../client/index.ts';
+import { type ConnectOptions, connect } from '../client/connect.ts';
+import { RefusedError, UnavailableError } from '../client/kv/errors.ts';
 
 export const PROBE_TIMEOUT_MS = 3_000;
 

@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
+import { decode } from '../../kernel/data/decode.ts';
+import { encode } from '../../kernel/data/encode.ts';
 import type { Schema } from '../../kernel/data/schema.ts';
-import { decode, encode } from '../../kernel/index.ts';
 import type { Method } from '../api/codec.ts';
 import type { Step } from '../api/shards_pb.ts';
 import { RejectedError, type RemoteBackend } from '../client/backends/remote.ts';

@@ -34,6 +34,22 @@ import type { KeyValue } from './kv/key-value.ts';
 import { ClientLease, type Lease, type LeaseCalls, type LeaseOptions } from './kv/lease.ts';
 import { op, positive, rangeRequest, type Txn, wholeNumber } from './kv/operations.ts';
 import {
+  type DeleteResult,
+  type PutResult,
+  type TxnResult,
+  toKeyValue,
+  toKeyValues,
+  toTxnResult,
+} from './kv/results.ts';
+import { type Selection, toKeyRange } from './kv/selection.ts';
+import { backgroundIterator, traced } from './kv/traces.ts';
+import { type Transaction, transact } from './kv/transact.ts';
+import { hasTtl, SharedLeases } from './kv/ttl.ts';
+import { TxnBuilder } from './kv/txn-builder.ts';
+import { warnOfUnknownOptions } from './kv/unknown-options.ts';
+import { warnOnce } from './kv/warnings.ts';
+import { type Change, type WatchOptions, watchChanges } from './kv/watch.ts';
+import {
   CALL_OPTIONS,
   GET_OPTIONS,
   LEASE_OPTIONS,
@@ -59,22 +75,13 @@ import {
   type Semaphore,
   type Term,
 } from './recipes/lock/lock.ts';
-import type { RateLimit } from './recipes/rate-limiter/permits.ts';
 import { type Queue, type QueueOptions, StoredQueue } from './recipes/queue/queue.ts';
+import type { Worker } from './recipes/queue/worker.ts';
+import type { RateLimit } from './recipes/rate-limiter/permits.ts';
 import { type RateLimiter, RateLimiters } from './recipes/rate-limiter/rate-limiter.ts';
 import type { StandardSchema } from './recipes/standard-schema.ts';
 import { StoredTopic, type Topic, type TopicOptions } from './recipes/topic/topic.ts';
-import type { Worker } from './recipes/queue/worker.ts';
-import { type DeleteResult, type PutResult, type TxnResult, toKeyValue, toKeyValues, toTxnResult } from './kv/results.ts';
-import { type Selection, toKeyRange } from './kv/selection.ts';
 import type { CallOptions, CountOptions, GetOptions, RangeOptions, ReadOptions, Store } from './store.ts';
-import { backgroundIterator, traced } from './kv/traces.ts';
-import { type Transaction, transact } from './kv/transact.ts';
-import { hasTtl, SharedLeases } from './kv/ttl.ts';
-import { TxnBuilder } from './kv/txn-builder.ts';
-import { warnOfUnknownOptions } from './kv/unknown-options.ts';
-import { warnOnce } from './kv/warnings.ts';
-import { type Change, type WatchOptions, watchChanges } from './kv/watch.ts';
 
 /** Implements `Store` on top of a `Backend`, which decides where requests are executed. */
 export class BackedStore implements Store {

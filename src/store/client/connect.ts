@@ -21,8 +21,8 @@ import { describe } from './kv/bytes.ts';
 import { localClock } from './kv/clock.ts';
 import { InvalidArgumentError } from './kv/errors.ts';
 import { positive } from './kv/operations.ts';
-import type { Store } from './store.ts';
 import { type OptionNames, warnOfUnknownOptions } from './kv/unknown-options.ts';
+import type { Store } from './store.ts';
 
 export interface ConnectOptions extends TlsOptions {
   /**

@@ -23,11 +23,11 @@ export type {
 export type { CertificateExpiry, MemberDescription, MemberStatus, RetentionPolicy } from '../api/member-status.ts';
 export type { SecurityOptions } from '../api/security/options.ts';
 export type { StoreStatus } from './backends/backend.ts';
+export { type ConnectOptions, connect } from './connect.ts';
+export type { OpenConsoleOptions } from './console/open-option.ts';
 export type { Bytes } from './kv/bytes.ts';
 export type { Clock } from './kv/clock.ts';
 export type { ConditionResult, DeleteOptions, PutOptions } from './kv/conditional-writes.ts';
-export { type ConnectOptions, connect } from './connect.ts';
-export type { OpenConsoleOptions } from './console/open-option.ts';
 export {
   AnswerGoneError,
   ClosedError,
@@ -52,7 +52,6 @@ export {
 export type { IncrementOptions } from './kv/increment.ts';
 export type { KeyValue } from './kv/key-value.ts';
 export type { Lease, LeaseOptions } from './kv/lease.ts';
-export { type OpenOptions, open } from './open.ts';
 export {
   type Comparison,
   compare,
@@ -62,6 +61,12 @@ export {
   type ReadShape,
   type Txn,
 } from './kv/operations.ts';
+export type { DeleteResult, OperationResult, PutResult, TxnResult } from './kv/results.ts';
+export type { Selection } from './kv/selection.ts';
+export type { Transaction, TransactionRangeOptions } from './kv/transact.ts';
+export type { TxnBuilder } from './kv/txn-builder.ts';
+export type { Change, WatchOptions } from './kv/watch.ts';
+export { type OpenOptions, open } from './open.ts';
 export type {
   Collection,
   ConditionOptions,
@@ -73,23 +78,18 @@ export type {
 export type { CronOptions, Run } from './recipes/cron/cron.ts';
 export type { CronStatus } from './recipes/cron/cron-admin.ts';
 export type { LastRun } from './recipes/cron/cron-keys.ts';
+export type { ListOptions } from './recipes/listing.ts';
+export type { ElectOptions, Held, HoldOptions, IfAvailable, Semaphore, Term } from './recipes/lock/lock.ts';
 export type { Job } from './recipes/queue/held-job.ts';
 export type { WorkerEvents } from './recipes/queue/job-events.ts';
 export type { JobState } from './recipes/queue/job-keys.ts';
 export type { ResultOptions } from './recipes/queue/job-results.ts';
 export type { JobDetails, JobStatus } from './recipes/queue/job-status.ts';
-export type { ListOptions } from './recipes/listing.ts';
-export type { ElectOptions, Held, HoldOptions, IfAvailable, Semaphore, Term } from './recipes/lock/lock.ts';
 export type { AddOptions, NewJob } from './recipes/queue/new-jobs.ts';
-export type { RateLimit } from './recipes/rate-limiter/permits.ts';
 export type { JobHandler, Queue, QueueOptions, WorkOptions } from './recipes/queue/queue.ts';
+export type { CloseOptions, Worker } from './recipes/queue/worker.ts';
+export type { RateLimit } from './recipes/rate-limiter/permits.ts';
 export type { RateLimiter, RateLimitResult } from './recipes/rate-limiter/rate-limiter.ts';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './recipes/standard-schema.ts';
 export type { Message, SubscribeOptions, Topic, TopicOptions } from './recipes/topic/topic.ts';
-export type { CloseOptions, Worker } from './recipes/queue/worker.ts';
-export type { DeleteResult, OperationResult, PutResult, TxnResult } from './kv/results.ts';
-export type { Selection } from './kv/selection.ts';
 export type { CallOptions, CountOptions, GetOptions, RangeOptions, ReadOptions, Store } from './store.ts';
-export type { Transaction, TransactionRangeOptions } from './kv/transact.ts';
-export type { TxnBuilder } from './kv/txn-builder.ts';
-export type { Change, WatchOptions } from './kv/watch.ts';

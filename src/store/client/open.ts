@@ -4,15 +4,15 @@ import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
 import { type SecurityOptions, WITHOUT_TLS } from '../api/security/options.ts';
 import { checkName, checkNewName } from '../machine/member-checks.ts';
 import { BackedStore } from './backed-store.ts';
-import { describe } from './kv/bytes.ts';
 import { type ConnectOptions, connectNatively, toEndpoint } from './connect.ts';
 import { type OpenConsoleOptions, toConsoleSettings } from './console/open-option.ts';
-import { DirectoryError, InvalidArgumentError } from './kv/errors.ts';
 import { toRetentionPolicy } from './embedded/keep-history.ts';
 import { toMemoryBytes } from './embedded/memory-option.ts';
-import type { CallOptions, Store } from './store.ts';
+import { describe } from './kv/bytes.ts';
+import { DirectoryError, InvalidArgumentError } from './kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from './kv/unknown-options.ts';
 import { warnOnce } from './kv/warnings.ts';
+import type { CallOptions, Store } from './store.ts';
 
 export interface OpenOptions
   extends CallOptions,

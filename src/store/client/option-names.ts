@@ -5,9 +5,9 @@
 import type { DeleteOptions, PutOptions } from './kv/conditional-writes.ts';
 import type { LeaseOptions } from './kv/lease.ts';
 import type { DeleteShape, PutShape, ReadShape, Txn } from './kv/operations.ts';
-import type { CallOptions, GetOptions, RangeOptions, ReadOptions } from './store.ts';
 import type { OptionNames } from './kv/unknown-options.ts';
 import type { WatchOptions } from './kv/watch.ts';
+import type { CallOptions, GetOptions, RangeOptions, ReadOptions } from './store.ts';
 
 export const CALL_OPTIONS: OptionNames<CallOptions> = { signal: true };
 export const READ_OPTIONS: OptionNames<ReadOptions> = { consistency: true, signal: true };

@@ -7,22 +7,22 @@ import type { IncrementOptions } from './kv/increment.ts';
 import type { KeyValue } from './kv/key-value.ts';
 import type { Lease, LeaseOptions } from './kv/lease.ts';
 import type { ReadShape, Txn } from './kv/operations.ts';
-import type { Collection } from './recipes/collection/collection.ts';
-import type { CronOptions, Run } from './recipes/cron/cron.ts';
-import type { CronStatus } from './recipes/cron/cron-admin.ts';
-import type { ListOptions } from './recipes/listing.ts';
-import type { ElectOptions, Held, HoldOptions, IfAvailable, Semaphore, Term } from './recipes/lock/lock.ts';
-import type { RateLimit } from './recipes/rate-limiter/permits.ts';
-import type { Queue, QueueOptions } from './recipes/queue/queue.ts';
-import type { RateLimiter } from './recipes/rate-limiter/rate-limiter.ts';
-import type { StandardSchema } from './recipes/standard-schema.ts';
-import type { Topic, TopicOptions } from './recipes/topic/topic.ts';
-import type { Worker } from './recipes/queue/worker.ts';
 import type { DeleteResult, PutResult, TxnResult } from './kv/results.ts';
 import type { Selection } from './kv/selection.ts';
 import type { Transaction } from './kv/transact.ts';
 import type { TxnBuilder } from './kv/txn-builder.ts';
 import type { Change, WatchOptions } from './kv/watch.ts';
+import type { Collection } from './recipes/collection/collection.ts';
+import type { CronOptions, Run } from './recipes/cron/cron.ts';
+import type { CronStatus } from './recipes/cron/cron-admin.ts';
+import type { ListOptions } from './recipes/listing.ts';
+import type { ElectOptions, Held, HoldOptions, IfAvailable, Semaphore, Term } from './recipes/lock/lock.ts';
+import type { Queue, QueueOptions } from './recipes/queue/queue.ts';
+import type { Worker } from './recipes/queue/worker.ts';
+import type { RateLimit } from './recipes/rate-limiter/permits.ts';
+import type { RateLimiter } from './recipes/rate-limiter/rate-limiter.ts';
+import type { StandardSchema } from './recipes/standard-schema.ts';
+import type { Topic, TopicOptions } from './recipes/topic/topic.ts';
 
 /** Options that every call accepts. */
 export interface CallOptions {

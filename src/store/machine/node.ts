@@ -1,17 +1,11 @@
-import { type AnyProcess, address, type Boot, type NodeDefinition } from '../../kernel/index.ts';
-import {
-  type Call,
-  DEFAULT_LIMITS,
-  DEFAULT_TIMING,
-  type Limits,
-  type Membership,
-  type Query,
-  type Question,
-  Replica,
-  type Room,
-  SessionClient,
-  type Timing,
-} from '../../protocols/index.ts';
+import { address } from '../../kernel/address.ts';
+import type { AnyProcess, Boot, NodeDefinition } from '../../kernel/process.ts';
+import type { Membership } from '../../replication/membership.ts';
+import type { Room } from '../../replication/messages.ts';
+import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../replication/options.ts';
+import { Replica } from '../../replication/replica.ts';
+import type { Call, Query, Question } from '../../replication/session-client.ts';
+import { SessionClient } from '../../replication/session-client.ts';
 import { Asker, type StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import { TRUSTED } from './auth/principal.ts';
 import type { StoreLimits } from './limits.ts';

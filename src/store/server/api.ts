@@ -1,5 +1,7 @@
-import type { Address } from '../../kernel/index.ts';
-import type { Execute, MembershipChange, Outcome, PaxosMessage } from '../../protocols/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import type { MembershipChange } from '../../replication/membership.ts';
+import type { Execute, PaxosMessage } from '../../replication/messages.ts';
+import type { Outcome } from '../../replication/state-machine.ts';
 import type { Blocker } from '../api/calls/blocker.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import type { Operation, OperationResponse, RangeRequest, TxnRequest } from '../api/kv_pb.ts';

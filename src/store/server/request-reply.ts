@@ -1,13 +1,8 @@
 import { join } from 'node:path';
-import {
-  formatEndpoint,
-  KeyValue,
-  NameTable,
-  namingService,
-  type RpcServer,
-  type RpcServerOptions,
-  type ServerStatus,
-} from '../../rpc/index.ts';
+import type { RpcServer, RpcServerOptions, ServerStatus } from '../../compat/rpc/server.ts';
+import { NameTable, namingService } from '../../rpc/naming.ts';
+import { KeyValue } from '../../rpc/stubs/key_value_pb.ts';
+import { formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { Member } from './api.ts';
 import type { CallCounts } from './services/call-counts.ts';
 import { rejectAnonymousCalls } from './services/request-reply/auth.ts';

@@ -1,4 +1,4 @@
-import { DEFAULT_LIMITS } from '../../protocols/index.ts';
+import { DEFAULT_LIMITS } from '../../replication/options.ts';
 
 /**
  * Size and time thresholds of a sharded store. All nodes must use the same values. Simulation tests choose much smaller

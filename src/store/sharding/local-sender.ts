@@ -1,5 +1,6 @@
-import { address, nodeOf, Part } from '../../kernel/index.ts';
-import { EARLY } from '../../protocols/index.ts';
+import { address, nodeOf } from '../../kernel/address.ts';
+import { Part } from '../../kernel/process.ts';
+import { EARLY } from '../../replication/role.ts';
 import type { CoreUpdate, GroupRequest } from './messages.ts';
 
 /** Lets a replica send messages that are not part of Multi-Paxos to other processes on its node. */

@@ -1,6 +1,8 @@
 /** The shard map: which group owns which keys, and which nodes hold each group's replicas. */
+
+import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { MAX_KEY, type NodeId } from '../../kernel/index.ts';
+import { MAX_KEY } from '../../kernel/storage.ts';
 import { REPLICA } from '../machine/process-names.ts';
 import { includes, type Span } from '../machine/span.ts';
 import { DEFAULT_SETTINGS, type Settings } from './placement/settings.ts';

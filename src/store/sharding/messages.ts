@@ -7,10 +7,12 @@
  * give the standard term.
  */
 
+import type { NodeId } from '../../kernel/address.ts';
+import { CodecError } from '../../kernel/data/codec.ts';
+import { decode } from '../../kernel/data/decode.ts';
 import { encodeWithHeadroom } from '../../kernel/data/encode.ts';
 import type { Schema } from '../../kernel/data/schema.ts';
-import { CodecError, decode, type NodeId } from '../../kernel/index.ts';
-import type { Outcome } from '../../protocols/index.ts';
+import type { Outcome } from '../../replication/state-machine.ts';
 import { type StoreErrorCode, StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import type { KeyValue } from '../api/kv_pb.ts';
 import type { LeaseCondition } from '../machine/auth/auth.ts';

@@ -8,8 +8,11 @@
  *
  * The quarantine follows from the core's CORRUPT alarms, so it survives a restart. Only a disaster recovery lifts it.
  */
-import { type Address, Part } from '../../kernel/index.ts';
-import { EARLY, type PaxosMessage, type Replica, type ReplicaTimer } from '../../protocols/index.ts';
+import type { Address } from '../../kernel/address.ts';
+import { Part } from '../../kernel/process.ts';
+import type { PaxosMessage, ReplicaTimer } from '../../replication/messages.ts';
+import type { Replica } from '../../replication/replica.ts';
+import { EARLY } from '../../replication/role.ts';
 import type { ManagerCommand } from './placement/replica-agent.ts';
 
 /** From the replica manager to a shard's replica, and from any replica to its host. */

@@ -1,6 +1,10 @@
+import { type Address, address, type NodeId } from '../../kernel/address.ts';
+import { equal } from '../../kernel/data/equal.ts';
 import { loadStored } from '../../kernel/data/stored.ts';
-import { type Address, address, equal, type NodeId, Process } from '../../kernel/index.ts';
-import { type Membership, membershipOf, type PaxosMessage, type Room, type Timing } from '../../protocols/index.ts';
+import { Process } from '../../kernel/process.ts';
+import { type Membership, membershipOf } from '../../replication/membership.ts';
+import type { PaxosMessage, Room } from '../../replication/messages.ts';
+import type { Timing } from '../../replication/options.ts';
 import { isQuarantined } from './core/corrupt-alarms.ts';
 import { managerRecordV6, seedV6 } from './formats/replica-manager.ts';
 import { isReply } from './formats/replies.ts';

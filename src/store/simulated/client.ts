@@ -1,5 +1,5 @@
+import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import type { NodeId } from '../../kernel/index.ts';
 import { BackedStore } from '../client/backed-store.ts';
 import { CALL_TIMEOUT_MS, NativeBackend } from '../client/backends/native.ts';
 import { RemoteBackend } from '../client/backends/remote.ts';

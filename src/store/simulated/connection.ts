@@ -6,7 +6,10 @@
  * and the first gap resets the connection. So does a packet for a connection that its receiver does not know, as after
  * a restart. A node that is down or partitioned sends nothing, which the other side can only detect with a timeout.
  */
-import { decode, encode, type NodeId } from '../../kernel/index.ts';
+
+import type { NodeId } from '../../kernel/address.ts';
+import { decode } from '../../kernel/data/decode.ts';
+import { encode } from '../../kernel/data/encode.ts';
 
 /**
  * The protocol of a simulated connection. It is stated explicitly, whereas a real member detects it from the

@@ -2,8 +2,9 @@
  * Both ends of gRPC on a simulated connection: concurrent calls with encoded messages and a status, without HTTP/2 and
  * its flow control. The client uses it for watches, status and large responses, and until it has a native connection.
  */
+
+import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import type { NodeId } from '../../kernel/index.ts';
 import { failureFromText } from '../api/calls/status-texts.ts';
 import { status } from '../api/status-codes.ts';
 import { type WatchCreate, type WatchResponse, watchService } from '../api/watch_pb.ts';

@@ -1,5 +1,6 @@
-import { type NodeId, Random } from '../../kernel/index.ts';
-import type { Simulation } from '../../runtimes/sim/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import { Random } from '../../kernel/random.ts';
+import type { Simulation } from '../../runtimes/sim/simulation.ts';
 import type { Clock } from '../client/kv/clock.ts';
 import type { Environment } from '../server/environment.ts';
 import { Connections } from './connection.ts';

@@ -4,21 +4,17 @@
  * The hosted code's timers and packets all pass through one process on the node, `IoProcess`. Every fault of the node
  * therefore applies to the hosted code too: a pause delays it, a clock jump moves its timers, and a crash ends it.
  */
+import { type Address, address, type NodeId, nodeOf, processOf } from '../../kernel/address.ts';
+import type { Resident } from '../../kernel/node.ts';
 import {
-  type Address,
   type AnyProcess,
-  address,
   type Boot,
   type Message,
   type NodeDefinition,
-  type NodeId,
-  nodeOf,
-  type PendingTimer,
   Process,
   processesOf,
-  processOf,
-  type Resident,
-} from '../../kernel/index.ts';
+} from '../../kernel/process.ts';
+import type { PendingTimer } from '../../kernel/timers.ts';
 import type { NodeClock } from '../../runtimes/sim/clock.ts';
 import type { Engine } from '../../runtimes/sim/engine.ts';
 import { Machine as SimulatedMachine } from '../../runtimes/sim/machine.ts';

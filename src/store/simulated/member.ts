@@ -1,6 +1,8 @@
 /** Runs the real member and its services on a simulated machine. `server/start.ts` does the same on a real one. */
+
+import { address, type NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
-import { address, type NodeDefinition, type NodeId } from '../../kernel/index.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
 import { FORMAT } from '../../runtimes/host/directory/format.ts';
 import { Lifecycle } from '../server/lifecycle.ts';
 import { RunningMember } from '../server/member/member.ts';

@@ -1,5 +1,5 @@
 /** Both ends of the native protocol on a simulated connection, which carries frames: lists of messages. */
-import type { NodeId } from '../../kernel/index.ts';
+import type { NodeId } from '../../kernel/address.ts';
 import type { ToClient, ToMember } from '../api/calls/native-messages.ts';
 import type { NativeTransport } from '../client/backends/links.ts';
 import { MEMORY_ORIGIN } from '../server/transport/memory-call.ts';

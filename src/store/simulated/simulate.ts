@@ -1,16 +1,15 @@
 import { setImmediate } from 'node:timers/promises';
-import { type NodeDefinition, type NodeId, print, Random } from '../../kernel/index.ts';
-import { DEFAULT_TIMING, Replica } from '../../protocols/index.ts';
-import {
-  type Fault,
-  lastFaultEndsAtMs,
-  Simulation,
-  type Swarm,
-  scheduleFault,
-  swarm,
-} from '../../runtimes/sim/index.ts';
-import type { Store } from '../client/store.ts';
+import type { NodeId } from '../../kernel/address.ts';
+import { print } from '../../kernel/data/print.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
+import { Random } from '../../kernel/random.ts';
+import { DEFAULT_TIMING } from '../../replication/options.ts';
+import { Replica } from '../../replication/replica.ts';
+import { type Fault, lastFaultEndsAtMs, scheduleFault } from '../../runtimes/sim/faults.ts';
+import { Simulation } from '../../runtimes/sim/simulation.ts';
+import { type Swarm, swarm } from '../../runtimes/sim/swarm.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
+import type { Store } from '../client/store.ts';
 import { simulatedDiskSpace } from '../machine/node.ts';
 import { REPLICA } from '../machine/process-names.ts';
 import { connectFrom } from './client.ts';

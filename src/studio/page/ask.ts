@@ -1,5 +1,5 @@
-import type { Trace } from '../../kernel/index.ts';
-import type { Budgets } from '../../runtimes/check/index.ts';
+import type { Trace } from '../../kernel/trace.ts';
+import type { Budgets } from '../../runtimes/check/process/options.ts';
 import type { OddsAt } from '../likely.ts';
 import type { Edit, Run } from '../run.ts';
 import type { SearchOutcome } from '../search.ts';

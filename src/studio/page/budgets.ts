@@ -1,6 +1,6 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import type { Budgets } from '../../runtimes/check/index.ts';
+import type { Budgets } from '../../runtimes/check/process/options.ts';
 import { STUDIO_FAULTS } from '../system.ts';
 import type { Session } from './session.ts';
 

@@ -1,7 +1,7 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
+import { nodeOf } from '../../kernel/address.ts';
 import { describeChoices } from '../../kernel/describe-choice.ts';
-import { nodeOf } from '../../kernel/index.ts';
 import { type Choice, FAULTS, type NodeMoment } from '../run.ts';
 import { contentsOf } from '../step-rows.ts';
 import { messageOf } from '../timeline.ts';

@@ -1,6 +1,6 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import type { Drawing, DrawingLine, DrawingShape } from '../../kernel/index.ts';
+import type { Drawing, DrawingLine, DrawingShape } from '../../kernel/picture.ts';
 
 const ARROWHEAD = 8;
 /** Leaves room for the outlines of shapes at the edge. */

@@ -2,7 +2,7 @@ import { useSignal } from '@preact/signals';
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { hashHex } from '../../kernel/index.ts';
+import { hashHex } from '../../kernel/data/hash.ts';
 import { errorMessage } from '../../kernel/realms.ts';
 import { COURSE } from '../../protocols/course.ts';
 import { diffLines, type Lesson } from '../../protocols/entry.ts';

@@ -1,6 +1,7 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import { diff, print } from '../../kernel/index.ts';
+import { diff } from '../../kernel/data/diff.ts';
+import { print } from '../../kernel/data/print.ts';
 import type { Moment } from '../run.ts';
 import { briefOf } from '../step-rows.ts';
 import { CommandButton, type Commands } from './commands.ts';

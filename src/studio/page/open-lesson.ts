@@ -1,5 +1,5 @@
 /** Opens the runs of a lesson. Each is put into the URL as a trace, so it can be reloaded and shared like any run. */
-import { formatTrace, type Trace } from '../../kernel/index.ts';
+import { formatTrace, type Trace } from '../../kernel/trace.ts';
 import type { Lesson } from '../../protocols/entry.ts';
 import { initialPosition, questionStep, withoutLastSteps, withoutSteps } from '../lesson.ts';
 import { formatLink, linkedPosition, NO_LINK } from '../run-link.ts';

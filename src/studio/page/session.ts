@@ -1,7 +1,7 @@
 import { batch, computed, type ReadonlySignal, type Signal, signal } from '@preact/signals';
-import { address, type NodeId } from '../../kernel/index.ts';
+import { address, type NodeId } from '../../kernel/address.ts';
 import { lastStepNumber, positionAfterStep, stepNumberAt } from '../../lab/scenarios/step-numbers.ts';
-import type { Budgets } from '../../runtimes/check/index.ts';
+import type { Budgets } from '../../runtimes/check/process/options.ts';
 import type { Order } from '../diagram/chart.ts';
 import type { Annotations, Role } from '../diagram/frame.ts';
 import { follow } from '../open.ts';

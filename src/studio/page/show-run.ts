@@ -1,6 +1,6 @@
 import { effect } from '@preact/signals';
 import { html, render } from 'htm/preact';
-import type { Trace } from '../../kernel/index.ts';
+import type { Trace } from '../../kernel/trace.ts';
 import { checkedModule } from '../loader.ts';
 import { MISSING_MODULE, openLink } from '../open.ts';
 import { loadPicture } from '../picture.ts';

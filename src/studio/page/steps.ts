@@ -2,7 +2,7 @@ import { useComputed, useSignal, useSignalEffect } from '@preact/signals';
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import type { TraceStep } from '../../kernel/index.ts';
+import type { TraceStep } from '../../kernel/trace.ts';
 import type { Branch, Run } from '../run.ts';
 import { briefOf, filteredRows, foldedRows, type StepRow, writeTitles } from '../step-rows.ts';
 import { StepKind } from '../timeline.ts';

@@ -1,6 +1,6 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import { print } from '../../kernel/index.ts';
+import { print } from '../../kernel/data/print.ts';
 import { ABSENT, partAt } from '../state-parts.ts';
 import { nameOf, type Session, type Watched } from './session.ts';
 import { icon } from './signs.ts';

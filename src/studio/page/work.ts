@@ -1,7 +1,7 @@
 /** Web worker for the studio's long jobs: simulating, model checking and estimating failure probabilities. */
 import { installTraps } from '../../kernel/determinism/guard.ts';
-import type { Trace } from '../../kernel/index.ts';
-import type { Budgets } from '../../runtimes/check/index.ts';
+import type { Trace } from '../../kernel/trace.ts';
+import type { Budgets } from '../../runtimes/check/process/options.ts';
 import { findCounterexample, searchWhole } from '../lesson.ts';
 import { type OddsAt, oddsUpTo } from '../likely.ts';
 import { checkedModule, type Loader, trialOf } from '../loader.ts';

@@ -3,7 +3,8 @@
  * the event's type selects (dispatch.ts). The handler is found by following the event from `onMessage` or `onTimer`
  * through the methods that only pass it on.
  */
-import type { Event, ProcessStep } from '../../kernel/index.ts';
+import type { Event } from '../../kernel/process.ts';
+import type { ProcessStep } from '../../kernel/trace.ts';
 import { withoutText } from '../../lab/source-text.ts';
 import type { Scene } from '../player.ts';
 import { type Call, callsOf } from './calls.ts';

@@ -1,5 +1,5 @@
-import { STORE } from '../../store/verification/scenarios/system.ts';
 import { SUBJECT } from '../../protocols/entry.ts';
+import { STORE } from '../../store/verification/scenarios/system.ts';
 import { embeddedFiles, isEmbedded } from '../run-link.ts';
 import { parseSource, type ServedSource, type SourceFile } from './file.ts';
 

@@ -3,7 +3,12 @@ import { printable } from '../../../kernel/printable.ts';
 import { newBackupPath, pruneBackups, repeatBackups } from '../../../store/admin/backups.ts';
 import { downloadBackup } from '../../../store/admin/maintenance.ts';
 import { withOfflineStore } from '../../../store/admin/offline-store.ts';
-import { type Backup, type OnProgress, saveBackup, streamBackup } from '../../../store/server/maintenance/backup-file.ts';
+import {
+  type Backup,
+  type OnProgress,
+  saveBackup,
+  streamBackup,
+} from '../../../store/server/maintenance/backup-file.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';

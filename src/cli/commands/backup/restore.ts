@@ -10,7 +10,7 @@ import {
 } from '../../../store/admin/restore/restore-into.ts';
 import type { RestoreSource } from '../../../store/admin/restore/source.ts';
 import { LONG_REVISION, revisionClock, unseenRevision } from '../../../store/admin/start-revision.ts';
-import type { ConnectOptions } from '../../../store/client/index.ts';
+import type { ConnectOptions } from '../../../store/client/connect.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, UsageError } from '../../command.ts';
 import { holdsEtcdData } from '../../etcd/etcd-data.ts';

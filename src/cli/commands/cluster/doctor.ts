@@ -7,7 +7,7 @@ import {
 } from '../../../store/admin/doctor.ts';
 import { type Finding, isHealthy, note, problem } from '../../../store/admin/findings.ts';
 import type { Measurement } from '../../../store/admin/measurements.ts';
-import { UnavailableError } from '../../../store/client/index.ts';
+import { UnavailableError } from '../../../store/client/kv/errors.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, settings } from '../../command.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';

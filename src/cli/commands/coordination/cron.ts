@@ -1,4 +1,5 @@
-import { CronError, type CronStatus } from '../../../store/client/index.ts';
+import { CronError } from '../../../store/client/kv/errors.ts';
+import type { CronStatus } from '../../../store/client/recipes/cron/cron-admin.ts';
 import type { Command } from '../../command.ts';
 import { EXIT } from '../../command.ts';
 import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';

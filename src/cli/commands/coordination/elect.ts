@@ -1,5 +1,6 @@
 import { printable } from '../../../kernel/printable.ts';
-import type { KeyValue, Store } from '../../../store/client/index.ts';
+import type { KeyValue } from '../../../store/client/kv/key-value.ts';
+import type { Store } from '../../../store/client/store.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
 import { parseTtlSeconds } from '../../flags/ttl.ts';

@@ -1,4 +1,4 @@
-import type { Held } from '../../../store/client/index.ts';
+import type { Held } from '../../../store/client/recipes/lock/lock.ts';
 import { type Command, CommandFailure } from '../../command.ts';
 import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
 import { parseTtlSeconds } from '../../flags/ttl.ts';

@@ -1,6 +1,7 @@
 import { printable } from '../../../kernel/printable.ts';
-import type { AddOptions, NewJob, Queue } from '../../../store/client/index.ts';
 import { PRIORITY_MAX } from '../../../store/client/recipes/queue/job-keys.ts';
+import type { AddOptions, NewJob } from '../../../store/client/recipes/queue/new-jobs.ts';
+import type { Queue } from '../../../store/client/recipes/queue/queue.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, UsageError } from '../../command.ts';
 import { TIMEOUT, withQueue } from '../../flags/queue-access.ts';

@@ -1,7 +1,9 @@
 import { once } from 'node:events';
-import { type Job, NonRetryableError, type QueueOptions } from '../../../store/client/index.ts';
+import { NonRetryableError } from '../../../store/client/kv/errors.ts';
+import type { Job } from '../../../store/client/recipes/queue/held-job.ts';
 import { describeFailure } from '../../../store/client/recipes/queue/job-failure.ts';
 import { RESULT_BYTES_MAX } from '../../../store/client/recipes/queue/job-outcomes.ts';
+import type { QueueOptions } from '../../../store/client/recipes/queue/queue.ts';
 import { type Arguments, wholeNumber } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { TIMEOUT, withQueue } from '../../flags/queue-access.ts';

@@ -9,8 +9,8 @@ import {
 } from '../../../store/api/lease_pb.ts';
 import type { ResponseTo } from '../../../store/api/response.ts';
 import type { EtcdRequest } from '../../../store/client/backends/backend.ts';
-import { toText } from '../../../store/client/kv/bytes.ts';
 import { connectBackend } from '../../../store/client/connect.ts';
+import { toText } from '../../../store/client/kv/bytes.ts';
 import { RefusedError } from '../../../store/client/kv/errors.ts';
 import { leaseDigits } from '../../../store/machine/lease/leases.ts';
 import { isRefused } from '../../../store/machine/refusal.ts';

@@ -1,4 +1,4 @@
-import type { OperationResult } from '../../../store/client/index.ts';
+import type { OperationResult } from '../../../store/client/kv/results.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
 import { readBytes, SCRIPT_BYTES_MAX } from '../../input/files.ts';

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { withoutSchema } from '../../../lab/located-json/parts.ts';
 import { type LocatedJson, readJson } from '../../../lab/located-json/read-json.ts';
-import { grouped } from '../../../runtimes/check/index.ts';
+import { grouped } from '../../../runtimes/check/counted.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, UsageError } from '../../command.ts';
 import { readLimited, SCRIPT_BYTES_MAX } from '../../input/files.ts';

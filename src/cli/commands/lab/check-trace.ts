@@ -1,15 +1,11 @@
-import { formatTrace, type Trace, type TraceStep } from '../../../kernel/index.ts';
+import { formatTrace, type Trace, type TraceStep } from '../../../kernel/trace.ts';
 import { describeWriter, isOfOtherVersion } from '../../../lab/scenarios/other-version.ts';
-import {
-  type Action,
-  type ProcessModel,
-  type Result,
-  type Run,
-  runOfTrace,
-  traceOfRun,
-  type Violation,
-  type WorldState,
-} from '../../../runtimes/check/index.ts';
+import type { Run } from '../../../runtimes/check/model.ts';
+import type { Action } from '../../../runtimes/check/process/action.ts';
+import type { WorldState } from '../../../runtimes/check/process/layout.ts';
+import type { ProcessModel } from '../../../runtimes/check/process/process-model.ts';
+import { runOfTrace, traceOfRun } from '../../../runtimes/check/process/run-trace.ts';
+import type { Result, Violation } from '../../../runtimes/check/result.ts';
 import type { Arguments } from '../../arguments.ts';
 import { UsageError } from '../../command.ts';
 import { saveText } from '../../input/files.ts';

@@ -1,18 +1,14 @@
-import { nodeOf } from '../../../kernel/index.ts';
-import {
-  type Action,
-  exploration,
-  grouped,
-  type Model,
-  type Options,
-  type ProcessModel,
-  type ProcessModelOptions,
-  type Progress,
-  processModel,
-  type Result,
-  unrepeatableStep,
-  type WorldState,
-} from '../../../runtimes/check/index.ts';
+import { nodeOf } from '../../../kernel/address.ts';
+import { grouped } from '../../../runtimes/check/counted.ts';
+import { exploration } from '../../../runtimes/check/explore.ts';
+import type { Model } from '../../../runtimes/check/model.ts';
+import type { Options } from '../../../runtimes/check/options.ts';
+import type { Action } from '../../../runtimes/check/process/action.ts';
+import type { WorldState } from '../../../runtimes/check/process/layout.ts';
+import type { ProcessModelOptions } from '../../../runtimes/check/process/options.ts';
+import { type ProcessModel, processModel } from '../../../runtimes/check/process/process-model.ts';
+import { unrepeatableStep } from '../../../runtimes/check/process/run-trace.ts';
+import type { Progress, Result } from '../../../runtimes/check/result.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, type ExitCode, UsageError } from '../../command.ts';
 import { EXEC_FLAGS } from '../../flags/exec.ts';

@@ -1,5 +1,5 @@
 import type { About, Lesson } from '../../../protocols/entry.ts';
-import { FAULT_KINDS } from '../../../runtimes/sim/index.ts';
+import { FAULT_KINDS } from '../../../runtimes/sim/swarm.ts';
 import { type Command, EXIT } from '../../command.ts';
 import { entryFile, folders } from '../../modules/catalogue.ts';
 import { importModule } from '../../modules/import-module.ts';

@@ -1,23 +1,18 @@
-import { formatTrace, type ReplayResult, type Trace, type TraceStep } from '../../../kernel/index.ts';
 import { printable } from '../../../kernel/printable.ts';
 import { recordedNodes } from '../../../kernel/recorded-state.ts';
+import type { ReplayResult } from '../../../kernel/replay.ts';
 import { argumentWords, flagWords, shellLine } from '../../../kernel/shell.ts';
+import { formatTrace, type Trace, type TraceStep } from '../../../kernel/trace.ts';
 import { SHOWN_AS_RECORDED } from '../../../lab/external/recorded-states.ts';
+import { type DescribedStep, describeStep, describeTrace, formatStep } from '../../../lab/scenarios/describe-trace.ts';
+import { describeWriter, isOfOtherVersion, type Stamp, whyNotExecuted } from '../../../lab/scenarios/other-version.ts';
+import { nodesInTrace, type Protocol } from '../../../lab/scenarios/protocol.ts';
+import { selectExcerpt } from '../../../lab/scenarios/report.ts';
+import { lastStepNumber, stepNumberAt } from '../../../lab/scenarios/step-numbers.ts';
+import { grouped } from '../../../runtimes/check/counted.ts';
 import { recordingAt } from '../../../store/verification/recordings/directory.ts';
 import type { RecordedRun } from '../../../store/verification/recordings/recorded-run.ts';
 import { readableStep, withoutValues } from '../../../store/verification/recordings/store-trace.ts';
-import {
-  type DescribedStep,
-  describeStep,
-  describeTrace,
-  formatStep,
-  nodesInTrace,
-  type Protocol,
-  selectExcerpt,
-} from '../../../lab/scenarios/index.ts';
-import { describeWriter, isOfOtherVersion, type Stamp, whyNotExecuted } from '../../../lab/scenarios/other-version.ts';
-import { lastStepNumber, stepNumberAt } from '../../../lab/scenarios/step-numbers.ts';
-import { grouped } from '../../../runtimes/check/index.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, type ExitCode, UsageError } from '../../command.ts';
 import { EXEC_FLAGS } from '../../flags/exec.ts';

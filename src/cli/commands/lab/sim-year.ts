@@ -1,16 +1,12 @@
 import { printable } from '../../../kernel/printable.ts';
 import { argumentWords, shellLine } from '../../../kernel/shell.ts';
-import {
-  formatDuration,
-  htmlReport,
-  resized,
-  textReport,
-  Year,
-  type YearScenario,
-  type YearSummary,
-} from '../../../lab/scenarios/index.ts';
 import { MACHINES_MAX } from '../../../lab/scenarios/limits.ts';
-import { grouped } from '../../../runtimes/check/index.ts';
+import { grouped } from '../../../runtimes/check/counted.ts';
+import { htmlReport } from '../../../store/verification/year/html-report.ts';
+import { resized, type YearScenario } from '../../../store/verification/year/scenario.ts';
+import type { YearSummary } from '../../../store/verification/year/summary.ts';
+import { formatDuration, textReport } from '../../../store/verification/year/text-report.ts';
+import { Year } from '../../../store/verification/year/year.ts';
 import type { Arguments } from '../../arguments.ts';
 import { EXIT, type ExitCode, UsageError } from '../../command.ts';
 import { saveText } from '../../input/files.ts';

@@ -1,26 +1,15 @@
-import { formatTrace, type Trace } from '../../../kernel/index.ts';
 import { printable } from '../../../kernel/printable.ts';
 import { shellLine } from '../../../kernel/shell.ts';
+import { formatTrace, type Trace } from '../../../kernel/trace.ts';
 import { THROWN } from '../../../lab/scenarios/causal-past.ts';
-import {
-  describeFaults,
-  describeShrinking,
-  describeTotals,
-  describeTrace,
-  type FailingPlan,
-  type Failure,
-  formatStep,
-  neverReached,
-  nodesInTrace,
-  type Plan,
-  runSeeds,
-  type SeedTotals,
-  selectExcerpt,
-  shrink,
-  type Trial,
-} from '../../../lab/scenarios/index.ts';
-import { grouped } from '../../../runtimes/check/index.ts';
-import { ALL_FAULT_KINDS } from '../../../runtimes/sim/index.ts';
+import { describeTrace, formatStep } from '../../../lab/scenarios/describe-trace.ts';
+import { nodesInTrace } from '../../../lab/scenarios/protocol.ts';
+import { describeFaults, describeShrinking, describeTotals, selectExcerpt } from '../../../lab/scenarios/report.ts';
+import { neverReached, runSeeds, type SeedTotals } from '../../../lab/scenarios/seeds.ts';
+import { type FailingPlan, shrink } from '../../../lab/scenarios/shrink.ts';
+import type { Failure, Plan, Trial } from '../../../lab/scenarios/trial.ts';
+import { grouped } from '../../../runtimes/check/counted.ts';
+import { ALL_FAULT_KINDS } from '../../../runtimes/sim/swarm.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, type ExitCode } from '../../command.ts';
 import { EXEC_FLAGS, execWords } from '../../flags/exec.ts';

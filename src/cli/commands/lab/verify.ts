@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { equal, print } from '../../../kernel/index.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { print } from '../../../kernel/data/print.ts';
 import { nearest } from '../../../kernel/nearest.ts';
 import { printable } from '../../../kernel/printable.ts';
 import {
@@ -25,7 +26,7 @@ import {
   verifyObject,
   verifyTransactions,
 } from '../../../lab/histories/verdict.ts';
-import { grouped } from '../../../runtimes/check/index.ts';
+import { grouped } from '../../../runtimes/check/counted.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, type ExitCode, UsageError } from '../../command.ts';
 import { readBytes } from '../../input/files.ts';

@@ -1,5 +1,8 @@
+import type { RpcClient, RpcClientOptions } from '../../../compat/rpc/client.ts';
 import { printable } from '../../../kernel/printable.ts';
-import type { CallOptions, Client, KeyValue, RpcClient, RpcClientOptions } from '../../../rpc/index.ts';
+import type { CallOptions } from '../../../rpc/call.ts';
+import type { Client } from '../../../rpc/stub.ts';
+import type { KeyValue } from '../../../rpc/stubs/key_value_pb.ts';
 import { bytesToJson } from '../../../store/client/kv/bytes.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, EXIT_OF, type ExitCode, type Flag, UsageError } from '../../command.ts';

@@ -7,7 +7,6 @@ import { fileURLToPath } from 'node:url';
 import { execute } from '../../../../test/e2e/command.ts';
 import { until } from '../../../../test/e2e/until.ts';
 import { encode, MAX_KEY } from '../../../kernel/index.ts';
-import { withoutValues } from '../../../store/verification/recordings/store-trace.ts';
 import { recordingFiles } from '../../../runtimes/host/recording/recording-ring.ts';
 import { maintenanceService } from '../../../store/api/maintenance_pb.ts';
 import { shardsService } from '../../../store/api/shards_pb.ts';
@@ -24,6 +23,7 @@ import {
 import { TestClient } from '../../../store/server/transport/grpc/test-client.fixture.ts';
 import type { Overview } from '../../../store/sharding/placement/messages.ts';
 import { DEFAULT_SETTINGS } from '../../../store/sharding/placement/settings.ts';
+import { withoutValues } from '../../../store/verification/recordings/store-trace.ts';
 import { Arguments } from '../../arguments.ts';
 import { loadRecording } from '../../input/recording.ts';
 import { describeOverview } from '../../output/shards-report.ts';

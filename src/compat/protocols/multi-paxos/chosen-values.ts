@@ -1,4 +1,6 @@
-import { type Address, equal, print } from '../../../kernel/index.ts';
+import type { Address } from '../../../kernel/address.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { print } from '../../../kernel/data/print.ts';
 import type { Slot } from '../../../replication/log.ts';
 import { ChosenValues as CurrentChosenValues } from '../../../replication/spec.ts';
 

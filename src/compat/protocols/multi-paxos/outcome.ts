@@ -1,4 +1,5 @@
-import { decode, encode } from '../../../kernel/index.ts';
+import { decode } from '../../../kernel/data/decode.ts';
+import { encode } from '../../../kernel/data/encode.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
 
 /**

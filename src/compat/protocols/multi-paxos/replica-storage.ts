@@ -1,5 +1,6 @@
-import { afterPrefix, type KeyOrder, MAX_KEY, type Storage, type View } from '../../../kernel/index.ts';
+import type { KeyOrder } from '../../../kernel/data/sorted-map.ts';
 import { stagingOf } from '../../../kernel/staging.ts';
+import { afterPrefix, MAX_KEY, type Storage, type View } from '../../../kernel/storage.ts';
 import { convertRows } from './stored-data.ts';
 
 type Entry = readonly [string, Uint8Array];

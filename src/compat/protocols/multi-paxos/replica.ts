@@ -1,4 +1,6 @@
-import type { Departure, NodeId, Storage } from '../../../kernel/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import type { Departure } from '../../../kernel/process.ts';
+import type { Storage } from '../../../kernel/storage.ts';
 import type { ReplicaOutput, ReplicaRecord } from '../../../replication/messages.ts';
 import type { Timing } from '../../../replication/options.ts';
 import { Replica as CurrentReplica, type ReplicaOptions } from '../../../replication/replica.ts';

@@ -1,4 +1,7 @@
-import { type Address, decode, equal, Process } from '../../../kernel/index.ts';
+import type { Address } from '../../../kernel/address.ts';
+import { decode } from '../../../kernel/data/decode.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { Process } from '../../../kernel/process.ts';
 import { type Agreement, patienceMs, retrySpanMs, spanMs, timeoutOf } from './agreement.ts';
 import { KnownServers } from './known-servers.ts';
 import {

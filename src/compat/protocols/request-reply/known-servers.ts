@@ -1,4 +1,4 @@
-import type { Address } from '../../../kernel/index.ts';
+import type { Address } from '../../../kernel/address.ts';
 
 /** A server timestamp, and the local time at which it arrived. */
 interface Stamp {

@@ -1,4 +1,5 @@
-import { type Address, nodeOf, Process } from '../../../kernel/index.ts';
+import { type Address, nodeOf } from '../../../kernel/address.ts';
+import { Process } from '../../../kernel/process.ts';
 import { type Agreement, duplicateLifetimeMs, isTimely, spanMs } from './agreement.ts';
 import type {
   Abandon,

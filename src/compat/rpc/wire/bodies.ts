@@ -1,5 +1,5 @@
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { type Address, nodeOf } from '../../../kernel/index.ts';
+import { type Address, nodeOf } from '../../../kernel/address.ts';
 import type { ServerInterceptor } from '../../../rpc/call.ts';
 import { isLegacy } from './server.ts';
 

@@ -3,8 +3,8 @@
  * varints, and text and bytes follow their length, as in Protocol Buffers but without field tags.
  */
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import type * as legacy from '../../protocols/request-reply/index.ts';
 import { NAME_BYTES_MAX } from '../../../rpc/message-codec.ts';
+import type * as legacy from '../../protocols/request-reply/index.ts';
 
 export type ToServer = legacy.Request | legacy.Acknowledge | legacy.Abandon | legacy.Exterminate;
 export type ToClient = legacy.Reply | legacy.Refused;

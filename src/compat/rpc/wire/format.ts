@@ -10,7 +10,13 @@
  * | 4 or 16 | tag           | tag                                                 |
  */
 import { randomInt } from 'node:crypto';
-import { type DatagramLimits, PART_OVERHEAD_BYTES, type Reassembler, type Seal, sealed } from '../../../rpc/datagrams.ts';
+import {
+  type DatagramLimits,
+  PART_OVERHEAD_BYTES,
+  type Reassembler,
+  type Seal,
+  sealed,
+} from '../../../rpc/datagrams.ts';
 import type { AlternateFormat, AlternateMessage } from '../../../rpc/transport.ts';
 import { decodeMessage, encodeResponse, type ToClient } from './codec.ts';
 

@@ -1,8 +1,8 @@
-import { type Address, address, nodeOf, processOf } from '../../../kernel/index.ts';
-import type * as legacy from '../../protocols/request-reply/index.ts';
+import { type Address, address, nodeOf, processOf } from '../../../kernel/address.ts';
 import type * as protocol from '../../../protocols/request-reply/index.ts';
 import { CountingServer } from '../../../rpc/server.ts';
 import type { AlternateMessage } from '../../../rpc/transport.ts';
+import type * as legacy from '../../protocols/request-reply/index.ts';
 import type { ToClient, ToServer } from './codec.ts';
 import { Stamps } from './stamps.ts';
 

@@ -5,7 +5,9 @@
  * that depends on an earlier event differs. Each repeated step is followed by one with a known reply, so an extra line
  * shows up as a wrong reply however late it is printed.
  */
-import { diff, equalInOrder, print } from '../../../kernel/index.ts';
+import { diff } from '../../../kernel/data/diff.ts';
+import { equalInOrder } from '../../../kernel/data/equal.ts';
+import { print } from '../../../kernel/data/print.ts';
 import { excerpt, ProgramError } from '../program.ts';
 import { parseReplyLine } from '../reply.ts';
 import type { Instance } from './instance.ts';

@@ -1,4 +1,6 @@
-import { equal, print, toJson } from '../../../kernel/index.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { toJson } from '../../../kernel/data/json.ts';
+import { print } from '../../../kernel/data/print.ts';
 import { HistoryError, type Operation } from '../history.ts';
 import { type Facts, INITIAL_WRITE } from '../order/precedence.ts';
 

@@ -1,4 +1,4 @@
-import { print } from '../../../kernel/index.ts';
+import { print } from '../../../kernel/data/print.ts';
 import { printable } from '../../../kernel/printable.ts';
 import type { Operation } from '../history.ts';
 import { type Edge, INITIAL_WRITE, type Precedence } from '../order/precedence.ts';

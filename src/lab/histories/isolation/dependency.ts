@@ -1,4 +1,4 @@
-import { print } from '../../../kernel/index.ts';
+import { print } from '../../../kernel/data/print.ts';
 import type { DirectedEdge } from '../../../runtimes/check/directed-graph.ts';
 import type { NamedCycle } from './cycles.ts';
 import type { Anomaly } from './models.ts';

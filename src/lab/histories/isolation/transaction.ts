@@ -1,4 +1,5 @@
-import { print, toJson } from '../../../kernel/index.ts';
+import { toJson } from '../../../kernel/data/json.ts';
+import { print } from '../../../kernel/data/print.ts';
 
 /** One read, write or append within a transaction. A read's `value` is `undefined` if its result is unknown. */
 export type MicroOperation =

@@ -1,4 +1,4 @@
-import { print } from '../../../kernel/index.ts';
+import { print } from '../../../kernel/data/print.ts';
 import { cyclicComponents } from '../order/cycles.ts';
 import { DependencyGraph, findCycles, type NamedCycle } from './cycles.ts';
 import { type Dependency, type DependencyType, describeDependencies } from './dependency.ts';

@@ -1,4 +1,4 @@
-import { print } from '../../../kernel/index.ts';
+import { print } from '../../../kernel/data/print.ts';
 import { HistoryError } from '../history.ts';
 import type { Anomaly } from './models.ts';
 import { identify, type Transaction, transactionName } from './transaction.ts';

@@ -1,4 +1,4 @@
-import { toJson } from '../../../kernel/index.ts';
+import { toJson } from '../../../kernel/data/json.ts';
 import type { Operation } from '../history.ts';
 import type { QueueInput, Value } from '../models.ts';
 

@@ -1,4 +1,5 @@
-import { equal, print } from '../../../kernel/index.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { print } from '../../../kernel/data/print.ts';
 import { HistoryError } from '../history.ts';
 import { type Call, createTimeParser, isTime, type ReadTime } from './call.ts';
 import {

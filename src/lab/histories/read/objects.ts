@@ -1,4 +1,5 @@
-import { equal, print } from '../../../kernel/index.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { print } from '../../../kernel/data/print.ts';
 import { describeOperation, HistoryError, type Operation } from '../history.ts';
 import { casRegister, counter, keyValue, lock, queue, register } from '../models.ts';
 import type { SequentialModel } from '../sequential-model.ts';

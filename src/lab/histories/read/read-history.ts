@@ -1,4 +1,4 @@
-import { toJson } from '../../../kernel/index.ts';
+import { toJson } from '../../../kernel/data/json.ts';
 import { withoutByteOrderMark } from '../../../kernel/text-file.ts';
 import { HistoryError, type Operation } from '../history.ts';
 import type { Call } from './call.ts';

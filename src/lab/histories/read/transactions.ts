@@ -1,4 +1,5 @@
-import { equal, print } from '../../../kernel/index.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { print } from '../../../kernel/data/print.ts';
 import type { MicroOperation, Transaction } from '../isolation/transaction.ts';
 import type { Call } from './call.ts';
 import { keyNameOf, malformed, withoutColon } from './form.ts';

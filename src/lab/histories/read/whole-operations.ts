@@ -1,4 +1,4 @@
-import { print } from '../../../kernel/index.ts';
+import { print } from '../../../kernel/data/print.ts';
 import { type Call, createTimeParser, isTime, type ReadTime } from './call.ts';
 import {
   type Form,

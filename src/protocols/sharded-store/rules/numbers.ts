@@ -1,4 +1,4 @@
-import type { Address } from '../../../kernel/index.ts';
+import type { Address } from '../../../kernel/address.ts';
 import { Client } from '../client.ts';
 import { type Fetch, Group } from '../group.ts';
 import { type Attempt, type Entry, type Of, type Order, SEQUENCER } from '../messages.ts';

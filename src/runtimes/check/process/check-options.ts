@@ -1,4 +1,5 @@
-import { type NodeId, nodeOf, print } from '../../../kernel/index.ts';
+import { type NodeId, nodeOf } from '../../../kernel/address.ts';
+import { print } from '../../../kernel/data/print.ts';
 import { checkFields, checkProperties } from '../known-fields.ts';
 import type { Budgets, ProcessModelOptions } from './options.ts';
 

@@ -1,4 +1,5 @@
-import { equalInOrder, hashInOrder } from '../../../kernel/index.ts';
+import { equalInOrder } from '../../../kernel/data/equal.ts';
+import { hashInOrder } from '../../../kernel/data/hash.ts';
 
 /**
  * Interns plain values: assigns each distinct value a small integer id, so that states can store and compare ids. Hash

@@ -1,36 +1,33 @@
+import { type Address, address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
+import type { Offspring } from '../../../kernel/child-processes.ts';
+import { clone } from '../../../kernel/data/clone.ts';
+import { equalInOrder } from '../../../kernel/data/equal.ts';
+import { hashHex } from '../../../kernel/data/hash.ts';
+import { print } from '../../../kernel/data/print.ts';
 import { describeChoice } from '../../../kernel/describe-choice.ts';
 import { guarded } from '../../../kernel/determinism/guard.ts';
+import { MemoryStorage } from '../../../kernel/memory-storage.ts';
 import {
-  type Address,
-  type AnyProcess,
   type ArmedTimer,
-  address,
-  clone,
-  type Effect,
-  type Event,
-  equalInOrder,
-  hashHex,
   keyOf,
-  MemoryStorage,
-  type Message,
   Node,
-  type NodeDefinition,
-  type NodeId,
   type Nursery,
-  nodeOf,
-  type Offspring,
-  print,
-  processOf,
   type Resident,
   type Runtime,
   type SentMessage,
-  StorageHandle,
-  step,
   type TimerSetting,
-  type TraceStep,
   type Writing,
-  withStorages,
-} from '../../../kernel/index.ts';
+} from '../../../kernel/node.ts';
+import { StorageHandle, withStorages } from '../../../kernel/own-storage.ts';
+import {
+  type AnyProcess,
+  type Effect,
+  type Event,
+  type Message,
+  type NodeDefinition,
+  step,
+} from '../../../kernel/process.ts';
+import type { TraceStep } from '../../../kernel/trace.ts';
 import {
   type Flush,
   type Held,

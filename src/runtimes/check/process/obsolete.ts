@@ -1,4 +1,6 @@
-import { nodeOf, print, Random } from '../../../kernel/index.ts';
+import { nodeOf } from '../../../kernel/address.ts';
+import { print } from '../../../kernel/data/print.ts';
+import { Random } from '../../../kernel/random.ts';
 import { DeclarationError } from '../declaration-error.ts';
 import { type Action, changesNothing, describeAction } from './action.ts';
 import { describeStep } from './describe-step.ts';

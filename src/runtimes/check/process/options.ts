@@ -1,4 +1,5 @@
-import type { Address, AnyProcess, Message, NodeDefinition, NodeId } from '../../../kernel/index.ts';
+import type { Address, NodeId } from '../../../kernel/address.ts';
+import type { AnyProcess, Message, NodeDefinition } from '../../../kernel/process.ts';
 import type { Seen } from './node-state.ts';
 import type { Clocks, Disk } from './node-stepper.ts';
 import type { CheckedWorld } from './world.ts';

@@ -1,4 +1,6 @@
-import { type NodeId, NondeterminismError, nodeOf, type SentMessage } from '../../../kernel/index.ts';
+import { type NodeId, nodeOf } from '../../../kernel/address.ts';
+import { NondeterminismError } from '../../../kernel/determinism/error.ts';
+import type { SentMessage } from '../../../kernel/node.ts';
 import { DeclarationError } from '../declaration-error.ts';
 import { messageOf } from '../findings.ts';
 import { type Fingerprint, Hasher } from '../fingerprint.ts';

@@ -1,4 +1,4 @@
-import { hashHex } from '../../../kernel/index.ts';
+import { hashHex } from '../../../kernel/data/hash.ts';
 
 export type Renaming = ReadonlyMap<string, string>;
 

@@ -1,6 +1,7 @@
+import { processOf } from '../../../kernel/address.ts';
 import { type Culprit, handlerOf } from '../../../kernel/determinism/handler.ts';
 import { kindOfEvent, type RepeatableStep } from '../../../kernel/determinism/repeat.ts';
-import { type Event, processOf } from '../../../kernel/index.ts';
+import type { Event } from '../../../kernel/process.ts';
 import type { NodeState } from './node-state.ts';
 import { branches, type NodeEnvironment, type NodeEvent } from './node-stepper.ts';
 

@@ -1,4 +1,7 @@
-import { equal, type NodeId, NondeterminismError, type Trace, type TraceStep } from '../../../kernel/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { NondeterminismError } from '../../../kernel/determinism/error.ts';
+import type { Trace, TraceStep } from '../../../kernel/trace.ts';
 import { corruptionStep } from '../../../kernel/trace.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import type { Run, Step } from '../model.ts';

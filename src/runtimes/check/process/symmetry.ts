@@ -1,4 +1,6 @@
-import { diff, type NodeId, print } from '../../../kernel/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import { diff } from '../../../kernel/data/diff.ts';
+import { print } from '../../../kernel/data/print.ts';
 import type { Interner } from './intern.ts';
 import type { WorldState } from './layout.ts';
 import * as layout from './layout.ts';

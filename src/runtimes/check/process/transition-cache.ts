@@ -1,15 +1,9 @@
+import { type Address, address, type NodeId, nodeOf } from '../../../kernel/address.ts';
 import { corruptionsOf } from '../../../kernel/data/corruption.ts';
 import { guarded } from '../../../kernel/determinism/guard.ts';
 import { StepRepeater } from '../../../kernel/determinism/repeat.ts';
-import {
-  type Address,
-  type AnyProcess,
-  address,
-  type Message,
-  type NodeId,
-  nodeOf,
-  type SentMessage,
-} from '../../../kernel/index.ts';
+import type { SentMessage } from '../../../kernel/node.ts';
+import type { AnyProcess, Message } from '../../../kernel/process.ts';
 import { type Action, changesNothing, type Transition } from './action.ts';
 import { Interner } from './intern.ts';
 import { firesBefore, type Held, type NodeState, type Seen } from './node-state.ts';

@@ -1,13 +1,8 @@
-import {
-  type Address,
-  type AnyProcess,
-  MemoryStorage,
-  type NodeId,
-  nodeOf,
-  processOf,
-  World,
-  withStorages,
-} from '../../../kernel/index.ts';
+import { type Address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
+import { MemoryStorage } from '../../../kernel/memory-storage.ts';
+import { withStorages } from '../../../kernel/own-storage.ts';
+import type { AnyProcess } from '../../../kernel/process.ts';
+import { World } from '../../../kernel/spec.ts';
 import type { WorldState } from './layout.ts';
 import type { NodeState } from './node-state.ts';
 import type { TransitionCache } from './transition-cache.ts';

@@ -1,6 +1,7 @@
 /** Decides, from the surviving nodes' states, which groups need disaster recovery and which replica each continues from. */
+
+import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
-import type { NodeId } from '../../../kernel/index.ts';
 import { describeKeys } from '../../api/calls/blocker.ts';
 import type { NodeState, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
 import { isReshaping } from '../../sharding/disaster-recovery/commands.ts';

@@ -13,7 +13,9 @@
  *
  * Every step is idempotent. After an interruption the core still records the recovery, and a new run finishes it.
  */
-import { equal, type NodeId } from '../../../kernel/index.ts';
+
+import type { NodeId } from '../../../kernel/address.ts';
+import { equal } from '../../../kernel/data/equal.ts';
 import type { LeasePage, NodeState, RecoveryStep, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
 import { isReshaping, type PlaceSurvivors } from '../../sharding/disaster-recovery/commands.ts';
 import { type GroupId, LEASES } from '../../sharding/map.ts';

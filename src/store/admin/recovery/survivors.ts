@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
+import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
-import type { NodeId } from '../../../kernel/index.ts';
 import { shardsService } from '../../api/shards_pb.ts';
 import type { RemoteBackend } from '../../client/backends/remote.ts';
 import { type ConnectOptions, connectBackend } from '../../client/connect.ts';

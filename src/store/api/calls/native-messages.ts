@@ -6,7 +6,8 @@
 
 import { isCount } from '../../../kernel/data/plain.ts';
 import { isBytes } from '../../../kernel/realms.ts';
-import type { Outcome, PaxosMessage } from '../../../protocols/index.ts';
+import type { PaxosMessage } from '../../../replication/messages.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import { DEDUPLICATION_TTL_MS } from '../../sharding/txn/deduplication.ts';
 import type { StoreErrorCode } from '../command_pb.ts';
 import type { Blocker } from './blocker.ts';

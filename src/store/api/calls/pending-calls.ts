@@ -1,5 +1,5 @@
 import { renewed } from '../../../kernel/data/renewed.ts';
-import type { CallOutcome } from '../../../protocols/index.ts';
+import type { CallOutcome } from '../../../replication/session-client.ts';
 import { refuse } from '../../machine/refusal.ts';
 import type { StoreRefusal, StoreRequest } from '../command_pb.ts';
 import { onAbort } from './abort.ts';

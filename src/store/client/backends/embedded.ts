@@ -8,7 +8,13 @@ import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { toWatchResponse } from '../../machine/watch/watches.ts';
 import type { Listener, Member, MemberOptions, ServerParts } from '../../server/index.ts';
 import { type Clock, localClock } from '../kv/clock.ts';
-import { DirectoryError, type DirectoryErrorCode, InUseError, MemberError, type MemberErrorCode } from '../kv/errors.ts';
+import {
+  DirectoryError,
+  type DirectoryErrorCode,
+  InUseError,
+  MemberError,
+  type MemberErrorCode,
+} from '../kv/errors.ts';
 import { warn } from '../kv/warnings.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
 import { StoppedError, watchStopped } from './stopped.ts';

@@ -2,13 +2,9 @@ import { type Address, address } from '../../../kernel/address.ts';
 import { type ArmedTimer, Node, type Resident } from '../../../kernel/node.ts';
 import { step } from '../../../kernel/process.ts';
 import { isBytes } from '../../../kernel/realms.ts';
-import type { PaxosMessage } from '../../../protocols/index.ts';
+import type { PaxosMessage } from '../../../replication/messages.ts';
 import { DEFAULT_TIMING } from '../../../replication/options.ts';
-import {
-  type CallOutcome,
-  SessionClient,
-  type SessionClientMessage,
-} from '../../../replication/session-client.ts';
+import { type CallOutcome, SessionClient, type SessionClientMessage } from '../../../replication/session-client.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
 import { FORMAT_0_3 } from '../../../runtimes/host/directory/format.ts';
 import type { Blocker } from '../../api/calls/blocker.ts';

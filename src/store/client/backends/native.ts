@@ -1,6 +1,7 @@
 import { encode } from '../../../kernel/data/encode.ts';
 import { isBytes, isError } from '../../../kernel/realms.ts';
-import type { CallOutcome, Outcome } from '../../../protocols/index.ts';
+import type { CallOutcome } from '../../../replication/session-client.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import type { Blocker } from '../../api/calls/blocker.ts';
 import { notExecuted, OverloadedError, ShardUnavailableError } from '../../api/calls/errors.ts';
 import { type NativeReply, RETRY_MS_MAX } from '../../api/calls/native-messages.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isUnconfirmed, UnconfirmedError } from './login.ts';
 import { RefusedError } from '../kv/errors.ts';
+import { isUnconfirmed, UnconfirmedError } from './login.ts';
 import { tryingStoredForms, withoutTrailingLines } from './password.ts';
 
 const FILES = ['', '\n', '\r\n', '\r', '\n\n', '\r\n\r\n', '\n \n'].flatMap((end) => [

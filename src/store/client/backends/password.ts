@@ -4,8 +4,8 @@
  * CR, and `readFileSync` or a Kubernetes secret keeps everything.
  */
 
-import { isUnconfirmed } from './login.ts';
 import { RefusedError } from '../kv/errors.ts';
+import { isUnconfirmed } from './login.ts';
 
 /** A byte order mark. A UTF-16 mark becomes two replacement characters when it is decoded as UTF-8. */
 const MARK = /^(?:\ufeff|\ufffd{2})/;

@@ -7,9 +7,9 @@ import { UnavailableError, UnknownOutcomeError } from '../../api/calls/errors.ts
 import { WatchCreate } from '../../api/watch_pb.ts';
 import { type EtcdServer, serveEtcd } from '../../server/etcd.ts';
 import { FakeMember } from '../../server/member/fake-member.fixture.ts';
-import { localClock } from '../kv/clock.ts';
 import { toEndpoints } from '../connect.ts';
 import { connect, op, type Store } from '../index.ts';
+import { localClock } from '../kv/clock.ts';
 import { storeSuite } from '../store.suite.ts';
 import { GrpcEndpoint } from './grpc-endpoint.ts';
 

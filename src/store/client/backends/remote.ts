@@ -17,11 +17,11 @@ import { range } from '../../machine/requests.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import type { Clock } from '../kv/clock.ts';
 import { AnswerGoneError, RefusedError, UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
-import { tryingStoredForms } from './password.ts';
 import { warnOnce } from '../kv/warnings.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
 import type { Call, CallOutcome, Endpoint } from './endpoint.ts';
 import { Login, UnconfirmedError } from './login.ts';
+import { tryingStoredForms } from './password.ts';
 
 const METHODS = {
   range: kvService.range,

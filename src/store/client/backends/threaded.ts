@@ -9,9 +9,9 @@ import { type StoreRefusal, StoreRequest, StoreResponse } from '../../api/comman
 import type { ResponseTo } from '../../api/response.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { isIdempotent } from '../../machine/validate.ts';
+import type { InstanceOptions } from '../embedded/instance.ts';
 import { type Clock, localClock } from '../kv/clock.ts';
 import { AnswerGoneError, InUseError, UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
-import type { InstanceOptions } from '../embedded/instance.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
 import { openFailure } from './embedded.ts';
 import { StoppedError, watchStopped } from './stopped.ts';

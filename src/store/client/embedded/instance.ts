@@ -11,7 +11,7 @@
  */
 import { printable } from '../../../kernel/printable.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
-import { type Endpoint, formatEndpoint } from '../../../runtimes/host/index.ts';
+import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
 import { isQuarantinedMember } from '../../api/calls/member-warnings.ts';
 import type { SecurityOptions } from '../../api/security/options.ts';
@@ -27,14 +27,14 @@ import {
   startServer,
 } from '../../server/index.ts';
 import { checkPeerPort, hostCheckFor, loadSecurity, type Security } from '../../server/security.ts';
-import { localClock } from '../kv/clock.ts';
 import type { ConnectOptions } from '../connect.ts';
 import { consoleListener } from '../console/listener.ts';
 import { memberConsole } from '../console/member.ts';
 import type { ConsoleSettings } from '../console/open-option.ts';
+import { localClock } from '../kv/clock.ts';
 import { MemberError, RefusedError } from '../kv/errors.ts';
-import { join } from './join.ts';
 import { Members } from '../members.ts';
+import { join } from './join.ts';
 
 export interface InstanceOptions {
   readonly directory: string;

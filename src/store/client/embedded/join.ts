@@ -2,8 +2,8 @@ import { type Endpoint, formatEndpoint, parseEndpoint } from '../../../runtimes/
 import type { MemberListResponse } from '../../api/cluster_pb.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
 import { describeMember, RejectedError } from '../backends/remote.ts';
-import { localClock } from '../kv/clock.ts';
 import type { ConnectOptions } from '../connect.ts';
+import { localClock } from '../kv/clock.ts';
 import { hasNameOrId, Members } from '../members.ts';
 
 export interface JoinOptions {

@@ -7,9 +7,9 @@
  */
 import type { Compare, Operation } from '../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
+import type { CallOptions, Store } from '../store.ts';
 import { RefusedError } from './errors.ts';
 import { op } from './operations.ts';
-import type { CallOptions, Store } from '../store.ts';
 
 const { txnOperationsMax } = DEFAULT_REQUEST_LIMITS;
 /** The longest lists of all levels may total `txnOperationsMax`, and there are three levels. */

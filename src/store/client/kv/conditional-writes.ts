@@ -2,11 +2,11 @@
 import type { Compare } from '../../api/kv_pb.ts';
 import { compareBytes } from '../../machine/byte-string.ts';
 import type { KeyRange } from '../../machine/span.ts';
+import type { CallOptions } from '../store.ts';
 import { describe, toText } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { KeyValue } from './key-value.ts';
 import { compare, type DeleteShape, type PutShape } from './operations.ts';
-import type { CallOptions } from '../store.ts';
 
 export interface DeleteOptions extends DeleteShape, CallOptions {
   /**

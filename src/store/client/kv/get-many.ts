@@ -1,12 +1,12 @@
 import type { Operation } from '../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
+import type { GetOptions, ReadOptions, Store } from '../store.ts';
 import { type Bytes, describe, toKey } from './bytes.ts';
 import { inGroups } from './commit-if.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
 import type { KeyValue } from './key-value.ts';
 import { op, wholeNumber } from './operations.ts';
 import { keysRead, type OperationResult } from './results.ts';
-import type { GetOptions, ReadOptions, Store } from '../store.ts';
 
 /** Bytes of keys per request, well below the request size limit. */
 const BATCH_BYTES_MAX = 512 * 1024;

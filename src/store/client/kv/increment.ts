@@ -5,11 +5,11 @@
 import { IncrementRequest, type IncrementResponse } from '../../api/command_pb.ts';
 import { toByteString } from '../../machine/byte-string.ts';
 import { decimalIn, isSafeInteger } from '../../machine/txn/decimal.ts';
+import type { CallOptions, Store } from '../store.ts';
 import { type Bytes, describe, toKey, toText } from './bytes.ts';
 import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
 import { compare, op } from './operations.ts';
 import { keysRead } from './results.ts';
-import type { CallOptions, Store } from '../store.ts';
 import { validTtl } from './ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 import { untilAborted } from './until-aborted.ts';

@@ -1,10 +1,10 @@
 import type { Compare, DeleteRequest, Operation, PutRequest, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import type { KeyRange } from '../../machine/span.ts';
+import { DELETE_OPTIONS, PUT_OPTIONS, READ_SHAPE, TXN_FIELDS } from '../option-names.ts';
 import { type Bytes, describe, toBytes, toKey } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { Lease } from './lease.ts';
-import { DELETE_OPTIONS, PUT_OPTIONS, READ_SHAPE, TXN_FIELDS } from '../option-names.ts';
 import { refuseMisnamedBound, type Selection, toKeyRange } from './selection.ts';
 import { type ExpiringPut, validTtl } from './ttl.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';

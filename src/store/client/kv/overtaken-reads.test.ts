@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CoterieLevel } from '../../adapters/abstract-level.ts';
-import { getMany } from './get-many.ts';
 import { op, open } from '../index.ts';
+import { getMany } from './get-many.ts';
 import { scan } from './scan.ts';
 
 const names = (count: number) => Array.from({ length: count }, (_, n) => `k${String(n).padStart(4, '0')}`);

@@ -1,9 +1,9 @@
 import { isUnbounded, successor } from '../../machine/span.ts';
+import type { RangeOptions, Store } from '../store.ts';
 import { RefusedError } from './errors.ts';
 import type { KeyValue } from './key-value.ts';
 import type { Selection } from './selection.ts';
 import { toKeyRange } from './selection.ts';
-import type { RangeOptions, Store } from '../store.ts';
 
 /**
  * Iterates over keys in key order, for callers that need no snapshot. Unlike `Store.range`, it continues at the latest

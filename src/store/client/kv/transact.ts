@@ -3,6 +3,7 @@ import { NO_BYTES } from '../../api/wire.ts';
 import { toByteString } from '../../machine/byte-string.ts';
 import { includes, type KeyRange, spanOf } from '../../machine/span.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
+import type { CallOptions, RangeOptions, Store } from '../store.ts';
 import { type Bytes, toKey } from './bytes.ts';
 import { commitIf } from './commit-if.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
@@ -10,7 +11,6 @@ import { KeyValue } from './key-value.ts';
 import { compare, op, type PutShape, wholeNumber } from './operations.ts';
 import type { TxnResult } from './results.ts';
 import { type Selection, toKeyRange } from './selection.ts';
-import type { CallOptions, RangeOptions, Store } from '../store.ts';
 import { type OwnWrite, RangeRead } from './transact-range.ts';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 

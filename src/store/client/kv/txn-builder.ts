@@ -1,8 +1,8 @@
 import type { Compare, Operation } from '../../api/kv_pb.ts';
+import type { CallOptions } from '../store.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { Txn } from './operations.ts';
 import type { TxnResult } from './results.ts';
-import type { CallOptions } from '../store.ts';
 
 /**
  * Builds an atomic if-then-else transaction. Nothing is sent until `commit()`. Repeated calls to `if`, `then` and

@@ -4,11 +4,11 @@ import { refuse } from '../../machine/refusal.ts';
 import { isUnbounded, type KeyRange } from '../../machine/span.ts';
 import type { Backend } from '../backends/backend.ts';
 import { StoppedError, watchStopped } from '../backends/stopped.ts';
+import type { CallOptions, Store } from '../store.ts';
 import { bytesToJson, toText } from './bytes.ts';
 import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
 import { KeyValue } from './key-value.ts';
 import { toKeyValue } from './results.ts';
-import type { CallOptions, Store } from '../store.ts';
 import { backgroundIterator } from './traces.ts';
 
 export interface WatchOptions extends CallOptions {

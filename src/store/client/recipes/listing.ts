@@ -2,8 +2,8 @@ import { findNames, type QueueStatus, type ReadRanges, readQueueStatus } from '.
 import { describe, toBytes } from '../kv/bytes.ts';
 import { InvalidArgumentError } from '../kv/errors.ts';
 import { wholeNumber } from '../kv/operations.ts';
-import type { ReadOptions, Store } from '../store.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../kv/unknown-options.ts';
+import type { ReadOptions, Store } from '../store.ts';
 import { type CronStatus, readCronStatus } from './cron/cron-admin.ts';
 
 /** Options of `Store.queues` and `Store.crons`. */

@@ -1,5 +1,5 @@
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
-import type { Storage } from '../../../kernel/index.ts';
+import type { Storage } from '../../../kernel/storage.ts';
 import type { Moment } from '../../../replication/state-machine.ts';
 import type { AuthRequest, StoreErrorCode, StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
 import type { Leases } from '../lease/leases.ts';

@@ -1,7 +1,10 @@
 /** Converts the state of a 0.1 cluster to the current storage format: copies its rows, then replays its log. */
-import { decode } from '../../../kernel/index.ts';
-import { DEFAULT_LIMITS, foundOn, type Membership, Sessions } from '../../../protocols/index.ts';
-import type { DurableStorage } from '../../../runtimes/host/index.ts';
+import { decode } from '../../../kernel/data/decode.ts';
+import { foundOn } from '../../../replication/learner.ts';
+import type { Membership } from '../../../replication/membership.ts';
+import { DEFAULT_LIMITS } from '../../../replication/options.ts';
+import { Sessions } from '../../../replication/sessions.ts';
+import type { DurableStorage } from '../../../runtimes/host/durable-storage.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import { KeyValue, type Operation, RangeRequest } from '../../api/kv_pb.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';

@@ -3,7 +3,8 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterPrefix, decode } from '../../../kernel/index.ts';
+import { decode } from '../../../kernel/data/decode.ts';
+import { afterPrefix } from '../../../kernel/storage.ts';
 import { DirectoryError } from '../../../runtimes/host/directory/directory.ts';
 import { loadLmdb } from '../../../runtimes/host/installation.ts';
 import { findDataFileFault } from '../../../runtimes/host/lmdb/check.ts';

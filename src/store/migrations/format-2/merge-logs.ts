@@ -4,7 +4,7 @@
  * not known to be chosen, the merge takes the accepted value with the highest ballot. That is only safe if the
  * directories of a quorum are present.
  */
-import { compareBallots } from '../../../protocols/index.ts';
+import { compareBallots } from '../../../replication/ballot.ts';
 import { DirectoryError } from '../../../runtimes/host/directory/directory.ts';
 import type { MemberData, MembershipV2, ValueV2 } from './member-data.ts';
 

@@ -9,7 +9,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isError } from '../../../kernel/realms.ts';
 import { argumentWords, shellLine } from '../../../kernel/shell.ts';
-import { type Membership, membershipOf } from '../../../protocols/index.ts';
+import { type Membership, membershipOf } from '../../../replication/membership.ts';
 import { DirectoryError, ownerOf, writeInitialIdentity } from '../../../runtimes/host/directory/directory.ts';
 import { FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { DirectoryLock } from '../../../runtimes/host/directory/lock.ts';

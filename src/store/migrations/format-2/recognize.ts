@@ -1,6 +1,6 @@
 /** Distinguishes a member of a store from a host that ran a user's processes. Format 2 does not record which it was. */
 
-import { decode } from '../../../kernel/index.ts';
+import { decode } from '../../../kernel/data/decode.ts';
 import { isError } from '../../../kernel/realms.ts';
 import { decodeCommand } from './encoding.ts';
 import { type HostData, openStorage, REPLICA, type RecordV2 } from './member-data.ts';

@@ -12,7 +12,10 @@
  * The check writes nothing until it finds a difference, and does not wake a quiescent group. A group is compared again
  * only after its log has grown by more than lease checkpoints, or a member has reconnected, so an idle store does no work.
  */
-import { address, equal, MAX_KEY, type Message, type NodeId } from '../../../kernel/index.ts';
+import { address, type NodeId } from '../../../kernel/address.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import type { Message } from '../../../kernel/process.ts';
+import { MAX_KEY } from '../../../kernel/storage.ts';
 import { type Slot, slotAfter } from '../../../replication/log.ts';
 import { everyone } from '../../../replication/membership.ts';
 import type { Host } from '../../../runtimes/host/host.ts';

@@ -1,4 +1,4 @@
-import { DamagedRowError } from '../../../kernel/index.ts';
+import { DamagedRowError } from '../../../kernel/storage.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
 import { type GroupId, replicaName } from '../../sharding/map.ts';

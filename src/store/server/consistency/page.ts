@@ -8,8 +8,10 @@
  * increase, and a page of leases leaves out those that are granted later.
  */
 import { crc32 } from 'node:zlib';
-import { afterPrefix, equal, hash, MAX_KEY, type View } from '../../../kernel/index.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { hash } from '../../../kernel/data/hash.ts';
 import { ObservedStorage } from '../../../kernel/observed-storage.ts';
+import { afterPrefix, MAX_KEY, type View } from '../../../kernel/storage.ts';
 import { GrantedLease } from '../../api/lease_pb.ts';
 import { LEASE_PREFIX } from '../../machine/lease/leases.ts';
 import type { StoreMachine } from '../../machine/machine.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../kernel/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
 import { isAcceptQuorum, isPrepareQuorum, type Membership } from '../../../replication/membership.ts';
 
 /** Who is to blame for differing hashes. Both lists are sorted. */

@@ -1,4 +1,4 @@
-import type { Membership } from '../../../protocols/index.ts';
+import type { Membership } from '../../../replication/membership.ts';
 import { FORMAT_0_2, FORMAT_UNNAMED } from '../../../runtimes/host/directory/format.ts';
 import { notExecuted } from '../../api/calls/errors.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';

@@ -8,8 +8,8 @@
  * A store starts as a single group and may become sharded while it serves, never the other way. `SwitchingKeyspace` is
  * the one place that chooses between the two.
  */
-import type { View } from '../../../kernel/index.ts';
-import type { Outcome } from '../../../protocols/index.ts';
+import type { View } from '../../../kernel/storage.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import type { Blocker } from '../../api/calls/blocker.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';

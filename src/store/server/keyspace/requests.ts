@@ -1,5 +1,5 @@
-import { DamagedRowError } from '../../../kernel/index.ts';
-import type { Outcome } from '../../../protocols/index.ts';
+import { DamagedRowError } from '../../../kernel/storage.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import { AnswerGoneError, notExecuted, UnavailableError } from '../../api/calls/errors.ts';
 import type { StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
 import type { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';

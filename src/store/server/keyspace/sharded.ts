@@ -1,4 +1,4 @@
-import type { Outcome } from '../../../protocols/index.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import type { Blocker } from '../../api/calls/blocker.ts';
 import { ShardUnavailableError } from '../../api/calls/errors.ts';
 import { RETRY_MS_MAX } from '../../api/calls/native-messages.ts';

@@ -1,6 +1,6 @@
 import { assert } from '../../../kernel/assert.ts';
-import { DamagedRowError } from '../../../kernel/index.ts';
-import type { Outcome } from '../../../protocols/index.ts';
+import { DamagedRowError } from '../../../kernel/storage.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import { notExecuted, UnavailableError } from '../../api/calls/errors.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { WatchCreate } from '../../api/watch_pb.ts';

@@ -10,7 +10,7 @@
  * - An unanswered progress request of a watch stream is passed to the sharded engine.
  */
 
-import type { Outcome } from '../../../protocols/index.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import type { Blocker } from '../../api/calls/blocker.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { WatchCreate, WatchRequest } from '../../api/watch_pb.ts';

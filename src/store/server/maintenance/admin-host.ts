@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../kernel/index.ts';
-import type { MembershipChange } from '../../../protocols/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import type { MembershipChange } from '../../../replication/membership.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
 import type { GroupId } from '../../sharding/map.ts';
 import type { CommandResult, CoreCommand, GroupCommand } from '../../sharding/messages.ts';

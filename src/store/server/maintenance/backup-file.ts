@@ -10,9 +10,11 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { type FileHandle, open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { CodecError } from '../../../kernel/data/codec.ts';
+import { decode } from '../../../kernel/data/decode.ts';
+import { encode } from '../../../kernel/data/encode.ts';
 import { count, finite, record, type Schema, text, type UnknownFields } from '../../../kernel/data/schema.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
-import { CodecError, decode, encode } from '../../../kernel/index.ts';
 import { isError } from '../../../kernel/realms.ts';
 import { FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { syncDirectory } from '../../../runtimes/host/disk.ts';

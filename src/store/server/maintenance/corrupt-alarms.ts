@@ -1,5 +1,6 @@
-import { address, equal } from '../../../kernel/index.ts';
-import { NO_SESSION } from '../../../protocols/index.ts';
+import { address } from '../../../kernel/address.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { NO_SESSION } from '../../../replication/sessions.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { applyCorruptAlarmCommand, type CorruptAlarmCommand } from '../../sharding/core/corrupt-alarms.ts';

@@ -1,7 +1,7 @@
 import { readdirSync, type StatsFs, statfsSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Room } from '../../../protocols/index.ts';
+import type { Room } from '../../../replication/messages.ts';
 import type { Activity } from '../../../runtimes/host/activity.ts';
 import { FLUSH_SPACE_PER_BYTE, spaceOf } from '../../../runtimes/host/disk.ts';
 import type { Log } from '../../../runtimes/host/log.ts';

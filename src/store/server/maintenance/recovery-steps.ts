@@ -1,8 +1,10 @@
 /** A surviving member's side of disaster recovery. `store/admin/recovery/recover.ts` describes the procedure. */
+
+import type { NodeId } from '../../../kernel/address.ts';
 import { count, type Schema, text, union } from '../../../kernel/data/schema.ts';
-import type { NodeId } from '../../../kernel/index.ts';
-import { everyone, isMember, type Replica } from '../../../protocols/index.ts';
 import { slotAfter } from '../../../replication/log.ts';
+import { everyone, isMember } from '../../../replication/membership.ts';
+import type { Replica } from '../../../replication/replica.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
 import type { CoreRecoveryCommand, GroupRecoveryCommand } from '../../sharding/disaster-recovery/commands.ts';

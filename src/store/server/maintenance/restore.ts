@@ -2,8 +2,9 @@ import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir, rm, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { NodeId } from '../../../kernel/index.ts';
-import { foundOn, type Membership, membershipOf } from '../../../protocols/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import { foundOn } from '../../../replication/learner.ts';
+import { type Membership, membershipOf } from '../../../replication/membership.ts';
 import {
   IDENTITY_FILE,
   RESTORE_INCOMPLETE_FILE,
@@ -14,7 +15,8 @@ import { DirectoryHeldError, DirectoryLock } from '../../../runtimes/host/direct
 import { isLockFile } from '../../../runtimes/host/directory/lock-claim.ts';
 import { checkLookAlike } from '../../../runtimes/host/directory/look-alike.ts';
 import { makeDirectory } from '../../../runtimes/host/disk.ts';
-import type { DurableStorage, Endpoint } from '../../../runtimes/host/index.ts';
+import type { DurableStorage } from '../../../runtimes/host/durable-storage.ts';
+import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { clusterLabel } from '../../../runtimes/host/net/handshake.ts';
 import { withNewStorages } from '../../../runtimes/host/new-storage.ts';
 import { restartAtRevision } from '../../machine/portable-state.ts';

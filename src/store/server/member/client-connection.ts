@@ -1,5 +1,6 @@
-import { type Address, address } from '../../../kernel/index.ts';
-import { NO_SESSION, type PaxosMessage } from '../../../protocols/index.ts';
+import { type Address, address } from '../../../kernel/address.ts';
+import type { PaxosMessage } from '../../../replication/messages.ts';
+import { NO_SESSION } from '../../../replication/sessions.ts';
 import type { Blocker } from '../../api/calls/blocker.ts';
 import {
   OverloadedError,

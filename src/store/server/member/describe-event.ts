@@ -1,4 +1,6 @@
-import { DEFAULT_TIMING, type Membership, type ReplicaOutput, type Timing } from '../../../protocols/index.ts';
+import type { Membership } from '../../../replication/membership.ts';
+import type { ReplicaOutput } from '../../../replication/messages.ts';
+import { DEFAULT_TIMING, type Timing } from '../../../replication/options.ts';
 import type { LogFields } from '../../../runtimes/host/log.ts';
 import { INDEX } from '../../machine/mvcc/index-nodes.ts';
 import { ROWS, rowPosition } from '../../machine/mvcc/row.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../kernel/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
 import { shellLine } from '../../../kernel/shell.ts';
 
 /**

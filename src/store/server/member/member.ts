@@ -1,13 +1,10 @@
+import { type Address, address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
-import { type Address, address, type Message, type NodeId, nodeOf, processOf } from '../../../kernel/index.ts';
-import {
-  isMember,
-  type MembershipChange,
-  type Outcome,
-  type PaxosMessage,
-  PULSE,
-  type ReplicaOutput,
-} from '../../../protocols/index.ts';
+import type { Message } from '../../../kernel/process.ts';
+import { isMember, type MembershipChange } from '../../../replication/membership.ts';
+import type { PaxosMessage, ReplicaOutput } from '../../../replication/messages.ts';
+import { PULSE } from '../../../replication/node-heartbeat.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import { withLeaseId } from '../../api/calls/pending-calls.ts';
 import type { StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../../api/kv_pb.ts';

@@ -1,4 +1,4 @@
-import type { Membership, MembershipChange } from '../../../protocols/index.ts';
+import type { Membership, MembershipChange } from '../../../replication/membership.ts';
 import { storesUrls } from '../keyspace/cluster-format.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';
 import { type ChangeResult, MEMBERSHIP_CLIENT } from './membership-client.ts';

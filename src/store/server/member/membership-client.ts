@@ -1,5 +1,7 @@
-import { type Address, Process } from '../../../kernel/index.ts';
-import type { MembershipChange, PaxosMessage } from '../../../protocols/index.ts';
+import type { Address } from '../../../kernel/address.ts';
+import { Process } from '../../../kernel/process.ts';
+import type { MembershipChange } from '../../../replication/membership.ts';
+import type { PaxosMessage } from '../../../replication/messages.ts';
 
 /** Process name of the membership client. Peers send their replies to it, so it cannot change. */
 export const MEMBERSHIP_CLIENT = 'operator';

@@ -1,12 +1,6 @@
-import {
-  type AnyProcess,
-  address,
-  type Boot,
-  type NodeDefinition,
-  type NodeId,
-  processesOf,
-} from '../../../kernel/index.ts';
-import { membershipOf } from '../../../protocols/index.ts';
+import { address, type NodeId } from '../../../kernel/address.ts';
+import { type AnyProcess, type Boot, type NodeDefinition, processesOf } from '../../../kernel/process.ts';
+import { membershipOf } from '../../../replication/membership.ts';
 import { FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { shardableNode } from '../../sharding/node.ts';

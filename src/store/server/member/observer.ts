@@ -1,5 +1,6 @@
-import type { Message, NodeId } from '../../../kernel/index.ts';
-import type { ReplicaOutput } from '../../../protocols/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import type { Message } from '../../../kernel/process.ts';
+import type { ReplicaOutput } from '../../../replication/messages.ts';
 
 /** Receives a member's events, for monitoring and the consistency check. No request depends on an observer. */
 export interface MemberObserver {

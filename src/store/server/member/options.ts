@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
-import type { NodeId } from '../../../kernel/index.ts';
-import type { Timing } from '../../../protocols/index.ts';
-import type { Endpoint } from '../../../runtimes/host/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import type { Timing } from '../../../replication/options.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
+import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { ServerTls } from '../../../runtimes/host/tls/tls.ts';
 import type { RequestLimits } from '../../machine/validate.ts';
 import type { MaintenanceOptions } from '../maintenance/maintenance.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../kernel/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
 import { everyone, isMember, REMOVED_MAX } from '../../../replication/membership.ts';
 import { type Endpoint, parseEndpoint, splitScheme } from '../../../runtimes/host/net/endpoint.ts';
 import { checkPeerAddress } from '../../machine/member-checks.ts';

@@ -1,7 +1,7 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { NodeId } from '../../../kernel/address.ts';
 import { record, text } from '../../../kernel/data/schema.ts';
-import type { NodeId } from '../../../kernel/index.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { DirectoryError } from '../../../runtimes/host/directory/directory.ts';
 import { isMissing, replaceDurably } from '../../../runtimes/host/disk.ts';

@@ -1,5 +1,6 @@
-import type { NodeId } from '../../../kernel/index.ts';
-import { type PaxosMessage, Replica } from '../../../protocols/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import type { PaxosMessage } from '../../../replication/messages.ts';
+import { Replica } from '../../../replication/replica.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { REPLICA_MANAGER } from '../../sharding/map.ts';

@@ -1,15 +1,10 @@
 /** Runs a member on this machine: opens a `Host`, with real sockets and a real disk, and connects it to a `RunningMember`. */
-import type { NodeId } from '../../../kernel/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
 import { isError } from '../../../kernel/realms.ts';
-import { isMember } from '../../../protocols/index.ts';
-import {
-  type ClusterNames,
-  describeCluster,
-  type Endpoint,
-  formatEndpoint,
-  Host,
-} from '../../../runtimes/host/index.ts';
-import { clusterLabel } from '../../../runtimes/host/net/handshake.ts';
+import { isMember } from '../../../replication/membership.ts';
+import { Host } from '../../../runtimes/host/host.ts';
+import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
+import { type ClusterNames, clusterLabel, describeCluster } from '../../../runtimes/host/net/handshake.ts';
 import { GATEWAY } from '../../machine/process-names.ts';
 import { ownerAfterMigration } from '../../migrations/index.ts';
 import { isMemberMessage } from '../../sharding/formats/peer-messages.ts';

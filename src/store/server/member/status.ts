@@ -1,6 +1,7 @@
-import { hash, type NodeId } from '../../../kernel/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import { hash } from '../../../kernel/data/hash.ts';
 import { VERSION } from '../../../kernel/version.ts';
-import type { Membership } from '../../../protocols/index.ts';
+import type { Membership } from '../../../replication/membership.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { CertificateExpiry, MemberDescription, MemberStatus } from '../../api/member-status.ts';
 import { activeCorruptAlarms } from '../../sharding/core/corrupt-alarms.ts';

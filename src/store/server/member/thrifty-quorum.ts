@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../kernel/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
 import type { Proposal } from '../../../replication/leader.ts';
 
 /** Larger proposals are never delayed: their cost is in their bytes, which batching does not reduce. */

@@ -3,8 +3,8 @@
  * `keyspace/cluster-format.ts`). The leader raises it once it is connected to every member and all of them read a newer
  * format. Until then, any member can be rolled back to its previous version.
  */
-import { address, isNodeId } from '../../../kernel/index.ts';
-import { everyone } from '../../../protocols/index.ts';
+import { address, isNodeId } from '../../../kernel/address.ts';
+import { everyone } from '../../../replication/membership.ts';
 import { FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { clusterFormat } from '../keyspace/cluster-format.ts';

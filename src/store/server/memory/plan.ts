@@ -1,4 +1,4 @@
-import { DEFAULT_LIMITS, type Limits } from '../../../protocols/index.ts';
+import { DEFAULT_LIMITS, type Limits } from '../../../replication/options.ts';
 import { MEMORY_BYTES_DEFAULT } from '../../api/memory-setting.ts';
 import { DEFAULT_STORE_LIMITS, type StoreLimits } from '../../machine/limits.ts';
 

@@ -1,4 +1,4 @@
-import { Replica } from '../../../protocols/index.ts';
+import { Replica } from '../../../replication/replica.ts';
 import type { Host } from '../../../runtimes/host/host.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 

@@ -1,3 +1,4 @@
+import { address, isNodeId, type NodeId } from '../../../kernel/address.ts';
 import {
   count,
   finite,
@@ -10,9 +11,9 @@ import {
   text,
   union,
 } from '../../../kernel/data/schema.ts';
-import { address, isNodeId, type Message, type NodeId } from '../../../kernel/index.ts';
+import type { Message } from '../../../kernel/process.ts';
 import { VERSION } from '../../../kernel/version.ts';
-import type { ReplicaOutput } from '../../../protocols/index.ts';
+import type { ReplicaOutput } from '../../../replication/messages.ts';
 import { FORMAT_UNNAMED } from '../../../runtimes/host/directory/format.ts';
 import { Histogram } from '../../../runtimes/host/histogram.ts';
 import type { Host } from '../../../runtimes/host/host.ts';

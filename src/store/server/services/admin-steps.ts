@@ -1,5 +1,7 @@
+import { CodecError } from '../../../kernel/data/codec.ts';
+import { decode } from '../../../kernel/data/decode.ts';
+import { encode } from '../../../kernel/data/encode.ts';
 import type { Schema } from '../../../kernel/data/schema.ts';
-import { CodecError, decode, encode } from '../../../kernel/index.ts';
 import { type Step, shardsService } from '../../api/shards_pb.ts';
 import { status } from '../../api/status-codes.ts';
 import { refuse } from '../../machine/refusal.ts';

@@ -1,4 +1,4 @@
-import type { PaxosMessage } from '../../../protocols/index.ts';
+import type { PaxosMessage } from '../../../replication/messages.ts';
 import type { ClientConnection, Member } from '../api.ts';
 
 /** How long the member works on one attempt. The client retries until it gets a reply. */

@@ -1,4 +1,4 @@
-import type { MembershipChange, NodeAddresses } from '../../../protocols/index.ts';
+import type { MembershipChange, NodeAddresses } from '../../../replication/membership.ts';
 import { REMOVED_MAX } from '../../../replication/membership.ts';
 import { type Endpoint, parseEndpoint, splitScheme } from '../../../runtimes/host/net/endpoint.ts';
 import { clusterService, type Member as ListedMember, type MemberListResponse } from '../../api/cluster_pb.ts';

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { encode } from '../../../kernel/index.ts';
+import { encode } from '../../../kernel/data/encode.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import { CORRUPTION_ADVICE, isQuarantinedMember } from '../../api/calls/member-warnings.ts';
 import { PageSize, readPages } from '../../api/calls/pages.ts';

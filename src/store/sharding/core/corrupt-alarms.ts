@@ -1,7 +1,9 @@
 /** The CORRUPT alarms of all groups, which the core replicates. `server/consistency/check.ts` raises them. */
+
+import type { NodeId } from '../../../kernel/address.ts';
 import { count, flag, list, record, text, type Variants } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
-import type { NodeId, Storage } from '../../../kernel/index.ts';
+import type { Storage } from '../../../kernel/storage.ts';
 import { isMember, type Membership } from '../../../replication/membership.ts';
 import { CORE, type GroupId } from '../map.ts';
 

@@ -1,5 +1,5 @@
-import { MAX_KEY, type Storage } from '../../../kernel/index.ts';
-import type { Consequences, Moment, Outcome } from '../../../protocols/index.ts';
+import { MAX_KEY, type Storage } from '../../../kernel/storage.ts';
+import type { Consequences, Moment, Outcome } from '../../../replication/state-machine.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { changesUsers } from '../../machine/auth/users.ts';

@@ -1,5 +1,7 @@
+import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
-import { equal, MAX_KEY, type NodeId } from '../../../kernel/index.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { MAX_KEY } from '../../../kernel/storage.ts';
 import {
   CORE,
   isSplittingOrMerging,

@@ -1,11 +1,7 @@
-import {
-  changed,
-  isMember,
-  type MembershipChange,
-  NO_SESSION,
-  type PaxosMessage,
-  Reconfiguration,
-} from '../../../protocols/index.ts';
+import { changed, isMember, type MembershipChange } from '../../../replication/membership.ts';
+import type { PaxosMessage } from '../../../replication/messages.ts';
+import { Reconfiguration } from '../../../replication/reconfiguration.ts';
+import { NO_SESSION } from '../../../replication/sessions.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { checkChange } from '../../machine/member-checks.ts';
 import { coreCommandV6 } from '../formats/requests.ts';

@@ -1,6 +1,9 @@
+import type { Address } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
-import { type Address, clone } from '../../../kernel/index.ts';
-import { type PaxosMessage, Replica, type ReplicaOptions, type ReplicaTimer } from '../../../protocols/index.ts';
+import { clone } from '../../../kernel/data/clone.ts';
+import type { PaxosMessage, ReplicaTimer } from '../../../replication/messages.ts';
+import type { ReplicaOptions } from '../../../replication/replica.ts';
+import { Replica } from '../../../replication/replica.ts';
 import { type ForceQuorum, forceCoreQuorum } from '../disaster-recovery/force-quorum.ts';
 import { LocalSender } from '../local-sender.ts';
 import { CORE, type GroupId, REPLICA_MANAGER, ROUTER } from '../map.ts';

@@ -1,5 +1,7 @@
 /** The replicated commands of disaster recovery. `store/admin/recovery/recover.ts` describes the procedure. */
-import { equal, type NodeId } from '../../../kernel/index.ts';
+
+import type { NodeId } from '../../../kernel/address.ts';
+import { equal } from '../../../kernel/data/equal.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
 import type { CoreMachine } from '../core/machine.ts';
 import type { GroupId, Move, Shard, StoreMap } from '../map.ts';

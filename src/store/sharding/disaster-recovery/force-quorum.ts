@@ -1,7 +1,9 @@
-import type { NodeId } from '../../../kernel/index.ts';
-import { type Ballot, everyone, type Membership, type Replica } from '../../../protocols/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import type { Ballot } from '../../../replication/ballot.ts';
 import { slotAfter } from '../../../replication/log.ts';
+import { everyone, type Membership } from '../../../replication/membership.ts';
 import type { Value } from '../../../replication/messages.ts';
+import type { Replica } from '../../../replication/replica.ts';
 import { coreCommandV6, groupCommandV6, stampedV6 } from '../formats/requests.ts';
 import { CORE, type GroupId } from '../map.ts';
 import { encodeEnvelope } from '../messages.ts';

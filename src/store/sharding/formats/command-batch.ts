@@ -8,9 +8,11 @@
  * The arrays are positional, because field names and schemas would cost more than executing a put. Each command or
  * result starts with its tag. A list is its length, followed by its items.
  */
+
+import { CodecError } from '../../../kernel/data/codec.ts';
+import { decode } from '../../../kernel/data/decode.ts';
 import { encodeWithHeadroom } from '../../../kernel/data/encode.ts';
 import { isCount } from '../../../kernel/data/plain.ts';
-import { CodecError, decode } from '../../../kernel/index.ts';
 import { isBytes } from '../../../kernel/realms.ts';
 import { StoreErrorCode, StoreResponse } from '../../api/command_pb.ts';
 import { WireError } from '../../api/wire.ts';

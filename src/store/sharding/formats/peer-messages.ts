@@ -1,6 +1,6 @@
 /** The messages that the processes of a shardable node accept from other nodes. */
 import { list, text, union } from '../../../kernel/data/schema.ts';
-import { isPeerMessage } from '../../../protocols/index.ts';
+import { isPeerMessage } from '../../../replication/schema.ts';
 import { ROUTER } from '../map.ts';
 import type { Coordinating } from '../messages.ts';
 

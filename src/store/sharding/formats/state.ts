@@ -20,7 +20,7 @@ import {
   type ValueOf,
 } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
-import type { Storage } from '../../../kernel/index.ts';
+import type { Storage } from '../../../kernel/storage.ts';
 import { ballotV4 } from '../../../replication/schema.ts';
 import type { CoreMachine } from '../core/machine.ts';
 import type { PrepareCommand } from '../messages.ts';

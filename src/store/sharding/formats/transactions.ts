@@ -16,7 +16,7 @@ import {
   type Schema,
   text,
 } from '../../../kernel/data/schema.ts';
-import type { Outcome } from '../../../protocols/index.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import { StoreErrorCode } from '../../api/command_pb.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
 import type { Span } from '../../machine/span.ts';

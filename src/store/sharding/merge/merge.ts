@@ -1,4 +1,4 @@
-import { MAX_KEY } from '../../../kernel/index.ts';
+import { MAX_KEY } from '../../../kernel/storage.ts';
 import { CORE, LEASES, type Merge, type Shard } from '../map.ts';
 import type { CommandResult } from '../messages.ts';
 import { type Continuation, sendCommand, sendQuery, type TaskContext } from '../router/task.ts';

@@ -1,4 +1,5 @@
-import { equal, type NodeId } from '../../../kernel/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import { equal } from '../../../kernel/data/equal.ts';
 import {
   type GroupId,
   groupsInMerge,

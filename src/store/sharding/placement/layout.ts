@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../kernel/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
 import type { GroupView, NodeView, Overview } from './messages.ts';
 import type { Settings } from './settings.ts';
 

@@ -1,6 +1,6 @@
 /** Placement messages between operators, the placer, replica managers and replicas. */
-import type { NodeId } from '../../../kernel/index.ts';
-import type { Ballot } from '../../../protocols/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import type { Ballot } from '../../../replication/ballot.ts';
 import type { GroupId, Merge, Move, Shard, Split } from '../map.ts';
 import type { Settings } from './settings.ts';
 

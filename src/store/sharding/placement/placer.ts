@@ -1,5 +1,6 @@
-import { equal, type NodeId } from '../../../kernel/index.ts';
-import { everyone, type Membership, type MembershipChange, membershipOf } from '../../../protocols/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { everyone, type Membership, type MembershipChange, membershipOf } from '../../../replication/membership.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import {
   effectiveSettings,

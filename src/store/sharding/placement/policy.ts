@@ -3,9 +3,10 @@
  * cluster view, so a new leader of the core continues where the last one stopped. A bad decision costs time but never
  * safety; see `mover.ts`.
  */
+
+import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
-import type { NodeId } from '../../../kernel/index.ts';
-import type { MembershipChange } from '../../../protocols/index.ts';
+import type { MembershipChange } from '../../../replication/membership.ts';
 import { type GroupId, groupsInMerge, LEASES, type Move } from '../map.ts';
 import { type ClusterView, Layout, targetReplicas, without } from './layout.ts';
 import type { GroupView } from './messages.ts';

@@ -1,5 +1,10 @@
-import { type Address, address, equal, nodeOf, Part } from '../../../kernel/index.ts';
-import { EARLY, type Membership, NO_SLOT, type PaxosMessage, type Slot } from '../../../protocols/index.ts';
+import { type Address, address, nodeOf } from '../../../kernel/address.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { Part } from '../../../kernel/process.ts';
+import { NO_SLOT, type Slot } from '../../../replication/log.ts';
+import type { Membership } from '../../../replication/membership.ts';
+import type { PaxosMessage } from '../../../replication/messages.ts';
+import { EARLY } from '../../../replication/role.ts';
 import { REPLICA_MANAGER } from '../map.ts';
 import type { GroupReplica } from '../shard/replica.ts';
 import { LoadSampler } from './load-sampler.ts';

@@ -1,4 +1,4 @@
-import { equal } from '../../../kernel/index.ts';
+import { equal } from '../../../kernel/data/equal.ts';
 import type { Merge, Split, StoreMap } from '../map.ts';
 
 /** The start or end of a split or merge, for the log. */

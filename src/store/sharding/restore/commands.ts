@@ -12,7 +12,7 @@
  * after the last one that the group executed, so a delayed duplicate cannot bring back a deleted key.
  */
 import { decodeRow } from '../../../kernel/data/stored.ts';
-import type { Moment } from '../../../protocols/index.ts';
+import type { Moment } from '../../../replication/state-machine.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { usersRowV6 } from '../../machine/auth/users.ts';
 import { toByteString } from '../../machine/byte-string.ts';

@@ -1,4 +1,5 @@
-import { address, type NodeId, Part } from '../../../kernel/index.ts';
+import { address, type NodeId } from '../../../kernel/address.ts';
+import { Part } from '../../../kernel/process.ts';
 import { type GroupId, ROUTER, type Shard } from '../map.ts';
 import type { Coordinating } from '../messages.ts';
 import { CoordinatorTask, FinishTask } from './commit.ts';

@@ -1,4 +1,4 @@
-import { Part } from '../../../kernel/index.ts';
+import { Part } from '../../../kernel/process.ts';
 import { type GroupId, isRetired } from '../map.ts';
 import type { QueryReplies } from '../messages.ts';
 import type { Router } from './router.ts';

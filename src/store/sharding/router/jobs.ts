@@ -1,4 +1,4 @@
-import type { Outcome } from '../../../protocols/index.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import type { StoreErrorCode, StoreRequest } from '../../api/command_pb.ts';
 import type { CompactRequest } from '../../api/kv_pb.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';

@@ -1,6 +1,8 @@
+import { type Address, address, type NodeId, nodeOf } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
-import { type Address, address, type NodeId, nodeOf, Part } from '../../../kernel/index.ts';
-import { NO_SESSION, type PaxosMessage } from '../../../protocols/index.ts';
+import { Part } from '../../../kernel/process.ts';
+import type { PaxosMessage } from '../../../replication/messages.ts';
+import { NO_SESSION } from '../../../replication/sessions.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import {

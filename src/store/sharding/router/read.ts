@@ -1,5 +1,5 @@
 import { assert } from '../../../kernel/assert.ts';
-import type { Outcome } from '../../../protocols/index.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import { type RangeRequest, RangeResponse, type TxnRequest } from '../../api/kv_pb.ts';
 import { finish, type Slices } from '../../machine/mvcc/history-reader.ts';

@@ -1,8 +1,11 @@
+import { type Address, address, type NodeId, nodeOf } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { hash } from '../../../kernel/data/hash.ts';
 import { renewed } from '../../../kernel/data/renewed.ts';
-import { type Address, address, type Boot, type NodeId, nodeOf, Process } from '../../../kernel/index.ts';
-import type { CallOutcome, Cancel, PaxosMessage, Timing } from '../../../protocols/index.ts';
+import { type Boot, Process } from '../../../kernel/process.ts';
+import type { PaxosMessage } from '../../../replication/messages.ts';
+import type { Timing } from '../../../replication/options.ts';
+import type { CallOutcome, Cancel } from '../../../replication/session-client.ts';
 import { Auth } from '../../machine/auth/auth.ts';
 import type { StoreMachineOptions } from '../../machine/machine.ts';
 import { readBatchReply } from '../formats/command-batch.ts';

@@ -1,4 +1,4 @@
-import { afterPrefix, MAX_KEY } from '../../../kernel/index.ts';
+import { afterPrefix, MAX_KEY } from '../../../kernel/storage.ts';
 import { KeyValue, type RangeRequest } from '../../api/kv_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { fromByteString } from '../../machine/byte-string.ts';

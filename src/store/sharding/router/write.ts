@@ -1,4 +1,4 @@
-import type { Outcome } from '../../../protocols/index.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import { type StoreErrorCode, StoreRequest } from '../../api/command_pb.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
 import { readsKeys, refusalIn } from '../../machine/outcome.ts';

@@ -1,5 +1,5 @@
-import { equal } from '../../../kernel/index.ts';
-import type { Moment } from '../../../protocols/index.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import type { Moment } from '../../../replication/state-machine.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { refusedOutcome } from '../../machine/outcome.ts';
 import { needsSpace } from '../../machine/validate.ts';

@@ -2,8 +2,11 @@
  * The group's side of sharded watches: reads changes from history, and holds long polls. See `watch/watches.ts` for the
  * protocol.
  */
-import { type Address, equal, Part } from '../../../kernel/index.ts';
-import { EARLY, type PaxosMessage } from '../../../protocols/index.ts';
+import type { Address } from '../../../kernel/address.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { Part } from '../../../kernel/process.ts';
+import type { PaxosMessage } from '../../../replication/messages.ts';
+import { EARLY } from '../../../replication/role.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { toByteString } from '../../machine/byte-string.ts';
 import { rowKey, rowPosition } from '../../machine/mvcc/row.ts';

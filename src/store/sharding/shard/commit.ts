@@ -1,8 +1,8 @@
 /** A participant's side of the commit step of a cross-shard transaction. The protocol is described in `router/commit.ts`. */
 
 import { assert } from '../../../kernel/assert.ts';
-import { MAX_KEY } from '../../../kernel/index.ts';
-import type { Moment, Outcome } from '../../../protocols/index.ts';
+import { MAX_KEY } from '../../../kernel/storage.ts';
+import type { Moment, Outcome } from '../../../replication/state-machine.ts';
 import { fromByteString } from '../../machine/byte-string.ts';
 import { noteOutOfOrderChange } from '../../machine/mvcc/compaction.ts';
 import { refusalIn } from '../../machine/outcome.ts';

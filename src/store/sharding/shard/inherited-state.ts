@@ -1,6 +1,6 @@
 /** Transfers the state other than rows from the sources of a split or merge to a new group. See `split/transfer.ts`. */
 
-import type { Moment } from '../../../protocols/index.ts';
+import type { Moment } from '../../../replication/state-machine.ts';
 import type { ShardingLimits } from '../limits.ts';
 import type { GroupCommand, InheritedState } from '../messages.ts';
 import { DeduplicationTable } from '../txn/deduplication.ts';

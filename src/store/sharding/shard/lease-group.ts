@@ -7,7 +7,7 @@
  *    (`router/lease-expiry.ts`), and repeats the request until the lease is gone.
  */
 
-import type { Moment } from '../../../protocols/index.ts';
+import type { Moment } from '../../../replication/state-machine.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { decodeCommand } from '../../machine/decode.ts';
 import type { GroupRequest, PrepareCommand, QueryReplies } from '../messages.ts';

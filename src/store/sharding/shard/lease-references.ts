@@ -5,7 +5,7 @@
  */
 import { list } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
-import { afterPrefix, MAX_KEY, type Storage } from '../../../kernel/index.ts';
+import { afterPrefix, MAX_KEY, type Storage } from '../../../kernel/storage.ts';
 import { leaseDigits } from '../../machine/lease/leases.ts';
 import { takePage } from '../../machine/portable-state.ts';
 import { shardV6 } from '../formats/map.ts';

@@ -2,7 +2,7 @@
  * Queries that may visit all keys of a shard: the compares of a read-only transaction, and counts. They read history at
  * a fixed revision, so they run in steps, and commands are executed in between.
  */
-import type { Address } from '../../../kernel/index.ts';
+import type { Address } from '../../../kernel/address.ts';
 import type { Version } from '../../machine/mvcc/index-nodes.ts';
 import type { Span } from '../../machine/span.ts';
 import { KEYS_PER_LEAF, stepBudget } from '../../machine/txn/compare-scan.ts';

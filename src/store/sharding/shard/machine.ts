@@ -1,15 +1,8 @@
+import type { Address } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
-import type { Address, Storage, View } from '../../../kernel/index.ts';
-import {
-  type Ballot,
-  type Consequences,
-  compareBallots,
-  type Executed,
-  type Moment,
-  NO_BALLOT,
-  type Outcome,
-  type StateMachine,
-} from '../../../protocols/index.ts';
+import type { Storage, View } from '../../../kernel/storage.ts';
+import { type Ballot, compareBallots, NO_BALLOT } from '../../../replication/ballot.ts';
+import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../../replication/state-machine.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import type { StepResult } from '../../machine/execute.ts';

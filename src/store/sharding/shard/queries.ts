@@ -1,6 +1,6 @@
 /** Answers queries from a group's state. `GroupReplica` decides when the state is recent enough. */
 
-import { MAX_KEY } from '../../../kernel/index.ts';
+import { MAX_KEY } from '../../../kernel/storage.ts';
 import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
 import { finish, HistoryReader } from '../../machine/mvcc/history-reader.ts';
 import { isBackward, isFiltered, keyFilter } from '../../machine/mvcc/range.ts';

@@ -1,18 +1,12 @@
+import type { Address } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
-import type { Address } from '../../../kernel/index.ts';
-import {
-  type Ballot,
-  type Consult,
-  commandBytes,
-  compareBallots,
-  EARLY,
-  type Execute,
-  NO_SESSION,
-  type PaxosMessage,
-  Replica,
-  type ReplicaOptions,
-  type ReplicaTimer,
-} from '../../../protocols/index.ts';
+import { type Ballot, compareBallots } from '../../../replication/ballot.ts';
+import { commandBytes } from '../../../replication/log.ts';
+import type { Consult, Execute, PaxosMessage, ReplicaTimer } from '../../../replication/messages.ts';
+import type { ReplicaOptions } from '../../../replication/replica.ts';
+import { Replica } from '../../../replication/replica.ts';
+import { EARLY } from '../../../replication/role.ts';
+import { NO_SESSION } from '../../../replication/sessions.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { type ForceQuorum, forceGroupQuorum } from '../disaster-recovery/force-quorum.ts';

@@ -1,4 +1,4 @@
-import { type Ballot, NO_BALLOT } from '../../../protocols/index.ts';
+import { type Ballot, NO_BALLOT } from '../../../replication/ballot.ts';
 import type { RestoreProgress } from '../restore/commands.ts';
 
 /**

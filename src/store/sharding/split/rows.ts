@@ -1,7 +1,7 @@
 /** Moves rows in a split: the source reads them, a new group loads them, and the source purges them. */
 
-import { afterPrefix, MAX_KEY, type Storage } from '../../../kernel/index.ts';
-import type { Moment } from '../../../protocols/index.ts';
+import { afterPrefix, MAX_KEY, type Storage } from '../../../kernel/storage.ts';
+import type { Moment } from '../../../replication/state-machine.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { toByteString } from '../../machine/byte-string.ts';
 import type { StoreMachine } from '../../machine/machine.ts';

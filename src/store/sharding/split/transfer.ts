@@ -1,4 +1,4 @@
-import { MAX_KEY } from '../../../kernel/index.ts';
+import { MAX_KEY } from '../../../kernel/storage.ts';
 import { ROWS, rowKey } from '../../machine/mvcc/row.ts';
 import { type Page, takePage } from '../../machine/portable-state.ts';
 import type { Span } from '../../machine/span.ts';

@@ -4,7 +4,7 @@
  * CockroachDB, 2018). The outcome and the sub-revision of each write equal those that an unsharded store would produce.
  */
 import { assert } from '../../../kernel/assert.ts';
-import type { Outcome } from '../../../protocols/index.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import type { StoreErrorCode } from '../../api/command_pb.ts';
 import type { Compare, DeleteRequest, Operation, PutRequest } from '../../api/kv_pb.ts';
 import type { LeaseRevokeRequest } from '../../api/lease_pb.ts';

@@ -1,7 +1,7 @@
 import { assert } from '../../../kernel/assert.ts';
 import { renewed } from '../../../kernel/data/renewed.ts';
-import type { Outcome } from '../../../protocols/index.ts';
 import { outcomeBytes } from '../../../replication/sessions.ts';
+import type { Outcome } from '../../../replication/state-machine.ts';
 import type { ShardingLimits } from '../limits.ts';
 import { ROUTER } from '../map.ts';
 import type { InheritedState, RequestId } from '../messages.ts';

@@ -1,4 +1,4 @@
-import { MAX_KEY } from '../../../kernel/index.ts';
+import { MAX_KEY } from '../../../kernel/storage.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { Compare, DeleteRequest, PutRequest } from '../../api/kv_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';

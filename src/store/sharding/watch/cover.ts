@@ -1,4 +1,4 @@
-import { afterPrefix } from '../../../kernel/index.ts';
+import { afterPrefix } from '../../../kernel/storage.ts';
 import type { Span } from '../../machine/span.ts';
 import { ascending, BOUND_BYTES_MAX } from '../map.ts';
 

@@ -3,10 +3,10 @@ import { readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { address, type Boot, Process, replayTrace } from '../../../kernel/index.ts';
+import { protocolOf } from '../../../lab/scenarios/index.ts';
 import { FlightRecorder } from '../../../runtimes/host/recording/flight-recorder.ts';
 import { recordingFiles } from '../../../runtimes/host/recording/recording-ring.ts';
 import { temporaryDirectory } from '../../../runtimes/host/test-host.fixture.ts';
-import { protocolOf } from '../../../lab/scenarios/index.ts';
 import { replayRecording } from './recorded-run.ts';
 
 const BYTES_MAX = 32_768;

@@ -1,20 +1,20 @@
-import {
-  type Address,
-  address,
-  type Divergence,
-  type NodeId,
-  type Trace,
-  type TraceHeader,
-  type TraceStep,
-} from '../../../kernel/index.ts';
+import { type Address, address, type NodeId } from '../../../kernel/address.ts';
+import type { Divergence } from '../../../kernel/replay.ts';
+import type { Trace, TraceHeader, TraceStep } from '../../../kernel/trace.ts';
 import { VERSION } from '../../../kernel/version.ts';
-import { DEFAULT_TIMING, Replica, type ReplicaOutput } from '../../../protocols/index.ts';
-import { type RecordingGap, readRecording, readRecordingHead } from '../../../runtimes/host/recording/recording-ring.ts';
+import { isOfOtherVersion, type Stamp } from '../../../lab/scenarios/other-version.ts';
+import { nodesInTrace, type Protocol } from '../../../lab/scenarios/protocol.ts';
+import type { ReplicaOutput } from '../../../replication/messages.ts';
+import { DEFAULT_TIMING } from '../../../replication/options.ts';
+import { Replica } from '../../../replication/replica.ts';
+import {
+  type RecordingGap,
+  readRecording,
+  readRecordingHead,
+} from '../../../runtimes/host/recording/recording-ring.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { describeEvent } from '../../server/member/describe-event.ts';
 import { findStore } from '../../sharding/shard/machine.ts';
-import { nodesInTrace, type Protocol } from '../../../lab/scenarios/index.ts';
-import { isOfOtherVersion, type Stamp } from '../../../lab/scenarios/other-version.ts';
 import { MixedReplay } from './mixed-replay.ts';
 
 /** The result of replaying a member's recording: the selected steps and a summary of the whole recording. */

@@ -1,6 +1,10 @@
+import { decode } from '../../../kernel/data/decode.ts';
+import { encode } from '../../../kernel/data/encode.ts';
 import { anything } from '../../../kernel/data/schema.ts';
-import { decode, type Effect, type Event, encode, type Trace, type TraceStep } from '../../../kernel/index.ts';
-import { batchOf, commandsOf, type Value } from '../../../protocols/index.ts';
+import type { Effect, Event } from '../../../kernel/process.ts';
+import type { Trace, TraceStep } from '../../../kernel/trace.ts';
+import { batchOf, commandsOf } from '../../../replication/batch.ts';
+import type { Value } from '../../../replication/messages.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';

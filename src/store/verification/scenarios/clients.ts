@@ -1,18 +1,14 @@
-import { type Address, address, type NodeId, Process } from '../../../kernel/index.ts';
-import type {
-  Ballot,
-  Call,
-  CallOutcome,
-  Query,
-  ReplicaOutput,
-  SessionClientMessage,
-} from '../../../protocols/index.ts';
-import type { SimulatedWorld } from '../../../runtimes/sim/index.ts';
+import { type Address, address, type NodeId } from '../../../kernel/address.ts';
+import { Process } from '../../../kernel/process.ts';
+import type { KeyValueInput } from '../../../lab/histories/index.ts';
+import { CLIENTS, type OperationResult } from '../../../lab/scenarios/protocol.ts';
+import type { Ballot } from '../../../replication/ballot.ts';
+import type { ReplicaOutput } from '../../../replication/messages.ts';
+import type { Call, CallOutcome, Query, SessionClientMessage } from '../../../replication/session-client.ts';
+import type { SimulatedWorld } from '../../../runtimes/sim/world.ts';
 import { StoreRequest, type StoreResponse } from '../../api/command_pb.ts';
 import { GATEWAY, REPLICA } from '../../machine/process-names.ts';
 import { isReadOnly } from '../../machine/validate.ts';
-import type { KeyValueInput } from '../../../lab/histories/index.ts';
-import { CLIENTS, type OperationResult } from '../../../lab/scenarios/protocol.ts';
 import { ALL_ACCOUNTS, balancesIn, checkTotalBalance, transfer } from './accounts.ts';
 import { toOutput, toRequest } from './requests.ts';
 

@@ -1,7 +1,7 @@
-import { processOf } from '../../../kernel/index.ts';
-import { Replica } from '../../../protocols/index.ts';
-import type { SimulatedWorld } from '../../../runtimes/sim/index.ts';
+import { processOf } from '../../../kernel/address.ts';
 import type { Input } from '../../../lab/scenarios/protocol.ts';
+import { Replica } from '../../../replication/replica.ts';
+import type { SimulatedWorld } from '../../../runtimes/sim/world.ts';
 
 /**
  * Returns whether an input would damage a row while no other voter is known to have a complete state. The others may all

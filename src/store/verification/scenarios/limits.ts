@@ -2,8 +2,8 @@
  * Draws the store's size and time thresholds per seed, as FoundationDB's simulator does with its knobs. With the defaults, a
  * run of a few keys never splits a command, a page or a batch, so most of the code for large data would not run.
  */
-import type { Random } from '../../../kernel/index.ts';
-import { DEFAULT_LIMITS, type Limits, type Timing } from '../../../protocols/index.ts';
+import type { Random } from '../../../kernel/random.ts';
+import { DEFAULT_LIMITS, type Limits, type Timing } from '../../../replication/options.ts';
 import { DEFAULT_STORE_LIMITS, type StoreLimits } from '../../machine/limits.ts';
 import { DEFAULT_SHARDING_LIMITS, type ShardingLimits } from '../../sharding/limits.ts';
 

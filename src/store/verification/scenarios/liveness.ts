@@ -1,14 +1,17 @@
 /** The store's liveness phase: which faults last, which nodes are healed, and what counts as progress. */
-import { address, type NodeId, type Random } from '../../../kernel/index.ts';
-import { isMember, type Membership, Replica } from '../../../protocols/index.ts';
-import { type DirectedLink, type Fault, linksBetween, type SimulatedWorld } from '../../../runtimes/sim/index.ts';
+import { address, type NodeId } from '../../../kernel/address.ts';
+import type { Random } from '../../../kernel/random.ts';
+import type { LivenessPhase } from '../../../lab/scenarios/liveness-phase.ts';
+import { CLIENTS, type Input } from '../../../lab/scenarios/protocol.ts';
+import { isMember, type Membership } from '../../../replication/membership.ts';
+import { Replica } from '../../../replication/replica.ts';
+import { type DirectedLink, type Fault, linksBetween } from '../../../runtimes/sim/faults.ts';
+import type { SimulatedWorld } from '../../../runtimes/sim/world.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { EVERYTHING, range, txn } from '../../machine/requests.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
 import { NO_MAP, owns } from '../../sharding/map.ts';
-import type { LivenessPhase } from '../../../lab/scenarios/liveness-phase.ts';
-import { CLIENTS, type Input } from '../../../lab/scenarios/protocol.ts';
 import { type ClientRequest, theClients } from './clients.ts';
 import { put } from './requests.ts';
 import type { LivenessField } from './scenario.ts';

@@ -1,10 +1,13 @@
-import { type Drawing, MAX_KEY, processOf, type World } from '../../../kernel/index.ts';
-import { drawReplicaLogs } from './replica-picture.ts';
-import { Replica } from '../../../replication/replica.ts';
+import { processOf } from '../../../kernel/address.ts';
+import type { Drawing } from '../../../kernel/picture.ts';
+import type { World } from '../../../kernel/spec.ts';
+import { MAX_KEY } from '../../../kernel/storage.ts';
 import { type TableCell, type TableRow, table } from '../../../protocols/picture-table.ts';
+import { Replica } from '../../../replication/replica.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
 import { NO_MAP, replicaName, type Shard, type StoreMap } from '../../sharding/map.ts';
+import { drawReplicaLogs } from './replica-picture.ts';
 
 const SHARDS_SHOWN = 12;
 const KEY_LENGTH_MAX = 8;

@@ -1,4 +1,4 @@
-import type { Drawing } from '../../../kernel/index.ts';
+import type { Drawing } from '../../../kernel/picture.ts';
 import { colorOf, downRow, lastNumbers, type TableCell, table } from '../../../protocols/picture-table.ts';
 import { formatBallot } from '../../../replication/ballot.ts';
 import { everyone } from '../../../replication/membership.ts';

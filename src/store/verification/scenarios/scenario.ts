@@ -1,6 +1,4 @@
-import type { NodeId } from '../../../kernel/index.ts';
-import { DEFAULT_TIMING, type Timing } from '../../../protocols/index.ts';
-import { checkSettings, DEFAULT_MERGE_AFTER_MS, DEFAULT_SETTINGS } from '../../sharding/placement/settings.ts';
+import type { NodeId } from '../../../kernel/address.ts';
 import {
   choices,
   flag,
@@ -20,6 +18,8 @@ import {
 } from '../../../lab/scenarios/fields.ts';
 import { ACCOUNTS_MAX, CLIENTS_MAX, VALUE_BYTES_MAX } from '../../../lab/scenarios/limits.ts';
 import { checkNames, SETTING, type Setting } from '../../../lab/scenarios/setting.ts';
+import { DEFAULT_TIMING, type Timing } from '../../../replication/options.ts';
+import { checkSettings, DEFAULT_MERGE_AFTER_MS, DEFAULT_SETTINGS } from '../../sharding/placement/settings.ts';
 import { ALL_DEFAULT_LIMITS, type AllLimits, POSITIVE_LIMITS } from './limits.ts';
 import { checkSize } from './size.ts';
 

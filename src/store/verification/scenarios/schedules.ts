@@ -1,6 +1,7 @@
 /** Generates adversarial schedules for the store, which independent random faults are very unlikely to produce. */
-import type { NodeId, Random } from '../../../kernel/index.ts';
-import { type Fault, linksBetween, oneWay } from '../../../runtimes/sim/index.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import type { Random } from '../../../kernel/random.ts';
+import { type Fault, linksBetween, oneWay } from '../../../runtimes/sim/faults.ts';
 
 const UNEVEN_SPEEDS_CHANCE = 0.6;
 /** Candidate processing times per event. 0 is full speed. */

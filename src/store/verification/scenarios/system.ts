@@ -1,29 +1,7 @@
-import {
-  type AnyProcess,
-  address,
-  type Boot,
-  equal,
-  type NodeDefinition,
-  type NodeId,
-  processesOf,
-  type Random,
-} from '../../../kernel/index.ts';
-import {
-  ChosenValues,
-  DEFAULT_LIMITS,
-  DEFAULT_TIMING,
-  membershipOf,
-  multiPaxosSpec,
-  oneLeaseholder,
-  Replica,
-  SessionClient,
-  type Timing,
-} from '../../../protocols/index.ts';
-import type { Fault, FaultKind, SimulatedWorld } from '../../../runtimes/sim/index.ts';
-import { LEASE_CHECKPOINT_FORMAT } from '../../machine/lease/leases.ts';
-import { type StoreNodeOptions, simulatedDiskSpace, storeNode } from '../../machine/node.ts';
-import { GATEWAY, REPLICA } from '../../machine/process-names.ts';
-import { replicaName } from '../../sharding/map.ts';
+import { address, type NodeId } from '../../../kernel/address.ts';
+import { equal } from '../../../kernel/data/equal.ts';
+import { type AnyProcess, type Boot, type NodeDefinition, processesOf } from '../../../kernel/process.ts';
+import type { Random } from '../../../kernel/random.ts';
 import {
   checkLinearizability,
   describeLinearizability,
@@ -31,8 +9,26 @@ import {
   keyValue,
   type Operation,
 } from '../../../lab/histories/index.ts';
-import { CLIENTS, type HistoryChecker, type Input, type Output, type Protocol } from '../../../lab/scenarios/protocol.ts';
+import {
+  CLIENTS,
+  type HistoryChecker,
+  type Input,
+  type Output,
+  type Protocol,
+} from '../../../lab/scenarios/protocol.ts';
 import { type System, Trial } from '../../../lab/scenarios/trial.ts';
+import { membershipOf } from '../../../replication/membership.ts';
+import { DEFAULT_LIMITS, DEFAULT_TIMING, type Timing } from '../../../replication/options.ts';
+import { Replica } from '../../../replication/replica.ts';
+import { SessionClient } from '../../../replication/session-client.ts';
+import { ChosenValues, multiPaxosSpec, oneLeaseholder } from '../../../replication/spec.ts';
+import type { Fault } from '../../../runtimes/sim/faults.ts';
+import type { FaultKind } from '../../../runtimes/sim/swarm.ts';
+import type { SimulatedWorld } from '../../../runtimes/sim/world.ts';
+import { LEASE_CHECKPOINT_FORMAT } from '../../machine/lease/leases.ts';
+import { type StoreNodeOptions, simulatedDiskSpace, storeNode } from '../../machine/node.ts';
+import { GATEWAY, REPLICA } from '../../machine/process-names.ts';
+import { replicaName } from '../../sharding/map.ts';
 import {
   type Attempt,
   type ClientRequest,

@@ -1,12 +1,15 @@
-import { address, type NodeId, type Random } from '../../../kernel/index.ts';
-import type { Call, MembershipChange, PaxosMessage } from '../../../protocols/index.ts';
+import { address, type NodeId } from '../../../kernel/address.ts';
+import type { Random } from '../../../kernel/random.ts';
+import { CLIENTS, type Input } from '../../../lab/scenarios/protocol.ts';
+import type { MembershipChange } from '../../../replication/membership.ts';
+import type { PaxosMessage } from '../../../replication/messages.ts';
+import type { Call } from '../../../replication/session-client.ts';
 import { Permission } from '../../api/auth_pb.ts';
 import { AuthRequest, StoreRequest } from '../../api/command_pb.ts';
 import { fromByteString } from '../../machine/byte-string.ts';
 import { INDEX } from '../../machine/mvcc/index-nodes.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import { GATEWAY, REPLICA } from '../../machine/process-names.ts';
-import { CLIENTS, type Input } from '../../../lab/scenarios/protocol.ts';
 import type { ClientOperation, ClientRequest } from './clients.ts';
 import { ACTIONS, type Action, type MembershipField, type WorkloadField } from './scenario.ts';
 

@@ -1,4 +1,6 @@
-import { address, type NodeId, type Random } from '../../../kernel/index.ts';
+import { address, type NodeId } from '../../../kernel/address.ts';
+import type { Random } from '../../../kernel/random.ts';
+import type { Failure } from '../../../lab/scenarios/trial.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import type { KeyValue } from '../../api/kv_pb.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
@@ -6,7 +8,6 @@ import { txn } from '../../machine/requests.ts';
 import { type GroupId, ROUTER } from '../../sharding/map.ts';
 import { Router } from '../../sharding/router/router.ts';
 import { keyOf, put, range, textOf } from '../scenarios/requests.ts';
-import type { Failure } from '../../../lab/scenarios/trial.ts';
 import type { Cluster } from './cluster.ts';
 import type { ClientField } from './scenario.ts';
 

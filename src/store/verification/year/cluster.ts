@@ -1,15 +1,16 @@
-import { type Address, address, type NodeDefinition, type NodeId, nodeOf, processOf } from '../../../kernel/index.ts';
+import { type Address, address, type NodeId, nodeOf, processOf } from '../../../kernel/address.ts';
+import type { NodeDefinition } from '../../../kernel/process.ts';
+import type { Ballot } from '../../../replication/ballot.ts';
 import {
-  type Ballot,
-  type CallOutcome,
   everyone,
   isMember,
   type Membership,
   type MembershipChange,
   membershipOf,
-  type ReplicaOutput,
-} from '../../../protocols/index.ts';
-import { OUTSIDE, Simulation } from '../../../runtimes/sim/index.ts';
+} from '../../../replication/membership.ts';
+import type { ReplicaOutput } from '../../../replication/messages.ts';
+import type { CallOutcome } from '../../../replication/session-client.ts';
+import { OUTSIDE, Simulation } from '../../../runtimes/sim/simulation.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
 import { CORE, type GroupId, NO_MAP, ROUTER, replicaName, type StoreMap } from '../../sharding/map.ts';

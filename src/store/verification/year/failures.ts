@@ -1,4 +1,4 @@
-import { Random } from '../../../kernel/index.ts';
+import { Random } from '../../../kernel/random.ts';
 import type { FailureField, FailureKind, YearScenario } from './scenario.ts';
 
 /** The topology. Machines are assigned to racks, and racks to power units, round-robin. All are numbered from 0. */

@@ -1,6 +1,6 @@
-import { logarithm } from '../../../kernel/index.ts';
-import { grouped } from '../../../runtimes/check/index.ts';
+import { logarithm } from '../../../kernel/logarithm.ts';
 import { escapeHtml, renderPage } from '../../../lab/html.ts';
+import { grouped } from '../../../runtimes/check/counted.ts';
 import { DAY_MS } from './failures.ts';
 import { FAILURES } from './scenario.ts';
 import type { KindSummary, YearSummary } from './summary.ts';

@@ -1,5 +1,3 @@
-import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../../protocols/index.ts';
-import type { Settings } from '../../sharding/placement/settings.ts';
 import {
   choices,
   type JsonNode,
@@ -12,7 +10,15 @@ import {
   where,
   withDefault,
 } from '../../../lab/scenarios/fields.ts';
-import { FAULTS_MAX, GROUPS_MAX, MACHINES_MAX, requireAtMost, STORE_TIME_MS_MAX } from '../../../lab/scenarios/limits.ts';
+import {
+  FAULTS_MAX,
+  GROUPS_MAX,
+  MACHINES_MAX,
+  requireAtMost,
+  STORE_TIME_MS_MAX,
+} from '../../../lab/scenarios/limits.ts';
+import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../../replication/options.ts';
+import type { Settings } from '../../sharding/placement/settings.ts';
 
 /** The failures that operators of large clusters report for a cluster's first year, with their labels in reports. */
 export const FAILURES = {

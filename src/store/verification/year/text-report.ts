@@ -1,4 +1,4 @@
-import { counted, grouped } from '../../../runtimes/check/index.ts';
+import { counted, grouped } from '../../../runtimes/check/counted.ts';
 import { DAY_MS } from './failures.ts';
 import { FAILURES } from './scenario.ts';
 import type { YearSummary } from './summary.ts';

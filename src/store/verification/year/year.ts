@@ -1,9 +1,9 @@
-import { Random } from '../../../kernel/index.ts';
-import { grouped } from '../../../runtimes/check/index.ts';
+import { Random } from '../../../kernel/random.ts';
+import { catchFailure } from '../../../lab/scenarios/trial.ts';
+import { grouped } from '../../../runtimes/check/counted.ts';
 import { CORE, type GroupId, LEASES } from '../../sharding/map.ts';
 import { shardableNode } from '../../sharding/node.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../../sharding/placement/settings.ts';
-import { catchFailure } from '../../../lab/scenarios/trial.ts';
 import { Clients, prefixOf } from './clients.ts';
 import { Cluster } from './cluster.ts';
 import { DAY_MS, drawIncidents, type Incident } from './failures.ts';

@@ -1,5 +1,5 @@
 /** The tests that look for unforeseen mistakes: random faults, and model checking. */
-import type { NodeId } from '../../../../kernel/index.ts';
+import type { NodeId } from '../../../../kernel/address.ts';
 import type { SearchOptions } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';

@@ -1,5 +1,5 @@
 /** Scripted crashes and partitions, each of which forces a classic mistake of Raft or Paxos to show. */
-import type { NodeId } from '../../../../kernel/index.ts';
+import type { NodeId } from '../../../../kernel/address.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';

@@ -2,8 +2,8 @@
  * The steps that the consensus tests share. Traffic only selects the servers and moments for faults: a wrong guess
  * makes a test easier, and never fails a solution.
  */
-import type { NodeId } from '../../../../kernel/index.ts';
-import { oneWay } from '../../../../runtimes/sim/index.ts';
+import type { NodeId } from '../../../../kernel/address.ts';
+import { oneWay } from '../../../../runtimes/sim/faults.ts';
 import type { Cluster, ObservedMessage } from '../../cluster.ts';
 import { kv, randomRequests } from '../../key-value.ts';
 import type { Body, LabTest } from '../../lab.ts';

@@ -1,5 +1,5 @@
 /** The tests of snapshots. The limit on state forces every solution to truncate its log during `writeMuch`. */
-import { oneWay } from '../../../../runtimes/sim/index.ts';
+import { oneWay } from '../../../../runtimes/sim/faults.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';

@@ -1,7 +1,8 @@
 /** The nodes of lab 2, and the steps that its tests share. Tests learn each server's role only from the view query. */
+
+import type { NodeId } from '../../../../kernel/address.ts';
 import { assert } from '../../../../kernel/assert.ts';
-import type { NodeId } from '../../../../kernel/index.ts';
-import { type DirectedLink, linksBetween } from '../../../../runtimes/sim/index.ts';
+import { type DirectedLink, linksBetween } from '../../../../runtimes/sim/faults.ts';
 import type { Cluster } from '../../cluster.ts';
 import { checkKeyValueReply, kv, randomRequests } from '../../key-value.ts';
 import type { Body, LabTest } from '../../lab.ts';

@@ -1,5 +1,5 @@
 /** Runs that each force one situation, whatever the solution's messages are. */
-import { linksBetween, oneWay } from '../../../../runtimes/sim/index.ts';
+import { linksBetween, oneWay } from '../../../../runtimes/sim/faults.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import { CLIENTS, type Deployment, KEYS, type Scenario, SERVERS, SETTLING_MS, VIEW_SERVICE } from './deployment.ts';

@@ -2,8 +2,8 @@
  * Searches from states that a simulation prepares. A failure detector may need any number of timer events, so the
  * simulation lets the view service decide, and the search explores how the other nodes learn of it.
  */
-import type { NodeId } from '../../../../kernel/index.ts';
-import { linksBetween } from '../../../../runtimes/sim/index.ts';
+import type { NodeId } from '../../../../kernel/address.ts';
+import { linksBetween } from '../../../../runtimes/sim/faults.ts';
 import type { Cluster, SearchOptions } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import { type Deployment, type Roles, type Scenario, VIEW_SERVICE } from './deployment.ts';

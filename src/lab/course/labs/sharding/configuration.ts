@@ -1,5 +1,5 @@
 /** Configurations, which assign shards to groups, and the requests that read and change them. */
-import { equal } from '../../../../kernel/index.ts';
+import { equal } from '../../../../kernel/data/equal.ts';
 import { ILLEGAL, UNKNOWN } from '../../../histories/sequential-model.ts';
 import type { Body } from '../../lab.ts';
 

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../../kernel/index.ts';
+import type { NodeId } from '../../../../kernel/address.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { Body, LabTest } from '../../lab.ts';

@@ -1,4 +1,4 @@
-import { linksBetween, oneWay } from '../../../../runtimes/sim/index.ts';
+import { linksBetween, oneWay } from '../../../../runtimes/sim/faults.ts';
 import { kv, randomRequests } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
 import { admin, type Configuration, SHARDS } from './configuration.ts';

@@ -1,6 +1,6 @@
 /** What the lab's tests share: the nodes, the handout's deadlines, and common steps and workloads. */
-import type { NodeId } from '../../../../kernel/index.ts';
-import { linksBetween } from '../../../../runtimes/sim/index.ts';
+import type { NodeId } from '../../../../kernel/address.ts';
+import { linksBetween } from '../../../../runtimes/sim/faults.ts';
 import type { Cluster, ObservedMessage } from '../../cluster.ts';
 import { kv, randomRequests } from '../../key-value.ts';
 import type { Body, LabTest, NodeConfig } from '../../lab.ts';

@@ -1,6 +1,6 @@
 /** The sharded store as the application sees it: keys, transactions, and the sequential specification. */
 import { assert } from '../../../../kernel/assert.ts';
-import type { Json } from '../../../../kernel/index.ts';
+import type { Json } from '../../../../kernel/data/json.ts';
 import { ILLEGAL, type SequentialModel, UNKNOWN } from '../../../histories/sequential-model.ts';
 import { checkKeyValueReply, keyValueModel } from '../../key-value.ts';
 import type { Body } from '../../lab.ts';

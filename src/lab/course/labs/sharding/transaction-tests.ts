@@ -1,4 +1,4 @@
-import { linksBetween, oneWay } from '../../../../runtimes/sim/index.ts';
+import { linksBetween, oneWay } from '../../../../runtimes/sim/faults.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
 import { admin, SHARDS } from './configuration.ts';

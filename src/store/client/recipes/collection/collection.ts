@@ -7,9 +7,9 @@ import { toLossyJson } from '../../kv/json-value.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { compare, op, type PutShape, wholeNumber } from '../../kv/operations.ts';
 import type { TxnResult } from '../../kv/results.ts';
-import type { CallOptions, GetOptions, RangeOptions, Store } from '../../store.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import type { WatchOptions } from '../../kv/watch.ts';
+import type { CallOptions, GetOptions, RangeOptions, Store } from '../../store.ts';
 import type { StandardSchema } from '../standard-schema.ts';
 
 /** A value in a collection. `key` does not include the collection's prefix. */

@@ -1,14 +1,14 @@
 /** Inspects, triggers and removes a cron, from any process. */
 import { CronError } from '../../kv/errors.ts';
 import { compare, op } from '../../kv/operations.ts';
-import { CALL_OPTIONS } from '../../option-names.ts';
 import { keysRead } from '../../kv/results.ts';
-import type { CallOptions, ReadOptions, Store } from '../../store.ts';
 import { warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import { CALL_OPTIONS } from '../../option-names.ts';
+import type { CallOptions, ReadOptions, Store } from '../../store.ts';
+import { distinctMicros, sortableTimestamp } from '../names.ts';
+import { JobState } from '../queue/job-keys.ts';
 import { CronKeys, type LastRun, newTriggerId, parseBody, parseLastRun, parseScheduleId } from './cron-keys.ts';
 import { nextRunOf } from './cron-schedule.ts';
-import { JobState } from '../queue/job-keys.ts';
-import { distinctMicros, sortableTimestamp } from '../names.ts';
 
 /** A cron as returned by `Store.crons`. */
 export interface CronStatus {

@@ -3,8 +3,8 @@ import type { PutRequest } from '../../../api/kv_pb.ts';
 import type { Clock } from '../../kv/clock.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
-import { JobKeys } from '../queue/job-keys.ts';
 import { distinctMicros, keyPrefix } from '../names.ts';
+import { JobKeys } from '../queue/job-keys.ts';
 
 /** How the latest attempt at a run ended. */
 export interface LastRun {

@@ -23,12 +23,12 @@ import type { KeyValue } from '../../kv/key-value.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
 import type { Store } from '../../store.ts';
-import { CronKeys, isTrigger, type LastRun, parseScheduleId } from './cron-keys.ts';
+import { sortableTimestamp } from '../names.ts';
 import type { CompletionPolicy, Job } from '../queue/held-job.ts';
 import type { JobFailure } from '../queue/job-failure.ts';
 import { backoff, type JobKeys, type JobProgress, type StateKey } from '../queue/job-keys.ts';
-import { sortableTimestamp } from '../names.ts';
 import { retryTransient } from '../retry.ts';
+import { CronKeys, isTrigger, type LastRun, parseScheduleId } from './cron-keys.ts';
 
 const ATTEMPTS = 5;
 const BACKOFF_MS = 1_000;

@@ -1,11 +1,11 @@
 import { op, positive } from '../../kv/operations.ts';
-import type { Store } from '../../store.ts';
 import { inBackground } from '../../kv/traces.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { warn } from '../../kv/warnings.ts';
-import { CronSchedule } from './cron-schedule.ts';
+import type { Store } from '../../store.ts';
 import type { Job } from '../queue/held-job.ts';
 import { QueueWorker, type Worker } from '../queue/worker.ts';
+import { CronSchedule } from './cron-schedule.ts';
 
 export interface CronOptions {
   /**

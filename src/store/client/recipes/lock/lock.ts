@@ -14,9 +14,9 @@ import { KeyValue } from '../../kv/key-value.ts';
 import type { Lease } from '../../kv/lease.ts';
 import { op } from '../../kv/operations.ts';
 import { keysRead, type TxnResult } from '../../kv/results.ts';
-import type { CallOptions, Store } from '../../store.ts';
 import { inBackground } from '../../kv/traces.ts';
 import type { OptionNames } from '../../kv/unknown-options.ts';
+import type { CallOptions, Store } from '../../store.ts';
 import { retryTransient } from '../retry.ts';
 
 /**

@@ -2,9 +2,9 @@ import type { Operation } from '../../../api/kv_pb.ts';
 import { op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
 import type { Store } from '../../store.ts';
+import { sortableTimestamp } from '../names.ts';
 import { isUnchanged } from './job-claims.ts';
 import { type JobKeys, rankOf, type StateKey } from './job-keys.ts';
-import { sortableTimestamp } from '../names.ts';
 
 const PAGE_SIZE = 100;
 

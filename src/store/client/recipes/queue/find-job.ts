@@ -5,11 +5,11 @@ import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
 import type { CallOptions, Store } from '../../store.ts';
+import { sortableTimestamp } from '../names.ts';
 import { firstPosition, isBlank } from './job-body.ts';
 import { DEFAULT_KEEP_MS, microsInId, wasGeneratedFor } from './job-ids.ts';
 import { type JobKeys, type JobState, type StateKey, waitingPosition } from './job-keys.ts';
 import { BODY_WITH_OUTCOME, type JobOutcome, readOutcome } from './job-outcomes.ts';
-import { sortableTimestamp } from '../names.ts';
 
 /** What the store knows of a job at `revision`. */
 export type FoundJob = { readonly revision: number } & (

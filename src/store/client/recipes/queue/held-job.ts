@@ -4,13 +4,13 @@ import { toJson } from '../../kv/json-value.ts';
 import type { Lease } from '../../kv/lease.ts';
 import { compare, op } from '../../kv/operations.ts';
 import type { Store } from '../../store.ts';
+import type { Held } from '../lock/lock.ts';
+import { distinctMicros } from '../names.ts';
+import { retryTransient } from '../retry.ts';
 import type { CompletionBatches } from './completion-batches.ts';
 import type { JobFailure } from './job-failure.ts';
 import { type JobKeys, type StateKey, waitingPosition } from './job-keys.ts';
 import { UnstorableResult } from './job-outcomes.ts';
-import type { Held } from '../lock/lock.ts';
-import { distinctMicros } from '../names.ts';
-import { retryTransient } from '../retry.ts';
 
 /**
  * A job that this worker has claimed. No other worker can claim it while this worker's lease is alive. Its `signal`

@@ -2,9 +2,9 @@
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { keysRead, type OperationResult } from '../../kv/results.ts';
+import type { Reservation } from '../rate-limiter/permits.ts';
 import type { ClaimedJob } from './held-job.ts';
 import type { JobKeys, JobProgress, StateKey } from './job-keys.ts';
-import type { Reservation } from '../rate-limiter/permits.ts';
 
 export interface Claim {
   readonly worker: string;

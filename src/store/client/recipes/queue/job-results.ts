@@ -7,16 +7,16 @@
 import { JobError, RefusedError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
-import type { CallOptions, Store } from '../../store.ts';
 import { inBackground } from '../../kv/traces.ts';
 import { untilAborted } from '../../kv/until-aborted.ts';
 import type { Change } from '../../kv/watch.ts';
+import type { CallOptions, Store } from '../../store.ts';
+import { retryTransient } from '../retry.ts';
 import { type FoundJob, findJob, requireJobId } from './find-job.ts';
 import { isBlank } from './job-body.ts';
 import { callListener } from './job-events.ts';
 import type { JobKeys, StateKey } from './job-keys.ts';
 import { type JobOutcome, readOutcome } from './job-outcomes.ts';
-import { retryTransient } from '../retry.ts';
 
 export interface ResultOptions extends CallOptions {
   /** Called with the job's current progress, if it has any, and with each later one that is stored. Default: none. */

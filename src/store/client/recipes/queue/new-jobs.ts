@@ -5,13 +5,13 @@ import type { Clock } from '../../kv/clock.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import { toJson } from '../../kv/json-value.ts';
 import { compare, op, positive, type Txn, wholeNumber } from '../../kv/operations.ts';
-import type { CallOptions } from '../../store.ts';
 import { intendedOption, type OptionNames, unknownNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { warnOnce } from '../../kv/warnings.ts';
+import type { CallOptions } from '../../store.ts';
+import { distinctMicros, sortableTimestamp } from '../names.ts';
 import { toBody } from './job-body.ts';
 import { generateId } from './job-ids.ts';
 import { type JobKeys, PRIORITY_MAX } from './job-keys.ts';
-import { distinctMicros, sortableTimestamp } from '../names.ts';
 
 export interface AddOptions {
   /**

@@ -4,9 +4,9 @@
  * job takes a new permit first.
  */
 import type { Store } from '../../store.ts';
-import type { JobKeys } from './job-keys.ts';
 import { Permits, type RateLimit } from '../rate-limiter/permits.ts';
 import { retryTransient } from '../retry.ts';
+import type { JobKeys } from './job-keys.ts';
 
 const LATE_MS_MIN = 250;
 const LATE_SHARE = 1 / 10;

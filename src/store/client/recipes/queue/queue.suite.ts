@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
 import { type Job, op, type Queue, RefusedError, type Store } from '../../index.ts';
-import { jobControlCases } from './job-control.suite.ts';
 import type { LockFixture } from '../lock/lock.suite.ts';
+import { jobControlCases } from './job-control.suite.ts';
 
 /** Queues pass this suite on every kind of store. */
 export function queueSuite(name: string, setUp: () => Promise<LockFixture>): void {

@@ -8,14 +8,14 @@ import { compare, op } from '../../kv/operations.ts';
 import { keysRead, type TxnResult } from '../../kv/results.ts';
 import type { Selection } from '../../kv/selection.ts';
 import type { Store } from '../../store.ts';
+import { sortableTimestamp } from '../names.ts';
+import { retryTransient } from '../retry.ts';
 import { CompletionBatches } from './completion-batches.ts';
 import { DueJobs } from './due-jobs.ts';
 import { type ClaimedJob, type CompletionPolicy, HeldJob, type JobContext } from './held-job.ts';
 import { type Claim, claimedJobs, claimOperation, isUnchanged } from './job-claims.ts';
 import { type JobKeys, type JobState, type StateKey, timeMs } from './job-keys.ts';
-import { sortableTimestamp } from '../names.ts';
 import type { QueueLimiter } from './queue-limiter.ts';
-import { retryTransient } from '../retry.ts';
 import { RunningJobs } from './running-jobs.ts';
 import { WaitingJobs } from './waiting-jobs.ts';
 

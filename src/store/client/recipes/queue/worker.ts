@@ -1,15 +1,15 @@
 import { onAbort } from '../../../api/calls/abort.ts';
 import { ClosedError, JobError, LeaseLostError, NonRetryableError, RefusedError } from '../../kv/errors.ts';
 import { wholeNumber } from '../../kv/operations.ts';
-import type { Store } from '../../store.ts';
 import { inBackground, inNewTrace } from '../../kv/traces.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import type { Store } from '../../store.ts';
+import { isTransient } from '../retry.ts';
 import type { CompletionPolicy, HeldJob, Job } from './held-job.ts';
 import { callListener, JobEvents, type WorkerEvents, warnOfFailure } from './job-events.ts';
 import { describeFailure } from './job-failure.ts';
 import type { JobKeys } from './job-keys.ts';
 import type { QueueLimiter } from './queue-limiter.ts';
-import { isTransient } from '../retry.ts';
 import { WorkerSession } from './worker-session.ts';
 
 export interface CloseOptions {

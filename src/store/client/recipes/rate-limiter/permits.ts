@@ -17,9 +17,9 @@ import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { compare, op, positive } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
-import type { Store } from '../../store.ts';
 import { validTtl } from '../../kv/ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import type { Store } from '../../store.ts';
 
 /** At most `limit` permits in any period of `windowMs`. */
 export interface RateLimit {

@@ -1,11 +1,11 @@
 /** Serves the calls of rate limiters. `permits.ts` has the algorithm. */
 import { describe, toBytes } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
-import { CALL_OPTIONS } from '../../option-names.ts';
 import { keysRead } from '../../kv/results.ts';
-import type { CallOptions, Store } from '../../store.ts';
 import { warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { untilAborted } from '../../kv/until-aborted.ts';
+import { CALL_OPTIONS } from '../../option-names.ts';
+import type { CallOptions, Store } from '../../store.ts';
 import { keyPrefix } from '../names.ts';
 import { Permits, type RateLimit, validRateLimit } from './permits.ts';
 

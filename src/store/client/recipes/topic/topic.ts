@@ -2,11 +2,11 @@ import { isWaiter } from '../../../api/lock-keys.ts';
 import { RefusedError } from '../../kv/errors.ts';
 import { toJson } from '../../kv/json-value.ts';
 import { op, positive, wholeNumber } from '../../kv/operations.ts';
-import { CALL_OPTIONS } from '../../option-names.ts';
-import type { CallOptions, Store } from '../../store.ts';
 import { backgroundIterator } from '../../kv/traces.ts';
 import { TTL_MS_MAX } from '../../kv/ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import { CALL_OPTIONS } from '../../option-names.ts';
+import type { CallOptions, Store } from '../../store.ts';
 import { distinctMicros, keyPrefix, sortableTimestamp } from '../names.ts';
 
 export interface TopicOptions {

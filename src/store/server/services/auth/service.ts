@@ -1,4 +1,4 @@
-import { encode } from '../../../../kernel/index.ts';
+import { encode } from '../../../../kernel/data/encode.ts';
 import { authService, type ChangePasswordRequest, Permission } from '../../../api/auth_pb.ts';
 import { notExecuted } from '../../../api/calls/errors.ts';
 import { isQuarantinedMember } from '../../../api/calls/member-warnings.ts';

@@ -9,8 +9,9 @@
  * 3. With a final error, after a fence: a command without effect that is logged under the same sequence number. The
  *    deduplication record then shows that the request was executed, or keeps every later copy from being executed.
  */
-import { SECRET_SESSION_MIN } from '../../../../protocols/index.ts';
+
 import type { RefusalReason } from '../../../../replication/messages.ts';
+import { SECRET_SESSION_MIN } from '../../../../replication/sessions.ts';
 import { type StoreErrorCode, type StoreRefusal, StoreRequest } from '../../../api/command_pb.ts';
 import { CompactRequest } from '../../../api/kv_pb.ts';
 import type { StoreResult, Unfinished } from '../../../machine/outcome.ts';

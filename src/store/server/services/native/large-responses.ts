@@ -1,6 +1,7 @@
+import { CodecError } from '../../../../kernel/data/codec.ts';
+import { decode } from '../../../../kernel/data/decode.ts';
 import { isCount } from '../../../../kernel/data/plain.ts';
-import { CodecError, decode } from '../../../../kernel/index.ts';
-import type { Outcome } from '../../../../protocols/index.ts';
+import type { Outcome } from '../../../../replication/state-machine.ts';
 import { OperationResponse } from '../../../api/kv_pb.ts';
 import { nativeService } from '../../../api/native_pb.ts';
 import { isRefused, refuse } from '../../../machine/refusal.ts';

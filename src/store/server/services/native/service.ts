@@ -13,10 +13,10 @@
  * No request state needs to survive here: if the connection or the member fails, the client retries elsewhere. A
  * message that no correct client would send closes the connection.
  */
-import { type Address, isNodeId, nodeOf } from '../../../../kernel/index.ts';
+import { type Address, isNodeId, nodeOf } from '../../../../kernel/address.ts';
 import { isBytes } from '../../../../kernel/realms.ts';
-import { NO_SESSION, type PaxosMessage, SECRET_SESSION_MIN } from '../../../../protocols/index.ts';
-import { acknowledgesItself } from '../../../../replication/sessions.ts';
+import type { PaxosMessage } from '../../../../replication/messages.ts';
+import { acknowledgesItself, NO_SESSION, SECRET_SESSION_MIN } from '../../../../replication/sessions.ts';
 import type { Blocker } from '../../../api/calls/blocker.ts';
 import {
   type NativeReply,

@@ -1,4 +1,5 @@
-import { RejectedError, type ServerInterceptor } from '../../../../rpc/index.ts';
+import type { ServerInterceptor } from '../../../../rpc/call.ts';
+import { RejectedError } from '../../../../rpc/errors.ts';
 import { countRefusal } from '../../../../runtimes/host/net/refusals.ts';
 import type { Member } from '../../api.ts';
 import { accessRule } from '../auth/rules.ts';

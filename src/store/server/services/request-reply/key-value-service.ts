@@ -1,15 +1,9 @@
-import {
-  createService,
-  type Handlers,
-  type IncomingCall,
-  KeyValue,
-  NoAnswerError,
-  NotExecutedError,
-  RejectedError,
-  type ServerStatus,
-  type ServiceDefinition,
-  sessionService,
-} from '../../../../rpc/index.ts';
+import type { ServerStatus } from '../../../../compat/rpc/server.ts';
+import type { IncomingCall, ServiceDefinition } from '../../../../rpc/call.ts';
+import { NoAnswerError, NotExecutedError, RejectedError } from '../../../../rpc/errors.ts';
+import { sessionService } from '../../../../rpc/sessions.ts';
+import { createService, type Handlers } from '../../../../rpc/stub.ts';
+import { KeyValue } from '../../../../rpc/stubs/key_value_pb.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../../api/calls/errors.ts';
 import { withoutOrigin } from '../../../api/calls/status-texts.ts';
 import type { StoreRefusal, StoreRequest } from '../../../api/command_pb.ts';

@@ -7,17 +7,11 @@
  */
 import { randomUUID } from 'node:crypto';
 import { assert } from '../../../../kernel/assert.ts';
-import { encode } from '../../../../kernel/index.ts';
-import { type PaxosMessage, SECRET_SESSION_MIN } from '../../../../protocols/index.ts';
-import { acknowledgesItself } from '../../../../replication/sessions.ts';
-import {
-  type IncomingCall,
-  NoAnswerError,
-  NotExecutedError,
-  RejectedError,
-  type ServerInterceptor,
-  SessionLostError,
-} from '../../../../rpc/index.ts';
+import { encode } from '../../../../kernel/data/encode.ts';
+import type { PaxosMessage } from '../../../../replication/messages.ts';
+import { acknowledgesItself, SECRET_SESSION_MIN } from '../../../../replication/sessions.ts';
+import type { IncomingCall, ServerInterceptor } from '../../../../rpc/call.ts';
+import { NoAnswerError, NotExecutedError, RejectedError, SessionLostError } from '../../../../rpc/errors.ts';
 import { OPEN_SESSION } from '../../../../rpc/sessions.ts';
 import { AnswerGoneError } from '../../../api/calls/errors.ts';
 import type { StoreRefusal, StoreRequest } from '../../../api/command_pb.ts';

@@ -1,5 +1,7 @@
-import { type NodeId, print, type Random } from '../../../../kernel/index.ts';
-import type { CallOutcome } from '../../../../protocols/index.ts';
+import type { NodeId } from '../../../../kernel/address.ts';
+import { print } from '../../../../kernel/data/print.ts';
+import type { Random } from '../../../../kernel/random.ts';
+import type { CallOutcome } from '../../../../replication/session-client.ts';
 import { Permission } from '../../../api/auth_pb.ts';
 import { AuthRequest, type StoreRequest } from '../../../api/command_pb.ts';
 import { TRUSTED, toPrincipal } from '../../../machine/auth/principal.ts';

@@ -1,5 +1,8 @@
-import { type Address, address, equal, type NodeId, nodeOf, Part, print, processOf } from '../../../../kernel/index.ts';
-import type { Call, CallOutcome, Query, Question } from '../../../../protocols/index.ts';
+import { type Address, address, type NodeId, nodeOf, processOf } from '../../../../kernel/address.ts';
+import { equal } from '../../../../kernel/data/equal.ts';
+import { print } from '../../../../kernel/data/print.ts';
+import { Part } from '../../../../kernel/process.ts';
+import type { Call, CallOutcome, Query, Question } from '../../../../replication/session-client.ts';
 import { StoreRequest } from '../../../api/command_pb.ts';
 import { TRUSTED } from '../../../machine/auth/principal.ts';
 import { toGatewayMessage } from '../../../machine/node.ts';

@@ -1,6 +1,8 @@
-import { type Address, type AnyProcess, type NodeId, processOf, World } from '../../../../kernel/index.ts';
-import { Replica } from '../../../../protocols/index.ts';
-import type { SimulatedWorld } from '../../../../runtimes/sim/index.ts';
+import { type Address, type NodeId, processOf } from '../../../../kernel/address.ts';
+import type { AnyProcess } from '../../../../kernel/process.ts';
+import { World } from '../../../../kernel/spec.ts';
+import { Replica } from '../../../../replication/replica.ts';
+import type { SimulatedWorld } from '../../../../runtimes/sim/world.ts';
 import { REPLICA } from '../../../machine/process-names.ts';
 
 type AddressedReplica = readonly [Address, Replica];

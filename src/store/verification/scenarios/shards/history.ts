@@ -1,4 +1,5 @@
-import { equal, print } from '../../../../kernel/index.ts';
+import { equal } from '../../../../kernel/data/equal.ts';
+import { print } from '../../../../kernel/data/print.ts';
 import type { StoreRequest, StoreResponse } from '../../../api/command_pb.ts';
 import type { KeyValue } from '../../../api/kv_pb.ts';
 import { toByteString } from '../../../machine/byte-string.ts';

@@ -1,5 +1,6 @@
-import { Part } from '../../../../kernel/index.ts';
-import { EARLY, type Moment, type Outcome } from '../../../../protocols/index.ts';
+import { Part } from '../../../../kernel/process.ts';
+import { EARLY } from '../../../../replication/role.ts';
+import type { Moment, Outcome } from '../../../../replication/state-machine.ts';
 import type { StoreRefusal } from '../../../api/command_pb.ts';
 import type { KeyValue } from '../../../api/kv_pb.ts';
 import { StoreMachine } from '../../../machine/machine.ts';

@@ -1,10 +1,10 @@
-import { leasesOf } from '../../../sharding/txn/read-write-set.ts';
 import {
   checkLinearizability,
   describeLinearizability,
   type KeyValueInput,
   keyValue,
 } from '../../../../lab/histories/index.ts';
+import { leasesOf } from '../../../sharding/txn/read-write-set.ts';
 import { codeOf, type Exchange } from './history.ts';
 
 /**

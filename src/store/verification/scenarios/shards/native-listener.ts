@@ -1,5 +1,8 @@
-import { type Address, address, type Boot, nodeOf, Process } from '../../../../kernel/index.ts';
-import { type CallOutcome, NO_SESSION, type PaxosMessage } from '../../../../protocols/index.ts';
+import { type Address, address, nodeOf } from '../../../../kernel/address.ts';
+import { type Boot, Process } from '../../../../kernel/process.ts';
+import type { PaxosMessage } from '../../../../replication/messages.ts';
+import type { CallOutcome } from '../../../../replication/session-client.ts';
+import { NO_SESSION } from '../../../../replication/sessions.ts';
 import { StoreRequest } from '../../../api/command_pb.ts';
 import { TRUSTED } from '../../../machine/auth/principal.ts';
 import { ROUTER } from '../../../sharding/map.ts';

@@ -1,6 +1,7 @@
-import { type Address, type Message, type NodeId, processOf } from '../../../../kernel/index.ts';
-import type { CallOutcome } from '../../../../protocols/index.ts';
-import type { Simulation } from '../../../../runtimes/sim/index.ts';
+import { type Address, type NodeId, processOf } from '../../../../kernel/address.ts';
+import type { Message } from '../../../../kernel/process.ts';
+import type { CallOutcome } from '../../../../replication/session-client.ts';
+import type { Simulation } from '../../../../runtimes/sim/simulation.ts';
 import { GATEWAY } from '../../../machine/process-names.ts';
 import { ROUTER } from '../../../sharding/map.ts';
 import type { Job } from '../../../sharding/router/jobs.ts';

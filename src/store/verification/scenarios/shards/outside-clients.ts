@@ -1,8 +1,9 @@
+import type { NodeId } from '../../../../kernel/address.ts';
 import { assert } from '../../../../kernel/assert.ts';
-import { type NodeId, Random } from '../../../../kernel/index.ts';
-import type { SimulatedWorld } from '../../../../runtimes/sim/index.ts';
+import { Random } from '../../../../kernel/random.ts';
 import type { LivenessPhase } from '../../../../lab/scenarios/liveness-phase.ts';
 import type { Protocol } from '../../../../lab/scenarios/protocol.ts';
+import type { SimulatedWorld } from '../../../../runtimes/sim/world.ts';
 import { membersAmong, probeKeysOf } from '../liveness.ts';
 import { AuthClient } from './auth-client.ts';
 import { OutsideCalls } from './outside-calls.ts';

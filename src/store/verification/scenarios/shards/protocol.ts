@@ -1,11 +1,12 @@
-import { address, type NodeDefinition, type NodeId } from '../../../../kernel/index.ts';
-import { ChosenValues, oneLeaseholder } from '../../../../protocols/index.ts';
-import type { SimulatedWorld } from '../../../../runtimes/sim/index.ts';
+import { address, type NodeId } from '../../../../kernel/address.ts';
+import type { NodeDefinition } from '../../../../kernel/process.ts';
+import { CLIENTS, type Input, type Protocol } from '../../../../lab/scenarios/protocol.ts';
+import { ChosenValues, oneLeaseholder } from '../../../../replication/spec.ts';
+import type { SimulatedWorld } from '../../../../runtimes/sim/world.ts';
 import { simulatedDiskSpace } from '../../../machine/node.ts';
 import { REPLICA } from '../../../machine/process-names.ts';
 import { REPLICA_MANAGER } from '../../../sharding/map.ts';
 import { type ShardableNodeOptions, shardableNode } from '../../../sharding/node.ts';
-import { CLIENTS, type Input, type Protocol } from '../../../../lab/scenarios/protocol.ts';
 import type { ClientRequest, ClientsOptions } from '../clients.ts';
 import { READ_PROBE } from '../liveness.ts';
 import { ShardClients } from './clients.ts';

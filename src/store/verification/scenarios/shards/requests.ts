@@ -1,4 +1,4 @@
-import type { Random } from '../../../../kernel/index.ts';
+import type { Random } from '../../../../kernel/random.ts';
 import type { StoreRequest } from '../../../api/command_pb.ts';
 import { Compare, type Operation, type RangeRequest } from '../../../api/kv_pb.ts';
 import type { LeaseGrantRequest } from '../../../api/lease_pb.ts';

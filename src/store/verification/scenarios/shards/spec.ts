@@ -1,15 +1,17 @@
 /** Invariants, liveness properties and coverage goals that span the groups of a sharded store. */
 
-import { address, equal, type NodeId, print } from '../../../../kernel/index.ts';
-import { everyone } from '../../../../protocols/index.ts';
-import type { SimulatedWorld } from '../../../../runtimes/sim/index.ts';
+import { address, type NodeId } from '../../../../kernel/address.ts';
+import { equal } from '../../../../kernel/data/equal.ts';
+import { print } from '../../../../kernel/data/print.ts';
+import { CLIENTS } from '../../../../lab/scenarios/protocol.ts';
+import { everyone } from '../../../../replication/membership.ts';
+import type { SimulatedWorld } from '../../../../runtimes/sim/world.ts';
 import { LATEST } from '../../../machine/mvcc/index-nodes.ts';
 import { CoreReplica } from '../../../sharding/core/replica.ts';
 import { ALL_KEYS, type GroupId, NO_MAP, owns, replicaName, type StoreMap } from '../../../sharding/map.ts';
 import { RecoveryTask } from '../../../sharding/router/recovery.ts';
 import { Router } from '../../../sharding/router/router.ts';
 import { GroupReplica } from '../../../sharding/shard/replica.ts';
-import { CLIENTS } from '../../../../lab/scenarios/protocol.ts';
 import { isLeading } from '../leading.ts';
 import type { ShardCoverageGoal } from '../scenario.ts';
 import { ShardClients } from './clients.ts';

@@ -1,9 +1,4 @@
-import type {
-  IncrementRequest,
-  StoreErrorCode,
-  StoreRequest,
-  StoreResponse,
-} from '../../../api/command_pb.ts';
+import type { IncrementRequest, StoreErrorCode, StoreRequest, StoreResponse } from '../../../api/command_pb.ts';
 import type {
   Compare,
   KeyValue,

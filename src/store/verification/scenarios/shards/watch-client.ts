@@ -1,6 +1,6 @@
+import { address, type NodeId } from '../../../../kernel/address.ts';
 import { assert } from '../../../../kernel/assert.ts';
-import { address, type NodeId } from '../../../../kernel/index.ts';
-import type { Simulation } from '../../../../runtimes/sim/index.ts';
+import type { Simulation } from '../../../../runtimes/sim/simulation.ts';
 import type { Event, WatchCreate } from '../../../api/watch_pb.ts';
 import { toByteString } from '../../../machine/byte-string.ts';
 import { finish } from '../../../machine/mvcc/history-reader.ts';

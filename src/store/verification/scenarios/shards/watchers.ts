@@ -1,4 +1,7 @@
-import { equal, type NodeId, print, type Random } from '../../../../kernel/index.ts';
+import type { NodeId } from '../../../../kernel/address.ts';
+import { equal } from '../../../../kernel/data/equal.ts';
+import { print } from '../../../../kernel/data/print.ts';
+import type { Random } from '../../../../kernel/random.ts';
 import type { KeyValue } from '../../../api/kv_pb.ts';
 import { WatchCreate } from '../../../api/watch_pb.ts';
 import { fromByteString } from '../../../machine/byte-string.ts';

@@ -1,10 +1,11 @@
-import { address, type NodeId, type Random } from '../../../../kernel/index.ts';
-import { PULSE } from '../../../../protocols/index.ts';
+import { address, type NodeId } from '../../../../kernel/address.ts';
+import type { Random } from '../../../../kernel/random.ts';
+import { CLIENTS, type Input } from '../../../../lab/scenarios/protocol.ts';
+import { PULSE } from '../../../../replication/node-heartbeat.ts';
 import type { StoreRequest } from '../../../api/command_pb.ts';
 import { ROUTER, replicaName } from '../../../sharding/map.ts';
 import type { AdminRequest } from '../../../sharding/placement/messages.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../../../sharding/placement/settings.ts';
-import { CLIENTS, type Input } from '../../../../lab/scenarios/protocol.ts';
 import type { ClientRequest } from '../clients.ts';
 import type { RequestsField, ShardsField } from '../scenario.ts';
 import { ITEMS, KINDS, Requests } from './requests.ts';
