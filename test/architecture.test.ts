@@ -34,10 +34,27 @@ test('an empty change breaks no rule', () => {
   assert.deepEqual(found({}), []);
 });
 
-test('only entry points import deprecated code', () => {
-  const source = `import { x } from './deprecated/old.ts';`;
-  assert.deepEqual(found({ 'src/rpc/index.ts': source }), []);
-  assert.match(found({ 'src/rpc/client.ts': source }).join(), /only entry points may import deprecated code/);
+test('only entry points and the CLI import deprecated code', () => {
+  const source = `import { x } from '../compat/rpc/old.ts';`;
+  assert.deepEqual(found({ 'src/rpc/index.ts': source, 'src/cli/run.ts': source }), []);
+  assert.match(found({ 'src/rpc/client.ts': source }).join(), /only entry points and the CLI may import deprecated/);
+});
+
+test('internal code imports no public entry point', () => {
+  const source = `import { x } from '../kernel/index.ts';`;
+  assert.deepEqual(found({ 'src/replication/log.test.ts': source }), []);
+  assert.match(found({ 'src/replication/log.ts': source }).join(), /not a public entry point/);
+});
+
+test('the lab, the store and the parts of the client import in one direction', () => {
+  for (const [file, target, reason] of [
+    ['lab/report.ts', '../store/verification/year/year.ts', /lab may import/],
+    ['store/server/page.ts', '../../lab/source-text.ts', /store\/server may import/],
+    ['store/api/calls/pages.ts', '../../machine/span.ts', /store\/api\/calls may import/],
+    ['store/client/kv/watch.ts', '../recipes/lock/lock.ts', /knows no recipe/],
+    ['store/client/recipes/lock/lock.ts', '../../store.ts', /written against the key-value interface/],
+  ])
+    assert.match(found({ [`src/${file}`]: `import type { X } from '${target}';` }).join(), reason, file);
 });
 
 test('imports between the parts of the server must follow their direction', () => {

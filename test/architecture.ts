@@ -22,7 +22,8 @@ const PROTOBUF = [
   '@bufbuild/protobuf/wkt',
 ];
 
-const LAB = ['kernel', 'protocols', 'runtimes/sim', 'runtimes/check', 'store/api', 'store/machine', 'store/sharding'];
+const LAB = ['kernel', 'protocols', 'runtimes/sim', 'runtimes/check'];
+const PURE_STORE = ['replication', 'store/api', 'store/machine', 'store/sharding'];
 
 /**
  * The layers. Protocols and runtimes share only the kernel; the layers above may use both. A file belongs to the
@@ -30,26 +31,28 @@ const LAB = ['kernel', 'protocols', 'runtimes/sim', 'runtimes/check', 'store/api
  */
 export const LAYERS: Readonly<Record<string, Layer>> = {
   kernel: { ...PURE, folders: [] },
-  protocols: { ...PURE, folders: ['kernel'] },
+  replication: { ...PURE, folders: ['kernel'] },
+  protocols: { ...PURE, folders: ['kernel', 'replication'] },
   'runtimes/host': { ...ON_NODE, packages: ['lmdb'], folders: ['kernel'] },
   'runtimes/sim': { ...PURE, folders: ['kernel'] },
   'runtimes/check': { ...PURE, folders: ['kernel'] },
   rpc: { ...ON_NODE, packages: PROTOBUF, folders: ['kernel', 'protocols', 'runtimes/host', 'store/migrations'] },
   'store/api': { ...PURE, folders: ['kernel'] },
-  'store/machine': { ...PURE, folders: ['kernel', 'protocols', 'store/api'] },
-  'store/sharding': { ...PURE, folders: ['kernel', 'protocols', 'store/api', 'store/machine'] },
-  'store/api/calls': { ...ON_NODE, folders: ['kernel', 'protocols', 'store/api', 'store/machine', 'store/sharding'] },
+  'store/machine': { ...PURE, folders: ['kernel', 'replication', 'store/api'] },
+  'store/sharding': { ...PURE, folders: ['kernel', 'replication', 'store/api', 'store/machine'] },
+  'store/api/calls': { ...ON_NODE, folders: ['kernel', 'replication', 'store/api'] },
   'store/api/security': { ...ON_NODE, folders: ['runtimes/host'] },
   'store/migrations': {
     ...ON_NODE,
     packages: ['lmdb'],
-    folders: ['kernel', 'protocols', 'runtimes/host', 'store/api', 'store/machine'],
+    folders: ['kernel', 'replication', 'runtimes/host', 'store/api', 'store/machine'],
   },
   'store/server': {
     ...ON_NODE,
     packages: [...GRPC, 'bcryptjs'],
     folders: [
       'kernel',
+      'replication',
       'protocols',
       'runtimes/host',
       'rpc',
@@ -66,7 +69,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     packages: [...GRPC, 'croner'],
     folders: [
       'kernel',
-      'protocols',
+      'replication',
       'runtimes/host',
       'store/api',
       'store/api/calls',
@@ -80,7 +83,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ...ON_NODE,
     folders: [
       'kernel',
-      'protocols',
+      'replication',
       'runtimes/sim',
       'store/api',
       'store/api/calls',
@@ -93,14 +96,14 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'store/adapters': {
     ...ON_NODE,
     packages: ['abstract-level', 'express-session', ...PROTOBUF],
-    folders: ['rpc', 'store/server', 'store/client'],
+    folders: ['kernel', 'rpc', 'store/api/calls', 'store/server', 'store/client'],
   },
   'store/admin': {
     ...ON_NODE,
     packages: [...GRPC, '@peculiar/x509', 'reflect-metadata'],
     folders: [
       'kernel',
-      'protocols',
+      'replication',
       'runtimes/host',
       'store/api',
       'store/api/calls',
@@ -112,7 +115,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'store/client',
     ],
   },
-  'lab/recordings': { ...ON_NODE, folders: [...LAB, 'lab', 'runtimes/host', 'store/server'] },
+  'store/verification': { ...PURE, folders: [...LAB, ...PURE_STORE, 'lab'] },
+  'store/verification/recordings': {
+    ...ON_NODE,
+    folders: [...LAB, ...PURE_STORE, 'lab', 'runtimes/host', 'store/server', 'store/verification'],
+  },
   'lab/course': { ...ON_NODE, folders: ['kernel', 'runtimes/sim', 'runtimes/check', 'lab'] },
   'lab/external/child': { ...ON_NODE, folders: ['kernel', 'lab', 'runtimes/host'] },
   lab: { ...PURE, packages: ['@humanwhocodes/momoa'], folders: LAB },
@@ -120,17 +127,27 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ...PURE,
     pure: false,
     packages: ['preact', 'preact/hooks', '@preact/signals', 'htm/preact'],
-    folders: ['kernel', 'protocols', 'runtimes/sim', 'runtimes/check', 'lab', 'store/machine', 'store/sharding'],
+    folders: [...LAB, ...PURE_STORE, 'lab', 'store/verification'],
+  },
+  'compat/protocols': { ...PURE, folders: ['kernel', 'replication', 'protocols'] },
+  'compat/sim': { ...PURE, folders: ['kernel', 'runtimes/sim'] },
+  'compat/lab': { ...PURE, folders: [...LAB, 'lab'] },
+  compat: {
+    ...ON_NODE,
+    packages: PROTOBUF,
+    folders: [...LAB, 'runtimes/host', 'rpc', 'lab', 'store/adapters', 'store/client', 'store/verification', 'cli'],
   },
   cli: {
     ...ON_NODE,
     folders: [
       'studio',
       ...LAB,
+      ...PURE_STORE,
       'lab',
       'lab/course',
       'lab/external/child',
-      'lab/recordings',
+      'store/verification',
+      'store/verification/recordings',
       'store/admin',
       'rpc',
       'runtimes/host',
@@ -164,7 +181,22 @@ const ASSEMBLY = inServer('start.ts', 'etcd.ts', 'client-server.ts', 'request-re
 const CONSOLE_AT_MEMBER = ['src/store/client/console/member.ts', 'src/store/client/console/listener.ts'];
 const SERVER_ORDER = 'imports in the server run start → services → member → keyspace';
 
+const CLIENT = 'src/store/client/';
+const inClient = (...paths: string[]): string[] => paths.map((path) => CLIENT + path);
+
 const IMPORT_RULES: readonly ImportRule[] = [
+  {
+    from: inClient('kv/'),
+    to: [CLIENT],
+    exceptTo: inClient('kv/', 'backends/'),
+    reason: 'the key-value client knows no recipe, and not the Store that combines them',
+  },
+  {
+    from: inClient('recipes/'),
+    to: [CLIENT],
+    exceptTo: inClient('kv/', 'recipes/'),
+    reason: 'a recipe is written against the key-value interface in kv/',
+  },
   {
     from: inServer('transport/'),
     to: [SERVER],
@@ -224,8 +256,25 @@ const IMPORT_RULES: readonly ImportRule[] = [
 /** The only file outside `src/` that sources import. It is CommonJS so that old versions of Node can load it. */
 const NODE_CHECK = 'bin/check-node.cjs';
 
-/** The only lab file that the store imports: the layout and colors shared by all web pages. */
-const PAGE_FRAME = 'src/lab/html.ts';
+/** The files that package.json exports, apart from the catalogue's entries and the adapters. */
+const ENTRY_POINTS: readonly string[] = [
+  'src/kernel/index.ts',
+  'src/protocols/index.ts',
+  'src/protocols/multi-paxos/index.ts',
+  'src/protocols/request-reply/index.ts',
+  'src/runtimes/sim/index.ts',
+  'src/lab/check.ts',
+  'src/lab/course/index.ts',
+  'src/store/migrations/host/index.ts',
+  'src/store/adapters/rpc/index.ts',
+  'src/store/client/index.ts',
+  'src/store/client/console/index.ts',
+  'src/store/simulated/index.ts',
+  // Entry points re-export these as a whole.
+  'src/runtimes/check/index.ts',
+  'src/runtimes/host/index.ts',
+  'src/rpc/index.ts',
+];
 
 /** Tests may import these besides what they test. */
 const TEST_PACKAGES = ['fast-check', 'protobufjs'];
@@ -303,11 +352,11 @@ function isTest(path: string): boolean {
 }
 
 function isDeprecated(path: string): boolean {
-  return path.includes('/deprecated/');
+  return path.startsWith('src/compat/');
 }
 
 function isEntryPoint(path: string): boolean {
-  return path.endsWith('/index.ts') || path === 'src/lab/check.ts';
+  return ENTRY_POINTS.includes(path) || /^src\/protocols\/[^/]+\/index\.ts$/.test(path);
 }
 
 function folderViolations(tree: SourceTree): string[] {
@@ -353,11 +402,14 @@ function importRuleViolations(path: string, source: string): string[] {
 function forbiddenPath(path: string, target: string, layer: Layer | undefined): string | null {
   const folder = folderOf(path);
   const to = folderOf(target);
-  if (target === PAGE_FRAME && (folder === 'store/server' || folder === 'store/client')) return null;
   if (target === NODE_CHECK && layer?.node) return null;
   if (isTest(target) && !isTest(path)) return 'it is no part of the sources';
-  if (isDeprecated(target) && !isDeprecated(path) && !isTest(path) && !isEntryPoint(path))
-    return 'only entry points may import deprecated code';
+  if (ENTRY_POINTS.includes(target) && !isTest(path) && !ENTRY_POINTS.includes(path))
+    return 'import the file that defines the name, and not a public entry point';
+  if (isDeprecated(target) && !isTest(path)) {
+    const isAllowed = isDeprecated(path) || isEntryPoint(path) || folder === 'cli';
+    return isAllowed ? null : 'only entry points and the CLI may import deprecated code';
+  }
   if (!path.startsWith('src/') || to === folder) return null;
   if (isTest(path) || layer?.folders.includes(to)) return null;
   return `${folder} may import ${layer?.folders.join(', ') || 'no other folder'}`;
