@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { type Message, type NodeDefinition, type NodeId, Random } from '../../src/kernel/index.ts';
 import { type CallOutcome, membershipOf } from '../../src/protocols/index.ts';
+import { fromByteString } from '../../src/store/api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../../src/store/api/command_pb.ts';
 import { TRUSTED } from '../../src/store/machine/auth/principal.ts';
-import { fromByteString } from '../../src/store/machine/byte-string.ts';
 import { toGatewayMessage } from '../../src/store/machine/node.ts';
 import { GATEWAY } from '../../src/store/machine/process-names.ts';
 import { put, txn } from '../../src/store/machine/requests.ts';

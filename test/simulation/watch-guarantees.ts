@@ -1,8 +1,8 @@
 import { equal, print } from '../../src/kernel/index.ts';
+import { toByteString } from '../../src/store/api/byte-string.ts';
 import type { KeyValue } from '../../src/store/api/kv_pb.ts';
+import { includes, spanOf } from '../../src/store/api/span.ts';
 import type { Event, WatchCreate } from '../../src/store/api/watch_pb.ts';
-import { toByteString } from '../../src/store/machine/byte-string.ts';
-import { includes, spanOf } from '../../src/store/machine/span.ts';
 import type { Change } from '../../src/store/machine/txn/transaction.ts';
 
 /** A client has one response to a watch so. */

@@ -1,4 +1,5 @@
 import { renewed } from '../../kernel/data/renewed.ts';
+import { compareBytes } from '../api/byte-string.ts';
 import { onAbort } from '../api/calls/abort.ts';
 import { PageSize, readPages } from '../api/calls/pages.ts';
 import type { QueueStatus } from '../api/calls/queue-stats.ts';
@@ -11,11 +12,10 @@ import {
   type LeasesRequest,
   LeaseTimeToLiveRequest,
 } from '../api/lease_pb.ts';
+import { isRefused } from '../api/refusal.ts';
 import type { ResponseTo } from '../api/response.ts';
-import { compareBytes } from '../machine/byte-string.ts';
-import { isRefused } from '../machine/refusal.ts';
+import { isUnbounded, type KeyRange } from '../api/span.ts';
 import { compact } from '../machine/requests.ts';
-import { isUnbounded, type KeyRange } from '../machine/span.ts';
 import { isIdempotent } from '../machine/validate.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backends/backend.ts';
 import { type Bytes, describe, toText } from './kv/bytes.ts';

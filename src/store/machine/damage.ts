@@ -6,9 +6,9 @@
 import { DamagedRowError } from '../../kernel/storage.ts';
 import type { Moment } from '../../replication/state-machine.ts';
 import type { StoreRefusal } from '../api/command_pb.ts';
+import { refuseDamaged } from '../api/refusal.ts';
 import { INDEX } from './mvcc/index-nodes.ts';
 import type { Versions } from './mvcc/versions.ts';
-import { refuseDamaged } from './refusal.ts';
 
 export class IndexRepair {
   /**

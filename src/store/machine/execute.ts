@@ -1,21 +1,21 @@
 /** Executes the store's replicated commands. Everything here must be deterministic. */
 import { assert } from '../../kernel/assert.ts';
 import type { Moment, Outcome } from '../../replication/state-machine.ts';
+import { toByteString } from '../api/byte-string.ts';
 import type { IncrementRequest, StoreRefusal } from '../api/command_pb.ts';
 import type { CompactRequest } from '../api/kv_pb.ts';
 import type { LeaseGrantRequest } from '../api/lease_pb.ts';
+import { refuse } from '../api/refusal.ts';
 import { setAlarm } from './alarms.ts';
 import type { Auth } from './auth/auth.ts';
 import { TRUSTED } from './auth/principal.ts';
 import { changesUsers } from './auth/users.ts';
-import { toByteString } from './byte-string.ts';
 import { decodeCommand } from './decode.ts';
 import { grantedTtlSeconds, LEASES_MAX, type Leases } from './lease/leases.ts';
 import type { Compaction } from './mvcc/compaction.ts';
 import { LATEST } from './mvcc/index-nodes.ts';
 import type { Versions } from './mvcc/versions.ts';
 import { incrementOutcome } from './outcome.ts';
-import { refuse } from './refusal.ts';
 import { put } from './requests.ts';
 import { decimalIn, isInt64, isSafeInteger, toDecimal } from './txn/decimal.ts';
 import { type Change, LeasedKeys, Transaction, type TxnRules } from './txn/transaction.ts';

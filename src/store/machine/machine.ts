@@ -3,6 +3,7 @@ import type { Storage, View } from '../../kernel/storage.ts';
 import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../replication/state-machine.ts';
 import { Asker, type StoreRefusal, type StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import type { RangeRequest, TxnRequest } from '../api/kv_pb.ts';
+import { refuse } from '../api/refusal.ts';
 import type { WatchCreate } from '../api/watch_pb.ts';
 import { alarmsIn } from './alarms.ts';
 import { Auth } from './auth/auth.ts';
@@ -27,7 +28,6 @@ import {
   type StoreResult,
   type Unfinished,
 } from './outcome.ts';
-import { refuse } from './refusal.ts';
 import { txn } from './requests.ts';
 import { evaluateReadOnly, isUnevaluated, unevaluatedOutcome } from './txn/read-only.ts';
 import { ResponseBuilder, rangeReader } from './txn/response.ts';

@@ -9,8 +9,8 @@
 import type { Outcome } from '../../replication/state-machine.ts';
 import { StoreErrorCode, type StoreRefusal, type StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import type { Operation } from '../api/kv_pb.ts';
+import { refuse } from '../api/refusal.ts';
 import { grantedTtlSeconds } from './lease/leases.ts';
-import { refuse } from './refusal.ts';
 
 /**
  * The command was executed at `revision`, but its response can no longer be built, usually because the history that the

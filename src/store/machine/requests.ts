@@ -8,7 +8,7 @@ import {
   RangeRequest,
   TxnRequest,
 } from '../api/kv_pb.ts';
-import type { KeyRange } from './span.ts';
+import type { KeyRange } from '../api/span.ts';
 
 /** Builds a put request. Like the other builders in this file, it uses etcd's defaults for omitted fields. */
 

@@ -9,8 +9,8 @@ import {
   type TxnRequest,
 } from '../api/kv_pb.ts';
 import type { LeaseKeepAliveRequest, LeasesRequest, LeaseTimeToLiveRequest } from '../api/lease_pb.ts';
+import { refuse } from '../api/refusal.ts';
 import { TTL_SECONDS_MAX } from './lease/leases.ts';
-import { refuse } from './refusal.ts';
 import { isInt64 } from './txn/decimal.ts';
 import { writesAKeyTwice } from './txn/overlap.ts';
 

@@ -21,7 +21,7 @@ import {
   TxnRequest,
 } from '../api/kv_pb.ts';
 import { AlarmRequest, DowngradeRequest, HashKVRequest, maintenanceService } from '../api/maintenance_pb.ts';
-import { refuse } from '../machine/refusal.ts';
+import { refuse } from '../api/refusal.ts';
 import { isReadOnly, isStale } from '../machine/validate.ts';
 import { createMemberServer, type EtcdServer, serveEtcd } from './etcd.ts';
 import { FakeMember } from './member/fake-member.fixture.ts';

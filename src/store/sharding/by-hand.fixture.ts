@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { type Address, type NodeId, nodeOf, processOf } from '../../kernel/index.ts';
 import { membershipOf, type PaxosMessage, Replica } from '../../protocols/index.ts';
+import { fromByteString, toByteString } from '../api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../api/command_pb.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';
-import { fromByteString, toByteString } from '../machine/byte-string.ts';
 import { range } from '../machine/requests.ts';
 import { NODES, SimulatedCluster } from './cluster.fixture.ts';
 import { CoreReplica } from './core/replica.ts';

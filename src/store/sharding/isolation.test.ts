@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { address, type NodeId, processOf } from '../../kernel/index.ts';
+import { fromByteString as bytes } from '../api/byte-string.ts';
 import { describeBlocker } from '../api/calls/blocker.ts';
 import type { StoreRequest } from '../api/command_pb.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';
-import { fromByteString as bytes } from '../machine/byte-string.ts';
 import { put, range, txn } from '../machine/requests.ts';
 import { ByHand, typeOf } from './by-hand.fixture.ts';
 import { NODES } from './cluster.fixture.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encode } from '../../kernel/index.ts';
+import { fromByteString } from '../api/byte-string.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';
-import { fromByteString } from '../machine/byte-string.ts';
 import { put, range, remove, txn } from '../machine/requests.ts';
 import { ByHand } from './by-hand.fixture.ts';
 import { SimulatedCluster } from './cluster.fixture.ts';

@@ -3,8 +3,8 @@
 import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
 import { MAX_KEY } from '../../kernel/storage.ts';
+import { includes, type Span } from '../api/span.ts';
 import { REPLICA } from '../machine/process-names.ts';
-import { includes, type Span } from '../machine/span.ts';
 import { DEFAULT_SETTINGS, type Settings } from './placement/settings.ts';
 
 export type GroupId = number;

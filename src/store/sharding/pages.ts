@@ -1,6 +1,7 @@
 /** Sizing, sorting and trimming of range results, shared by groups and routers so that both apply the same rules. */
+
+import { compareBytes } from '../api/byte-string.ts';
 import type { KeyValue, RangeRequest } from '../api/kv_pb.ts';
-import { compareBytes } from '../machine/byte-string.ts';
 import { keysToFetch, RANKS } from '../machine/mvcc/range.ts';
 
 /** Estimated memory per key-value pair, in addition to its key and value. */

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { address } from '../../kernel/index.ts';
+import { fromByteString as bytes, toByteString } from '../api/byte-string.ts';
 import { AuthRequest, type StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import { Compare } from '../api/kv_pb.ts';
 import { LeaseGrantRequest, LeaseRevokeRequest } from '../api/lease_pb.ts';
 import { TRUSTED, toPrincipal } from '../machine/auth/principal.ts';
-import { fromByteString as bytes, toByteString } from '../machine/byte-string.ts';
 import { compact, EVERYTHING, increment, put, range, remove, txn } from '../machine/requests.ts';
 import { SimulatedCluster } from './cluster.fixture.ts';
 import { type GroupId, LEASES, replicaName } from './map.ts';

@@ -1,7 +1,7 @@
 /** The cost per group of a cross-shard request must not grow with the number of groups. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromByteString as bytes } from '../machine/byte-string.ts';
+import { fromByteString as bytes } from '../api/byte-string.ts';
 import { EVERYTHING, put, remove } from '../machine/requests.ts';
 import { ByHand, typeOf } from './by-hand.fixture.ts';
 import { GroupReplica } from './shard/replica.ts';

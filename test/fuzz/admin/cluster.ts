@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Endpoint } from '../../../src/runtimes/host/index.ts';
 import type { MemberDescription } from '../../../src/store/api/member-status.ts';
-import { isRefused } from '../../../src/store/machine/refusal.ts';
+import { isRefused } from '../../../src/store/api/refusal.ts';
 import { put, range } from '../../../src/store/machine/requests.ts';
 import { type Served, serveMember } from '../../../src/store/server/served.fixture.ts';
 import { close, freePorts, listen } from '../../e2e/ports.ts';

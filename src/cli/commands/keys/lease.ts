@@ -7,13 +7,13 @@ import {
   LeasesRequest,
   LeaseTimeToLiveRequest,
 } from '../../../store/api/lease_pb.ts';
+import { isRefused } from '../../../store/api/refusal.ts';
 import type { ResponseTo } from '../../../store/api/response.ts';
 import type { EtcdRequest } from '../../../store/client/backends/backend.ts';
 import { connectBackend } from '../../../store/client/connect.ts';
 import { toText } from '../../../store/client/kv/bytes.ts';
 import { RefusedError } from '../../../store/client/kv/errors.ts';
 import { leaseDigits } from '../../../store/machine/lease/leases.ts';
-import { isRefused } from '../../../store/machine/refusal.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints, parseLeaseId } from '../../flags/store-access.ts';

@@ -2,11 +2,11 @@ import { printable } from '../../../kernel/printable.ts';
 import { argumentWords, flagWords, shellLine } from '../../../kernel/shell.ts';
 import { authService, type Permission, PermissionType } from '../../../store/api/auth_pb.ts';
 import type { Method } from '../../../store/api/codec.ts';
+import { isUnbounded } from '../../../store/api/span.ts';
 import { withoutTrailingLines } from '../../../store/client/backends/password.ts';
 import { connectBackend } from '../../../store/client/connect.ts';
 import { bytesToJson, prefixEnd, toText } from '../../../store/client/kv/bytes.ts';
 import { toKeyRange } from '../../../store/client/kv/selection.ts';
-import { isUnbounded } from '../../../store/machine/span.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, UsageError } from '../../command.ts';
 import {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromByteString as bytes } from '../../machine/byte-string.ts';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { put, txn } from '../../machine/requests.ts';
 import { isReshaping } from '../../sharding/disaster-recovery/commands.ts';
 import { owns } from '../../sharding/map.ts';

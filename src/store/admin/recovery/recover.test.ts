@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromByteString as bytes } from '../../machine/byte-string.ts';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import { put, txn } from '../../machine/requests.ts';
 import { wasDrained } from '../../server/member/removal.ts';

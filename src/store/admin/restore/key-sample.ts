@@ -1,4 +1,4 @@
-import { toByteString } from '../../machine/byte-string.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import { BOUND_BYTES_MAX, owns, type Shard } from '../../sharding/map.ts';
 
 const SAMPLES_MAX = 8_192;

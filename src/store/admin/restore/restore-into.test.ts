@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { fromByteString as bytes, toByteString } from '../../api/byte-string.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
-import { fromByteString as bytes, toByteString } from '../../machine/byte-string.ts';
 import { EVERYTHING, put, range, remove } from '../../machine/requests.ts';
 import { executeRestoreStep } from '../../server/maintenance/restore-steps.ts';
 import { AdministeredCluster } from '../simulated-admin.fixture.ts';

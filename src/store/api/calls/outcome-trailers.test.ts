@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { refuse } from '../../machine/refusal.ts';
 import { errorFailure, refusalFailure } from '../../server/services/failure.ts';
+import { refuse } from '../refusal.ts';
 import {
   AnswerGoneError,
   NoLeaderError,

@@ -1,9 +1,9 @@
 import { isObject } from '../../../kernel/is-object.ts';
 import { isFiltered } from '../../machine/mvcc/range.ts';
-import { isRefused } from '../../machine/refusal.ts';
-import { successor } from '../../machine/span.ts';
 import type { StoreRefusal } from '../command_pb.ts';
 import type { RangeRequest, RangeResponse } from '../kv_pb.ts';
+import { isRefused } from '../refusal.ts';
+import { successor } from '../span.ts';
 import { UnavailableError } from './errors.ts';
 
 const KEYS_MAX = 512;

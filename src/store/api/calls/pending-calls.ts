@@ -1,7 +1,7 @@
 import { renewed } from '../../../kernel/data/renewed.ts';
 import type { CallOutcome } from '../../../replication/session-client.ts';
-import { refuse } from '../../machine/refusal.ts';
 import type { StoreRefusal, StoreRequest } from '../command_pb.ts';
+import { refuse } from '../refusal.ts';
 import { onAbort } from './abort.ts';
 import type { Blocker } from './blocker.ts';
 import {

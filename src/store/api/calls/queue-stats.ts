@@ -1,7 +1,8 @@
 /** Finds queues and counts their jobs, for `store.queues()` and for `/metrics`. No step reads every job. */
-import { successor } from '../../machine/span.ts';
+
 import { RangeRequest } from '../kv_pb.ts';
 import { JobState, nameIn, namePrefix, QueueKeys, rankOf } from '../queue-keys.ts';
+import { successor } from '../span.ts';
 import { timeMs } from './job-time.ts';
 
 export interface RangeResult {

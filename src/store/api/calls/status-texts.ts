@@ -3,8 +3,8 @@
  * structured. Newer members also describe the failure in trailers (`outcome-trailers.ts`).
  */
 
-import { MESSAGES, refuse } from '../../machine/refusal.ts';
 import { StoreErrorCode, type StoreRefusal } from '../command_pb.ts';
+import { MESSAGES, refuse } from '../refusal.ts';
 import { status } from '../status-codes.ts';
 import type { CallFailure } from './outcome-trailers.ts';
 

@@ -10,9 +10,10 @@
  *
  * If a waiter or holder crashes, its lease expires and its key is deleted, so the next waiter proceeds.
  */
-import { type KeyRange, successor } from '../../machine/span.ts';
+
 import { Compare, type KeyValue, PutRequest, RangeRequest, TxnRequest } from '../kv_pb.ts';
 import { isWaiter, SLASH, waiterPrefix } from '../lock-keys.ts';
+import { type KeyRange, successor } from '../span.ts';
 import { PageSize } from './pages.ts';
 
 /** A waiter's key. Its create revision is its position in the queue, and its fencing token. */

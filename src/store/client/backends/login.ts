@@ -1,7 +1,7 @@
 import type { AuthenticateResponse } from '../../api/auth_pb.ts';
 import { notExecuted, UnavailableError } from '../../api/calls/errors.ts';
 import type { StoreErrorCode } from '../../api/command_pb.ts';
-import { MESSAGES } from '../../machine/refusal.ts';
+import { MESSAGES } from '../../api/refusal.ts';
 import { RefusedError } from '../kv/errors.ts';
 
 /** An auth error from a member without a leader, whose copy of the users may be outdated. */

@@ -8,9 +8,9 @@ import { type NativeReply, RETRY_MS_MAX } from '../../api/calls/native-messages.
 import { PendingCalls, type RandomSource, withLeaseId } from '../../api/calls/pending-calls.ts';
 import { type StoreRefusal, type StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { nativeService } from '../../api/native_pb.ts';
+import { HISTORY_COMPACTED, refuse } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
-import { HISTORY_COMPACTED, refuse } from '../../machine/refusal.ts';
 import { isIdempotent, isReadOnly, isStale, isUnsupportedIncrement, toCommand } from '../../machine/validate.ts';
 import type { Clock } from '../kv/clock.ts';
 import { AnswerGoneError, UnavailableError } from '../kv/errors.ts';

@@ -1,4 +1,4 @@
-import type { Span } from '../../machine/span.ts';
+import type { Span } from '../../api/span.ts';
 import type { BackedStore } from '../backed-store.ts';
 import { InvalidArgumentError, RefusedError } from '../kv/errors.ts';
 import type { Store } from '../store.ts';

@@ -1,6 +1,6 @@
 /** Names keys in URLs. A key that is too long for a URL is named by its beginning and a digest. */
 import { hash } from 'node:crypto';
-import { toByteString } from '../../machine/byte-string.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import { leaseDigits } from '../../machine/lease/leases.ts';
 import type { PageContext } from './context.ts';
 import { type Html, html, link, type Parameters, url } from './html.ts';

@@ -1,7 +1,7 @@
 /** Bounded reads of the keys that a viewer may see. Keys are byte strings here, as in `Span`. */
 import { MAX_KEY } from '../../../kernel/storage.ts';
-import { fromByteString, toByteString } from '../../machine/byte-string.ts';
-import { justAfter, type Span, spanOf } from '../../machine/span.ts';
+import { fromByteString, toByteString } from '../../api/byte-string.ts';
+import { justAfter, type Span, spanOf } from '../../api/span.ts';
 import type { KeyValue } from '../kv/key-value.ts';
 import { scan } from '../kv/scan.ts';
 import { type Selection, toKeyRange } from '../kv/selection.ts';

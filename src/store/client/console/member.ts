@@ -1,10 +1,10 @@
 /** Connects the console to a member. The server imports no client code, so whoever assembles a member passes this in. */
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import type { ConsoleMode } from '../../api/console.ts';
+import type { Span } from '../../api/span.ts';
 import { mergePermissions } from '../../machine/auth/permissions.ts';
 import { parsePrincipal } from '../../machine/auth/principal.ts';
 import { ROOT } from '../../machine/auth/users.ts';
-import type { Span } from '../../machine/span.ts';
 import type { Member, MemberConsole } from '../../server/index.ts';
 import { BackedStore } from '../backed-store.ts';
 import type { Backend } from '../backends/backend.ts';

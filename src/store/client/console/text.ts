@@ -3,7 +3,7 @@
  * `\n` or `\u202e`. The same escapes are read from URLs and search fields, so every key can be named.
  */
 import { printable } from '../../../kernel/printable.ts';
-import { toByteString } from '../../machine/byte-string.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import { type Bytes, toText } from '../kv/bytes.ts';
 import { type Content, type Html, html } from './html.ts';
 

@@ -1,5 +1,5 @@
 import { isBytes } from '../../../kernel/realms.ts';
-import { toByteString } from '../../machine/byte-string.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import { InvalidArgumentError } from './errors.ts';
 
 /** A key or value. A string is encoded as UTF-8. */

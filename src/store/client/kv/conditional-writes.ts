@@ -1,7 +1,8 @@
 /** The conditions of `Store.put` and `Store.delete`. */
+
+import { compareBytes } from '../../api/byte-string.ts';
 import type { Compare } from '../../api/kv_pb.ts';
-import { compareBytes } from '../../machine/byte-string.ts';
-import type { KeyRange } from '../../machine/span.ts';
+import type { KeyRange } from '../../api/span.ts';
 import type { CallOptions } from '../store.ts';
 import { describe, toText } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';

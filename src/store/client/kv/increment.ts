@@ -2,8 +2,9 @@
  * Implements `Store.increment`. A Coterie cluster executes it as one command. With etcd, or while some member is older
  * than 0.3, it is a compare-and-swap loop, which is repeated only after a compare has failed.
  */
+
+import { toByteString } from '../../api/byte-string.ts';
 import { IncrementRequest, type IncrementResponse } from '../../api/command_pb.ts';
-import { toByteString } from '../../machine/byte-string.ts';
 import { decimalIn, isSafeInteger } from '../../machine/txn/decimal.ts';
 import type { CallOptions, Store } from '../store.ts';
 import { type Bytes, describe, toKey, toText } from './bytes.ts';

@@ -1,6 +1,6 @@
 import type { Compare, DeleteRequest, Operation, PutRequest, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import type { KeyRange } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import type { KeyRange } from '../../machine/span.ts';
 import { DELETE_OPTIONS, PUT_OPTIONS, READ_SHAPE, TXN_FIELDS } from '../option-names.ts';
 import { type Bytes, describe, toBytes, toKey } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';

@@ -1,4 +1,4 @@
-import { isUnbounded, successor } from '../../machine/span.ts';
+import { isUnbounded, successor } from '../../api/span.ts';
 import type { RangeOptions, Store } from '../store.ts';
 import { RefusedError } from './errors.ts';
 import type { KeyValue } from './key-value.ts';

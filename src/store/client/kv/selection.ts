@@ -1,6 +1,6 @@
 import { isBytes } from '../../../kernel/realms.ts';
+import type { KeyRange } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import type { KeyRange } from '../../machine/span.ts';
 import { type Bytes, describe, NO_BOUND, prefixEnd, toBytes, toKey } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { unknownNames } from './unknown-options.ts';

@@ -1,7 +1,8 @@
 /** A range read inside `transact`, and the compares that detect any later change to what it saw. */
+
+import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import type { Compare } from '../../api/kv_pb.ts';
-import { fromByteString, toByteString } from '../../machine/byte-string.ts';
-import { justAfter, type KeyRange } from '../../machine/span.ts';
+import { justAfter, type KeyRange } from '../../api/span.ts';
 import type { KeyValue } from './key-value.ts';
 import { compare } from './operations.ts';
 

@@ -1,7 +1,7 @@
+import { toByteString } from '../../api/byte-string.ts';
 import type { Compare, DeleteRequest, PutRequest } from '../../api/kv_pb.ts';
+import { includes, type KeyRange, spanOf } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import { toByteString } from '../../machine/byte-string.ts';
-import { includes, type KeyRange, spanOf } from '../../machine/span.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
 import type { CallOptions, RangeOptions, Store } from '../store.ts';
 import { type Bytes, toKey } from './bytes.ts';

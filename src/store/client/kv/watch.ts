@@ -1,7 +1,7 @@
 import { RangeRequest } from '../../api/kv_pb.ts';
+import { refuse } from '../../api/refusal.ts';
+import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Event, WatchCreate } from '../../api/watch_pb.ts';
-import { refuse } from '../../machine/refusal.ts';
-import { isUnbounded, type KeyRange } from '../../machine/span.ts';
 import type { Backend } from '../backends/backend.ts';
 import { StoppedError, watchStopped } from '../backends/stopped.ts';
 import type { CallOptions, Store } from '../store.ts';

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { MemoryStorage } from '../../../kernel/memory-storage.ts';
 import { Permission, PermissionType } from '../../api/auth_pb.ts';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { AuthRequest, StoreRequest } from '../../api/command_pb.ts';
 import { Compare } from '../../api/kv_pb.ts';
 import {
@@ -12,7 +13,6 @@ import {
   LeasesRequest,
   LeaseTimeToLiveRequest,
 } from '../../api/lease_pb.ts';
-import { fromByteString as bytes } from '../byte-string.ts';
 import { StoreMachine } from '../machine.ts';
 import { toGatewayMessage } from '../node.ts';
 import { compact, increment, put, range, remove, txn } from '../requests.ts';

@@ -1,7 +1,7 @@
 import type { Permission } from '../../api/auth_pb.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
+import { includes, type KeyRange, type Span, spanOf } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import { includes, type KeyRange, type Span, spanOf } from '../span.ts';
 
 /** The keys that a user's roles allow to be read and written, as sorted spans that neither overlap nor touch. */
 export type Rights = Readonly<Record<Access, readonly Span[]>>;

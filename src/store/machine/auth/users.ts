@@ -1,8 +1,8 @@
 import { bytes, count, flag, list, map, oneOf, record, type Schema, text } from '../../../kernel/data/schema.ts';
 import { type Permission, PermissionType } from '../../api/auth_pb.ts';
+import { compareBytes } from '../../api/byte-string.ts';
 import type { AuthRequest, StoreErrorCode } from '../../api/command_pb.ts';
-import { compareBytes } from '../byte-string.ts';
-import { type KeyRange, spanOf } from '../span.ts';
+import { type KeyRange, spanOf } from '../../api/span.ts';
 
 /**
  * Name of the role that has all permissions, and of the user who must have that role while authentication is enabled.

@@ -1,8 +1,8 @@
+import { fromByteString } from '../../api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import type { LeaseTimeToLiveRequest, LeaseTimeToLiveResponse } from '../../api/lease_pb.ts';
-import { fromByteString } from '../byte-string.ts';
+import { refuse } from '../../api/refusal.ts';
 import { firstOf, type Versions } from '../mvcc/versions.ts';
-import { refuse } from '../refusal.ts';
 import type { Leases } from './leases.ts';
 
 interface LeaseState {

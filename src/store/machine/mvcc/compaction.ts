@@ -1,7 +1,7 @@
 import { assert } from '../../../kernel/assert.ts';
 import { afterPrefix, type View } from '../../../kernel/storage.ts';
+import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import { CompactionProgress } from '../../api/command_pb.ts';
-import { fromByteString, toByteString } from '../byte-string.ts';
 import { ROWS, rowAfter, rowKey } from './row.ts';
 import type { Versions } from './versions.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage } from '../../../kernel/memory-storage.ts';
+import { fromByteString as bytes, toByteString } from '../../api/byte-string.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import { Compare, DeleteRequest, PutRequest, RangeRequest } from '../../api/kv_pb.ts';
-import { fromByteString as bytes, toByteString } from '../byte-string.ts';
 import { StoreMachine } from '../machine.ts';
 import { txn } from '../requests.ts';
 import { IndexNodes } from './index-nodes.ts';

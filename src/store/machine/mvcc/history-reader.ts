@@ -1,6 +1,6 @@
+import { toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
-import { toByteString } from '../byte-string.ts';
-import { includes, type Span } from '../span.ts';
+import { includes, type Span } from '../../api/span.ts';
 import type { Compaction } from './compaction.ts';
 import { LATEST, type Version } from './index-nodes.ts';
 import { rowAfter, rowKey, rowPosition } from './row.ts';

@@ -6,8 +6,8 @@
  * too high and the estimate from the old rows too low, so the lower of the two errs towards no warning.
  */
 import { afterPrefix } from '../../../kernel/storage.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
-import { toByteString } from '../byte-string.ts';
 import type { Version } from './index-nodes.ts';
 import { ROW_KEY_BYTES, ROWS, rowKey } from './row.ts';
 import type { Versions } from './versions.ts';

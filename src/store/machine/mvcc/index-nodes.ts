@@ -1,6 +1,6 @@
 import { afterPrefix, DamagedRowError, lostRowError, type Storage } from '../../../kernel/storage.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import * as wire from '../../api/wire.ts';
-import { toByteString } from '../byte-string.ts';
 import type { StoreLimits } from '../limits.ts';
 import { commonBytes, NodeKeys } from './node-keys.ts';
 

@@ -1,6 +1,6 @@
 import type { Storage } from '../../../kernel/storage.ts';
+import { justAfter, type Span } from '../../api/span.ts';
 import { DEFAULT_STORE_LIMITS, type StoreLimits } from '../limits.ts';
-import { justAfter, type Span } from '../span.ts';
 import { EmptySubtrees } from './empty-subtrees.ts';
 import {
   type Child,

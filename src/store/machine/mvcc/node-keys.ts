@@ -1,5 +1,5 @@
 import { afterPrefix, MAX_KEY } from '../../../kernel/storage.ts';
-import { fromByteString, toByteString } from '../byte-string.ts';
+import { fromByteString, toByteString } from '../../api/byte-string.ts';
 
 interface Keyed {
   readonly key: string;

@@ -1,7 +1,7 @@
+import { compareBytes, toByteString } from '../../api/byte-string.ts';
 import type { KeyValue, RangeRequest, RangeResponse, SortTarget } from '../../api/kv_pb.ts';
 import { workerFilter } from '../../api/queue-keys.ts';
-import { compareBytes, toByteString } from '../byte-string.ts';
-import { spanOf } from '../span.ts';
+import { spanOf } from '../../api/span.ts';
 import type { HistoryReader, Slices } from './history-reader.ts';
 import type { Version } from './index-nodes.ts';
 import { withoutValue } from './versions.ts';

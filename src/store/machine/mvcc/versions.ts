@@ -1,12 +1,12 @@
 import { number, record, text } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
 import { afterPrefix, DamagedRowError, lostRowError, type Storage, type View } from '../../../kernel/storage.ts';
+import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
+import { includes, type Span } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import { fromByteString, toByteString } from '../byte-string.ts';
 import { leaseDigits } from '../lease/leases.ts';
 import { DEFAULT_STORE_LIMITS, type StoreLimits } from '../limits.ts';
-import { includes, type Span } from '../span.ts';
 import { sweptBelow } from './compaction.ts';
 import { clearNodes, INDEX, LATEST, type SavedIndex, type Version } from './index-nodes.ts';
 import { KeyIndex } from './key-index.ts';

@@ -1,8 +1,8 @@
 /** Evaluates compares at a fixed revision in steps of bounded size, so that a compare over many keys blocks nothing. */
 import type { Compare } from '../../api/kv_pb.ts';
+import type { Span } from '../../api/span.ts';
 import type { Version } from '../mvcc/index-nodes.ts';
 import type { Versions } from '../mvcc/versions.ts';
-import type { Span } from '../span.ts';
 import { holdsFor, holdsForValue } from './compare.ts';
 
 /** The work that the current step may still do. The unit is one visited key. */

@@ -1,8 +1,8 @@
+import { compareBytes } from '../../api/byte-string.ts';
 import type { Compare, CompareRelation } from '../../api/kv_pb.ts';
-import { compareBytes } from '../byte-string.ts';
+import { spanOf } from '../../api/span.ts';
 import type { Version } from '../mvcc/index-nodes.ts';
 import type { Versions } from '../mvcc/versions.ts';
-import { spanOf } from '../span.ts';
 
 /**
  * Progress of a compare over many keys: the next key (null at the start), and the number of keys left for this step.

@@ -1,7 +1,7 @@
 import { SortedMap } from '../../../kernel/data/sorted-map.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import type { Operation, TxnRequest } from '../../api/kv_pb.ts';
-import { toByteString } from '../byte-string.ts';
-import { isUnbounded, type Span, spanOf } from '../span.ts';
+import { isUnbounded, type Span, spanOf } from '../../api/span.ts';
 
 /**
  * Returns whether some path through a transaction puts a key twice, or both puts and deletes a key. The rules are

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStorage } from '../../../kernel/index.ts';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { Compare } from '../../api/kv_pb.ts';
-import { fromByteString as bytes } from '../byte-string.ts';
 import { execute } from '../execute.fixture.ts';
 import { StoreMachine } from '../machine.ts';
 import { finish } from '../mvcc/history-reader.ts';

@@ -5,10 +5,10 @@
 import type { Outcome } from '../../../replication/state-machine.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { Compare, Operation, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import { spanOf } from '../../api/span.ts';
 import type { Compaction } from '../mvcc/compaction.ts';
 import { CompactedError, type Slices } from '../mvcc/history-reader.ts';
 import type { Versions } from '../mvcc/versions.ts';
-import { spanOf } from '../span.ts';
 import { holdsForMissingKey } from './compare.ts';
 import { type CompareScan, continueScan, type StepBudget, stepBudget } from './compare-scan.ts';
 import { checkRange } from './transaction.ts';

@@ -1,16 +1,16 @@
 import { assert } from '../../../kernel/assert.ts';
 import { SortedMap } from '../../../kernel/data/sorted-map.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
+import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { DeleteRequest, KeyValue, Operation, PutRequest, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
+import { refuse } from '../../api/refusal.ts';
+import { spanOf } from '../../api/span.ts';
 import type { EventType } from '../../api/watch_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import { fromByteString, toByteString } from '../byte-string.ts';
 import type { Leases } from '../lease/leases.ts';
 import { LATEST, type Version } from '../mvcc/index-nodes.ts';
 import type { Versions } from '../mvcc/versions.ts';
-import { refuse } from '../refusal.ts';
-import { spanOf } from '../span.ts';
 import { type CompareCursor, holds } from './compare.ts';
 
 /** One write to a key. For a delete, `kv` has only the key and, as `modRevision`, the revision of the delete. */

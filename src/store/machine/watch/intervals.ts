@@ -1,4 +1,4 @@
-import type { Span } from '../span.ts';
+import type { Span } from '../../api/span.ts';
 
 interface Interval<X> {
   readonly span: Span;

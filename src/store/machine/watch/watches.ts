@@ -10,15 +10,16 @@
  * A watch's only essential state is `nextRevision`, so it can resume on any member. If an unsynced watch has
  * `nextRevision < compaction.revision`, it ends with `compacted`.
  */
+
+import { toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
+import { includes, type Span, spanOf } from '../../api/span.ts';
 import { type Event, type WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
-import { toByteString } from '../byte-string.ts';
 import type { StoreLimits } from '../limits.ts';
 import type { Compaction } from '../mvcc/compaction.ts';
 import type { Slices } from '../mvcc/history-reader.ts';
 import { rowAfter, rowKey, rowPosition } from '../mvcc/row.ts';
 import type { Versions } from '../mvcc/versions.ts';
-import { includes, type Span, spanOf } from '../span.ts';
 import type { Change } from '../txn/transaction.ts';
 import { Intervals } from './intervals.ts';
 

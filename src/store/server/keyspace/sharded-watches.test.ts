@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, type TestContext, test } from 'node:test';
+import { fromByteString as bytes, toByteString } from '../../api/byte-string.ts';
 import type { Operation } from '../../api/kv_pb.ts';
 import { WatchCreate, type WatchRequest, type WatchResponse, watchService } from '../../api/watch_pb.ts';
-import { fromByteString as bytes, toByteString } from '../../machine/byte-string.ts';
 import { compact, EVERYTHING, put, range, remove, txn } from '../../machine/requests.ts';
 import { enableSharding, serveMembers } from '../served.fixture.ts';
 import { TestClient } from '../transport/grpc/test-client.fixture.ts';

@@ -1,13 +1,13 @@
 /** A member's side of a restore into a sharded store. `sharding/restore/commands.ts` describes the protocol. */
 import { count, nullable, type Schema, text, union } from '../../../kernel/data/schema.ts';
 import { encodeStored } from '../../../kernel/data/stored.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
 import type { StoreResponse } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { WireError } from '../../api/wire.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { type Users, usersRowV6 } from '../../machine/auth/users.ts';
-import { toByteString } from '../../machine/byte-string.ts';
 import { TTL_SECONDS_MAX } from '../../machine/lease/leases.ts';
 import { rowKey, rowPosition } from '../../machine/mvcc/row.ts';
 import type { Page } from '../../machine/portable-state.ts';

@@ -4,7 +4,7 @@
  */
 import { findNames, type QueueStatus, type ReadRanges, readQueueStatus } from '../../api/calls/queue-stats.ts';
 import { TxnRequest } from '../../api/kv_pb.ts';
-import { isRefused } from '../../machine/refusal.ts';
+import { isRefused } from '../../api/refusal.ts';
 import type { Member } from '../api.ts';
 
 export interface QueueSample {

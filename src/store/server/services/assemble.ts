@@ -1,7 +1,7 @@
 /** Assembles all services of a member, ready to be served by any transport. */
 import { authService } from '../../api/auth_pb.ts';
 import { clusterService, MemberListResponse } from '../../api/cluster_pb.ts';
-import { refuse } from '../../machine/refusal.ts';
+import { refuse } from '../../api/refusal.ts';
 import type { Member } from '../api.ts';
 import type { Environment } from '../environment.ts';
 import { MethodTable } from '../transport/call.ts';

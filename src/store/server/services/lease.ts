@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { type LeaseKeepAliveRequest, leaseService } from '../../api/lease_pb.ts';
+import { isRefused } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { status } from '../../api/status-codes.ts';
-import { isRefused } from '../../machine/refusal.ts';
 import type { Member } from '../api.ts';
 import type { Authenticator } from './auth/authenticator.ts';
 import { Failure, refusalFailure } from './failure.ts';

@@ -13,8 +13,8 @@ import {
   StatusResponse,
 } from '../../api/maintenance_pb.ts';
 import type { CertificateExpiry, MemberStatus } from '../../api/member-status.ts';
+import { isRefused } from '../../api/refusal.ts';
 import { status as grpcStatus } from '../../api/status-codes.ts';
-import { isRefused } from '../../machine/refusal.ts';
 import { EVERYTHING, range } from '../../machine/requests.ts';
 import type { Member } from '../api.ts';
 import { CHECKSUM_BYTES, streamBackup } from '../maintenance/backup-file.ts';

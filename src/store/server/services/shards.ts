@@ -1,7 +1,7 @@
 import { isCount } from '../../../kernel/data/plain.ts';
+import { refuse } from '../../api/refusal.ts';
 import { shardsService } from '../../api/shards_pb.ts';
 import { status } from '../../api/status-codes.ts';
-import { refuse } from '../../machine/refusal.ts';
 import { BOUND_BYTES_MAX } from '../../sharding/map.ts';
 import type { AdminRequest, Overview } from '../../sharding/placement/messages.ts';
 import { DEFAULT_SETTINGS } from '../../sharding/placement/settings.ts';

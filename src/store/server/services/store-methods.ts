@@ -1,7 +1,7 @@
 import type { Method } from '../../api/codec.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
+import { isRefused } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
-import { isRefused } from '../../machine/refusal.ts';
 import { isReadOnly, isStale } from '../../machine/validate.ts';
 import type { Member } from '../api.ts';
 import { TimeSlicer } from '../keyspace/time-slicer.ts';

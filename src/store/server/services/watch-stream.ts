@@ -11,13 +11,13 @@
  * When a request may be handled and when progress is known depends on the keyspace, and is decided by a `WatchEngine`.
  */
 import { countRefusal } from '../../../runtimes/host/net/refusals.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
+import { MESSAGES } from '../../api/refusal.ts';
+import { isUnbounded } from '../../api/span.ts';
 import { type Event, type WatchCreate, type WatchRequest, WatchResponse } from '../../api/watch_pb.ts';
 import { UNAUTHENTICATED } from '../../machine/auth/principal.ts';
-import { toByteString } from '../../machine/byte-string.ts';
-import { MESSAGES } from '../../machine/refusal.ts';
 import { range } from '../../machine/requests.ts';
-import { isUnbounded } from '../../machine/span.ts';
 import type { Watch } from '../../machine/watch/watches.ts';
 import type { SequencerReply } from '../../sharding/messages.ts';
 import type { Member } from '../api.ts';

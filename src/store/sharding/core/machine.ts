@@ -1,12 +1,12 @@
 import { MAX_KEY, type Storage } from '../../../kernel/storage.ts';
 import type { Consequences, Moment, Outcome } from '../../../replication/state-machine.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
+import { refuse } from '../../api/refusal.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { changesUsers } from '../../machine/auth/users.ts';
 import { decodeCommand } from '../../machine/decode.ts';
 import { StoreMachine, type StoreMachineOptions } from '../../machine/machine.ts';
 import { readsKeys, refusalIn, type StoreResult, type Unfinished } from '../../machine/outcome.ts';
-import { refuse } from '../../machine/refusal.ts';
 import type { Change } from '../../machine/txn/transaction.ts';
 import { executeCoreRecovery } from '../disaster-recovery/commands.ts';
 import { coreCommandV6, queryV6 } from '../formats/requests.ts';

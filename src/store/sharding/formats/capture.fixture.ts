@@ -18,7 +18,7 @@ export async function capture(root: string): Promise<string[]> {
   const { GroupReplica } = await load('store/sharding/shard/replica.ts');
   const { AuthRequest } = await load('store/api/command_pb.ts');
   const { put, range, txn, compact } = await load('store/machine/requests.ts');
-  const { fromByteString: bytes } = await load('store/machine/byte-string.ts');
+  const { fromByteString: bytes } = await load('store/api/byte-string.ts');
 
   const samples = new Map<string, string>();
   function keep(kind: string, encoded: Uint8Array, value: unknown = decode(encoded)): void {

@@ -18,8 +18,8 @@ import {
 } from '../../../kernel/data/schema.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
 import { StoreErrorCode } from '../../api/command_pb.ts';
+import type { Span } from '../../api/span.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
-import type { Span } from '../../machine/span.ts';
 import type { Attempt, ExpiredLease, PrepareCommand, RequestId, RoutedRequest, Vote } from '../messages.ts';
 import { shardV6 } from './map.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address, MAX_KEY, processOf } from '../../../kernel/index.ts';
+import { fromByteString as bytes, toByteString } from '../../api/byte-string.ts';
 import type { StoreResponse } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
-import { fromByteString as bytes, toByteString } from '../../machine/byte-string.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
 import { compact, increment, put, range, remove, txn } from '../../machine/requests.ts';
 import { ByHand, keysIn, typeOf } from '../by-hand.fixture.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromByteString as bytes } from '../../machine/byte-string.ts';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { compact, remove } from '../../machine/requests.ts';
 import { PlacedCluster } from '../placement/placed.fixture.ts';
 

@@ -8,7 +8,7 @@ import {
   type PaxosMessage,
 } from '../../../protocols/index.ts';
 import type { SimulationOptions } from '../../../runtimes/sim/index.ts';
-import { fromByteString, toByteString } from '../../machine/byte-string.ts';
+import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { put, range } from '../../machine/requests.ts';
 import { SimulatedCluster } from '../cluster.fixture.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { everyone } from '../../../protocols/index.ts';
-import { fromByteString } from '../../machine/byte-string.ts';
+import { fromByteString } from '../../api/byte-string.ts';
 import { simulatedDiskSpace } from '../../machine/node.ts';
 import { put } from '../../machine/requests.ts';
 import { REPLICA_MANAGER } from '../map.ts';

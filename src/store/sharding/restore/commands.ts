@@ -13,9 +13,9 @@
  */
 import { decodeRow } from '../../../kernel/data/stored.ts';
 import type { Moment } from '../../../replication/state-machine.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { usersRowV6 } from '../../machine/auth/users.ts';
-import { toByteString } from '../../machine/byte-string.ts';
 import { noteOutOfOrderChange } from '../../machine/mvcc/compaction.ts';
 import { rowKey, rowPosition } from '../../machine/mvcc/row.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';

@@ -6,7 +6,7 @@
  * - shortly before its timeout, so that the error reaches the client before the client's own deadline;
  * - if the blocked requests exceed their budget, so that they leave memory and gRPC streams for the other shards.
  */
-import { fromByteString } from '../../machine/byte-string.ts';
+import { fromByteString } from '../../api/byte-string.ts';
 import { range } from '../../machine/requests.ts';
 import { ALL_KEYS, CORE, type GroupId, type Shard } from '../map.ts';
 import type { Blocker } from '../messages.ts';

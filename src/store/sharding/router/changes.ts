@@ -1,5 +1,5 @@
+import type { Span } from '../../api/span.ts';
 import { rowKey, rowPosition } from '../../machine/mvcc/row.ts';
-import type { Span } from '../../machine/span.ts';
 import { clip, type Shard, shardsForSpan } from '../map.ts';
 import type { ChangesQuery, OrderedEvent, QueryReplies } from '../messages.ts';
 import { type Continuation, done, PAUSE, sendQuery, subtask, Task, type TaskContext } from './task.ts';

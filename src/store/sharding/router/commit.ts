@@ -14,10 +14,10 @@
  */
 
 import { assert } from '../../../kernel/assert.ts';
+import { toByteString } from '../../api/byte-string.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import type { Operation } from '../../api/kv_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import { toByteString } from '../../machine/byte-string.ts';
 import { LEASES, owns, type Shard } from '../map.ts';
 import type { Attempt, CommandResult, PrepareCommand, Vote } from '../messages.ts';
 import type { CrossShardRequest } from '../txn/decision.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeOf, processOf } from '../../../kernel/index.ts';
 import { membershipOf } from '../../../protocols/index.ts';
-import { fromByteString as bytes } from '../../machine/byte-string.ts';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { put, txn } from '../../machine/requests.ts';
 import { ByHand, typeOf } from '../by-hand.fixture.ts';
 import { NODES } from '../cluster.fixture.ts';

@@ -1,8 +1,8 @@
 import type { Outcome } from '../../../replication/state-machine.ts';
 import type { StoreErrorCode, StoreRequest } from '../../api/command_pb.ts';
 import type { CompactRequest } from '../../api/kv_pb.ts';
+import { refuse } from '../../api/refusal.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
-import { refuse } from '../../machine/refusal.ts';
 import { isUnevaluated } from '../../machine/txn/read-only.ts';
 import { isLeaseQuery, isReadOnly } from '../../machine/validate.ts';
 import { CORE, type Shard } from '../map.ts';

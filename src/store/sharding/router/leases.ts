@@ -1,7 +1,7 @@
+import { fromByteString } from '../../api/byte-string.ts';
 import { StoreRequest, type StoreResponse } from '../../api/command_pb.ts';
+import { refuse } from '../../api/refusal.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
-import { fromByteString } from '../../machine/byte-string.ts';
-import { refuse } from '../../machine/refusal.ts';
 import type { LeaseQuery } from '../../machine/validate.ts';
 import { ALL_KEYS, LEASES, type Shard, successorsOf, uniqueInMapOrder } from '../map.ts';
 import type { QueryReplies, SequencerReply } from '../messages.ts';

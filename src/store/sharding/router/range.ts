@@ -1,7 +1,7 @@
 import { type KeyValue, RangeRequest, type RangeResponse } from '../../api/kv_pb.ts';
+import { type Span, spanOf } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { isBackward, isCounted, isFiltered, keysToFetch } from '../../machine/mvcc/range.ts';
-import { type Span, spanOf } from '../../machine/span.ts';
 import { clip, type Shard, type StoreMap, shardsForSpan, successorsOf } from '../map.ts';
 import type { QueryReplies, ReadPoint } from '../messages.ts';
 import { estimateBytes, sortKeyValues, trimToLimit } from '../pages.ts';

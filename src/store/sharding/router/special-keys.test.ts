@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { fromByteString } from '../../api/byte-string.ts';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { toPrincipal } from '../../machine/auth/principal.ts';
-import { fromByteString } from '../../machine/byte-string.ts';
 import { EVERYTHING, range } from '../../machine/requests.ts';
 import { PlacedCluster } from '../placement/placed.fixture.ts';
 

@@ -3,7 +3,7 @@
 import { assert } from '../../../kernel/assert.ts';
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import type { Moment, Outcome } from '../../../replication/state-machine.ts';
-import { fromByteString } from '../../machine/byte-string.ts';
+import { fromByteString } from '../../api/byte-string.ts';
 import { noteOutOfOrderChange } from '../../machine/mvcc/compaction.ts';
 import { refusalIn } from '../../machine/outcome.ts';
 import { stepBudget } from '../../machine/txn/compare-scan.ts';

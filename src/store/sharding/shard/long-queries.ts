@@ -3,8 +3,8 @@
  * a fixed revision, so they run in steps, and commands are executed in between.
  */
 import type { Address } from '../../../kernel/address.ts';
+import type { Span } from '../../api/span.ts';
 import type { Version } from '../../machine/mvcc/index-nodes.ts';
-import type { Span } from '../../machine/span.ts';
 import { KEYS_PER_LEAF, stepBudget } from '../../machine/txn/compare-scan.ts';
 import { decodeRequest, type GroupQuery, type QueryReplies } from '../messages.ts';
 import { beginEvaluation, continueEvaluation, type Evaluation, findingsOf } from '../txn/local-evaluation.ts';

@@ -2,11 +2,11 @@
 
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
+import { justAfter, type Span } from '../../api/span.ts';
 import { finish, HistoryReader } from '../../machine/mvcc/history-reader.ts';
 import { isBackward, isFiltered, keyFilter } from '../../machine/mvcc/range.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import { withoutValue } from '../../machine/mvcc/versions.ts';
-import { justAfter, type Span } from '../../machine/span.ts';
 import type { GroupQuery, QueryReplies } from '../messages.ts';
 import { decodeRequest } from '../messages.ts';
 import { estimateBytes, trimToLimit } from '../pages.ts';

@@ -1,7 +1,7 @@
 import { MAX_KEY } from '../../../kernel/storage.ts';
+import type { Span } from '../../api/span.ts';
 import { ROWS, rowKey } from '../../machine/mvcc/row.ts';
 import { type Page, takePage } from '../../machine/portable-state.ts';
-import type { Span } from '../../machine/span.ts';
 import type { ShardingLimits } from '../limits.ts';
 import { ascending, LEASES, owns, type Shard } from '../map.ts';
 import { type CommandResult, type InheritedState, type QueryReplies, revisionInResult } from '../messages.ts';

@@ -7,9 +7,9 @@
  * No progress is stored. The range is locked, so the keys that it still contains are exactly those left to delete.
  */
 import { assert } from '../../../kernel/assert.ts';
+import { fromByteString } from '../../api/byte-string.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
-import { fromByteString } from '../../machine/byte-string.ts';
-import { overlap, type Span } from '../../machine/span.ts';
+import { overlap, type Span } from '../../api/span.ts';
 import type { ShardingLimits } from '../limits.ts';
 import { clip } from '../map.ts';
 import type { Decision } from './decision.ts';

@@ -3,9 +3,9 @@
  * shard owns count, although the rows of keys handed off in a split may not have been purged yet.
  */
 import type { StoreRequest } from '../../api/command_pb.ts';
+import { includes, spanOf } from '../../api/span.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
-import { includes, spanOf } from '../../machine/span.ts';
 import { type CompareScan, continueScan, type StepBudget, stepBudget } from '../../machine/txn/compare-scan.ts';
 import type { ShardingLimits } from '../limits.ts';
 import { ALL_KEYS, clip, owns, type Shard } from '../map.ts';

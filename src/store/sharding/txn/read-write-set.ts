@@ -1,9 +1,9 @@
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { Compare, DeleteRequest, PutRequest } from '../../api/kv_pb.ts';
+import { justAfter, overlap, type Span, spanOf } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { leaseDigits } from '../../machine/lease/leases.ts';
-import { justAfter, overlap, type Span, spanOf } from '../../machine/span.ts';
 import { type Shard, type StoreMap, shardsForSpan, uniqueInMapOrder } from '../map.ts';
 import type { ExpiredLease } from '../messages.ts';
 

@@ -1,5 +1,5 @@
 import { afterPrefix } from '../../../kernel/storage.ts';
-import type { Span } from '../../machine/span.ts';
+import type { Span } from '../../api/span.ts';
 import { ascending, BOUND_BYTES_MAX } from '../map.ts';
 
 /**

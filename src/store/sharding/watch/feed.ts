@@ -1,5 +1,5 @@
+import { overlap, type Span } from '../../api/span.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
-import { overlap, type Span } from '../../machine/span.ts';
 import { clip, type Shard } from '../map.ts';
 import type { ChangesQuery } from '../messages.ts';
 import { BATCH_BYTES } from '../router/changes.ts';

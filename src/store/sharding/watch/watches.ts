@@ -1,5 +1,5 @@
+import { toByteString } from '../../api/byte-string.ts';
 import type { WatchCreate } from '../../api/watch_pb.ts';
-import { toByteString } from '../../machine/byte-string.ts';
 import { Intervals } from '../../machine/watch/intervals.ts';
 import type { Watch, WatchPart } from '../../machine/watch/watches.ts';
 import type { CoreMachine } from '../core/machine.ts';

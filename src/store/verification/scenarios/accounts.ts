@@ -1,6 +1,6 @@
+import { fromByteString } from '../../api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { Compare } from '../../api/kv_pb.ts';
-import { fromByteString } from '../../machine/byte-string.ts';
 import type { ClientOperation } from './clients.ts';
 import { keyOf, put, range, textOf } from './requests.ts';
 

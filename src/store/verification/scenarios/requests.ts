@@ -1,7 +1,7 @@
 import type { KeyValueInput } from '../../../lab/histories/index.ts';
+import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { Compare, type KeyValue, type PutRequest, type RangeRequest } from '../../api/kv_pb.ts';
-import { fromByteString, toByteString } from '../../machine/byte-string.ts';
 import * as requests from '../../machine/requests.ts';
 
 const PADDING = '_';

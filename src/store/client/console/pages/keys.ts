@@ -1,5 +1,5 @@
 /** Lists keys by prefix, and searches their names. */
-import { fromByteString, toByteString } from '../../../machine/byte-string.ts';
+import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { PageContext } from '../context.ts';
 import type { View } from '../frame.ts';

@@ -2,8 +2,9 @@
  * Shows locks, semaphores and elections, which share one key layout (see `lock-keys.ts`). They have no index and no
  * common prefix, so they are found through the leases that their keys are attached to.
  */
+
+import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import { isWaiter, SLASH, waiterPrefix } from '../../../api/lock-keys.ts';
-import { fromByteString, toByteString } from '../../../machine/byte-string.ts';
 import { leaseDigits } from '../../../machine/lease/leases.ts';
 import { orRefusal, type PageContext } from '../context.ts';
 import type { View } from '../frame.ts';

@@ -1,6 +1,7 @@
 /** Lists queues, and shows the jobs of one queue by state. */
+
+import { toByteString } from '../../../api/byte-string.ts';
 import { type QueueStatus, readQueueStatus } from '../../../api/calls/queue-stats.ts';
-import { toByteString } from '../../../machine/byte-string.ts';
 import { toBytes } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';

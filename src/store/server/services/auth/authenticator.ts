@@ -12,9 +12,9 @@ import { countRefusal, type ListenerKind } from '../../../../runtimes/host/net/r
 import type { Credentials } from '../../../api/auth_pb.ts';
 import { UnavailableError } from '../../../api/calls/errors.ts';
 import { AuthRequest, type StoreRefusal } from '../../../api/command_pb.ts';
+import { isRefused, refuse } from '../../../api/refusal.ts';
 import { isLocalToken, LOCAL_TOKEN_PREFIX } from '../../../api/security/local-token.ts';
 import { toPrincipal } from '../../../machine/auth/principal.ts';
-import { isRefused, refuse } from '../../../machine/refusal.ts';
 import type { Member } from '../../api.ts';
 import type { Call, CallHandler, Interceptor, Origin } from '../../transport/call.ts';
 import { errorFailure, Failure, NO_LEADER, refusalFailure } from '../failure.ts';

@@ -8,8 +8,8 @@ import { FORMAT_0_2, FORMAT_0_3 } from '../../../../runtimes/host/directory/form
 import { Channel } from '../../../../runtimes/host/net/channel.ts';
 import { RANDOM_SESSION_MIN, type ToClient, type ToMember } from '../../../api/calls/native-messages.ts';
 import { IncrementRequest, StoreRequest, StoreResponse } from '../../../api/command_pb.ts';
+import { refuse } from '../../../api/refusal.ts';
 import { connect, op } from '../../../client/index.ts';
-import { refuse } from '../../../machine/refusal.ts';
 import { DEFAULT_REQUEST_LIMITS, type RequestLimits } from '../../../machine/validate.ts';
 import { RunningMember } from '../../member/member.ts';
 import { enableSharding, LONG_TIMEOUT, type Served, serveMember } from '../../served.fixture.ts';

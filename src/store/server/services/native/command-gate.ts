@@ -14,8 +14,8 @@ import type { RefusalReason } from '../../../../replication/messages.ts';
 import { SECRET_SESSION_MIN } from '../../../../replication/sessions.ts';
 import { type StoreErrorCode, type StoreRefusal, StoreRequest } from '../../../api/command_pb.ts';
 import { CompactRequest } from '../../../api/kv_pb.ts';
+import { refuse } from '../../../api/refusal.ts';
 import type { StoreResult, Unfinished } from '../../../machine/outcome.ts';
-import { refuse } from '../../../machine/refusal.ts';
 import {
   DEFAULT_REQUEST_LIMITS,
   HIGHEST_REQUEST_LIMITS,

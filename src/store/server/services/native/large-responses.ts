@@ -4,7 +4,7 @@ import { isCount } from '../../../../kernel/data/plain.ts';
 import type { Outcome } from '../../../../replication/state-machine.ts';
 import { OperationResponse } from '../../../api/kv_pb.ts';
 import { nativeService } from '../../../api/native_pb.ts';
-import { isRefused, refuse } from '../../../machine/refusal.ts';
+import { isRefused, refuse } from '../../../api/refusal.ts';
 import { validate } from '../../../machine/validate.ts';
 import type { Member } from '../../api.ts';
 import { TimeSlicer } from '../../keyspace/time-slicer.ts';

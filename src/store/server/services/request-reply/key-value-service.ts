@@ -8,9 +8,9 @@ import { UnavailableError, UnknownOutcomeError } from '../../../api/calls/errors
 import { withoutOrigin } from '../../../api/calls/status-texts.ts';
 import type { StoreRefusal, StoreRequest } from '../../../api/command_pb.ts';
 import { Compare, type RangeResponse, type TxnResponse } from '../../../api/kv_pb.ts';
+import { isRefused } from '../../../api/refusal.ts';
 import type { ResponseTo } from '../../../api/response.ts';
 import { UNAUTHENTICATED } from '../../../machine/auth/principal.ts';
-import { isRefused } from '../../../machine/refusal.ts';
 import { EVERYTHING, increment, put, range, remove, txn } from '../../../machine/requests.ts';
 import type { Member } from '../../api.ts';
 import type { CallCounts } from '../call-counts.ts';

@@ -15,10 +15,10 @@ import { NoAnswerError, NotExecutedError, RejectedError, SessionLostError } from
 import { OPEN_SESSION } from '../../../../rpc/sessions.ts';
 import { AnswerGoneError } from '../../../api/calls/errors.ts';
 import type { StoreRefusal, StoreRequest } from '../../../api/command_pb.ts';
+import { HISTORY_COMPACTED } from '../../../api/refusal.ts';
 import type { ResponseTo } from '../../../api/response.ts';
 import { UNAUTHENTICATED } from '../../../machine/auth/principal.ts';
 import type { StoreResult, Unfinished } from '../../../machine/outcome.ts';
-import { HISTORY_COMPACTED } from '../../../machine/refusal.ts';
 import { isOperation, toCommand } from '../../../machine/validate.ts';
 import type { Member } from '../../api.ts';
 import { attemptCommand } from '../attempt.ts';

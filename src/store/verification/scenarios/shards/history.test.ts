@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { fromByteString as bytes } from '../../../api/byte-string.ts';
 import type { StoreRequest } from '../../../api/command_pb.ts';
 import { KeyValue, RangeResponse } from '../../../api/kv_pb.ts';
-import { fromByteString as bytes } from '../../../machine/byte-string.ts';
+import { refuse } from '../../../api/refusal.ts';
 import type { StoreResult } from '../../../machine/outcome.ts';
-import { refuse } from '../../../machine/refusal.ts';
 import { remove, txn } from '../../../machine/requests.ts';
 import { keyOf, put, range } from '../requests.ts';
 import { type Exchange, History } from './history.ts';

@@ -1,8 +1,8 @@
 import { equal } from '../../../../kernel/data/equal.ts';
 import { print } from '../../../../kernel/data/print.ts';
+import { toByteString } from '../../../api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../../../api/command_pb.ts';
 import type { KeyValue } from '../../../api/kv_pb.ts';
-import { toByteString } from '../../../machine/byte-string.ts';
 import type { StoreResult } from '../../../machine/outcome.ts';
 import { isLeaseQuery, isReadOnly, isStale } from '../../../machine/validate.ts';
 import { leasesOf } from '../../../sharding/txn/read-write-set.ts';

@@ -1,12 +1,12 @@
 import type { Random } from '../../../../kernel/random.ts';
+import { fromByteString } from '../../../api/byte-string.ts';
 import type { StoreRequest } from '../../../api/command_pb.ts';
 import { Compare, type Operation, type RangeRequest } from '../../../api/kv_pb.ts';
 import type { LeaseGrantRequest } from '../../../api/lease_pb.ts';
+import type { KeyRange } from '../../../api/span.ts';
 import { NO_BYTES } from '../../../api/wire.ts';
-import { fromByteString } from '../../../machine/byte-string.ts';
 import { TTL_SECONDS_MIN } from '../../../machine/lease/leases.ts';
 import { compact, EVERYTHING, increment, put, range, remove, txn } from '../../../machine/requests.ts';
-import type { KeyRange } from '../../../machine/span.ts';
 import { validate } from '../../../machine/validate.ts';
 import { locksConflict, readWriteSetOf } from '../../../sharding/txn/read-write-set.ts';
 

@@ -1,3 +1,4 @@
+import { toByteString } from '../../../api/byte-string.ts';
 import type { IncrementRequest, StoreErrorCode, StoreRequest, StoreResponse } from '../../../api/command_pb.ts';
 import type {
   Compare,
@@ -10,10 +11,9 @@ import type {
   TxnRequest,
 } from '../../../api/kv_pb.ts';
 import type { LeaseGrantRequest, LeaseRevokeRequest } from '../../../api/lease_pb.ts';
-import { toByteString } from '../../../machine/byte-string.ts';
-import { refuse } from '../../../machine/refusal.ts';
+import { refuse } from '../../../api/refusal.ts';
+import type { KeyRange } from '../../../api/span.ts';
 import { put, remove, txn } from '../../../machine/requests.ts';
-import type { KeyRange } from '../../../machine/span.ts';
 import { isLeaseQuery } from '../../../machine/validate.ts';
 
 export type Content = ReadonlyMap<string, KeyValue>;

@@ -1,8 +1,8 @@
 import { address, type NodeId } from '../../../../kernel/address.ts';
 import { assert } from '../../../../kernel/assert.ts';
 import type { Simulation } from '../../../../runtimes/sim/simulation.ts';
+import { toByteString } from '../../../api/byte-string.ts';
 import type { Event, WatchCreate } from '../../../api/watch_pb.ts';
-import { toByteString } from '../../../machine/byte-string.ts';
 import { finish } from '../../../machine/mvcc/history-reader.ts';
 import { REPLICA } from '../../../machine/process-names.ts';
 import type { Watch, WatchPart } from '../../../machine/watch/watches.ts';

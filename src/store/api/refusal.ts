@@ -1,5 +1,5 @@
 import type { DamagedRowError } from '../../kernel/storage.ts';
-import type { StoreErrorCode, StoreRefusal } from '../api/command_pb.ts';
+import type { StoreErrorCode, StoreRefusal } from './command_pb.ts';
 
 /**
  * Error message for each code. Texts that start with `etcdserver:` must match etcd's exactly, because clients compare
