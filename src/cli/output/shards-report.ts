@@ -1,6 +1,7 @@
 import { printable } from '../../kernel/printable.ts';
 import { MAX_KEY } from '../../kernel/storage.ts';
 import type { Suggestions } from '../../store/admin/findings.ts';
+import type { Shard } from '../../store/api/shard.ts';
 import {
   describeChanges,
   describeContents,
@@ -10,7 +11,6 @@ import {
   replicaColumns,
   sumGroupStats,
 } from '../../store/server/describe-shards.ts';
-import type { Shard } from '../../store/sharding/map.ts';
 import type { NodeView, Overview } from '../../store/sharding/placement/messages.ts';
 import { DEFAULT_MERGE_AFTER_MS, type Settings } from '../../store/sharding/placement/settings.ts';
 import { columns, counted } from './columns.ts';

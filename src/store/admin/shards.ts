@@ -1,11 +1,11 @@
 import { setTimeout } from 'node:timers/promises';
 import { clusterService, MemberListRequest } from '../api/cluster_pb.ts';
+import type { Shard } from '../api/shard.ts';
 import { shardsService } from '../api/shards_pb.ts';
 import { describeMember, type RemoteBackend } from '../client/backends/remote.ts';
 import { type ConnectOptions, connectBackend } from '../client/connect.ts';
 import { UnavailableError } from '../client/kv/errors.ts';
 import { describeChanges } from '../server/describe-shards.ts';
-import type { Shard } from '../sharding/map.ts';
 import { MERGES_NEED_UPGRADE } from '../sharding/placement/admin-requests.ts';
 import type { AdminRequest, Overview } from '../sharding/placement/messages.ts';
 import { AdminError } from './errors.ts';

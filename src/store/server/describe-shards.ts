@@ -1,7 +1,8 @@
 /** Formats the overview of a sharded store. Shared by `coterie shards` and the member's web page. */
 import type { NodeId } from '../../kernel/address.ts';
 import { describeKey } from '../api/calls/describe-key.ts';
-import { CORE, LEASES, type Move, uniqueInMapOrder } from '../sharding/map.ts';
+import { LEASES } from '../api/shard.ts';
+import { CORE, type Move, uniqueInMapOrder } from '../sharding/map.ts';
 import type { GroupView, Overview } from '../sharding/placement/messages.ts';
 
 /** Symbol for each role that a node can have in a group. */

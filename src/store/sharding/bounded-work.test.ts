@@ -5,12 +5,13 @@ import { processOf } from '../../kernel/index.ts';
 import { membershipOf } from '../../protocols/index.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import { Compare } from '../api/kv_pb.ts';
+import { LEASES } from '../api/shard.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';
 import { KeyIndex } from '../machine/mvcc/key-index.ts';
 import { compact, put, range, remove, txn } from '../machine/requests.ts';
 import { ByHand, typeOf } from './by-hand.fixture.ts';
 import { NODES } from './cluster.fixture.ts';
-import { LEASES, replicaName } from './map.ts';
+import { replicaName } from './map.ts';
 import { GroupReplica } from './shard/replica.ts';
 
 const RIGHT = 3;

@@ -3,13 +3,14 @@ import { type Address, type NodeId, nodeOf, processOf } from '../../kernel/index
 import { membershipOf, type PaxosMessage, Replica } from '../../protocols/index.ts';
 import { fromByteString, toByteString } from '../api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../api/command_pb.ts';
+import type { GroupId } from '../api/shard.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';
 import { range } from '../machine/requests.ts';
 import { NODES, SimulatedCluster } from './cluster.fixture.ts';
 import { CoreReplica } from './core/replica.ts';
 import { decodeBatch } from './formats/command-batch.ts';
 import { commandV6 } from './formats/requests.ts';
-import { type GroupId, replicaName } from './map.ts';
+import { replicaName } from './map.ts';
 import { type CoreCommand, decodeEnvelope, type GroupCommand, type RequestId } from './messages.ts';
 import { type ShardableNodeOptions, shardableNode } from './node.ts';
 import { Router, type RouterMessage } from './router/router.ts';

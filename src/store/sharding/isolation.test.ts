@@ -5,11 +5,12 @@ import { address, type NodeId, processOf } from '../../kernel/index.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import { describeBlocker } from '../api/calls/blocker.ts';
 import type { StoreRequest } from '../api/command_pb.ts';
+import { type GroupId, LEASES } from '../api/shard.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';
 import { put, range, txn } from '../machine/requests.ts';
 import { ByHand, typeOf } from './by-hand.fixture.ts';
 import { NODES } from './cluster.fixture.ts';
-import { type GroupId, LEASES, ROUTER, replicaName } from './map.ts';
+import { ROUTER, replicaName } from './map.ts';
 import type { Job } from './router/jobs.ts';
 import { GroupReplica } from './shard/replica.ts';
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encode } from '../../kernel/index.ts';
 import { fromByteString } from '../api/byte-string.ts';
+import { DEDUPLICATION_TTL_MS } from '../api/deduplication-ttl.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';
 import { put, range, remove, txn } from '../machine/requests.ts';
 import { ByHand } from './by-hand.fixture.ts';
@@ -10,7 +11,7 @@ import { SimulatedCluster } from './cluster.fixture.ts';
 import { DEFAULT_SHARDING_LIMITS as LIMITS } from './limits.ts';
 import { chooseBounds } from './placement/split-points.ts';
 import type { RouterReply } from './router/read.ts';
-import { CLIENTS_MAX, DEDUPLICATION_TTL_MS, DeduplicationTable } from './txn/deduplication.ts';
+import { CLIENTS_MAX, DeduplicationTable } from './txn/deduplication.ts';
 import { singleKeySpan } from './txn/read-write-set.ts';
 import { type Cover, covers, extendCover } from './watch/cover.ts';
 

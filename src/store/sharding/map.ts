@@ -3,11 +3,10 @@
 import type { NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
 import { MAX_KEY } from '../../kernel/storage.ts';
+import { type GroupId, partitionOf, type Shard } from '../api/shard.ts';
 import { includes, type Span } from '../api/span.ts';
 import { REPLICA } from '../machine/process-names.ts';
 import { DEFAULT_SETTINGS, type Settings } from './placement/settings.ts';
-
-export type GroupId = number;
 
 /**
  * The group with which every store starts. Once the store is sharded, the core keeps the membership, users, shard map
@@ -17,25 +16,6 @@ export const CORE: GroupId = 0;
 
 /** Maximum length of a range bound. Bounds appear in many messages, so they stay short even if keys are long. */
 export const BOUND_BYTES_MAX = 1_024;
-
-/** The set of keys that a group owns. */
-export interface Shard {
-  readonly group: GroupId;
-  /** Incremented when the group hands off keys in a split or merge. A group refuses requests that carry another epoch. */
-  readonly epoch: number;
-  /** Bounds as byte strings: `from <= key < to`. */
-  readonly from: string;
-  readonly to: string;
-  /**
-   * With hash partitioning, the shard owns only keys with `hash % count === index`. Null if it owns the whole range.
-   */
-  readonly partition: { readonly index: number; readonly count: number } | null;
-}
-
-/** The lease group, which holds all leases and no keys. */
-export const LEASES: Shard = { group: 1, epoch: 1, from: '', to: '', partition: null };
-
-export const ALL_KEYS: Span = { single: false, from: '', to: MAX_KEY };
 
 /**
  * A split in progress. `kept` is the shard that the source group will own afterwards, and `heirs` are the new shards
@@ -141,23 +121,6 @@ export function isReplica(process: string): boolean {
   return process === REPLICA || process.startsWith('group/');
 }
 
-export function owns({ from, to, partition }: Shard, key: string): boolean {
-  return from <= key && key < to && (partition === null || partitionOf(key, partition.count) === partition.index);
-}
-
-/** Whether `key` belongs to a shard that comes before the given shard in the shard map. */
-export function liesBefore({ from, partition }: Shard, key: string): boolean {
-  return partition === null ? key < from : partitionOf(key, partition.count) < partition.index;
-}
-
-/** Returns the part of the span in which the shard may own keys, or null if there is no such part. */
-export function clip(span: Span, shard: Shard): Span | null {
-  if (span.single) return owns(shard, span.from) ? span : null;
-  const [, from] = ascending(span.from, shard.from);
-  const [to] = ascending(span.to, shard.to);
-  return from < to ? { single: false, from, to } : null;
-}
-
 /**
  * Returns the shards that may own keys of the span, in map order. For an empty span, returns the shard in which it
  * starts.
@@ -184,10 +147,6 @@ export function uniqueInMapOrder(shards: readonly Shard[]): Shard[] {
   return [...each.values()].sort((a, b) => (a.from === b.from ? a.group - b.group : a.from < b.from ? -1 : 1));
 }
 
-export function ascending(a: string, b: string): readonly [string, string] {
-  return a < b ? [a, b] : [b, a];
-}
-
 function findRangeIndex(shards: readonly Shard[], key: string): number {
   let [low, high] = [0, shards.length - 1];
   while (low < high) {
@@ -198,14 +157,4 @@ function findRangeIndex(shards: readonly Shard[], key: string): number {
     else high = middle - 1;
   }
   return low;
-}
-
-/**
- * FNV-1a (Fowler, Noll, Vo), with the high bits folded in because the low bits are weak. Stored data depends on this
- * function, so it must never change.
- */
-function partitionOf(key: string, count: number): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < key.length; at += 1) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
-  return ((hash ^ (hash >>> 16)) >>> 0) % count;
 }

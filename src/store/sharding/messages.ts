@@ -15,6 +15,7 @@ import type { Schema } from '../../kernel/data/schema.ts';
 import type { Outcome } from '../../replication/state-machine.ts';
 import { type StoreErrorCode, StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import type { KeyValue } from '../api/kv_pb.ts';
+import type { GroupId, Shard } from '../api/shard.ts';
 import type { Span } from '../api/span.ts';
 import type { LeaseCondition } from '../machine/auth/auth.ts';
 import type { Users } from '../machine/auth/users.ts';
@@ -22,7 +23,7 @@ import { decodeCommand } from '../machine/decode.ts';
 import type { Page } from '../machine/portable-state.ts';
 import type { CorruptAlarmCommand } from './core/corrupt-alarms.ts';
 import type { CoreRecoveryCommand, GroupRecoveryCommand } from './disaster-recovery/commands.ts';
-import type { GroupId, Shard, StoreMap } from './map.ts';
+import type { StoreMap } from './map.ts';
 import type { AdminReply } from './placement/admin-requests.ts';
 import type { Instruction, Overview, PlacementQuery } from './placement/messages.ts';
 import type { Moves } from './placement/policy.ts';
@@ -468,17 +469,6 @@ export interface CoreUpdate {
   readonly leader: NodeId | null;
   /** Cluster format recorded in the core's membership, or 0 if there is none. */
   readonly format: number;
-}
-
-/** A group that is down and blocks a request. Native clients receive it verbatim, so the field names are wire format. */
-export interface Blocker {
-  readonly group: GroupId;
-  /** The group's keys. Null for the lease group, and if the caller may not read those keys. */
-  readonly shard: Shard | null;
-  /** True if the request does not need the group itself, but waits for a lock of a transaction that does. */
-  readonly isBehindLock: boolean;
-  /** Present if no group is down, but the core (`group`) records a restore that has not finished. */
-  readonly isRestoring?: true;
 }
 
 /** Requests from a group's leader to the router on the same node. */

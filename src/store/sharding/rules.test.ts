@@ -10,6 +10,7 @@ import type { Execute, Moment } from '../../protocols/index.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import type { StoreResponse } from '../api/command_pb.ts';
 import { Compare } from '../api/kv_pb.ts';
+import { LEASES } from '../api/shard.ts';
 import { REPLICA } from '../machine/process-names.ts';
 import { compact, increment, put, range, txn } from '../machine/requests.ts';
 import { ByHand, keysIn, typeOf } from './by-hand.fixture.ts';
@@ -17,7 +18,7 @@ import { CoreMachine } from './core/machine.ts';
 import { CoreReplica } from './core/replica.ts';
 import { queryV6 } from './formats/requests.ts';
 import { DEFAULT_SHARDING_LIMITS } from './limits.ts';
-import { CORE, LEASES, ROUTER } from './map.ts';
+import { CORE, ROUTER } from './map.ts';
 import {
   type Attempt,
   decodeEnvelope,

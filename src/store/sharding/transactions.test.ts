@@ -5,10 +5,11 @@ import { fromByteString as bytes, toByteString } from '../api/byte-string.ts';
 import { AuthRequest, type StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import { Compare } from '../api/kv_pb.ts';
 import { LeaseGrantRequest, LeaseRevokeRequest } from '../api/lease_pb.ts';
+import { type GroupId, LEASES } from '../api/shard.ts';
 import { TRUSTED, toPrincipal } from '../machine/auth/principal.ts';
 import { compact, EVERYTHING, increment, put, range, remove, txn } from '../machine/requests.ts';
 import { SimulatedCluster } from './cluster.fixture.ts';
-import { type GroupId, LEASES, replicaName } from './map.ts';
+import { replicaName } from './map.ts';
 import type { GroupMachine } from './shard/machine.ts';
 import { GroupReplica } from './shard/replica.ts';
 

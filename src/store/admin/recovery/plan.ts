@@ -3,9 +3,10 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { describeKeys } from '../../api/calls/blocker.ts';
+import { type GroupId, LEASES } from '../../api/shard.ts';
 import type { NodeState, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
 import { isReshaping } from '../../sharding/disaster-recovery/commands.ts';
-import { CORE, type GroupId, LEASES, type StoreMap } from '../../sharding/map.ts';
+import { CORE, type StoreMap } from '../../sharding/map.ts';
 import { AdminError } from '../errors.ts';
 
 export interface GroupPlan {

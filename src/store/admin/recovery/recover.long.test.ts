@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
+import { owns } from '../../api/shard.ts';
 import { put, txn } from '../../machine/requests.ts';
 import { isReshaping } from '../../sharding/disaster-recovery/commands.ts';
-import { owns } from '../../sharding/map.ts';
 import { AdministeredCluster } from '../simulated-admin.fixture.ts';
 import { lose, NOW_MS, plan, survivorsOf } from './recover.fixture.ts';
 import { recover } from './recover.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
+import { ALL_KEYS } from '../../api/shard.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import { put, txn } from '../../machine/requests.ts';
 import { wasDrained } from '../../server/member/removal.ts';
-import { ALL_KEYS } from '../../sharding/map.ts';
 import { AdministeredCluster } from '../simulated-admin.fixture.ts';
 import { unseenRevision } from '../start-revision.ts';
 import { describeLosses, requireDisaster, withoutQuorum } from './plan.ts';

@@ -16,9 +16,9 @@
 
 import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
+import { type GroupId, LEASES } from '../../api/shard.ts';
 import type { LeasePage, NodeState, RecoveryStep, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
 import { isReshaping, type PlaceSurvivors } from '../../sharding/disaster-recovery/commands.ts';
-import { type GroupId, LEASES } from '../../sharding/map.ts';
 import { AdminError } from '../errors.ts';
 import { unseenRevision } from '../start-revision.ts';
 import { type GroupPlan, planRecovery, type RecoveryPlan } from './plan.ts';

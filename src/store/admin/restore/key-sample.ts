@@ -1,5 +1,6 @@
 import { toByteString } from '../../api/byte-string.ts';
-import { BOUND_BYTES_MAX, owns, type Shard } from '../../sharding/map.ts';
+import { owns, type Shard } from '../../api/shard.ts';
+import { BOUND_BYTES_MAX } from '../../sharding/map.ts';
 
 const SAMPLES_MAX = 8_192;
 /** Each split takes a few round trips. Ranges that are still too large split by themselves after the restore. */

@@ -1,11 +1,10 @@
 /** Describes the group whose failure keeps a request from finishing, and finds the other requests that it blocks. */
-import { ALL_KEYS, clip, LEASES, type Shard } from '../../sharding/map.ts';
-import type { Blocker } from '../../sharding/messages.ts';
-import { readWriteSetOf } from '../../sharding/txn/read-write-set.ts';
-import type { StoreRequest } from '../command_pb.ts';
-import { describeKey } from './describe-key.ts';
 
-export type { Blocker };
+import type { StoreRequest } from '../command_pb.ts';
+import { readWriteSetOf } from '../read-write-set.ts';
+import type { Blocker } from '../shard.ts';
+import { ALL_KEYS, clip, LEASES, type Shard } from '../shard.ts';
+import { describeKey } from './describe-key.ts';
 
 /** Whether the request is known to need the blocking group. */
 export function blocks({ shard, isBehindLock }: Blocker, request: StoreRequest): boolean {

@@ -1,4 +1,5 @@
-import { type Blocker, describeBlocker } from './blocker.ts';
+import type { Blocker } from '../shard.ts';
+import { describeBlocker } from './blocker.ts';
 
 /** No member could execute the request in time. The request had no effect, so it is safe to retry. */
 export class UnavailableError extends Error {

@@ -8,9 +8,9 @@ import { isCount } from '../../../kernel/data/plain.ts';
 import { isBytes } from '../../../kernel/realms.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
-import { DEDUPLICATION_TTL_MS } from '../../sharding/txn/deduplication.ts';
 import type { StoreErrorCode } from '../command_pb.ts';
-import type { Blocker } from './blocker.ts';
+import { DEDUPLICATION_TTL_MS } from '../deduplication-ttl.ts';
+import type { Blocker } from '../shard.ts';
 
 /** Messages from a client to a member. `request` is an encoded `StoreRequest`. */
 export type ToMember =

@@ -1,7 +1,7 @@
 import { isObject } from '../../../kernel/is-object.ts';
-import { isFiltered } from '../../machine/mvcc/range.ts';
 import type { StoreRefusal } from '../command_pb.ts';
 import type { RangeRequest, RangeResponse } from '../kv_pb.ts';
+import { isFiltered } from '../range-filters.ts';
 import { isRefused } from '../refusal.ts';
 import { successor } from '../span.ts';
 import { UnavailableError } from './errors.ts';

@@ -2,8 +2,8 @@ import { renewed } from '../../../kernel/data/renewed.ts';
 import type { CallOutcome } from '../../../replication/session-client.ts';
 import type { StoreRefusal, StoreRequest } from '../command_pb.ts';
 import { refuse } from '../refusal.ts';
+import type { Blocker } from '../shard.ts';
 import { onAbort } from './abort.ts';
-import type { Blocker } from './blocker.ts';
 import {
   NoLeaderError,
   OverloadedError,

@@ -1,7 +1,8 @@
 import { onAbort } from '../../api/calls/abort.ts';
-import { type Blocker, blocks } from '../../api/calls/blocker.ts';
+import { blocks } from '../../api/calls/blocker.ts';
 import { ShardUnavailableError } from '../../api/calls/errors.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
+import type { Blocker } from '../../api/shard.ts';
 import { isReadOnly, isStale } from '../../machine/validate.ts';
 import type { Clock } from '../kv/clock.ts';
 

@@ -7,10 +7,10 @@ import { DEFAULT_TIMING } from '../../../replication/options.ts';
 import { type CallOutcome, SessionClient, type SessionClientMessage } from '../../../replication/session-client.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
 import { FORMAT_0_3 } from '../../../runtimes/host/directory/format.ts';
-import type { Blocker } from '../../api/calls/blocker.ts';
 import { type NativeReply, RANDOM_SESSION_MIN, type ToSession, type View } from '../../api/calls/native-messages.ts';
 import type { RandomSource } from '../../api/calls/pending-calls.ts';
 import { type StoreErrorCode, StoreResponse } from '../../api/command_pb.ts';
+import type { Blocker } from '../../api/shard.ts';
 import type { Clock } from '../kv/clock.ts';
 import type { Links } from './links.ts';
 

@@ -2,7 +2,6 @@ import { encode } from '../../../kernel/data/encode.ts';
 import { isBytes, isError } from '../../../kernel/realms.ts';
 import type { CallOutcome } from '../../../replication/session-client.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
-import type { Blocker } from '../../api/calls/blocker.ts';
 import { notExecuted, OverloadedError, ShardUnavailableError } from '../../api/calls/errors.ts';
 import { type NativeReply, RETRY_MS_MAX } from '../../api/calls/native-messages.ts';
 import { PendingCalls, type RandomSource, withLeaseId } from '../../api/calls/pending-calls.ts';
@@ -10,6 +9,7 @@ import { type StoreRefusal, type StoreRequest, StoreResponse } from '../../api/c
 import { nativeService } from '../../api/native_pb.ts';
 import { HISTORY_COMPACTED, refuse } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
+import type { Blocker } from '../../api/shard.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { isIdempotent, isReadOnly, isStale, isUnsupportedIncrement, toCommand } from '../../machine/validate.ts';
 import type { Clock } from '../kv/clock.ts';

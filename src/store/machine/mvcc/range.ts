@@ -1,6 +1,7 @@
 import { compareBytes, toByteString } from '../../api/byte-string.ts';
 import type { KeyValue, RangeRequest, RangeResponse, SortTarget } from '../../api/kv_pb.ts';
 import { workerFilter } from '../../api/queue-keys.ts';
+import { isFiltered } from '../../api/range-filters.ts';
 import { spanOf } from '../../api/span.ts';
 import type { HistoryReader, Slices } from './history-reader.ts';
 import type { Version } from './index-nodes.ts';
@@ -45,16 +46,6 @@ export function keysToFetch(request: RangeRequest): number {
  */
 function isCutBeforeSorted(request: RangeRequest): boolean {
   return request.sortBy === 'key' || (request.order === 'none' && !isFiltered(request));
-}
-
-export function isFiltered(request: RangeRequest): boolean {
-  return (
-    request.minModRevision !== 0 ||
-    request.maxModRevision !== 0 ||
-    request.minCreateRevision !== 0 ||
-    request.maxCreateRevision !== 0 ||
-    (request.workerCount ?? 0) > 1
-  );
 }
 
 export function keyFilter(request: RangeRequest): (found: Version) => boolean {

@@ -1,8 +1,8 @@
 /** The messages of the consistency check, as of format 8. They are sent as they are, so their fields cannot be renamed. */
 import { count, nullable, number, oneOf, record, text, union } from '../../../kernel/data/schema.ts';
 import type { Message } from '../../../kernel/process.ts';
+import type { GroupId } from '../../api/shard.ts';
 import { shardV6 } from '../../sharding/formats/map.ts';
-import type { GroupId } from '../../sharding/map.ts';
 import { type Page, SECTIONS } from './page.ts';
 
 /** Asks for the hash of a page, once the group's replica has executed `slot`. */

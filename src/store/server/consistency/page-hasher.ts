@@ -1,7 +1,8 @@
 import { DamagedRowError } from '../../../kernel/storage.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
+import type { GroupId } from '../../api/shard.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
-import { type GroupId, replicaName } from '../../sharding/map.ts';
+import { replicaName } from '../../sharding/map.ts';
 import { GroupReplica } from '../../sharding/shard/replica.ts';
 import { pollUntil } from '../environment.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';

@@ -13,6 +13,7 @@ import { hash } from '../../../kernel/data/hash.ts';
 import { ObservedStorage } from '../../../kernel/observed-storage.ts';
 import { afterPrefix, MAX_KEY, type View } from '../../../kernel/storage.ts';
 import { GrantedLease } from '../../api/lease_pb.ts';
+import { owns, type Shard } from '../../api/shard.ts';
 import { justAfter } from '../../api/span.ts';
 import { LEASE_PREFIX } from '../../machine/lease/leases.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
@@ -22,7 +23,6 @@ import type { Versions } from '../../machine/mvcc/versions.ts';
 import { takePage } from '../../machine/portable-state.ts';
 import { CoreMachine } from '../../sharding/core/machine.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
-import { owns, type Shard } from '../../sharding/map.ts';
 import type { GroupReplica } from '../../sharding/shard/replica.ts';
 import { decodeRowKey } from '../../sharding/split/rows.ts';
 

@@ -1,6 +1,6 @@
 import { renewed } from '../../../kernel/data/renewed.ts';
-import type { Blocker } from '../../api/calls/blocker.ts';
 import { PendingCalls } from '../../api/calls/pending-calls.ts';
+import type { Blocker } from '../../api/shard.ts';
 import type { GatewayMessage } from '../../machine/node.ts';
 import { GATEWAY } from '../../machine/process-names.ts';
 import { EVERYTHING, range } from '../../machine/requests.ts';

@@ -1,6 +1,7 @@
 import { OverloadedError } from '../../api/calls/errors.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
-import { LEASES, type StoreMap } from '../../sharding/map.ts';
+import { LEASES } from '../../api/shard.ts';
+import type { StoreMap } from '../../sharding/map.ts';
 import { leasesOf, shardsForRequest } from '../../sharding/txn/read-write-set.ts';
 
 // These are shares of the budget. Keep-alives may use all of it, so that overload does not make leases expire.

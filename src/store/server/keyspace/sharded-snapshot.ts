@@ -10,10 +10,10 @@
  */
 import { ShardUnavailableError, ShardUnknownOutcomeError, UnavailableError } from '../../api/calls/errors.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
+import { LEASES, type Shard } from '../../api/shard.ts';
 import { leaseRow } from '../../machine/lease/leases.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
 import type { Page } from '../../machine/portable-state.ts';
-import { LEASES, type Shard } from '../../sharding/map.ts';
 import type { QueryReplies, SequencerReply } from '../../sharding/messages.ts';
 import type { BackupCursor, BackupPage } from '../../sharding/router/backup.ts';
 import type { PinnedState } from '../api.ts';

@@ -1,6 +1,7 @@
 import { assert } from '../../../kernel/assert.ts';
+import type { GroupId } from '../../api/shard.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
-import { type GroupId, ROUTER } from '../../sharding/map.ts';
+import { ROUTER } from '../../sharding/map.ts';
 import type { Overview } from '../../sharding/placement/messages.ts';
 import { Router } from '../../sharding/router/router.ts';
 import { sumGroupStats } from '../describe-shards.ts';

@@ -11,13 +11,12 @@
  */
 
 import type { Outcome } from '../../../replication/state-machine.ts';
-import type { Blocker } from '../../api/calls/blocker.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
+import type { Blocker, GroupId } from '../../api/shard.ts';
 import type { WatchCreate, WatchRequest } from '../../api/watch_pb.ts';
 import type { GatewayMessage } from '../../machine/node.ts';
 import type { StoreResult } from '../../machine/outcome.ts';
 import type { Watch, WatchPart } from '../../machine/watch/watches.ts';
-import type { GroupId } from '../../sharding/map.ts';
 import type { SequencerReply } from '../../sharding/messages.ts';
 import type { Overview } from '../../sharding/placement/messages.ts';
 import type { Job } from '../../sharding/router/jobs.ts';

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import type { MembershipChange } from '../../../replication/membership.ts';
+import type { GroupId } from '../../api/shard.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
-import type { GroupId } from '../../sharding/map.ts';
 import type { CommandResult, CoreCommand, GroupCommand } from '../../sharding/messages.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
 import { clusterFormat } from '../keyspace/cluster-format.ts';

@@ -7,20 +7,12 @@ import { everyone, isMember } from '../../../replication/membership.ts';
 import type { Replica } from '../../../replication/replica.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
+import type { GroupId, Shard } from '../../api/shard.ts';
 import type { CoreRecoveryCommand, GroupRecoveryCommand } from '../../sharding/disaster-recovery/commands.ts';
 import type { ForceQuorum } from '../../sharding/disaster-recovery/force-quorum.ts';
 import { nodesV6 } from '../../sharding/formats/map.ts';
 import { CORE_RECOVERY_COMMANDS_V7, GROUP_RECOVERY_COMMANDS_V7 } from '../../sharding/formats/restore.ts';
-import {
-  CORE,
-  type GroupId,
-  isRetired,
-  lastGroup,
-  REPLICA_MANAGER,
-  replicaName,
-  type Shard,
-  type StoreMap,
-} from '../../sharding/map.ts';
+import { CORE, isRetired, lastGroup, REPLICA_MANAGER, replicaName, type StoreMap } from '../../sharding/map.ts';
 import { type KeepReplicas, ReplicaManager } from '../../sharding/replica-manager.ts';
 import { GroupReplica } from '../../sharding/shard/replica.ts';
 import type { SplitState } from '../../sharding/split/split-state.ts';

@@ -1,7 +1,6 @@
 import { type Address, address } from '../../../kernel/address.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
-import type { Blocker } from '../../api/calls/blocker.ts';
 import {
   OverloadedError,
   ShardUnavailableError,
@@ -9,6 +8,7 @@ import {
   UnavailableError,
 } from '../../api/calls/errors.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
+import type { Blocker } from '../../api/shard.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { needsSpace } from '../../machine/validate.ts';
 import type { ClientConnection, ClientListener, RoutedRequest } from '../api.ts';

@@ -1,9 +1,9 @@
 import { PageSize, readPages } from '../../api/calls/pages.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import type { KeyValue, RangePart, RangeRequest, RangeResponse } from '../../api/kv_pb.ts';
+import { isFiltered } from '../../api/range-filters.ts';
 import { isRefused } from '../../api/refusal.ts';
 import { status } from '../../api/status-codes.ts';
-import { isFiltered } from '../../machine/mvcc/range.ts';
 import type { CallOptions, HeldReads, Member } from '../api.ts';
 import { Failure, refusalFailure } from './failure.ts';
 import { HeaderCache } from './header.ts';

@@ -5,7 +5,8 @@ import { count, flag, list, record, text, type Variants } from '../../../kernel/
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
 import type { Storage } from '../../../kernel/storage.ts';
 import { isMember, type Membership } from '../../../replication/membership.ts';
-import { CORE, type GroupId } from '../map.ts';
+import type { GroupId } from '../../api/shard.ts';
+import { CORE } from '../map.ts';
 
 /** A replica whose data differs from that of another replica of its group. */
 export interface CorruptAlarm {

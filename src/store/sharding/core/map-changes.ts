@@ -2,16 +2,8 @@ import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { MAX_KEY } from '../../../kernel/storage.ts';
-import {
-  CORE,
-  isSplittingOrMerging,
-  LEASES,
-  lastGroup,
-  type Shard,
-  type Split,
-  type StoreMap,
-  uniqueInMapOrder,
-} from '../map.ts';
+import { LEASES, type Shard } from '../../api/shard.ts';
+import { CORE, isSplittingOrMerging, lastGroup, type Split, type StoreMap, uniqueInMapOrder } from '../map.ts';
 import type { MapChange, MapUpdate } from '../messages.ts';
 
 /** Returns the changed map. Returns the same map if the change does not apply, as with a late duplicate. */

@@ -2,9 +2,10 @@
 
 import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
+import type { GroupId, Shard } from '../../api/shard.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
 import type { CoreMachine } from '../core/machine.ts';
-import type { GroupId, Move, Shard, StoreMap } from '../map.ts';
+import type { Move, StoreMap } from '../map.ts';
 import type { InheritedState } from '../messages.ts';
 import { ANY_SHARD, addLeaseReferences } from '../shard/lease-references.ts';
 import type { GroupMachine } from '../shard/machine.ts';

@@ -4,8 +4,9 @@ import { slotAfter } from '../../../replication/log.ts';
 import { everyone, type Membership } from '../../../replication/membership.ts';
 import type { Value } from '../../../replication/messages.ts';
 import type { Replica } from '../../../replication/replica.ts';
+import type { GroupId } from '../../api/shard.ts';
 import { coreCommandV6, groupCommandV6, stampedV6 } from '../formats/requests.ts';
-import { CORE, type GroupId } from '../map.ts';
+import { CORE } from '../map.ts';
 import { encodeEnvelope } from '../messages.ts';
 import type { GroupMachine } from '../shard/machine.ts';
 

@@ -12,7 +12,8 @@ import {
   type Schema,
   text,
 } from '../../../kernel/data/schema.ts';
-import type { Merge, Move, Placement, Shard, Split, StoreMap } from '../map.ts';
+import type { Shard } from '../../api/shard.ts';
+import type { Merge, Move, Placement, Split, StoreMap } from '../map.ts';
 import type { Settings } from '../placement/settings.ts';
 
 export const nodesV6: Schema<readonly string[]> = list(text);

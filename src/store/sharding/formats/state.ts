@@ -22,6 +22,7 @@ import {
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
 import type { Storage } from '../../../kernel/storage.ts';
 import { ballotV4 } from '../../../replication/schema.ts';
+import type { Lock } from '../../api/read-write-set.ts';
 import type { CoreMachine } from '../core/machine.ts';
 import type { PrepareCommand } from '../messages.ts';
 import type { CompactionHolds } from '../shard/compaction-holds.ts';
@@ -29,7 +30,6 @@ import type { GroupMachine } from '../shard/machine.ts';
 import type { SplitState } from '../split/split-state.ts';
 import type { DeduplicationTable } from '../txn/deduplication.ts';
 import type { LockRequest, Participant, PreparedAttempt } from '../txn/participant.ts';
-import type { Lock } from '../txn/read-write-set.ts';
 import { shardV6, storeMapV6 } from './map.ts';
 import { pendingRestoreV7, restoreProgressV7 } from './restore.ts';
 import { attemptV6, outcomesV6, PREPARE_FIELDS_V6, spanV6, voteV6 } from './transactions.ts';

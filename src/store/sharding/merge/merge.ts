@@ -1,5 +1,6 @@
 import { MAX_KEY } from '../../../kernel/storage.ts';
-import { CORE, LEASES, type Merge, type Shard } from '../map.ts';
+import { LEASES, type Shard } from '../../api/shard.ts';
+import { CORE, type Merge } from '../map.ts';
 import type { CommandResult } from '../messages.ts';
 import { type Continuation, sendCommand, sendQuery, type TaskContext } from '../router/task.ts';
 import { type TransferSource, TransferTask } from '../split/transfer.ts';

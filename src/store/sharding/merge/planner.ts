@@ -1,4 +1,5 @@
-import { type GroupId, isSplittingOrMerging, type StoreMap } from '../map.ts';
+import type { GroupId } from '../../api/shard.ts';
+import { isSplittingOrMerging, type StoreMap } from '../map.ts';
 import type { MapChange } from '../messages.ts';
 import { hasEnoughVoters } from '../placement/admin-requests.ts';
 import type { ClusterView, Layout } from '../placement/layout.ts';

@@ -1,14 +1,7 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
-import {
-  type GroupId,
-  groupsInMerge,
-  isRetired,
-  isSplittingOrMerging,
-  lastGroup,
-  type StoreMap,
-  shardsForSpan,
-} from '../map.ts';
+import type { GroupId } from '../../api/shard.ts';
+import { groupsInMerge, isRetired, isSplittingOrMerging, lastGroup, type StoreMap, shardsForSpan } from '../map.ts';
 import type { MapChange } from '../messages.ts';
 import { singleKeySpan } from '../txn/read-write-set.ts';
 import { type ClusterView, Layout, targetReplicas, without } from './layout.ts';

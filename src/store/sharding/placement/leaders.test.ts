@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LEASES } from '../map.ts';
+import { LEASES } from '../../api/shard.ts';
 import { without } from './layout.ts';
 import { PlacedCluster } from './placed.fixture.ts';
 import { planLeaderTransfers } from './policy.ts';

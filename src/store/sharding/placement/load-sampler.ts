@@ -1,9 +1,9 @@
+import { readWriteSetOf } from '../../api/read-write-set.ts';
+import { owns, type Shard } from '../../api/shard.ts';
 import { batchLength, decodeBatch } from '../formats/command-batch.ts';
 import { groupCommandV6, groupQueryV6 } from '../formats/requests.ts';
-import { owns, type Shard } from '../map.ts';
 import { decodeEnvelope, decodeRequest, type GroupCommand, type GroupQuery } from '../messages.ts';
 import type { GroupMachine } from '../shard/machine.ts';
-import { readWriteSetOf } from '../txn/read-write-set.ts';
 import type { GroupUsage } from './messages.ts';
 import type { Settings } from './settings.ts';
 import { chooseBounds, isWorthSplitting, type Sample, sampleSizes } from './split-points.ts';

@@ -1,7 +1,8 @@
 /** Placement messages between operators, the placer, replica managers and replicas. */
 import type { NodeId } from '../../../kernel/address.ts';
 import type { Ballot } from '../../../replication/ballot.ts';
-import type { GroupId, Merge, Move, Shard, Split } from '../map.ts';
+import type { GroupId, Shard } from '../../api/shard.ts';
+import type { Merge, Move, Split } from '../map.ts';
 import type { Settings } from './settings.ts';
 
 /**

@@ -9,11 +9,12 @@ import {
 } from '../../../protocols/index.ts';
 import type { SimulationOptions } from '../../../runtimes/sim/index.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
+import type { GroupId } from '../../api/shard.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { put, range } from '../../machine/requests.ts';
 import { SimulatedCluster } from '../cluster.fixture.ts';
 import { CoreReplica } from '../core/replica.ts';
-import { type GroupId, MERGE_FORMAT, replicaName } from '../map.ts';
+import { MERGE_FORMAT, replicaName } from '../map.ts';
 import { shardableNode } from '../node.ts';
 import { GroupReplica } from '../shard/replica.ts';
 import type { AdminRequest, Overview } from './messages.ts';

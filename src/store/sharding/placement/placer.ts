@@ -1,10 +1,10 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { everyone, type Membership, type MembershipChange, membershipOf } from '../../../replication/membership.ts';
+import type { GroupId } from '../../api/shard.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import {
   effectiveSettings,
-  type GroupId,
   isRetired,
   isSplittingOrMerging,
   MERGE_FORMAT,

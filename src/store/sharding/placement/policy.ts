@@ -7,7 +7,8 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import type { MembershipChange } from '../../../replication/membership.ts';
-import { type GroupId, groupsInMerge, LEASES, type Move } from '../map.ts';
+import { type GroupId, LEASES } from '../../api/shard.ts';
+import { groupsInMerge, type Move } from '../map.ts';
 import { type ClusterView, Layout, targetReplicas, without } from './layout.ts';
 import type { GroupView } from './messages.ts';
 import { AUTOMATIC_MOVES_OFF, describeSkippedRepairs } from './under-replication.ts';

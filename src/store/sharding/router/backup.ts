@@ -1,7 +1,8 @@
+import { ascending, type Shard } from '../../api/shard.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import type { Page } from '../../machine/portable-state.ts';
-import { ascending, type Shard, successorsOf } from '../map.ts';
+import { successorsOf } from '../map.ts';
 import type { CommandResult, CompactionHold, QueryReplies } from '../messages.ts';
 import type { Caller } from './blocked-requests.ts';
 import { type Continuation, done, PAUSE, sendCommand, sendQuery, Task, type TaskContext } from './task.ts';

@@ -7,9 +7,10 @@
  * - if the blocked requests exceed their budget, so that they leave memory and gRPC streams for the other shards.
  */
 import { fromByteString } from '../../api/byte-string.ts';
+import type { Blocker } from '../../api/shard.ts';
+import { ALL_KEYS, type GroupId, type Shard } from '../../api/shard.ts';
 import { range } from '../../machine/requests.ts';
-import { ALL_KEYS, CORE, type GroupId, type Shard } from '../map.ts';
-import type { Blocker } from '../messages.ts';
+import { CORE } from '../map.ts';
 import type { Router } from './router.ts';
 
 /** Memory for requests that one group blocks, and for all blocked requests. The total is at most 8,192 requests. */

@@ -1,6 +1,7 @@
+import { clip, type Shard } from '../../api/shard.ts';
 import type { Span } from '../../api/span.ts';
 import { rowKey, rowPosition } from '../../machine/mvcc/row.ts';
-import { clip, type Shard, shardsForSpan } from '../map.ts';
+import { shardsForSpan } from '../map.ts';
 import type { ChangesQuery, OrderedEvent, QueryReplies } from '../messages.ts';
 import { type Continuation, done, PAUSE, sendQuery, subtask, Task, type TaskContext } from './task.ts';
 

@@ -1,6 +1,7 @@
 import { address, type NodeId } from '../../../kernel/address.ts';
 import { Part } from '../../../kernel/process.ts';
-import { type GroupId, ROUTER, type Shard } from '../map.ts';
+import type { GroupId, Shard } from '../../api/shard.ts';
+import { ROUTER } from '../map.ts';
 import type { Coordinating } from '../messages.ts';
 import { CoordinatorTask, FinishTask } from './commit.ts';
 import type { Router } from './router.ts';

@@ -1,7 +1,7 @@
 import { StoreRequest } from '../../api/command_pb.ts';
+import type { Shard } from '../../api/shard.ts';
 import { refusalIn } from '../../machine/outcome.ts';
 import { txn } from '../../machine/requests.ts';
-import type { Shard } from '../map.ts';
 import type { Attempt, CommandResult, RequestId } from '../messages.ts';
 import { RecoveryTask } from './recovery.ts';
 import { type Continuation, done, sendCommand, subtask, Task, type TaskContext } from './task.ts';

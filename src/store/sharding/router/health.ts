@@ -1,5 +1,6 @@
 import { Part } from '../../../kernel/process.ts';
-import { type GroupId, isRetired } from '../map.ts';
+import type { GroupId } from '../../api/shard.ts';
+import { isRetired } from '../map.ts';
 import type { QueryReplies } from '../messages.ts';
 import type { Router } from './router.ts';
 

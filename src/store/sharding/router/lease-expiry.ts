@@ -11,8 +11,9 @@
  * next review, which paces the retries.
  */
 import { assert } from '../../../kernel/assert.ts';
+import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
-import { type GroupId, LEASES, type Shard, type StoreMap, successorsOf, uniqueInMapOrder } from '../map.ts';
+import { type StoreMap, successorsOf, uniqueInMapOrder } from '../map.ts';
 import type { ExpiredLease, QueryReplies, RequestId } from '../messages.ts';
 import { referencesKey } from '../shard/lease-references.ts';
 import { CoordinatorTask, type ShardResult, waitBeforeRetry } from './commit.ts';

@@ -1,9 +1,10 @@
 import { fromByteString } from '../../api/byte-string.ts';
 import { StoreRequest, type StoreResponse } from '../../api/command_pb.ts';
 import { refuse } from '../../api/refusal.ts';
+import { ALL_KEYS, LEASES, type Shard } from '../../api/shard.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
 import type { LeaseQuery } from '../../machine/validate.ts';
-import { ALL_KEYS, LEASES, type Shard, successorsOf, uniqueInMapOrder } from '../map.ts';
+import { successorsOf, uniqueInMapOrder } from '../map.ts';
 import type { QueryReplies, SequencerReply } from '../messages.ts';
 import { ANY_SHARD } from '../shard/lease-references.ts';
 import { AuthorizedTask, type RouterReply } from './read.ts';

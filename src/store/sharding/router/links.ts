@@ -3,6 +3,7 @@ import { assert } from '../../../kernel/assert.ts';
 import { Part } from '../../../kernel/process.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
+import type { GroupId } from '../../api/shard.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import {
@@ -14,7 +15,7 @@ import {
 } from '../formats/command-batch.ts';
 import { isReply, type Replies } from '../formats/replies.ts';
 import { commandV6, queryV6 } from '../formats/requests.ts';
-import { CORE, type GroupId, replicaName } from '../map.ts';
+import { CORE, replicaName } from '../map.ts';
 import { replyOfRetiredGroup } from '../merge/retired.ts';
 import { encodeEnvelope } from '../messages.ts';
 import type { Router } from './router.ts';

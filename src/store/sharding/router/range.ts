@@ -1,8 +1,10 @@
 import { type KeyValue, RangeRequest, type RangeResponse } from '../../api/kv_pb.ts';
+import { isFiltered } from '../../api/range-filters.ts';
+import { clip, type Shard } from '../../api/shard.ts';
 import { type Span, spanOf } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import { isBackward, isCounted, isFiltered, keysToFetch } from '../../machine/mvcc/range.ts';
-import { clip, type Shard, type StoreMap, shardsForSpan, successorsOf } from '../map.ts';
+import { isBackward, isCounted, keysToFetch } from '../../machine/mvcc/range.ts';
+import { type StoreMap, shardsForSpan, successorsOf } from '../map.ts';
 import type { QueryReplies, ReadPoint } from '../messages.ts';
 import { estimateBytes, sortKeyValues, trimToLimit } from '../pages.ts';
 import { type Continuation, done, sendQuery, Task, type TaskContext } from './task.ts';

@@ -2,15 +2,16 @@ import { assert } from '../../../kernel/assert.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
 import { type RangeRequest, RangeResponse, type TxnRequest } from '../../api/kv_pb.ts';
+import { readWriteSetOf } from '../../api/read-write-set.ts';
+import { ALL_KEYS } from '../../api/shard.ts';
 import { spanOf } from '../../api/span.ts';
 import { finish, type Slices } from '../../machine/mvcc/history-reader.ts';
 import { refusalIn, responseFromOutcome, type StoreResult, type Unfinished } from '../../machine/outcome.ts';
 import { type RangeReader, ResponseBuilder } from '../../machine/txn/response.ts';
 import { isOperation } from '../../machine/validate.ts';
-import { ALL_KEYS, shardsForSpan, uniqueInMapOrder } from '../map.ts';
+import { shardsForSpan, uniqueInMapOrder } from '../map.ts';
 import type { QueryReplies, SequencerReply, Vote } from '../messages.ts';
 import { decideOutcome, NO_VOTE } from '../txn/decision.ts';
-import { readWriteSetOf } from '../txn/read-write-set.ts';
 import { RangeTask } from './range.ts';
 import { type Continuation, done, PAUSE, READ_REVISION, sendQuery, subtask, Task, type TaskContext } from './task.ts';
 

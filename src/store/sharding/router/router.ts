@@ -6,13 +6,13 @@ import { type Boot, Process } from '../../../kernel/process.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import type { Timing } from '../../../replication/options.ts';
 import type { CallOutcome, Cancel } from '../../../replication/session-client.ts';
+import type { Blocker, GroupId, Shard } from '../../api/shard.ts';
 import { Auth } from '../../machine/auth/auth.ts';
 import type { StoreMachineOptions } from '../../machine/machine.ts';
 import { readBatchReply } from '../formats/command-batch.ts';
 import { resolveShardingLimits, type ShardingLimits, type ShardingOptions } from '../limits.ts';
-import { CORE, type GroupId, isRetired, NO_MAP, replicaName, type Shard, type StoreMap } from '../map.ts';
+import { CORE, isRetired, NO_MAP, replicaName, type StoreMap } from '../map.ts';
 import {
-  type Blocker,
   type CommandResult,
   type Coordinating,
   type CoreUpdate,

@@ -1,9 +1,9 @@
 import { afterPrefix, MAX_KEY } from '../../../kernel/storage.ts';
 import { fromByteString } from '../../api/byte-string.ts';
 import { KeyValue, type RangeRequest } from '../../api/kv_pb.ts';
+import { isFiltered } from '../../api/range-filters.ts';
 import { includes, spanOf } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import { isFiltered } from '../../machine/mvcc/range.ts';
 import { sortKeyValues } from '../pages.ts';
 import type { Overview } from '../placement/messages.ts';
 import { OverviewTask } from './admin.ts';

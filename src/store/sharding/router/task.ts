@@ -1,6 +1,7 @@
+import type { GroupId, Shard } from '../../api/shard.ts';
 import type { Auth } from '../../machine/auth/auth.ts';
 import type { ShardingLimits } from '../limits.ts';
-import type { GroupId, Shard, StoreMap } from '../map.ts';
+import type { StoreMap } from '../map.ts';
 import type { CommandResult, CoreCommand, GroupCommand, Query, QueryReplies, SequencerReply } from '../messages.ts';
 
 /** Retries after a single pause, before the pauses start to double. */

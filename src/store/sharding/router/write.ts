@@ -1,12 +1,14 @@
 import type { Outcome } from '../../../replication/state-machine.ts';
 import { type StoreErrorCode, StoreRequest } from '../../api/command_pb.ts';
+import { readWriteSetOf } from '../../api/read-write-set.ts';
+import { LEASES, type Shard } from '../../api/shard.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
 import { readsKeys, refusalIn } from '../../machine/outcome.ts';
 import { isOperation, needsSpace } from '../../machine/validate.ts';
-import { LEASES, type Shard, shardsForSpan, successorsOf, uniqueInMapOrder } from '../map.ts';
+import { shardsForSpan, successorsOf, uniqueInMapOrder } from '../map.ts';
 import type { Attempt, CommandResult, RequestId } from '../messages.ts';
 import { deleteLimit, hasRangeDelete } from '../txn/large-deletes.ts';
-import { leasesOf, readWriteSetOf, shardsForRequest } from '../txn/read-write-set.ts';
+import { leasesOf, shardsForRequest } from '../txn/read-write-set.ts';
 import { CoordinatorTask, type ShardResult, waitBeforeRetry } from './commit.ts';
 import { FenceTask } from './fence.ts';
 import { findViolation, type LeaseHolders, LeaseHoldersTask } from './leases.ts';

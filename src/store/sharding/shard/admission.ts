@@ -1,9 +1,9 @@
 import { equal } from '../../../kernel/data/equal.ts';
 import type { Moment } from '../../../replication/state-machine.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
+import { LEASES } from '../../api/shard.ts';
 import { refusedOutcome } from '../../machine/outcome.ts';
 import { needsSpace } from '../../machine/validate.ts';
-import { LEASES } from '../map.ts';
 import {
   type CommandResult,
   decodeRequest,

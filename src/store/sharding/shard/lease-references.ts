@@ -6,10 +6,11 @@
 import { list } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
 import { afterPrefix, MAX_KEY, type Storage } from '../../../kernel/storage.ts';
+import type { Shard } from '../../api/shard.ts';
 import { leaseDigits } from '../../machine/lease/leases.ts';
 import { takePage } from '../../machine/portable-state.ts';
 import { shardV6 } from '../formats/map.ts';
-import { CORE, type Shard } from '../map.ts';
+import { CORE } from '../map.ts';
 
 const REFERENCES = 'gloans';
 const leaseReferencesV6 = list(shardV6);

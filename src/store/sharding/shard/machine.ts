@@ -4,6 +4,7 @@ import type { Storage, View } from '../../../kernel/storage.ts';
 import { type Ballot, compareBallots, NO_BALLOT } from '../../../replication/ballot.ts';
 import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../../replication/state-machine.ts';
 import type { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
+import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import type { StepResult } from '../../machine/execute.ts';
 import type { Leases } from '../../machine/lease/leases.ts';
@@ -18,7 +19,6 @@ import { batchReply, decodeBatch } from '../formats/command-batch.ts';
 import { groupCommandV6, stampedV6 } from '../formats/requests.ts';
 import { reloadGroup, saveGroup } from '../formats/state.ts';
 import { resolveShardingLimits, type ShardingLimits, type ShardingOptions } from '../limits.ts';
-import { type GroupId, LEASES, type Shard } from '../map.ts';
 import {
   type CommandResult,
   decodeEnvelope,

@@ -2,9 +2,11 @@
 
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
+import { isFiltered } from '../../api/range-filters.ts';
+import { readWriteSetOf } from '../../api/read-write-set.ts';
 import { justAfter, type Span } from '../../api/span.ts';
 import { finish, HistoryReader } from '../../machine/mvcc/history-reader.ts';
-import { isBackward, isFiltered, keyFilter } from '../../machine/mvcc/range.ts';
+import { isBackward, keyFilter } from '../../machine/mvcc/range.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import { withoutValue } from '../../machine/mvcc/versions.ts';
 import type { GroupQuery, QueryReplies } from '../messages.ts';
@@ -13,7 +15,7 @@ import { estimateBytes, trimToLimit } from '../pages.ts';
 import { isRestoring } from '../restore/commands.ts';
 import { decodeRowKey, readHistoryPage } from '../split/rows.ts';
 import { findViolatingKeys } from '../txn/local-evaluation.ts';
-import { leaseSpan, readWriteSetOf, revokedLeases } from '../txn/read-write-set.ts';
+import { leaseSpan, revokedLeases } from '../txn/read-write-set.ts';
 import { findPendingWrites, readChanges } from './changes.ts';
 import { collectInheritedState } from './inherited-state.ts';
 import { findExpiredLeases } from './lease-group.ts';

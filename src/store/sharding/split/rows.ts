@@ -4,6 +4,7 @@ import { afterPrefix, MAX_KEY, type Storage } from '../../../kernel/storage.ts';
 import type { Moment } from '../../../replication/state-machine.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
+import { owns } from '../../api/shard.ts';
 import { includes, type Span } from '../../api/span.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
 import { noteOutOfOrderChange } from '../../machine/mvcc/compaction.ts';
@@ -12,7 +13,6 @@ import { ROWS, rowAfter, rowKey, rowPosition } from '../../machine/mvcc/row.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import { takePage } from '../../machine/portable-state.ts';
 import type { ShardingLimits } from '../limits.ts';
-import { owns } from '../map.ts';
 import type { GroupCommand, QueryReplies } from '../messages.ts';
 import type { SplitState } from './split-state.ts';
 

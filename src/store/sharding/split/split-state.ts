@@ -1,5 +1,5 @@
+import type { Shard } from '../../api/shard.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
-import type { Shard } from '../map.ts';
 import type { SplitCommand } from '../messages.ts';
 
 /**

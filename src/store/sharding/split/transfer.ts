@@ -1,9 +1,9 @@
 import { MAX_KEY } from '../../../kernel/storage.ts';
+import { ascending, LEASES, owns, type Shard } from '../../api/shard.ts';
 import type { Span } from '../../api/span.ts';
 import { ROWS, rowKey } from '../../machine/mvcc/row.ts';
 import { type Page, takePage } from '../../machine/portable-state.ts';
 import type { ShardingLimits } from '../limits.ts';
-import { ascending, LEASES, owns, type Shard } from '../map.ts';
 import { type CommandResult, type InheritedState, type QueryReplies, revisionInResult } from '../messages.ts';
 import { type Continuation, PAUSE, sendCommand, sendQuery, Task, type TaskContext } from '../router/task.ts';
 import { combineInheritedStates } from '../shard/inherited-state.ts';

@@ -8,12 +8,12 @@ import type { Outcome } from '../../../replication/state-machine.ts';
 import type { StoreErrorCode } from '../../api/command_pb.ts';
 import type { Compare, DeleteRequest, Operation, PutRequest } from '../../api/kv_pb.ts';
 import type { LeaseRevokeRequest } from '../../api/lease_pb.ts';
+import { type ReadWriteSet, readWriteSetOf, requestSpan } from '../../api/read-write-set.ts';
+import { LEASES, liesBefore, owns, type Shard } from '../../api/shard.ts';
 import type { Span } from '../../api/span.ts';
 import { refusedOutcome } from '../../machine/outcome.ts';
 import { holdsForMissingKey } from '../../machine/txn/compare.ts';
-import { LEASES, liesBefore, owns, type Shard } from '../map.ts';
 import type { Vote, Votes } from '../messages.ts';
-import { type ReadWriteSet, readWriteSetOf, requestSpan } from './read-write-set.ts';
 
 /** The request types that can span several shards. */
 export type CrossShardRequest = Operation | LeaseRevokeRequest;

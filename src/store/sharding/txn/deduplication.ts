@@ -2,12 +2,11 @@ import { assert } from '../../../kernel/assert.ts';
 import { renewed } from '../../../kernel/data/renewed.ts';
 import { outcomeBytes } from '../../../replication/sessions.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
+import { DEDUPLICATION_TTL_MS } from '../../api/deduplication-ttl.ts';
 import type { ShardingLimits } from '../limits.ts';
 import { ROUTER } from '../map.ts';
 import type { InheritedState, RequestId } from '../messages.ts';
 
-/** An idle client's records expire after this time. A later retry may be executed a second time. */
-export const DEDUPLICATION_TTL_MS = 600_000;
 export const CLIENTS_MAX = 100_000;
 
 interface ClientRecord {

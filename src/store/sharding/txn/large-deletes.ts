@@ -9,12 +9,12 @@
 import { assert } from '../../../kernel/assert.ts';
 import { fromByteString } from '../../api/byte-string.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
+import { readWriteSetOf, requestSpan } from '../../api/read-write-set.ts';
+import { clip } from '../../api/shard.ts';
 import { overlap, type Span } from '../../api/span.ts';
 import type { ShardingLimits } from '../limits.ts';
-import { clip } from '../map.ts';
 import type { Decision } from './decision.ts';
 import type { ShardData } from './local-evaluation.ts';
-import { readWriteSetOf, requestSpan } from './read-write-set.ts';
 
 /** First cluster format in which a commit may take several commands. */
 const DIVIDED_COMMIT_FORMAT = 7;

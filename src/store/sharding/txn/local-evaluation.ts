@@ -3,15 +3,16 @@
  * shard owns count, although the rows of keys handed off in a split may not have been purged yet.
  */
 import type { StoreRequest } from '../../api/command_pb.ts';
+import { type Lock, readWriteSetOf } from '../../api/read-write-set.ts';
+import { ALL_KEYS, clip, owns, type Shard } from '../../api/shard.ts';
 import { includes, spanOf } from '../../api/span.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import { type CompareScan, continueScan, type StepBudget, stepBudget } from '../../machine/txn/compare-scan.ts';
 import type { ShardingLimits } from '../limits.ts';
-import { ALL_KEYS, clip, owns, type Shard } from '../map.ts';
 import type { ExpiredLease, PrepareCommand, Vote } from '../messages.ts';
 import { splitAtWriteBounds } from './decision.ts';
-import { type Lock, leaseSpan, leasesOf, readWriteSetOf, revokedLeases, singleKeySpan } from './read-write-set.ts';
+import { leaseSpan, leasesOf, revokedLeases, singleKeySpan } from './read-write-set.ts';
 
 export interface ShardData {
   readonly versions: Versions;

@@ -1,9 +1,10 @@
 import { assert } from '../../../kernel/assert.ts';
 import { renewed } from '../../../kernel/data/renewed.ts';
+import type { Lock } from '../../api/read-write-set.ts';
+import type { GroupId } from '../../api/shard.ts';
 import type { ShardingLimits } from '../limits.ts';
-import type { GroupId } from '../map.ts';
 import type { Attempt, PrepareCommand, RoutedRequest, Vote } from '../messages.ts';
-import { type Lock, locksConflict } from './read-write-set.ts';
+import { locksConflict } from './read-write-set.ts';
 
 /**
  * A transaction's recovery timeout is this value times its number of participants, or `recoveryTimeoutMs` if that is

@@ -1,6 +1,7 @@
 import { afterPrefix } from '../../../kernel/storage.ts';
+import { ascending } from '../../api/shard.ts';
 import type { Span } from '../../api/span.ts';
-import { ascending, BOUND_BYTES_MAX } from '../map.ts';
+import { BOUND_BYTES_MAX } from '../map.ts';
 
 /**
  * A short list of sorted, disjoint key ranges that together include every key that one node watches in one shard. The

@@ -1,6 +1,6 @@
+import { clip, type Shard } from '../../api/shard.ts';
 import { overlap, type Span } from '../../api/span.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
-import { clip, type Shard } from '../map.ts';
 import type { ChangesQuery } from '../messages.ts';
 import { BATCH_BYTES } from '../router/changes.ts';
 import { type Cover, extendCover } from './cover.ts';

@@ -1,9 +1,10 @@
 import { toByteString } from '../../api/byte-string.ts';
+import type { GroupId, Shard } from '../../api/shard.ts';
 import type { WatchCreate } from '../../api/watch_pb.ts';
 import { Intervals } from '../../machine/watch/intervals.ts';
 import type { Watch, WatchPart } from '../../machine/watch/watches.ts';
 import type { CoreMachine } from '../core/machine.ts';
-import { type GroupId, NO_MAP, type Shard, type StoreMap, shardsForSpan } from '../map.ts';
+import { NO_MAP, type StoreMap, shardsForSpan } from '../map.ts';
 import type { SequencerReply } from '../messages.ts';
 import type { Compacted, EventBatch, FeedResult } from '../router/changes.ts';
 import type { Job } from '../router/jobs.ts';

@@ -4,9 +4,10 @@ import type { World } from '../../../kernel/spec.ts';
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import { type TableCell, type TableRow, table } from '../../../protocols/picture-table.ts';
 import { Replica } from '../../../replication/replica.ts';
+import type { Shard } from '../../api/shard.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
-import { NO_MAP, replicaName, type Shard, type StoreMap } from '../../sharding/map.ts';
+import { NO_MAP, replicaName, type StoreMap } from '../../sharding/map.ts';
 import { drawReplicaLogs } from './replica-picture.ts';
 
 const SHARDS_SHOWN = 12;

@@ -11,9 +11,10 @@ import {
 import type { ReplicaOutput } from '../../../replication/messages.ts';
 import type { CallOutcome } from '../../../replication/session-client.ts';
 import { OUTSIDE, Simulation } from '../../../runtimes/sim/simulation.ts';
+import type { GroupId } from '../../api/shard.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
-import { CORE, type GroupId, NO_MAP, ROUTER, replicaName, type StoreMap } from '../../sharding/map.ts';
+import { CORE, NO_MAP, ROUTER, replicaName, type StoreMap } from '../../sharding/map.ts';
 import type { shardableNode } from '../../sharding/node.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
 import type { Incident } from './failures.ts';

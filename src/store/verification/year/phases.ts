@@ -1,4 +1,4 @@
-import type { GroupId } from '../../sharding/map.ts';
+import type { GroupId } from '../../api/shard.ts';
 import type { Cluster } from './cluster.ts';
 import type { Incident } from './failures.ts';
 

@@ -1,5 +1,5 @@
 import type { Failure } from '../../../lab/scenarios/trial.ts';
-import type { GroupId } from '../../sharding/map.ts';
+import type { GroupId } from '../../api/shard.ts';
 import type { Clients } from './clients.ts';
 import type { Cluster } from './cluster.ts';
 import { DAY_MS, type Interval } from './failures.ts';

@@ -1,7 +1,8 @@
 import { Random } from '../../../kernel/random.ts';
 import { catchFailure } from '../../../lab/scenarios/trial.ts';
 import { grouped } from '../../../runtimes/check/counted.ts';
-import { CORE, type GroupId, LEASES } from '../../sharding/map.ts';
+import { type GroupId, LEASES } from '../../api/shard.ts';
+import { CORE } from '../../sharding/map.ts';
 import { shardableNode } from '../../sharding/node.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../../sharding/placement/settings.ts';
 import { Clients, prefixOf } from './clients.ts';

@@ -17,7 +17,6 @@ import { type Address, isNodeId, nodeOf } from '../../../../kernel/address.ts';
 import { isBytes } from '../../../../kernel/realms.ts';
 import type { PaxosMessage } from '../../../../replication/messages.ts';
 import { acknowledgesItself, NO_SESSION, SECRET_SESSION_MIN } from '../../../../replication/sessions.ts';
-import type { Blocker } from '../../../api/calls/blocker.ts';
 import {
   type NativeReply,
   RANDOM_SESSION_MIN,
@@ -27,6 +26,7 @@ import {
   type View,
 } from '../../../api/calls/native-messages.ts';
 import { StoreRequest, StoreResponse } from '../../../api/command_pb.ts';
+import type { Blocker } from '../../../api/shard.ts';
 import { status } from '../../../api/status-codes.ts';
 import { toGatewayMessage } from '../../../machine/node.ts';
 import type { StoreResult, Unfinished } from '../../../machine/outcome.ts';

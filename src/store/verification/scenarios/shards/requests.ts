@@ -3,12 +3,13 @@ import { fromByteString } from '../../../api/byte-string.ts';
 import type { StoreRequest } from '../../../api/command_pb.ts';
 import { Compare, type Operation, type RangeRequest } from '../../../api/kv_pb.ts';
 import type { LeaseGrantRequest } from '../../../api/lease_pb.ts';
+import { readWriteSetOf } from '../../../api/read-write-set.ts';
 import type { KeyRange } from '../../../api/span.ts';
 import { NO_BYTES } from '../../../api/wire.ts';
 import { TTL_SECONDS_MIN } from '../../../machine/lease/leases.ts';
 import { compact, EVERYTHING, increment, put, range, remove, txn } from '../../../machine/requests.ts';
 import { validate } from '../../../machine/validate.ts';
-import { locksConflict, readWriteSetOf } from '../../../sharding/txn/read-write-set.ts';
+import { locksConflict } from '../../../sharding/txn/read-write-set.ts';
 
 /**
  * The keys that the generated requests write. They sort between the keys of two other workloads: the bank accounts and
