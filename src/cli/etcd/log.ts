@@ -1,10 +1,10 @@
 import { appendFileSync } from 'node:fs';
 import { errorMessage } from '../../kernel/realms.ts';
 import type { Log } from '../../runtimes/host/log.ts';
+import type { FlagValues } from '../../store/etcd/flag-values.ts';
 import { createLogger } from '../output/logger.ts';
 import { lossyLines } from '../output/lossy-lines.ts';
 import type { Terminal } from '../terminal.ts';
-import type { FlagValues } from './flag-values.ts';
 
 const LEVELS = ['debug', 'info', 'warn', 'error', 'dpanic', 'panic', 'fatal'] as const;
 /** Under systemd, stderr goes to the journal. */

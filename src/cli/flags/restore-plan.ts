@@ -2,10 +2,10 @@
 import { join } from 'node:path';
 import { flagWords } from '../../kernel/shell.ts';
 import { type Endpoint, formatEndpoint, splitList } from '../../runtimes/host/net/endpoint.ts';
+import { nodeIdOf } from '../../store/etcd/initial-cluster.ts';
 import type { RestoreOptions } from '../../store/server/maintenance/restore.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Flag, UsageError } from '../command.ts';
-import { nodeIdOf } from '../etcd/initial-cluster.ts';
 import { parseCluster, parseHostPort, parseMemberName } from './host-port.ts';
 
 /** The flags of `etcdutl snapshot restore`, so that its command line works with only the command changed. */

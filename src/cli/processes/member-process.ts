@@ -2,11 +2,11 @@
 import { setFlagsFromString } from 'node:v8';
 import type { Log } from '../../runtimes/host/log.ts';
 import { DrainedError } from '../../store/server/member/errors.ts';
+import { MemoryGovernor } from '../../store/server/memory/governor.ts';
+import { NodeProcessMemory } from '../../store/server/memory/process-memory.ts';
 import { realEnvironment } from '../../store/server/real-environment.ts';
 import type { Server } from '../../store/server/start.ts';
 import { EXIT } from '../command.ts';
-import { MemoryGovernor } from './memory-governor.ts';
-import { NodeProcessMemory } from './process-memory.ts';
 
 /** Shutdown timeout, after which the process exits anyway: 1.5 s to transfer leadership, and 10 s to drain and flush. */
 const CLOSE_MS_MAX = 11_500;

@@ -1,7 +1,7 @@
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { COLOURS } from '../../lab/colours.ts';
+import { COLOURS } from '../../kernel/html/colours.ts';
 import { parseScenario } from '../../lab/scenarios/parse.ts';
 import { imports, withoutComments } from '../../lab/source-text.ts';
 import { COURSE } from '../../protocols/course.ts';

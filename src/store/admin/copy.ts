@@ -10,8 +10,8 @@ import { type ConnectOptions, connectBackend } from '../client/connect.ts';
 import { RefusedError, UnavailableError } from '../client/kv/errors.ts';
 import { LEASES_MAX } from '../machine/lease/leases.ts';
 import { EVERYTHING, put } from '../machine/requests.ts';
+import { type RestoreRecord, stateOf } from '../server/maintenance/restore-source.ts';
 import { AdminError, quoteKey } from './errors.ts';
-import { type RestoreRecord, stateOf } from './restore/source.ts';
 import { unseenRevision } from './start-revision.ts';
 
 export interface CopyResult {

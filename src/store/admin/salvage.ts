@@ -14,12 +14,12 @@ import { ALL_KEYS, type GroupId, owns, type Shard } from '../api/shard.ts';
 import type { Versions } from '../machine/mvcc/versions.ts';
 import { ownerAfterMigration } from '../migrations/index.ts';
 import { restore } from '../server/maintenance/restore.ts';
+import { type RestoreRecord, stateOf } from '../server/maintenance/restore-source.ts';
 import { type HostedMember, startMember } from '../server/member/start-member.ts';
 import type { ForceQuorum } from '../sharding/disaster-recovery/force-quorum.ts';
 import { replicaName } from '../sharding/map.ts';
 import { GroupReplica } from '../sharding/shard/replica.ts';
 import { AdminError } from './errors.ts';
-import { type RestoreRecord, stateOf } from './restore/source.ts';
 import { unseenRevision } from './start-revision.ts';
 
 export interface Salvaged {

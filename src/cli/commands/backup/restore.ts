@@ -8,12 +8,12 @@ import {
   type RestoreIntoOptions,
   restoreInto,
 } from '../../../store/admin/restore/restore-into.ts';
-import type { RestoreSource } from '../../../store/admin/restore/source.ts';
 import { LONG_REVISION, revisionClock, unseenRevision } from '../../../store/admin/start-revision.ts';
 import type { ConnectOptions } from '../../../store/client/connect.ts';
+import { holdsEtcdData } from '../../../store/etcd/etcd-data.ts';
+import type { RestoreSource } from '../../../store/server/maintenance/restore-source.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, CommandFailure, UsageError } from '../../command.ts';
-import { holdsEtcdData } from '../../etcd/etcd-data.ts';
 import { ETCDUTL_FLAGS, parseRestorePlan } from '../../flags/restore-plan.ts';
 import { parseStartRevision, REVISION_FLAGS, warnOfStartRevision } from '../../flags/start-revision.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, useStore } from '../../flags/store-access.ts';

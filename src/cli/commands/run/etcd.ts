@@ -1,6 +1,6 @@
 import { VERSION } from '../../../kernel/version.ts';
+import { readFlags } from '../../../store/etcd/read-flags.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
-import { readFlags } from '../../etcd/read-flags.ts';
 import { connectToSystemd } from '../../etcd/systemd.ts';
 
 export const etcd: Command = {
@@ -41,10 +41,10 @@ Example:
       return EXIT.ok;
     }
     connectToSystemd(terminal.env);
-    const { runMember } = await import('../../etcd/run-member.ts');
+    const { runMember } = await import('../../../store/etcd/start-member.ts');
     await runMember(values, terminal).catch(async (error) => {
       if (values.isFromFile && (error instanceof UsageError || error instanceof CommandFailure))
-        error.message += (await import('../../etcd/config-file.ts')).describeFieldsOf(error.message);
+        error.message += (await import('../../../store/etcd/config-file.ts')).describeFieldsOf(error.message);
       throw error;
     });
     return EXIT.ok;

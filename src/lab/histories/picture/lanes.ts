@@ -1,4 +1,4 @@
-import { escapeHtml } from '../../html.ts';
+import { escapeHtml } from '../../../kernel/html/page.ts';
 
 /** One operation or transaction on the timeline of `historyPage`. */
 export interface Bar {

@@ -1,4 +1,4 @@
-import { escapeHtml, renderPage } from '../../html.ts';
+import { escapeHtml, renderPage } from '../../../kernel/html/page.ts';
 import { type Bar, drawBars, type Lane, layOutLanes, px, TimeAxis } from './lanes.ts';
 import { drawInstants, drawProof, type Proof, stepsDrawn } from './proof.ts';
 import { SCRIPT, STYLE } from './style.ts';

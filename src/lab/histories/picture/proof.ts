@@ -1,4 +1,4 @@
-import { escapeHtml } from '../../html.ts';
+import { escapeHtml } from '../../../kernel/html/page.ts';
 import type { Step } from '../order/story.ts';
 import { type Lane, type PlacedBar, px } from './lanes.ts';
 

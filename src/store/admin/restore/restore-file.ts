@@ -3,11 +3,11 @@ import { open } from 'node:fs/promises';
 import { FORMAT_0_3 } from '../../../runtimes/host/directory/format.ts';
 import { describePacking, PACKING_BYTES } from '../../../runtimes/host/packed-file.ts';
 import { bytesAt } from '../../../runtimes/host/read-at.ts';
+import { isBbolt } from '../../etcd/snapshot/bbolt.ts';
+import { checkEtcdSnapshot, type SnapshotOptions } from '../../etcd/snapshot/snapshot.ts';
 import { BackupError, checkBackup, explainFileError, isBackup } from '../../server/maintenance/backup-file.ts';
 import { backupState, type InitialState } from '../../server/maintenance/initial-state.ts';
-import { isBbolt } from './etcd/bbolt.ts';
-import { checkEtcdSnapshot, type SnapshotOptions } from './etcd/snapshot.ts';
-import { backupSource, type RestoreSource, stateOf } from './source.ts';
+import { backupSource, type RestoreSource, stateOf } from '../../server/maintenance/restore-source.ts';
 
 /** A file that has passed verification. */
 export interface RestoreFile {

@@ -5,13 +5,13 @@ import { shardsService } from '../../api/shards_pb.ts';
 import { type ConnectOptions, connectBackend } from '../../client/connect.ts';
 import { type Users, usersRowV6 } from '../../machine/auth/users.ts';
 import { ROW_KEY_BYTES, rowKey } from '../../machine/mvcc/row.ts';
+import type { RestoreSource } from '../../server/maintenance/restore-source.ts';
 import { type RestoreStep, type RestoreTarget, restoreStepV7 } from '../../server/maintenance/restore-steps.ts';
 import type { RestoreRun } from '../../sharding/restore/commands.ts';
 import { AdminError, quoteKey } from '../errors.ts';
 import { Shards } from '../shards.ts';
 import { STEP_TIMEOUT_MS, sendStep, withRetries } from '../steps.ts';
 import { KeySample } from './key-sample.ts';
-import type { RestoreSource } from './source.ts';
 
 /** The cluster that receives the data. */
 export interface RestoreDestination {

@@ -1,6 +1,6 @@
 /** The document around every page: navigation, style, the script for live updates, and the security headers. */
 import { hash } from 'node:crypto';
-import { renderPage } from '../../../lab/html.ts';
+import { renderPage } from '../../../kernel/html/page.ts';
 import { type ConsoleSection, NAVIGATION_STYLE, renderNavigation } from '../../api/console.ts';
 import { type Content, Html, html } from './html.ts';
 

@@ -1,5 +1,5 @@
 /** Builds markup in which every interpolated string is text. */
-import { escapeHtml } from '../../../lab/html.ts';
+import { escapeHtml } from '../../../kernel/html/page.ts';
 
 export class Html {
   readonly markup: string;

@@ -3,7 +3,7 @@
  * leader. A cross marks where it became unreachable, and the line is dotted from there.
  */
 import { hash } from 'node:crypto';
-import { escapeHtml, renderPage } from '../../../lab/html.ts';
+import { escapeHtml, renderPage } from '../../../kernel/html/page.ts';
 import {
   CORRUPTION_ADVICE,
   describeCorruption,

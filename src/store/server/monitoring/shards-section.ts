@@ -1,4 +1,4 @@
-import { escapeHtml } from '../../../lab/html.ts';
+import { escapeHtml } from '../../../kernel/html/page.ts';
 import type { GroupView, Overview } from '../../sharding/placement/messages.ts';
 import {
   describeChanges,

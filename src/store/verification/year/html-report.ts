@@ -1,5 +1,5 @@
+import { escapeHtml, renderPage } from '../../../kernel/html/page.ts';
 import { logarithm } from '../../../kernel/logarithm.ts';
-import { escapeHtml, renderPage } from '../../../lab/html.ts';
 import { grouped } from '../../../runtimes/check/counted.ts';
 import { DAY_MS } from './failures.ts';
 import { FAILURES } from './scenario.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { runRecorded } from '../recorded-terminal.fixture.ts';
+import { runRecorded } from '../../cli/recorded-terminal.fixture.ts';
 import { parseConfig } from './config.ts';
 import { FLAG_NAMES } from './flags.ts';
 import { parseGoDuration, parseGoInteger } from './go-values.ts';

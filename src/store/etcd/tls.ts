@@ -1,9 +1,10 @@
 /** Turns etcd's TLS flags into the settings of the client and peer listeners. */
+
+import { CommandFailure, UsageError } from '../../cli/command.ts';
 import { CertificateError } from '../../runtimes/host/tls/certificates.ts';
 import { Credentials } from '../../runtimes/host/tls/credentials.ts';
 import type { TlsPolicy } from '../../runtimes/host/tls/policy.ts';
 import type { ServerTls } from '../../runtimes/host/tls/tls.ts';
-import { CommandFailure, UsageError } from '../command.ts';
 import type { FlagValues } from './flag-values.ts';
 import type { FlagName } from './flags.ts';
 import { formatUrl, type Url } from './urls.ts';

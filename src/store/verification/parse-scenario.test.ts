@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ClientRequest } from '../../store/verification/scenarios/clients.ts';
-import { storeTrial } from '../../store/verification/scenarios/system.ts';
-import { ScenarioError } from './fields.ts';
-import { parseScenario } from './parse.ts';
+import { ScenarioError } from '../../lab/scenarios/fields.ts';
+import { parseScenario } from '../../lab/scenarios/parse.ts';
+import type { ClientRequest } from './scenarios/clients.ts';
+import { storeTrial } from './scenarios/system.ts';
 
 function store(more: string): string {
   return `{\n  "system": "store",\n  "nodes": 3,\n${more}}`;

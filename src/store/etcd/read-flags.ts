@@ -1,7 +1,8 @@
 /** Reads etcd's settings from the command line, the environment or the config file, with etcd's precedence. */
+
+import { UsageError } from '../../cli/command.ts';
+import type { Terminal } from '../../cli/terminal.ts';
 import { nearest } from '../../kernel/nearest.ts';
-import { UsageError } from '../command.ts';
-import type { Terminal } from '../terminal.ts';
 import { FlagValues } from './flag-values.ts';
 import { OBSOLETE_FLAGS, SPELLINGS, typeOf } from './flags.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualTimers } from '../../store/server/memory/timers.fixture.ts';
-import { CHECK_MS, MemoryGovernor, QUIET_MS } from './memory-governor.ts';
+import { CHECK_MS, MemoryGovernor, QUIET_MS } from './governor.ts';
+import { ManualTimers } from './timers.fixture.ts';
 
 const MIB = 2 ** 20;
 const COLLECTION_MS = 50;

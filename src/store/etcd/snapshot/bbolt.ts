@@ -9,7 +9,7 @@
  * It reads the little-endian layout, which every platform of etcd but s390x writes.
  */
 import type { FileHandle } from 'node:fs/promises';
-import { bytesAt } from '../../../../runtimes/host/read-at.ts';
+import { bytesAt } from '../../../runtimes/host/read-at.ts';
 
 export class BboltError extends Error {
   override readonly name = 'BboltError';

@@ -1,13 +1,13 @@
 /** Decodes the buckets of etcd's database (`server/storage/schema` in etcd). They are the same in etcd 3.4 to 3.6. */
-import { Permission, UserOptions } from '../../../api/auth_pb.ts';
-import { read, TEXT } from '../../../api/codec.ts';
-import { KeyValue } from '../../../api/kv_pb.ts';
-import { beginReading } from '../../../api/wire.ts';
-import { compareRanges, noUsers, type Users } from '../../../machine/auth/users.ts';
-import { TTL_SECONDS_MAX, TTL_SECONDS_MIN } from '../../../machine/lease/leases.ts';
-import { EMPTY_REVISION } from '../../../machine/mvcc/versions.ts';
-import { isBcryptHash } from '../../../server/services/auth/passwords.ts';
-import type { RestoreRecord } from '../source.ts';
+import { Permission, UserOptions } from '../../api/auth_pb.ts';
+import { read, TEXT } from '../../api/codec.ts';
+import { KeyValue } from '../../api/kv_pb.ts';
+import { beginReading } from '../../api/wire.ts';
+import { compareRanges, noUsers, type Users } from '../../machine/auth/users.ts';
+import { TTL_SECONDS_MAX, TTL_SECONDS_MIN } from '../../machine/lease/leases.ts';
+import { EMPTY_REVISION } from '../../machine/mvcc/versions.ts';
+import type { RestoreRecord } from '../../server/maintenance/restore-source.ts';
+import { isBcryptHash } from '../../server/services/auth/passwords.ts';
 import { type Bbolt, type BboltEntry, BboltError } from './bbolt.ts';
 
 /** A revision is stored as main: u64, '_', sub: u64, big-endian. A tombstone's key has a 't' after that. */

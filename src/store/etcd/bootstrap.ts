@@ -1,15 +1,15 @@
 /** Decides from the data directory and the `initial-*` flags whether a member restarts, founds a cluster or joins one. */
 import { lookup } from 'node:dns/promises';
 import { setTimeout } from 'node:timers/promises';
+import { CommandFailure } from '../../cli/command.ts';
 import type { NodeId } from '../../kernel/address.ts';
 import { shellLine } from '../../kernel/shell.ts';
 import type { Identity } from '../../runtimes/host/directory/directory.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { Credentials } from '../../runtimes/host/tls/credentials.ts';
-import { ownerAfterMigration } from '../../store/migrations/index.ts';
-import type { MemberOptions } from '../../store/server/index.ts';
-import type { MembersPage } from '../../store/server/services/http/members.ts';
-import { CommandFailure } from '../command.ts';
+import { ownerAfterMigration } from '../migrations/index.ts';
+import type { MemberOptions } from '../server/index.ts';
+import type { MembersPage } from '../server/services/http/members.ts';
 import type { EtcdConfig } from './config.ts';
 import type { FlagValues } from './flag-values.ts';
 import { type InitialCluster, initialClusterIfValid, nodeIdOf, parseInitialCluster } from './initial-cluster.ts';

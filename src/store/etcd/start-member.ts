@@ -1,39 +1,40 @@
 /** Runs a member as etcd's flags describe it. */
+
+import { CommandFailure, UsageError } from '../../cli/command.ts';
+import { createEtcdLog } from '../../cli/etcd/log.ts';
+import { notifyReady } from '../../cli/etcd/systemd.ts';
+import { consoleModeFromEnvironment } from '../../cli/flags/console.ts';
+import { parseMemory } from '../../cli/flags/memory.ts';
+import { onStartError, runUntilStopped, tuneGarbageCollector } from '../../cli/processes/member-process.ts';
+import type { Terminal } from '../../cli/terminal.ts';
 import { asError } from '../../kernel/realms.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import { isLoopback } from '../../runtimes/host/net/endpoint.ts';
 import type { ServerTls } from '../../runtimes/host/tls/tls.ts';
-import { checkPort } from '../../store/admin/ports.ts';
-import type { MemberStatus } from '../../store/api/member-status.ts';
-import { acceptAnyHost, type HostCheck, hostCheck, onlyForWebPages } from '../../store/api/security/host-check.ts';
-import { memberConsole } from '../../store/client/console/member.ts';
-import { checkAdvertised } from '../../store/machine/member-checks.ts';
-import { createSiteServer } from '../../store/server/client-server.ts';
-import { createMemberServer } from '../../store/server/etcd.ts';
+import { checkPort } from '../admin/ports.ts';
+import type { MemberStatus } from '../api/member-status.ts';
+import { acceptAnyHost, type HostCheck, hostCheck, onlyForWebPages } from '../api/security/host-check.ts';
+import { memberConsole } from '../client/console/member.ts';
+import { checkAdvertised } from '../machine/member-checks.ts';
+import { createSiteServer } from '../server/client-server.ts';
+import { createMemberServer } from '../server/etcd.ts';
 import {
   ForeignClusterError,
   LostDataError,
   RemovedAsLostError,
   RemovedError,
   salvageAdvice,
-} from '../../store/server/member/errors.ts';
-import { publish } from '../../store/server/member/publish.ts';
-import { membersSite } from '../../store/server/services/http/members.ts';
-import { type MemberConsole, publicSite } from '../../store/server/services/http/site.ts';
-import { type Listener, type ServerParts, startServer } from '../../store/server/start.ts';
-import { listen } from '../../store/server/transport/listener.ts';
-import { CommandFailure, UsageError } from '../command.ts';
-import { consoleModeFromEnvironment } from '../flags/console.ts';
-import { parseMemory } from '../flags/memory.ts';
-import { onStartError, runUntilStopped, tuneGarbageCollector } from '../processes/member-process.ts';
-import type { Terminal } from '../terminal.ts';
+} from '../server/member/errors.ts';
+import { publish } from '../server/member/publish.ts';
+import { membersSite } from '../server/services/http/members.ts';
+import { type MemberConsole, publicSite } from '../server/services/http/site.ts';
+import { type Listener, type ServerParts, startServer } from '../server/start.ts';
+import { listen } from '../server/transport/listener.ts';
 import { bootstrap } from './bootstrap.ts';
 import { type EtcdConfig, parseConfig } from './config.ts';
 import { checkEtcdDirectory, checkParentDirectory } from './etcd-data.ts';
 import type { FlagValues } from './flag-values.ts';
 import { initialClusterIfValid } from './initial-cluster.ts';
-import { createEtcdLog } from './log.ts';
-import { notifyReady } from './systemd.ts';
 import { explainCertificates, loadTls } from './tls.ts';
 import { formatUrl, type Url } from './urls.ts';
 

@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { PerformanceObserver, performance } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { nextTurn } from '../../runtimes/host/time.ts';
-import { MEMORY_BYTES_DEFAULT } from '../../store/api/memory-setting.ts';
+import { nextTurn } from '../../../runtimes/host/time.ts';
+import { MEMORY_BYTES_DEFAULT } from '../../api/memory-setting.ts';
 import { releaseDataFilePages, trimMalloc } from './glibc.ts';
-import type { ProcessMemory } from './memory-governor.ts';
+import type { ProcessMemory } from './governor.ts';
 
 /** Share of the limit for V8's young generation, and the size to which it grows by default. */
 const YOUNG_SHARE = 1 / 16;

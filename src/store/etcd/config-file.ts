@@ -1,7 +1,7 @@
 /** Reads the YAML file of etcd's `--config-file`. */
-import { UsageError } from '../command.ts';
-import { SCRIPT_BYTES_MAX } from '../input/files.ts';
-import { readText } from '../input/text-input.ts';
+import { UsageError } from '../../cli/command.ts';
+import { SCRIPT_BYTES_MAX } from '../../cli/input/files.ts';
+import { readText } from '../../cli/input/text-input.ts';
 import { FlagValues } from './flag-values.ts';
 import { type FlagName, SPELLINGS, typeOf } from './flags.ts';
 import { parseGoInteger } from './go-values.ts';

@@ -1,11 +1,12 @@
 /** Validates etcd's flags, and applies etcd's defaults. TLS is in `tls.ts`, and the `initial-*` flags in `bootstrap.ts`. */
+
+import { UsageError } from '../../cli/command.ts';
 import { isWildcard, type Scheme } from '../../runtimes/host/net/endpoint.ts';
-import type { RetentionPolicy } from '../../store/api/member-status.ts';
-import { allowedHostsProblem } from '../../store/api/security/allowed-hosts.ts';
-import { DEFAULT_REQUEST_LIMITS, HIGHEST_REQUEST_LIMITS } from '../../store/machine/validate.ts';
-import type { MemberOptions } from '../../store/server/index.ts';
-import { advertisedHosts } from '../../store/server/transport/udp/advertised-hosts.ts';
-import { UsageError } from '../command.ts';
+import type { RetentionPolicy } from '../api/member-status.ts';
+import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
+import { DEFAULT_REQUEST_LIMITS, HIGHEST_REQUEST_LIMITS } from '../machine/validate.ts';
+import type { MemberOptions } from '../server/index.ts';
+import { advertisedHosts } from '../server/transport/udp/advertised-hosts.ts';
 import type { FlagValues } from './flag-values.ts';
 import { FEATURE_GATES, type FlagName } from './flags.ts';
 import { parseGoBoolean, parseGoDuration } from './go-values.ts';

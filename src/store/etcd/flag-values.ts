@@ -1,4 +1,4 @@
-import { UsageError } from '../command.ts';
+import { UsageError } from '../../cli/command.ts';
 import { FLAG_NAMES, type FlagName, type FlagType, typeOf } from './flags.ts';
 import { parseGoBoolean, parseGoDuration, parseGoInteger } from './go-values.ts';
 

@@ -1,6 +1,6 @@
+import { UsageError } from '../../cli/command.ts';
 import type { NodeId } from '../../kernel/address.ts';
 import { formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
-import { UsageError } from '../command.ts';
 import type { EtcdConfig } from './config.ts';
 import type { FlagValues } from './flag-values.ts';
 import { formatUrl, parseUrl, type Url } from './urls.ts';

@@ -1,11 +1,11 @@
 import { get } from 'node:http';
+import { collectLimited } from '../../cli/input/files.ts';
 import { errorMessage } from '../../kernel/realms.ts';
 import { isObject } from '../../lab/located-json/parts.ts';
 import { formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { Credentials } from '../../runtimes/host/tls/credentials.ts';
 import { dial, onTlsFailure } from '../../runtimes/host/tls/tls.ts';
-import { MEMBERS_PATH, type MembersPage } from '../../store/server/services/http/members.ts';
-import { collectLimited } from '../input/files.ts';
+import { MEMBERS_PATH, type MembersPage } from '../server/services/http/members.ts';
 import { formatUrl, type Url } from './urls.ts';
 
 const TIMEOUT_MS = 3_000;

@@ -7,8 +7,8 @@ import { type Users, usersRowV6 } from '../../machine/auth/users.ts';
 import { LEASE_PREFIX, leaseRow } from '../../machine/lease/leases.ts';
 import { ROWS, rowKey, rowPosition } from '../../machine/mvcc/row.ts';
 import type { Page } from '../../machine/portable-state.ts';
-import { type Backup, BackupError, type OnProgress, readPages } from '../../server/maintenance/backup-file.ts';
-import type { InitialState } from '../../server/maintenance/initial-state.ts';
+import { type Backup, BackupError, type OnProgress, readPages } from './backup-file.ts';
+import type { InitialState } from './initial-state.ts';
 
 export type RestoreRecord =
   /**

@@ -4,8 +4,8 @@
  */
 import type { Stats } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { WireError } from '../../../api/wire.ts';
-import { LEASES_MAX } from '../../../machine/lease/leases.ts';
+import { WireError } from '../../api/wire.ts';
+import { LEASES_MAX } from '../../machine/lease/leases.ts';
 import {
   BackupError,
   BLOCK_BYTES,
@@ -14,8 +14,8 @@ import {
   damaged,
   type OnProgress,
   verifyChecksum,
-} from '../../../server/maintenance/backup-file.ts';
-import type { RestoreRecord, RestoreSource } from '../source.ts';
+} from '../../server/maintenance/backup-file.ts';
+import type { RestoreRecord, RestoreSource } from '../../server/maintenance/restore-source.ts';
 import { Bbolt, BboltError } from './bbolt.ts';
 import { isEtcdDatabase, readLeases, readStorageVersion, readUsers, readVersions, scanRevision } from './schema.ts';
 

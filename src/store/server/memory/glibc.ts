@@ -1,7 +1,7 @@
 /** Returns memory to Linux through calls for which Node has no binding. Does nothing without glibc or the optional package koffi. */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { nextTurn } from '../../runtimes/host/time.ts';
+import { nextTurn } from '../../../runtimes/host/time.ts';
 
 /** The part of koffi that calls a C function. */
 interface Koffi {

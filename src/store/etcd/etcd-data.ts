@@ -1,15 +1,15 @@
 /** Keeps a member from starting empty beside existing data, which its clients would see as the loss of every key. */
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import type { Arguments } from '../../cli/arguments.ts';
+import { CommandFailure } from '../../cli/command.ts';
+import { programName } from '../../cli/program-name.ts';
+import type { Terminal } from '../../cli/terminal.ts';
 import { errorMessage } from '../../kernel/realms.ts';
 import { flagWords, shellLine } from '../../kernel/shell.ts';
 import { IDENTITY_FILE, ownerOf } from '../../runtimes/host/directory/directory.ts';
 import { checkLookAlike } from '../../runtimes/host/directory/look-alike.ts';
 import { isMissing } from '../../runtimes/host/disk.ts';
-import type { Arguments } from '../arguments.ts';
-import { CommandFailure } from '../command.ts';
-import { programName } from '../program-name.ts';
-import type { Terminal } from '../terminal.ts';
 import type { EtcdConfig } from './config.ts';
 import type { FlagValues } from './flag-values.ts';
 import { initialClusterIfValid, nodeIdOf } from './initial-cluster.ts';

@@ -8,8 +8,8 @@
  *     watching   A one-shot timer, armed again until the process has been quiet for a while. Near the limit, it collects.
  *     releasing  Drops the member's caches, shrinks the heap and returns free memory. Then the governor is idle again.
  */
-import type { Log } from '../../runtimes/host/log.ts';
-import type { Environment } from '../../store/server/environment.ts';
+import type { Log } from '../../../runtimes/host/log.ts';
+import type { Environment } from '../environment.ts';
 
 export const CHECK_MS = 100;
 /** A release makes the next burst of load about a quarter slower, so it must not happen in every short pause. */
