@@ -313,8 +313,8 @@ export class Node<A extends ArmedTimer = ArmedTimer> {
    * records.
    */
   #respawn(found: Found): Found['records'] {
-    const nursery = this.#spawner;
-    if (nursery === null) return found.records;
+    const spawner = this.#spawner;
+    if (spawner === null) return found.records;
     const records = new Map<string, Iterable<unknown>>();
     const births: Birth[] = [];
     for (const [name, all] of found.records) {
@@ -322,40 +322,40 @@ export class Node<A extends ArmedTimer = ArmedTimer> {
       if (isBirth(first)) births.push(first);
       if (first !== undefined) records.set(name, isBirth(first) ? later : all);
     }
-    const storages = new Set(nursery.storages());
+    const storages = new Set(spawner.storages());
     this.offspring = offspringOf(found.life(), births, storages);
     for (const birth of births) {
       storages.delete(birth.storage);
-      nursery.onSpawned(this.#createChild(birth, this.offspring, nursery), birth, false);
+      spawner.onSpawned(this.#createChild(birth, this.offspring, spawner), birth, false);
     }
-    for (const storage of storages) if (storageNumber(storage) !== null) nursery.erase(storage);
+    for (const storage of storages) if (storageNumber(storage) !== null) spawner.erase(storage);
     return records;
   }
 
   #spawnOrRetire(caller: Resident<A>, effect: Extract<Effect, { type: 'spawn' | 'retire' }>): void {
-    const [offspring, nursery] = [this.offspring, this.#spawner];
-    if (offspring === null || nursery === null) throw cannotSpawn(this.id, effect.name);
+    const [children, spawner] = [this.offspring, this.#spawner];
+    if (children === null || spawner === null) throw cannotSpawn(this.id, effect.name);
     const resident = this.residents.get(effect.name);
     if (resident?.birth === null) {
       throw new Error(
         `${caller.address} cannot ${effect.type} '${effect.name}': that name belongs to a permanent process of the node's definition`,
       );
     }
-    if (effect.type === 'spawn' && resident === undefined) this.#spawn(effect, offspring, nursery);
-    if (effect.type === 'retire' && resident !== undefined) this.#retire(resident, offspring, nursery);
+    if (effect.type === 'spawn' && resident === undefined) this.#spawn(effect, children, spawner);
+    if (effect.type === 'retire' && resident !== undefined) this.#retire(resident, children, spawner);
     // The caller's later messages must wait until the latest spawn or retirement is durable. That holds even if this
     // call was a no-op: the log record that made it a no-op could still be lost in a crash.
-    caller.written = Math.max(caller.written, offspring.written);
+    caller.written = Math.max(caller.written, children.written);
   }
 
-  #spawn({ name, argument }: Pick<Birth, 'name' | 'argument'>, offspring: Offspring, nursery: Nursery<A>): void {
-    offspring.count += 1;
-    const birth: Birth = { type: 'birth', name, argument: clone(argument), storage: numberedStorage(offspring.count) };
-    offspring.births.set(name, birth);
-    const resident = this.#createChild(birth, offspring, nursery);
+  #spawn({ name, argument }: Pick<Birth, 'name' | 'argument'>, children: Offspring, spawner: Nursery<A>): void {
+    children.count += 1;
+    const birth: Birth = { type: 'birth', name, argument: clone(argument), storage: numberedStorage(children.count) };
+    children.births.set(name, birth);
+    const resident = this.#createChild(birth, children, spawner);
     this.#perform(resident, { type: 'checkpoint', records: [] });
-    offspring.written = resident.written;
-    nursery.onSpawned(resident, birth, true);
+    children.written = resident.written;
+    spawner.onSpawned(resident, birth, true);
     this.give(resident, { type: 'start' });
   }
 
@@ -363,13 +363,13 @@ export class Node<A extends ArmedTimer = ArmedTimer> {
     return this.settle(birth.name, processOfBirth(definition, birth, { node: this.id, life }, storage));
   }
 
-  #retire(resident: Resident<A>, offspring: Offspring, nursery: Nursery<A>): void {
-    offspring.births.delete(resident.name);
-    offspring.written = this.#runtime.write(resident, { type: 'checkpoint', records: [] });
+  #retire(resident: Resident<A>, children: Offspring, spawner: Nursery<A>): void {
+    children.births.delete(resident.name);
+    children.written = this.#runtime.write(resident, { type: 'checkpoint', records: [] });
     this.#terminate(resident);
-    nursery.onRetired(resident);
-    if (offspring.written <= this.#durable) nursery.erase(resident.storage);
-    else offspring.remains.push({ after: offspring.written, storage: resident.storage });
+    spawner.onRetired(resident);
+    if (children.written <= this.#durable) spawner.erase(resident.storage);
+    else children.remains.push({ after: children.written, storage: resident.storage });
   }
 
   #terminate(resident: Resident<A>): void {

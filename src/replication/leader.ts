@@ -5,7 +5,16 @@ import { batchOf, CommandSet, commandsOf } from './batch.ts';
 import type { Candidate } from './election.ts';
 import { commandBytes, NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
 import { everyone, isAcceptQuorum, type Membership } from './membership.ts';
-import type { Abdicate, Accept, Accepted, Command, Heartbeat, HeartbeatAck, Request, Value } from './messages.ts';
+import type {
+  Accept,
+  Accepted,
+  Command,
+  Heartbeat,
+  HeartbeatAck,
+  Request,
+  TransferLeadership,
+  Value,
+} from './messages.ts';
 import { untilBeatMs } from './node-heartbeat.ts';
 import { driftFactor, LEASE_MS_MAX } from './options.ts';
 import type { Replica } from './replica.ts';
@@ -72,7 +81,7 @@ export interface Term {
   /**
    * Leadership transfer that was requested while `isWaiting` and starts once earlier leaders' leases expire, or null.
    */
-  pendingTransfer: Abdicate | null;
+  pendingTransfer: TransferLeadership | null;
   /** Lease length that heartbeats request. Invariant: `leaseMs <= LEASE_MS_MAX`. */
   leaseMs: number;
   /** Invariant: every slot with `chosen < slot < nextSlot` is in `proposals`. */

@@ -145,6 +145,8 @@ export type Wake = { readonly type: 'wake' };
  * A quiescent replica sends no heartbeats, so it asks its node's heartbeat process (`Pulse`) to monitor these nodes for
  * it. Replaces the replica's previous subscription.
  */
+export type HeartbeatSubscription = Vigil;
+/** The public type `PulseMessage` lists the subscription under its name on the wire. */
 export type Vigil = {
   readonly type: 'vigil';
   readonly leader?: NodeId;
@@ -278,7 +280,9 @@ export type MembershipChanged = {
 };
 
 /** Asks the leader to transfer leadership, for example before a shutdown. `heir` names the transferee. */
-export type Abdicate = { readonly type: 'abdicate'; readonly heir?: NodeId };
+export type TransferLeadership = Abdicate;
+/** The public type `PaxosMessage` lists the request under its name on the wire. */
+type Abdicate = { readonly type: 'abdicate'; readonly heir?: NodeId };
 
 /** Asks the replica to flush now, for example before a shutdown, so that the next start has no log to replay. */
 export type Settle = { readonly type: 'settle' };

@@ -1,7 +1,7 @@
 import { type Address, address, type NodeId, nodeOf } from '../kernel/address.ts';
 import { type Boot, Process } from '../kernel/process.ts';
 import { FailureDetector } from './failure-detector.ts';
-import type { Alive, Disconnected, Silent, Vigil, Wake } from './messages.ts';
+import type { Alive, Disconnected, HeartbeatSubscription, Silent, Vigil, Wake } from './messages.ts';
 import type { Timing } from './options.ts';
 
 /** Process name of the node heartbeat process (`Pulse`), which every node with quiescent replicas runs. */
@@ -29,7 +29,7 @@ interface Peer {
 }
 
 const OWED_BEATS = 40;
-const NO_SUBSCRIPTION: Vigil = { type: 'vigil' };
+const NO_SUBSCRIPTION: HeartbeatSubscription = { type: 'vigil' };
 
 /**
  * The node heartbeat process. It exchanges one heartbeat per pair of nodes on behalf of all quiescent replicas, however
@@ -45,7 +45,7 @@ export class Pulse extends Process<PulseMessage, 'beat'> {
   /**
    * Has an entry for every local replica, so that active replicas are also notified of closed connections. @internal
    */
-  readonly subscriptions: Map<Address, Vigil> = new Map();
+  readonly subscriptions: Map<Address, HeartbeatSubscription> = new Map();
 
   constructor({ life, timing }: Pick<Boot, 'life'> & { readonly timing: Timing }) {
     super();
@@ -60,7 +60,7 @@ export class Pulse extends Process<PulseMessage, 'beat'> {
       for (const replica of this.subscriptions.keys()) this.send(replica, message);
   }
 
-  private onSubscription(replica: Address, subscription: Vigil): void {
+  private onSubscription(replica: Address, subscription: HeartbeatSubscription): void {
     for (const set of this.setsOf(this.subscriptions.get(replica) ?? NO_SUBSCRIPTION)) set.delete(replica);
     this.subscriptions.set(replica, subscription);
     for (const set of this.setsOf(subscription)) set.add(replica);
@@ -105,7 +105,7 @@ export class Pulse extends Process<PulseMessage, 'beat'> {
     }
   }
 
-  private setsOf({ leader, followers = [], missing = [] }: Vigil): Set<Address>[] {
+  private setsOf({ leader, followers = [], missing = [] }: HeartbeatSubscription): Set<Address>[] {
     if (leader !== undefined) return [this.peer(leader).leads];
     return followers.map((node) => (missing.includes(node) ? this.peer(node).isMissedBy : this.peer(node).follows));
   }

@@ -16,7 +16,7 @@ import { type Ballot, isSameBallot, NO_BALLOT } from './ballot.ts';
 import type { Term } from './leader.ts';
 import { NO_SLOT, type Slot } from './log.ts';
 import { everyone, isAcceptQuorum } from './membership.ts';
-import type { Heartbeat, HeartbeatAck, PaxosMessage, ReplicaTimer, Silent, Vigil } from './messages.ts';
+import type { Heartbeat, HeartbeatAck, HeartbeatSubscription, PaxosMessage, ReplicaTimer, Silent } from './messages.ts';
 import { PULSE } from './node-heartbeat.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
@@ -150,7 +150,7 @@ export class Quiescence extends Role {
     return !isExecuting && !isReading && catchUp.receiving === null && replica.mayRest();
   }
 
-  subscribe(over: Omit<Vigil, 'type'>): void {
+  subscribe(over: Omit<HeartbeatSubscription, 'type'>): void {
     this.send(address(nodeOf(this.self), PULSE), { type: 'vigil', ...over }, EARLY);
   }
 

@@ -82,14 +82,14 @@ function nodeAt(node: NodeId, scene: Scene): NodeState {
 }
 
 function withChildren(state: NodeState, node: NodeId, { replay }: Scene): NodeState {
-  const offspring = offspringOf(replay.life(node), replay.births(node), state.storages.keys());
+  const children = offspringOf(replay.life(node), replay.births(node), state.storages.keys());
   const records = new Map(state.records);
-  for (const [name, birth] of offspring.births) records.set(name, [birth, ...(records.get(name) ?? [])]);
+  for (const [name, birth] of children.births) records.set(name, [birth, ...(records.get(name) ?? [])]);
   const flushes = state.flushes.map((flush) => {
-    const birth = offspring.births.get(flush.process);
+    const birth = children.births.get(flush.process);
     return birth === undefined ? flush : { ...flush, storage: birth.storage };
   });
-  return { ...state, records, flushes, ...(state.up && { offspring }) };
+  return { ...state, records, flushes, ...(state.up && { offspring: children }) };
 }
 
 function recordsOf(last: Written | null): readonly unknown[] {

@@ -37,13 +37,13 @@ export class TestNode {
   #exited: Promise<number | null> = Promise.resolve(null);
   #complaints = '';
 
-  constructor({ name, client, calls }: Doors, directory: string, flags: readonly string[]) {
+  constructor({ name, client, calls }: Listeners, directory: string, flags: readonly string[]) {
     this.name = name;
     this.client = client;
     this.calls = { host: '127.0.0.1', port: calls };
     this.directory = directory;
-    const doors = ['--client', client, ...(TestNode.servesCalls ? ['--request-reply', `${calls}`] : [])];
-    this.#flags = ['serve', '--name', name, '--data', directory, ...doors, ...flags];
+    const listeners = ['--client', client, ...(TestNode.servesCalls ? ['--request-reply', `${calls}`] : [])];
+    this.#flags = ['serve', '--name', name, '--data', directory, ...listeners, ...flags];
   }
 
   get isRunning(): boolean {
@@ -254,13 +254,13 @@ async function acquainted(nodes: readonly TestNode[]): Promise<void> {
   }
 }
 
-interface Doors {
+interface Listeners {
   readonly name: string;
   readonly client: string;
   readonly calls: number;
 }
 
-interface Place extends Doors {
+interface Place extends Listeners {
   readonly peerPort: number;
 }
 

@@ -91,11 +91,11 @@ describe('etcdctl, through a follower of a cluster of three', { skip: missing },
     const given = await etcdctl([...everyone, 'defrag']);
     for (const address of cluster.endpoints)
       assert(given.includes(`Finished defragmenting etcd member[http://${address}]`));
-    const heir = await cluster.follower();
-    const { memberId = 0n } = (await heir.status()) ?? {};
+    const transferee = await cluster.follower();
+    const { memberId = 0n } = (await transferee.status()) ?? {};
     assert.match(await etcdctl([...everyone, 'move-leader', memberId.toString(16)]), /^Leadership transferred from/);
-    assert.equal(await cluster.leader(), heir);
-    const flags = ['--endpoints', heir.client];
+    assert.equal(await cluster.leader(), transferee);
+    const flags = ['--endpoints', transferee.client];
     const refused = await execute('etcdctl', [...flags, 'move-leader', 'dead'], { env: { ETCDCTL_API: '3' } });
     assert.match(refused.stderr, /etcdserver: bad leader transferee/);
   });

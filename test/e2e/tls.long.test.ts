@@ -32,8 +32,8 @@ const skip = isEtcdMissing;
 
 function node(name: string, port: number | undefined, more: readonly string[]): TestNode {
   const secured = [...flagsOf(filesOf(`live/${name}`)), '--client-cert-auth', '--request-reply-key', path('secret')];
-  const doors = { name, client: `127.0.0.1:${ports.pop()}`, calls: ports.pop() ?? 0 };
-  return new TestNode(doors, path(name), [...secured, '--peer', `127.0.0.1:${port}`, ...more]);
+  const listeners = { name, client: `127.0.0.1:${ports.pop()}`, calls: ports.pop() ?? 0 };
+  return new TestNode(listeners, path(name), [...secured, '--peer', `127.0.0.1:${port}`, ...more]);
 }
 
 const etcdctl = (files: TlsOptions, ...typed: string[]) =>
@@ -82,9 +82,9 @@ test('without a certificate, or with a wrong one, every listener refuses the con
     assert.doesNotMatch(await impersonate(peer, {}, 'ca' in files ? new Credentials(files) : null), /hello|refused/);
   }
   assert.match(await impersonate(peer, { cluster: 'a' }, new Credentials(client)), /is not a member certificate/);
-  for (const door of ['clients', 'members'])
+  for (const listener of ['clients', 'members'])
     for (const why of ['it does not speak TLS', 'it presented no certificate', 'its certificate is not signed by'])
-      await a.complaint(new RegExp(`for ${door}: ${why}`));
+      await a.complaint(new RegExp(`for ${listener}: ${why}`));
 });
 
 test('all certificates and their authority are replaced while a client writes, and no write fails', async () => {

@@ -65,11 +65,11 @@ const COMPRESSED = Buffer.from('7a8cf1e3c2e5f23a6ba0ab90f4ffbe', 'hex');
 
 export async function fuzzGrpc(random: Random, saw: (outcome: string) => void): Promise<void> {
   const member = await startMember({ name: 'a', directory: null, cluster: null, onFailed: assert.ifError });
-  const door = createMemberServer(member);
+  const listener = createMemberServer(member);
   const [bystander, callers] = [new RawCaller(), Array.from({ length: CALLERS }, () => new RawCaller())];
   try {
     await member.call(put(KEY, KEY));
-    for (const { socket } of [bystander, ...callers]) door.accept(socket as Socket);
+    for (const { socket } of [bystander, ...callers]) listener.accept(socket as Socket);
     await bystander.send(GREETING, begin(1, callHeaders(kvService.put.path)));
     for (const caller of callers) for (const piece of cut(random, conversation(random))) await caller.send(piece);
     await bystander.send(frame(DATA, END_STREAM, 1, message(kvService.put.request.encode(put(KEY, KEY)))));
@@ -78,7 +78,7 @@ export async function fuzzGrpc(random: Random, saw: (outcome: string) => void): 
     for (const outcome of callers.flatMap(outcomesOf)) saw(outcome);
   } finally {
     for (const { socket } of [bystander, ...callers]) socket.destroy();
-    await door.close();
+    await listener.close();
     await member.close();
   }
 }

@@ -39,19 +39,20 @@ const POINTED = [
 
 export async function fuzzNative(random: Random, saw: (outcome: string) => void): Promise<void> {
   const member = await startMember({ name: 'a', directory: null, cluster: null, onFailed: assert.ifError });
-  const door = createMemberServer(member);
+  const listener = createMemberServer(member);
   const drawn = fc.sample(REQUESTS, { seed: random.integer(2 ** 31), numRuns: 40 });
   const request = (): StoreRequest => random.pick(random.chance(0.3) ? POINTED : drawn);
   try {
     await member.call(put(KEY, KEY));
-    const bystander = new RawClient(door.accept);
+    const bystander = new RawClient(listener.accept);
     const session = await bystander.open();
-    for (let count = 0; count < CLIENTS; count += 1) await converse(random, new RawClient(door.accept), request, saw);
-    for (const outcome of await makeUpOutcomes(random, door, request)) saw(`tell, ${outcome}`);
+    for (let count = 0; count < CLIENTS; count += 1)
+      await converse(random, new RawClient(listener.accept), request, saw);
+    for (const outcome of await makeUpOutcomes(random, listener, request)) saw(`tell, ${outcome}`);
     await bystander.sendMessages(['execute', session, 1, 0, StoreRequest.encode(put(KEY, KEY))]);
     assert.equal(kindOf((await bystander.first('reply'))[3]), 'put', 'who keeps the rules is served');
   } finally {
-    await door.close();
+    await listener.close();
     await member.close();
   }
 }
@@ -85,10 +86,14 @@ function kindOf(answer: unknown): string {
   return answer instanceof Uint8Array ? StoreResponse.decode(answer).type : 'long or gone';
 }
 
-async function makeUpOutcomes(random: Random, door: ConnectionServer, request: () => StoreRequest): Promise<string[]> {
+async function makeUpOutcomes(
+  random: Random,
+  listener: ConnectionServer,
+  request: () => StoreRequest,
+): Promise<string[]> {
   const { path, request: codec } = nativeService.tell;
   const caller = new RawCaller();
-  door.accept(caller.socket as Socket);
+  listener.accept(caller.socket as Socket);
   await caller.send(GREETING);
   for (let id = 1; id < 2 * TELLS; id += 2) {
     const drawn = request();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address, type NodeId, Random } from '../../src/kernel/index.ts';
 import { membershipOf, PULSE, Replica } from '../../src/protocols/index.ts';
-import type { Vigil } from '../../src/replication/messages.ts';
+import type { HeartbeatSubscription } from '../../src/replication/messages.ts';
 import { Quiescence } from '../../src/replication/quiescence.ts';
 import type { Consequences } from '../../src/replication/state-machine.ts';
 import { linksBetween } from '../../src/runtimes/sim/faults.ts';
@@ -137,7 +137,7 @@ test('node heartbeats replace a lost leader of an idle group, but only for follo
 
 test('a follower that missed a write while quiescent catches up, unless its leader forgets who is behind', () => {
   class Forgetful extends Quiescence {
-    override subscribe(over: Omit<Vigil, 'type'>): void {
+    override subscribe(over: Omit<HeartbeatSubscription, 'type'>): void {
       super.subscribe({ ...over, missing: [] });
     }
   }

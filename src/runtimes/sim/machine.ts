@@ -75,7 +75,7 @@ export class Machine implements Runtime<PendingTimer> {
     this.disk = new Disk(id, engine);
     this.#definition = engine.determinism.definition(definition);
     this.#engine = engine;
-    this.node = new Node(id, this, this.#nursery());
+    this.node = new Node(id, this, this.#createSpawner());
     this.#timers = new Timers(timeOf(clock, engine), (armed) => this.#onTimerDue(armed));
     this.#context = { self: address(id), now: 0, choose: engine.choose };
   }
@@ -124,7 +124,7 @@ export class Machine implements Runtime<PendingTimer> {
     this.#engine.processes = null;
   }
 
-  #nursery(): Nursery<PendingTimer> {
+  #createSpawner(): Nursery<PendingTimer> {
     const [engine, node] = [this.#engine, this.id];
     return {
       definition: this.#definition,

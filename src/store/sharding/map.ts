@@ -19,7 +19,7 @@ export const BOUND_BYTES_MAX = 1_024;
 
 /**
  * A split in progress. `kept` is the shard that the source group will own afterwards, and `heirs` are the new shards
- * that take over the source's other keys.
+ * that take over the source's other keys. The overview reply sends this type verbatim, so its field names are fixed.
  */
 export interface Split {
   readonly kept: Shard;

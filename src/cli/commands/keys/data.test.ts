@@ -174,7 +174,7 @@ test('keys and leases go from an etcd through directories and a server back to i
 });
 
 test(
-  'either door raises NOSPACE beyond the quota, which outlasts a restart and ends as in etcd',
+  'either protocol raises NOSPACE beyond the quota, which outlasts a restart and ends as in etcd',
   withEtcd,
   async () => {
     const options = { directory: newPath(), quotaBytes: 10_000 };

@@ -337,7 +337,7 @@ function withRemedy(
   client: Endpoint,
   given: Arguments,
 ): Error {
-  const joinAddress = 'door' in error && typeof error.door === 'string' ? error.door : '';
+  const joinAddress = 'joinAddress' in error && typeof error.joinAddress === 'string' ? error.joinAddress : '';
   if (joinAddress === '' || listen === undefined) return error;
   let number = 2;
   while (existsSync(`${directory}-${number}`)) number += 1;

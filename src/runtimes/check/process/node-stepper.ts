@@ -197,7 +197,11 @@ class NodeStep implements Runtime<Armed> {
     this.#unsynced = state.unsynced;
     this.#flushes = state.flushes;
     this.#storages = state.storages;
-    this.#node = new Node(environment.node, this, environment.definition.spawn === undefined ? null : this.#nursery());
+    this.#node = new Node(
+      environment.node,
+      this,
+      environment.definition.spawn === undefined ? null : this.#createSpawner(),
+    );
     if (state.offspring !== undefined) this.#node.offspring = clone(state.offspring);
     for (const [name, process] of state.processes) this.#node.settle(name, process);
     for (const set of state.timers) {
@@ -216,7 +220,7 @@ class NodeStep implements Runtime<Armed> {
     for (const resident of this.#node.residents.values()) resident.written = state.written.get(resident.name) ?? 0;
   }
 
-  #nursery(): Nursery<Armed> {
+  #createSpawner(): Nursery<Armed> {
     const { node, definition } = this.#environment;
     return {
       definition,
@@ -294,7 +298,7 @@ class NodeStep implements Runtime<Armed> {
       held,
       flushes: this.#flushes,
       storages: this.#storages,
-      ...(this.#node.offspring !== null && this.#offspring(this.#node.offspring, synced)),
+      ...(this.#node.offspring !== null && this.#childrenState(this.#node.offspring, synced)),
     };
   }
 
@@ -303,11 +307,11 @@ class NodeStep implements Runtime<Armed> {
    * unsynced entry, so this subtracts `synced`, the number of entries that became durable in this step, from every
    * entry number.
    */
-  #offspring(offspring: Offspring, synced: number): Pick<NodeState, 'offspring' | 'written'> {
+  #childrenState(children: Offspring, synced: number): Pick<NodeState, 'offspring' | 'written'> {
     const left = (entry: number): number => Math.max(0, entry - synced);
-    const remains = offspring.remains.map(({ after, storage }) => ({ after: left(after), storage }));
+    const remains = children.remains.map(({ after, storage }) => ({ after: left(after), storage }));
     return {
-      offspring: { ...offspring, written: left(offspring.written), remains },
+      offspring: { ...children, written: left(children.written), remains },
       written: new Map(this.#node.residents.values().map(({ name, written }) => [name, left(written)])),
     };
   }

@@ -32,9 +32,9 @@ export interface RefusalCount {
  */
 const counts = new Map<string, RefusalCount>();
 
-export function countRefusal(door: ListenerKind, reason: RefusalReason): void {
-  const key = `${door} ${reason}`;
-  counts.set(key, { door, reason, count: (counts.get(key)?.count ?? 0) + 1 });
+export function countRefusal(listener: ListenerKind, reason: RefusalReason): void {
+  const key = `${listener} ${reason}`;
+  counts.set(key, { door: listener, reason, count: (counts.get(key)?.count ?? 0) + 1 });
 }
 
 /** Returns the refusal counts since start-up. Combinations that never occurred are omitted. */

@@ -8,11 +8,11 @@ import { shellLine } from '../../../kernel/shell.ts';
 export class LostDataError extends Error {
   readonly code = 'lostData';
   /** Client address of the peer, through which a replacement can join. Empty if the peer serves no clients. */
-  readonly door: string;
+  readonly joinAddress: string;
 
   constructor(member: NodeId, peer: NodeId, reason: string, joinAddress: string) {
     super(`member "${member}" has stopped because peer "${peer}" refuses it: ${reason}`);
-    this.door = joinAddress;
+    this.joinAddress = joinAddress;
   }
 }
 

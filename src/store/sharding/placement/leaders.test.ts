@@ -20,9 +20,9 @@ test('a leader that has learned of its own removal hands over to a voter, and th
 
 test('the leases keep their leader, as each new one gives them their full time again', () => {
   const overview = new PlacedCluster([...'abc']).growBy({ partitions: 5 }).overview();
-  const heirs = planLeaderTransfers(
+  const transferees = planLeaderTransfers(
     { ...overview, groups: overview.groups.map((group) => ({ ...group, leader: 'a' })) },
     new Set(),
   );
-  assert(heirs.size > 0 && !heirs.has(LEASES.group));
+  assert(transferees.size > 0 && !transferees.has(LEASES.group));
 });

@@ -8,10 +8,10 @@ import { FakeMember } from '../../member/fake-member.fixture.ts';
 
 const at = { host: '127.0.0.1', port: 0 };
 const member = new FakeMember();
-const door = await serveEtcd({ member, ...at });
-after(() => door.close());
+const listener = await serveEtcd({ member, ...at });
+after(() => listener.close());
 
-async function get(path: string, { address } = door): Promise<string> {
+async function get(path: string, { address } = listener): Promise<string> {
   const response = await fetch(`http://${address}${path}`);
   return `${response.status} ${await response.text()}`;
 }
@@ -27,7 +27,7 @@ test("a member that is well answers probes in etcd's words", async () => {
   );
   for (const path of ['/readyz/constructor', '/v2/keys', '//'])
     assert.equal(await get(path), '404 404 page not found\n');
-  assert.equal((await fetch(`http://${door.address}/health`, { method: 'POST' })).status, 405);
+  assert.equal((await fetch(`http://${listener.address}/health`, { method: 'POST' })).status, 405);
 });
 
 test('without a leader a member is alive and not ready, and a full one is ready and not healthy', async () => {
@@ -55,7 +55,7 @@ test('an instance that looks for its cluster is alive and not ready', async (t) 
 });
 
 test('HTTP/2 gets the same answers', async () => {
-  const session = connectHttp2(`http://${door.address}`);
+  const session = connectHttp2(`http://${listener.address}`);
   assert.equal(await text(session.request({ ':path': '/livez' })), 'ok\n');
   assert.equal(await text(session.request({ ':path': '/livez', ':method': 'HEAD' })), '');
   session.close();
