@@ -1,7 +1,7 @@
 /**
  * A simple lock built from a transaction, with the two kinds of cluster failure handled separately.
  *
- *     npm run -s coterie -- up                    # in another terminal
+ *     coterie up                    # in another terminal
  *     npm run -s example examples/cluster.ts [endpoints]
  */
 import { compare, connect, op, type Store, UnavailableError, UnknownOutcomeError } from 'coterie';

@@ -2,7 +2,7 @@
  * A distributed cron job. Every instance of a service runs this program against the same store, and each run executes
  * on one of them. This one runs every second and exits after three runs; '0 3 * * *' would run daily at 03:00.
  *
- *     npm run -s coterie -- up                    # in another terminal
+ *     coterie up                    # in another terminal
  *     npm run -s example examples/cron.ts [endpoints]
  */
 import { connect, op } from 'coterie';

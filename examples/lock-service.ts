@@ -1,7 +1,7 @@
 /**
  * A lock service and its clients, to be simulated under every fault at once:
  *
- *     npm run -s coterie -- sim examples/lock-service.ts
+ *     coterie sim examples/lock-service.ts
  */
 import { type Address, address, type NodeDefinition, Process, type Spec } from 'coterie/kernel';
 

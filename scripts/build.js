@@ -98,7 +98,7 @@ async function addSources() {
 /** The overview is the first page of the golden file, which a test keeps equal to what the sources print. */
 function addOverview() {
   const [overview] = readFileSync(join(ROOT, 'src/cli/golden/help.txt'), 'utf8').split(/^-{80}$/m);
-  writeFileSync(join(output, 'cli/overview.txt'), overview.replaceAll('npm run -s coterie --', 'npx coterie'));
+  writeFileSync(join(output, 'cli/overview.txt'), overview);
 }
 
 async function bundlePage() {

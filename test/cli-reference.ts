@@ -15,8 +15,8 @@ export function cliPage(sections: readonly Section[]): string {
   return blocks(
     GENERATED,
     '# Command-line reference',
-    'Run the commands below as `npx coterie …` in a project that has the package installed, or as\n' +
-      '`npm run -s coterie -- …` in a checkout. `coterie COMMAND --help` prints the same information.\n' +
+    'See [how to run `coterie`](../../README.md#the-coterie-command) in a project, in a checkout and on a server.\n' +
+      '`coterie COMMAND --help` prints the same information.\n' +
       'Some flags can also be set in the environment or a config file: see [Settings](settings.md).',
     table(['Section', 'Command', 'Description'], index),
     '## Common flags',

@@ -8,7 +8,7 @@ import { CONSISTENCIES } from '../src/lab/histories/verdict.ts';
 import { blocksOf, patternOf } from './page.ts';
 
 const ROOT = join(import.meta.dirname, '..');
-const PROGRAM = 'npm run -s coterie -- ';
+const PROGRAM = 'coterie ';
 
 const page = await readFile(join(ROOT, 'docs/lab/histories.md'), 'utf8');
 const blocks = blocksOf(page);

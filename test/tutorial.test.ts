@@ -7,7 +7,7 @@ import { runRecorded } from '../src/cli/recorded-terminal.fixture.ts';
 import { blocksOf, patternOf } from './page.ts';
 
 const ROOT = join(import.meta.dirname, '..');
-const PROGRAM = 'npm run -s coterie -- ';
+const PROGRAM = 'coterie ';
 const TRACE = 'lock.trace';
 
 const page = await readFile(join(ROOT, 'docs/lab/tutorial.md'), 'utf8');

@@ -21,7 +21,7 @@ describe('where a command finds the store', () => {
 
   it('is named in what to type next, all members of it, where it is not the default', () => {
     const usual = nextSteps(['127.0.0.1:2379', '127.0.0.1:12379'], null);
-    assert.match(usual, /-- get greeting\n/);
+    assert.match(usual, /coterie get greeting\n/);
     assert.match(usual, /--endpoints 127.0.0.1:2379,127.0.0.1:12379 get/);
     assert.doesNotMatch(usual, / call /);
     assert.match(

@@ -1,9 +1,52 @@
+/**
+ * Makes the commands and pages that the CLI suggests work as printed.
+ *
+ * Library code does not know how the program was started. It writes a command as `'coterie …'`, or as `run: coterie …`
+ * at the end of a message, and the CLI passes the message through `withProgramName`.
+ */
+import { existsSync, realpathSync } from 'node:fs';
+import { delimiter, dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { shellLine } from '../kernel/shell.ts';
 import { displayPath } from './output/thrown.ts';
 
-/** Returns the command that runs this program: an npm script in a checkout, and npx in an installed package. */
-export function programName(): string {
-  return fileURLToPath(import.meta.url).endsWith('.ts') ? 'npm run -s coterie --' : 'npx coterie';
+const PACKAGE = fileURLToPath(new URL('../../', import.meta.url));
+const BIN = join(PACKAGE, 'bin/coterie.cjs');
+const MAIN = fileURLToPath(new URL(import.meta.url.endsWith('.ts') ? 'main.ts' : 'main.js', import.meta.url));
+
+/**
+ * Returns the command that runs this copy of the program from the user's shell. It is `npx coterie` only where npx
+ * finds this copy, because anywhere else npx would download a package of that name.
+ *
+ * @param directory  where the command will be typed, if not where the user started this process
+ */
+export function programName(directory?: string): string {
+  const script = process.argv[1] ?? '';
+  // Another program, such as a test or the generator of the manual, has imported the CLI.
+  if (!isSameFile(script, BIN) && !isSameFile(script, MAIN)) return 'coterie';
+
+  const { npm_lifecycle_event: npmScript, INIT_CWD: startedIn = process.cwd() } = process.env;
+  if (npmScript !== undefined) {
+    const directories = withAncestors(directory ?? startedIn);
+    const project = directories.find((each) => existsSync(join(each, 'node_modules/.bin/coterie')));
+    if (project !== undefined && isSameFile(join(project, 'node_modules/coterie'), PACKAGE)) return 'npx coterie';
+    if (isSameFile(directories.find((each) => existsSync(join(each, 'package.json'))) ?? '', PACKAGE)) {
+      if (npmScript === 'npx') return 'npx coterie';
+      // An npm script runs in the checkout's root, so paths that are relative to another directory would break.
+      if (isSameFile(directory ?? process.cwd(), PACKAGE)) return 'npm run -s coterie --';
+    }
+  }
+  if (isOnPath('coterie', BIN)) return 'coterie';
+  const entryPoint = isSameFile(script, MAIN) ? MAIN : BIN;
+  return shellLine([isOnPath('node', process.execPath) ? 'node' : process.execPath, entryPoint]);
+}
+
+/** Members of release 0.3 and earlier write `npx coterie` in the errors that they send. */
+const SUGGESTED_PROGRAM = /(?<='|run: )(?:npx )?coterie(?= [a-z-])/g;
+
+/** Replaces `coterie` with `programName()` in each command that a message suggests. */
+export function withProgramName(message: string): string {
+  return message.replaceAll(SUGGESTED_PROGRAM, () => programName());
 }
 
 /**
@@ -11,7 +54,24 @@ export function programName(): string {
  * can open it from the working directory.
  */
 export function resolveDocPaths(text: string): string {
-  return text.replaceAll(/\bdocs\/[\w/-]+\.md\b/g, (page) => {
-    return displayPath(fileURLToPath(new URL(`../../${page}`, import.meta.url)));
-  });
+  return text.replaceAll(/\bdocs\/[\w/-]+\.md\b/g, (page) => displayPath(join(PACKAGE, page)));
+}
+
+/** Returns whether the user's shell runs `file` for `name`. That shell lacks the directories that npm adds to PATH. */
+function isOnPath(name: string, file: string): boolean {
+  const { PATH = '', npm_lifecycle_event: npmScript } = process.env;
+  const found = PATH.split(delimiter)
+    .filter((directory) => npmScript === undefined || !directory.endsWith(`node_modules${sep}.bin`))
+    .map((directory) => join(directory, name))
+    .find((path) => existsSync(path));
+  return found !== undefined && isSameFile(found, file);
+}
+
+function isSameFile(first: string, second: string): boolean {
+  return existsSync(first) && existsSync(second) && relative(realpathSync(first), realpathSync(second)) === '';
+}
+
+function withAncestors(directory: string): string[] {
+  const parent = dirname(directory);
+  return parent === directory ? [directory] : [directory, ...withAncestors(parent)];
 }

@@ -126,22 +126,14 @@ describe('the command line', () => {
   });
 
   it('says what is wrong with what was typed', async () => {
-    await refused([], 2, "missing command: try 'npm run -s coterie -- up' or 'npm run -s coterie -- --help'");
+    await refused([], 2, "missing command: try 'coterie up' or 'coterie --help'");
     await refused(['ptu', 'a', 'b'], 2, "unknown command 'ptu': did you mean 'put'?");
-    await refused(['frobnicate'], 2, "unknown command 'frobnicate': see 'npm run -s coterie -- --help'");
+    await refused(['frobnicate'], 2, "unknown command 'frobnicate': see 'coterie --help'");
     await refused(['membre'], 2, "unknown command 'membre': did you mean 'member'?");
     await refused(['call', 'gte'], 2, "unknown command 'call gte': did you mean 'call get'?");
-    await refused(
-      ['call', 'frobnicate'],
-      2,
-      "unknown command 'call frobnicate': see 'npm run -s coterie -- call --help'",
-    );
-    await refused(['call', 'nothing'], 2, "unknown command 'call nothing': see 'npm run -s coterie -- call --help'");
-    await refused(
-      ['--jsn', 'put'],
-      2,
-      "flags must follow the command: got '--jsn'; see 'npm run -s coterie -- --help'",
-    );
+    await refused(['call', 'frobnicate'], 2, "unknown command 'call frobnicate': see 'coterie call --help'");
+    await refused(['call', 'nothing'], 2, "unknown command 'call nothing': see 'coterie call --help'");
+    await refused(['--jsn', 'put'], 2, "flags must follow the command: got '--jsn'; see 'coterie --help'");
     await refused(['get', 'a', '--limit', '-1'], 2, "--limit must be an integer of at least 1: got '-1'");
     await refused(
       ['put', 'a', 'caf\ufffd'],
@@ -211,17 +203,16 @@ describe('the command line', () => {
     assert.deepEqual(await jsonOf(['get', 'a', '--rev', '99']), {
       exit: 1,
       code: 'futureRevision',
-      message:
-        "etcdserver: mvcc: required revision is a future revision: 'npm run -s coterie -- status' shows the current revision",
+      message: "etcdserver: mvcc: required revision is a future revision: 'coterie status' shows the current revision",
     });
     const wrong = { exit: 2, code: 'wrongUse', message: 'put takes KEY and VALUE: VALUE is missing' };
     assert.deepEqual(await jsonOf(['put', 'a']), wrong);
-    const incomplete = "call needs a subcommand: see 'npm run -s coterie -- call --help'";
+    const incomplete = "call needs a subcommand: see 'coterie call --help'";
     assert.deepEqual(await jsonOf(['call']), { exit: 2, code: 'wrongUse', message: incomplete });
   });
 
   it('says how to start a store when there is none', async () => {
-    const message = "cannot connect to 127.0.0.1:1: start a store with 'npm run -s coterie -- up', or set --endpoints";
+    const message = "cannot connect to 127.0.0.1:1: start a store with 'coterie up', or set --endpoints";
     for (const typed of [['put', 'a', 'b'], ['get', 'a'], ['del', 'a'], ['status'], ['member', 'list']]) {
       await refused([...typed, '--endpoints', '127.0.0.1:1'], 1, message);
     }
@@ -362,7 +353,7 @@ describe('the commands', () => {
     await refused(
       ['get', 'k', '--rev', '9'],
       1,
-      "etcdserver: mvcc: required revision is a future revision: 'npm run -s coterie -- status' shows the current revision",
+      "etcdserver: mvcc: required revision is a future revision: 'coterie status' shows the current revision",
     );
   });
 

@@ -10,7 +10,7 @@ import { withoutCarriageReturns } from './input/environment.ts';
 import { withEscapedOutput } from './output/escaped-output.ts';
 import { SuggestedCommands } from './output/suggestions.ts';
 import { describeFrames, userFrames } from './output/thrown.ts';
-import { programName, resolveDocPaths } from './program-name.ts';
+import { resolveDocPaths, withProgramName } from './program-name.ts';
 import { runWithSettings } from './settings.ts';
 import type { Terminal } from './terminal.ts';
 import { parseBoolean } from './values/boolean.ts';
@@ -85,7 +85,7 @@ async function dispatch(
 /** Composing the overview loads every command, so the build saves it as a file. */
 async function overviewText(): Promise<string> {
   if (import.meta.url.endsWith('.ts')) return overview(await allSections());
-  return readFileSync(new URL('./overview.txt', import.meta.url), 'utf8');
+  return withProgramName(readFileSync(new URL('./overview.txt', import.meta.url), 'utf8'));
 }
 
 async function helpAbout(about: readonly string[]): Promise<string> {
@@ -170,11 +170,11 @@ async function completeCommands(message: string, suggest: SuggestedCommands | nu
     const commands = await commandsOf(words.replace(/ .*/, ''));
     if (commands.some(connectsToStore) && !/--(?:help|endpoints)/.test(words)) connecting.add(words);
   }
-  return message
-    .replaceAll(SUGGESTED_COMMAND, (_, words: string) =>
-      suggest !== null && connecting.has(words) ? `'${suggest.client(words)}'` : `'${programName()} ${words}'`,
-    )
-    .replaceAll('npx coterie', programName());
+  return withProgramName(
+    message.replaceAll(SUGGESTED_COMMAND, (quoted, words: string) =>
+      suggest !== null && connecting.has(words) ? `'${suggest.client(words)}'` : quoted,
+    ),
+  );
 }
 
 function connectsToStore({ flags }: Command): boolean {

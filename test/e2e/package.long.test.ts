@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { access, cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { access, chmod, cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -41,16 +41,21 @@ describe('an installed package', () => {
       await mkdir(dirname(join(directory, 'node_modules', name)), { recursive: true });
       await symlink(join(ROOT, 'node_modules', name), join(directory, 'node_modules', name));
     }
+    const program = join(directory, 'node_modules/coterie/bin/coterie.cjs');
+    await chmod(program, 0o755);
+    await mkdir(join(directory, 'bin'));
+    await symlink(program, join(directory, 'bin/coterie'));
   });
   after(() => rm(directory, { recursive: true }));
 
-  /** Runs a line of a shell in which `npx coterie` is the installed program. */
+  /** Runs a line of a shell that has the installed program on its PATH. */
   async function typed(
     line: string,
   ): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
-    const program = `'${process.execPath}' node_modules/coterie/bin/coterie.cjs`;
+    const { PATH } = process.env;
+    const env = { ...process.env, PATH: `${join(directory, 'bin')}:${dirname(process.execPath)}:${PATH}` };
     try {
-      const printed = await run('sh', ['-c', line.replaceAll('npx coterie', program)], { cwd: directory });
+      const printed = await run('sh', ['-c', line], { cwd: directory, env });
       return { code: 0, ...printed };
     } catch (error) {
       return error as { readonly code: number; readonly stdout: string; readonly stderr: string };
@@ -59,12 +64,12 @@ describe('an installed package', () => {
 
   test('runs what the README and the help recommend', async () => {
     const readme = await readFile(join(ROOT, 'README.md'), 'utf8');
-    const lines = readme.match(/^npm run -s coterie -- (?:sim|replay|check|verify|ask|protocols)\b.*$/gm) ?? [];
+    const lines = readme.match(/^coterie (?:sim|replay|check|verify|ask|protocols)\b.*$/gm) ?? [];
     assert.ok(lines.length >= 5);
-    const recommended = new Set(lines.map((line) => line.replace('npm run -s coterie --', 'npx coterie')));
+    const recommended = new Set(lines);
     for (const command of ['sim', 'replay', 'check', 'verify', 'ask', 'protocols']) {
-      const { stdout } = await typed(`npx coterie ${command} --help`);
-      const examples = stdout.match(/(?<=^ {2})npx coterie .*$/gm) ?? [];
+      const { stdout } = await typed(`coterie ${command} --help`);
+      const examples = stdout.match(/(?<=^ {2})coterie .*$/gm) ?? [];
       assert.notEqual(examples.length, 0, command);
       for (const example of examples) recommended.add(example);
       for (const [page] of stdout.matchAll(/\S*docs\/[\w/-]+\.md/g)) await access(join(directory, page));
@@ -77,11 +82,11 @@ describe('an installed package', () => {
   });
 
   test('runs an example where it lies, and gives each part that it exports', async () => {
-    const { stdout: checked } = await typed('npx coterie check node_modules/coterie/examples/lock/naive.ts');
+    const { stdout: checked } = await typed('coterie check node_modules/coterie/examples/lock/naive.ts');
     assert.match(checked, /Every property holds/);
-    const { stdout: listed } = await typed('npx coterie protocols');
+    const { stdout: listed } = await typed('coterie protocols');
     assert.match(listed, /^ *gossip /m);
-    await typed('npx coterie studio --out site');
+    await typed('coterie studio --out site');
     await access(join(directory, 'site/src/studio/page/page.js'));
     const { exports } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'));
     const modules = Object.keys(exports).filter((name) => name !== './package.json');
@@ -158,10 +163,10 @@ describe('an installed package', () => {
       process.stdout.write((await import('./cli/help.js')).overview(await allSections()));`;
     const cwd = join(directory, 'node_modules/coterie/dist');
     const composed = await run(process.execPath, ['--input-type=module', '-e', program], { cwd });
-    assert.equal((await typed('npx coterie --help')).stdout, composed.stdout);
+    assert.equal((await typed('coterie --help')).stdout, composed.stdout);
     for (const command of ['txn', 'queue work', 'help serve']) {
       const modules = await typed(`'${process.execPath}' node_modules/coterie/dist/cli/main.js ${command} --help`);
-      assert.deepEqual(await typed(`npx coterie ${command} --help`), modules);
+      assert.deepEqual(await typed(`coterie ${command} --help`), modules);
     }
   });
 

@@ -163,7 +163,7 @@ describe('the tour', () => {
     );
     const called = await coterie(['call', 'get', 'k', '--server', calledAt, '--key', keyFile]);
     assert.deepEqual(called, { code: 0, stdout: 'v\n', stderr: '' });
-    const [typedPut, typedGet] = [await up.line(/put greeting/), await up.line(/-- get greeting/)];
+    const [typedPut, typedGet] = [await up.line(/put greeting/), await up.line(/(?:--|main\.ts'?) get greeting/)];
     assert.match((await shell(typedPut)).stdout, /^revision \d+\n$/);
     // This is the first member, whether it leads or not: what was printed names the others too.
     process.kill(await up.pidOf('a'), 'SIGKILL');

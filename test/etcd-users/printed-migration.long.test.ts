@@ -5,7 +5,6 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { shellLine } from '../../src/kernel/shell.ts';
 import { MAIN } from '../e2e/cluster.ts';
 import { coterie, execute } from '../e2e/command.ts';
 import { freePorts } from '../e2e/ports.ts';
@@ -66,11 +65,9 @@ for (const names of [['one'], ['one', 'two', 'three']]) {
     for (const member of members) {
       const { code, stderr } = await coterie(['etcd', ...flagsOf(member)]);
       assert.equal(code, 1);
-      const [save, restore, dataDir] = [
-        /^ +(etcdctl .*)/m,
-        /^ +npm .* -- (restore .*)/m,
-        /again, with --data-dir (.*)/,
-      ].map((pattern) => pattern.exec(stderr)?.[1] ?? assert.fail(stderr));
+      const [save, restore, dataDir] = [/^ +(etcdctl .*)/m, /^ {5}(.* restore .*)/m, /again, with --data-dir (.*)/].map(
+        (pattern) => pattern.exec(stderr)?.[1] ?? assert.fail(stderr),
+      );
       steps.push({ member, save, restore, dataDir });
     }
     assert.deepEqual(hashFiles(root), files);
@@ -79,7 +76,7 @@ for (const names of [['one'], ['one', 'two', 'three']]) {
     await read(members[0]);
     await shell(steps[0].save);
     await Program.killAll();
-    for (const { restore } of steps) await shell(`${shellLine([process.execPath, MAIN])} ${restore}`);
+    for (const { restore } of steps) await shell(restore);
     const programs = steps.map(
       ({ member, dataDir }) => new Program(process.execPath, [MAIN, 'etcd', ...flagsOf(member), '--data-dir', dataDir]),
     );

@@ -1,6 +1,4 @@
 /** Formats the results of `lab test` for students, for graders' scripts and for Gradescope. */
-import { relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { printable } from '../../kernel/printable.ts';
 import { shellLine } from '../../kernel/shell.ts';
 import type { TestResult } from '../../lab/course/grade.ts';
@@ -12,17 +10,6 @@ import { programName } from '../program-name.ts';
 /** A test's result, with the file that has its counterexample. That is null if it passed, or if saving failed. */
 export type SavedResult = TestResult & { readonly traceFile: string | null };
 
-const PACKAGE = fileURLToPath(new URL('../../../', import.meta.url));
-
-/**
- * Returns the command that runs this program in `directory`. A checkout's npm script would change to the checkout's
- * root, so elsewhere its entry point is run directly.
- */
-export function coterieCommand(directory: string = process.cwd()): string {
-  if (!import.meta.url.endsWith('.ts') || relative(directory, PACKAGE) === '') return programName();
-  return shellLine([process.execPath, fileURLToPath(new URL('../main.ts', import.meta.url))]);
-}
-
 export function totalPoints(tests: readonly LabTest[]): number {
   return tests.reduce((sum, { points }) => sum + points, 0);
 }
@@ -32,7 +19,7 @@ function earnedPoints(results: readonly TestResult[]): number {
 }
 
 function studioCommand(traceFile: string): string {
-  return `${coterieCommand()} studio ${shellLine([traceFile])}`;
+  return `${programName()} studio ${shellLine([traceFile])}`;
 }
 
 /** Returns one line with the verdict, the points and what was explored. */

@@ -4,6 +4,7 @@ import type { Arguments } from '../arguments.ts';
 import { CommandFailure } from '../command.ts';
 import { diagnose } from '../output/diagnosis.ts';
 import { ProgressLine } from '../output/progress-line.ts';
+import { withProgramName } from '../program-name.ts';
 import type { Terminal } from '../terminal.ts';
 import { parseConnectOptions, parseEndpoints } from './store-access.ts';
 
@@ -19,7 +20,7 @@ export async function withShards<T>(
     onProgress: (progress) => (progress === null ? terminal.progress(null) : line.update(() => progress)),
     onObstacle: (obstacle) => {
       terminal.progress(null);
-      terminal.warn(`waiting: ${obstacle}`);
+      terminal.warn(`waiting: ${withProgramName(obstacle)}`);
     },
   });
   try {

@@ -1,5 +1,6 @@
 import { printable } from '../../kernel/printable.ts';
 import type { LogFields } from '../../runtimes/host/log.ts';
+import { withProgramName } from '../program-name.ts';
 import { toJsonLine } from './json.ts';
 
 /** Rate limit for similar lines. Lines over the limit are only counted. */
@@ -37,7 +38,8 @@ export function asText({ time, message, repeats }: LogEntry): string {
 
 /** Creates a member's logger, which writes text or JSON lines. */
 export function createLogger(member: string, form: 'text' | 'json', write: (line: string) => void): RateLimitedLogger {
-  return new RateLimitedLogger((entry) => {
+  return new RateLimitedLogger((logged) => {
+    const entry = { ...logged, message: withProgramName(logged.message) };
     if (form === 'json') write(toJsonLine({ ...entry, member }).trimEnd());
     else if (!SHOWN_ELSEWHERE.has(entry.event)) write(`${member}: ${asText(entry)}`);
   });

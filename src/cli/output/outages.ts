@@ -3,6 +3,7 @@ import { UnavailableError } from '../../store/client/kv/errors.ts';
 import type { Store } from '../../store/client/store.ts';
 import type { Arguments } from '../arguments.ts';
 import { parseConnectOptions, parseEndpoints } from '../flags/store-access.ts';
+import { withProgramName } from '../program-name.ts';
 import type { Terminal } from '../terminal.ts';
 import { diagnose } from './diagnosis.ts';
 
@@ -41,7 +42,7 @@ export function reportOutages(store: Store, given: Arguments, terminal: Terminal
       if (mayBeElection || isReported === (problem !== null)) continue;
       isReported = problem !== null;
       if (problem === null) report('available', 'the store is available again');
-      else report('unavailable', `waiting for the store: ${await explain(problem)}`);
+      else report('unavailable', `waiting for the store: ${withProgramName(await explain(problem))}`);
     }
   };
   monitor().catch((error: unknown) => {

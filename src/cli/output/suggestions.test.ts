@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { shellLine } from '../../kernel/shell.ts';
 import { CertificateAuthority } from '../../store/admin/certificate-authority.ts';
 import { loadSecurity } from '../../store/server/security.ts';
 import { serveMember } from '../../store/server/served.fixture.ts';
@@ -12,7 +13,7 @@ import { Arguments } from '../arguments.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
 import { SuggestedCommands } from './suggestions.ts';
 
-const ROOT = join(import.meta.dirname, '../../..');
+const PROGRAM = shellLine([process.execPath, join(import.meta.dirname, '../main.ts')]);
 const PASSWORD = 'open-sesame';
 
 test('suggested commands work as printed with TLS and authentication, and never show the password', async (t) => {
@@ -33,7 +34,7 @@ test('suggested commands work as printed with TLS and authentication, and never 
     assert.ok(!(stdout + stderr).includes(PASSWORD), stdout + stderr);
     const [, line] = pattern.exec(stdout + stderr) ?? assert.fail(stdout + stderr);
     const env = { ...process.env, COTERIE_PASSWORD: PASSWORD };
-    const running = promisify(execFile)('sh', ['-c', line], { cwd: ROOT, env });
+    const running = promisify(execFile)('sh', ['-c', `coterie() { ${PROGRAM} "$@"; }; ${line}`], { env });
     running.child.stdin.end(input);
     return (await running).stdout;
   };
@@ -52,7 +53,7 @@ function suggestions(typed: Record<string, string>, settings: Record<string, str
 
 test('a client command repeats the connection flags of the command line, before any --', () => {
   const suggest = suggestions({ config: 'c.json', user: 'ann:secret', prefix: '' }, { ca: 'ca.pem' });
-  assert.equal(suggest.client('alarm disarm'), 'npm run -s coterie -- alarm disarm --user ann --config c.json');
+  assert.equal(suggest.client('alarm disarm'), 'coterie alarm disarm --user ann --config c.json');
   assert.match(suggest.client('member remove -- -x'), / member remove --user ann --config c.json -- -x$/);
 });
 

@@ -93,7 +93,7 @@ export class LocalCluster {
 
   async #log(line: string): Promise<void> {
     await setTimeout(REPORT_DELAY_MS, undefined, { ref: false });
-    if (this.#isStopping || line.includes(WITHOUT_TLS)) return;
+    if (this.#isStopping || line.includes(WITHOUT_TLS.slice(0, WITHOUT_TLS.indexOf("'coterie")))) return;
     if (this.#startupLog === null) this.#options.onLog(line);
     else this.#startupLog.push(line);
   }

@@ -15,6 +15,7 @@ import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags
 import { diagnose } from '../../output/diagnosis.ts';
 import { printResult } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
+import { withProgramName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
 import { DAY_MS } from '../../values/duration.ts';
 
@@ -66,7 +67,7 @@ Example:
     await once();
     if (everyMs === null) return EXIT.ok;
     await repeatBackups(once, everyMs, signal, (why) => {
-      const message = `backup failed, and older backups were kept: ${why}`;
+      const message = `backup failed, and older backups were kept: ${withProgramName(why)}`;
       terminal.warn(given.has('json') ? JSON.stringify({ code: 'failed', message }) : `coterie: ${message}`);
     });
     return EXIT.ok;

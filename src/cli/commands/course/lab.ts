@@ -4,10 +4,11 @@ import { LABS } from '../../../lab/course/labs/index.ts';
 import { createWorkspace, LANGUAGES } from '../../../lab/course/workspace.ts';
 import { type Command, UsageError } from '../../command.ts';
 import { isLabModule, loadLab } from '../../course/load-lab.ts';
-import { coterieCommand, totalPoints } from '../../course/report.ts';
+import { totalPoints } from '../../course/report.ts';
 import { testSolution } from '../../course/test-solution.ts';
 import { columns } from '../../output/columns.ts';
 import { printResult } from '../../output/json.ts';
+import { programName } from '../../program-name.ts';
 
 const list: Command = {
   name: 'lab list',
@@ -33,7 +34,7 @@ Example:
       names.length === 0
         ? [['LAB', 'TESTS', 'SUMMARY'], ...json.map(({ name, tests, summary }) => [name, tests.length, summary])]
         : [['TEST', 'POINTS', 'DESCRIPTION'], ...json.flatMap(({ tests }) => tests.map(Object.values))];
-    const next = `\nto start: ${coterieCommand()} lab new ${shellLine([names[0] ?? 'rpc'])}\n`;
+    const next = `\nto start: ${programName()} lab new ${shellLine([names[0] ?? 'rpc'])}\n`;
     return printResult(given, terminal, { labs: json }, columns(rows) + next);
   },
 };
@@ -67,8 +68,8 @@ Example:
     const lab = await loadLab(name);
     const directory = place ?? lab.name;
     const manifest = { lab: isLabModule(name) ? relative(resolve(directory), resolve(name)) : name, language };
-    const files = createWorkspace(directory, lab, manifest, coterieCommand(resolve(directory)));
-    const test = `${coterieCommand()} lab test ${shellLine([directory])}${language === 'other' ? " --exec 'COMMAND'" : ''}`;
+    const files = createWorkspace(directory, lab, manifest, programName(resolve(directory)));
+    const test = `${programName()} lab test ${shellLine([directory])}${language === 'other' ? " --exec 'COMMAND'" : ''}`;
     const text = `created ${directory}: ${files.join(', ')}\n\nREADME.md is the handout. To test your solution: ${test}\n`;
     return printResult(given, terminal, { ...manifest, directory, files }, text);
   },

@@ -144,7 +144,7 @@ export const check = { budgets: { timers: 2 } };`);
   /** Returns the commands that a search suggests, as they are typed behind the name of the program. */
   function suggestions(stdout: string): string[][] {
     const [, told = ''] = stdout.split('To search further:');
-    return [...told.matchAll(/^ +npm run -s coterie -- (.*)$/gm)].map(([, typed = '']) => typed.split(' '));
+    return [...told.matchAll(/^ +coterie (.*)$/gm)].map(([, typed = '']) => typed.split(' '));
   }
 
   it('suggests how to search further, as commands that work', async () => {

@@ -34,7 +34,7 @@ test('a violation is shrunk, printed step by step, saved, and repeated by the li
     /client\d: holds was false, is now true\n\n6 unrelated steps omitted: --all shows them\n\nto reproduce: /,
   );
   assert.match(found.stdout, /\nto view: .* studio \S+forgetful-lock\.fixture\.ts --seed 1\n$/);
-  const [, line = ''] = /to reproduce: npm run -s coterie -- (.*)\n/.exec(found.stdout) ?? [];
+  const [, line = ''] = /to reproduce: coterie (.*)\n/.exec(found.stdout) ?? [];
   const again = await runRecorded(line.split(' '));
   assert.equal(again.code, 1);
   assert.equal(again.stdout.split('\n')[2], found.stdout.split('\n')[2]);

@@ -8,7 +8,7 @@ const NAIVE = 'examples/lock/naive.ts';
 const LOCK = 'examples/lock/lock.ts';
 
 const printed = async (...typed) => (await runRecorded(typed)).stdout;
-const lastCommand = (stdout) => /coterie -- (.*)\n$/.exec(stdout)[1].split(' ');
+const lastCommand = (stdout) => / coterie (.*)\n$/.exec(stdout)[1].split(' ');
 
 test('a check without faults says so, and shows a command that adds one', async () => {
   const stdout = await printed('check', NAIVE);

@@ -29,7 +29,7 @@ import { parseConnectOptions } from '../../flags/store-access.ts';
 import { clientWords, readSecurity, SECURITY_FLAGS, securityWords } from '../../flags/tls.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { nextSteps } from '../../output/next-steps.ts';
-import { programName } from '../../program-name.ts';
+import { programName, withProgramName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
 
 const MAIN = fileURLToPath(import.meta.url).replace(/commands[/\\]up(\.[jt]s)$/, 'main$1');
@@ -168,7 +168,7 @@ async function runCluster(
   });
   const supervise = async (): Promise<never> => {
     const leader = await cluster.start();
-    if (reporting.tlsFlags.length === 0) terminal.warn(`the cluster ${WITHOUT_TLS}`);
+    if (reporting.tlsFlags.length === 0) terminal.warn(withProgramName(`the cluster ${WITHOUT_TLS}`));
     const clients = nodes.map(({ client }) => client);
     const failuresSurvived = Math.floor((clients.length - 1) / 2);
     const text = `ready: leader ${printable(leader)}\n${describeSurvival(clients.length, failuresSurvived)}\n`;

@@ -79,7 +79,7 @@ test('the data of another version are refused, and it is said how to carry them 
     assert.ok(error instanceof DirectoryError && error.code === 'directoryFormat');
     return error.message.replaceAll(path, 'DIR');
   };
-  assert.match(await refused({ format: 2 }), /^an earlier version .*\(format 2, expected 8\).*'npx coterie migrate'/);
+  assert.match(await refused({ format: 2 }), /^an earlier version .*\(format 2, expected 8\).*'coterie migrate'/);
   assert.match(await refused({ format: 99 }), /^a later version .*\(format 99, expected 8\)\. Start that version, or/);
 });
 

@@ -270,7 +270,7 @@ function describeOtherVersion(path: string, format: number): string {
   const what = `${isLater ? 'a later' : 'an earlier'} version of coterie wrote "${path}" (format ${format}, expected ${FORMAT})`;
   const remedy = isLater
     ? 'Start that version'
-    : "If it was written by release 0.1, run 'npx coterie migrate' on it. Otherwise start that version";
+    : "If it was written by release 0.1, run 'coterie migrate' on it. Otherwise start that version";
   return `${what}. ${remedy}, or use another directory`;
 }
 

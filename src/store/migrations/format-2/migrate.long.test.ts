@@ -140,7 +140,7 @@ test('a cluster whose members differ is migrated with every acknowledged write, 
   const folder = await unpack(t, 'diverged');
   const directories = [...'abc'].map((name) => join(folder, name));
   await assert.rejects(dumpAlone(directories[0]), {
-    message: /npx coterie migrate \S+\/a DIRECTORY_OF_b DIRECTORY_OF_c$/,
+    message: /coterie migrate \S+\/a DIRECTORY_OF_b DIRECTORY_OF_c$/,
   });
   await assert.rejects(migrateCluster([directories[1]]), { message: /at least 2 of the voters a, b, c \(got b\)/ });
   const oldCopy = await unpack(t, 'earlier-copy-of-a');

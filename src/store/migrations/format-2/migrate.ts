@@ -55,7 +55,7 @@ export function migrateSingle(directory: string): Promise<void> {
       'directoryFormat',
       `"${directory}" holds data of release 0.1 for member "${source.node}" of a cluster, whose members must be migrated together while stopped. ` +
         'If the others were migrated already, start this member on an empty directory. Otherwise stop all members, ' +
-        `bring their directories to one machine, and run: npx coterie migrate ${shellLine(argumentWords([directory, ...others]))}`,
+        `bring their directories to one machine, and run: coterie migrate ${shellLine(argumentWords([directory, ...others]))}`,
     );
   });
 }

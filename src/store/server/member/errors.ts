@@ -16,7 +16,7 @@ export class LostDataError extends Error {
   }
 }
 
-const JOIN_AGAIN = "To add this machine again, run 'npx coterie serve --join HOST:PORT' with a new data directory";
+const JOIN_AGAIN = "To add this machine again, run 'coterie serve --join HOST:PORT' with a new data directory";
 
 export class RemovedError extends Error {
   readonly code = 'removed';
@@ -56,7 +56,7 @@ export class RemovedAsCorruptError extends Error {
 }
 
 export function salvageAdvice(directory: string): string {
-  const command = shellLine(['npx', 'coterie', 'member', 'salvage', directory, 'NEW_DIR']);
+  const command = shellLine(['coterie', 'member', 'salvage', directory, 'NEW_DIR']);
   return (
     'If a disaster recovery removed it, its data may hold writes that the cluster has lost: keep the data until ' +
     `you are sure that you do not need them. To read them, run: ${command}`
