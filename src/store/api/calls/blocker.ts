@@ -17,7 +17,7 @@ export function describeBlocker({ group, shard, isBehindLock, isRestoring }: Blo
   const contents = group === LEASES.group ? 'the leases' : shard && describeKeys(shard);
   const name = contents === null ? `group ${group}` : `group ${group} (${contents})`;
   const subject = isBehindLock ? `a key is locked by a transaction that waits for ${name}, which` : name;
-  return `${subject} has no reachable leader; check that a majority of its replicas is running ("coterie shards" lists them)`;
+  return `${subject} has no reachable leader; check that a majority of its replicas is running ('coterie shards' lists them)`;
 }
 
 export function describeKeys({ from, to, partition }: Shard): string {
