@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CHECK_MS, MemoryGovernor, QUIET_MS } from './governor.ts';
+import { CHECK_MS, MemoryGovernor } from './governor.ts';
+import { QUIET_MS } from './idle-detector.ts';
 import { ManualTimers } from './timers.fixture.ts';
 
 const MIB = 2 ** 20;

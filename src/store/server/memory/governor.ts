@@ -1,19 +1,18 @@
 /**
  * Keeps a server process within its memory setting, and returns memory to the system when the load ends.
  *
- * The member bounds what it holds (`store/server/memory/plan.ts`). The rest of a process's memory is garbage that V8 has
+ * The member bounds what it holds (`plan.ts`). The rest of a process's memory is garbage that V8 has
  * not collected, and freed memory that V8 and malloc keep for reuse. Neither is released while the process is idle.
  *
  *     idle       No timer. Memory use is checked after each garbage collection, which an idle process does not have.
- *     watching   A one-shot timer, armed again until the process has been quiet for a while. Near the limit, it collects.
+ *     watching   Samples the event loop's load until the process has been quiet for a while. Near the limit, it collects.
  *     releasing  Drops the member's caches, shrinks the heap and returns free memory. Then the governor is idle again.
  */
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { Environment } from '../environment.ts';
+import { IdleDetector, QUIET_MS } from './idle-detector.ts';
 
 export const CHECK_MS = 100;
-/** A release makes the next burst of load about a quarter slower, so it must not happen in every short pause. */
-export const QUIET_MS = 15_000;
 /** The process is quiet while its event loop works for less than this share of the time. */
 const QUIET_UTILIZATION = 0.05;
 /** Growth since the last release that is worth another. */
@@ -60,20 +59,27 @@ export interface GovernorOptions {
 
 export class MemoryGovernor {
   readonly #options: GovernorOptions;
+  readonly #detector: IdleDetector;
   #state: 'idle' | 'watching' | 'releasing' | 'closed' = 'idle';
   /** Lowest memory seen while idle, since the last release. */
   #idleBytes: number;
-  /** Start of the period whose load is being measured. */
-  #period = { startMs: 0, busyMs: 0 };
+  /** The event loop's working time at the last sample, plus that of the forced collections since. */
+  #sampledBusyMs = 0;
   /** Lowest memory seen since the last forced collection. */
   #collectedBytes = 0;
   #nextCollectionMs = 0;
   #nextWarningMs = 0;
-  #cancelTimer: () => void = () => undefined;
 
   constructor(options: GovernorOptions) {
     this.#options = options;
     this.#idleBytes = options.memory.ownBytes();
+    this.#detector = new IdleDetector({
+      environment: options.environment,
+      intervalMs: CHECK_MS,
+      quietLoadMax: QUIET_UTILIZATION * QUIET_MS,
+      sampleLoad: () => this.#check(),
+      onIdle: () => void this.#release(),
+    });
   }
 
   /** Called after each garbage collection. */
@@ -84,27 +90,22 @@ export class MemoryGovernor {
     this.#idleBytes = Math.min(this.#idleBytes, bytes);
     if (bytes < this.#idleBytes + GROWTH_BYTES_MIN) return;
     this.#state = 'watching';
-    this.#beginPeriod();
     this.#check();
+    this.#detector.watch();
   }
 
   close(): void {
     this.#state = 'closed';
-    this.#cancelTimer();
+    this.#detector.close();
   }
 
-  #beginPeriod(): void {
-    const { environment, memory } = this.#options;
-    this.#period = { startMs: environment.realNow(), busyMs: memory.busyMs() };
-  }
-
-  #check(): void {
-    const { environment, memory, member } = this.#options;
+  /** Collects garbage if necessary, and returns the event loop's working time since the last check. */
+  #check(): number {
+    const { memory, member } = this.#options;
     this.#relievePressure();
-    const isBusy = memory.busyMs() - this.#period.busyMs > QUIET_UTILIZATION * QUIET_MS;
-    if (isBusy || member.isSendingResponses) this.#beginPeriod();
-    if (environment.realNow() - this.#period.startMs >= QUIET_MS) void this.#release();
-    else this.#cancelTimer = environment.setTimer(CHECK_MS, () => this.#check());
+    const before = this.#sampledBusyMs;
+    this.#sampledBusyMs = memory.busyMs();
+    return member.isSendingResponses ? Number.POSITIVE_INFINITY : this.#sampledBusyMs - before;
   }
 
   #relievePressure(): void {
@@ -116,7 +117,7 @@ export class MemoryGovernor {
     if (before < Math.max(PRESSURE_SHARE * limitBytes, this.#collectedBytes + GARBAGE_SHARE_MIN * limitBytes)) return;
     memory.collect();
     const tookMs = environment.realNow() - startMs;
-    this.#period.busyMs += tookMs; // collections are not load, or they could postpone the release forever
+    this.#sampledBusyMs += tookMs; // collections are not load, or they could postpone the release forever
     const bytes = memory.ownBytes();
     this.#collectedBytes = bytes;
     this.#nextCollectionMs = startMs + tookMs / COLLECTION_TIME_SHARE[bytes > limitBytes ? 'overLimit' : 'withinLimit'];

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { IdleTrim, QUIET_MS } from './idle-trim.ts';
+import { QUIET_MS } from './idle-detector.ts';
+import { IdleTrim } from './idle-trim.ts';
 import { ManualTimers } from './timers.fixture.ts';
 
 function setUp() {
