@@ -98,6 +98,21 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     packages: ['abstract-level', 'express-session', ...PROTOBUF],
     folders: ['kernel', 'rpc', 'store/api/calls', 'store/server', 'store/client'],
   },
+  'store/etcd/snapshot': { ...ON_NODE, folders: ['runtimes/host', 'store/api', 'store/machine', 'store/server'] },
+  'store/etcd': {
+    ...ON_NODE,
+    packages: ['yaml'],
+    folders: [
+      'kernel',
+      'runtimes/host',
+      'store/api',
+      'store/api/security',
+      'store/machine',
+      'store/migrations',
+      'store/server',
+      'store/admin',
+    ],
+  },
   'store/admin': {
     ...ON_NODE,
     packages: [...GRPC, '@peculiar/x509', 'reflect-metadata'],
@@ -113,6 +128,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'store/migrations',
       'store/server',
       'store/client',
+      'store/etcd/snapshot',
     ],
   },
   'store/verification': { ...PURE, folders: [...LAB, ...PURE_STORE, 'lab'] },
@@ -149,6 +165,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'store/verification',
       'store/verification/recordings',
       'store/admin',
+      'store/etcd',
       'rpc',
       'runtimes/host',
       'store/api/calls',
@@ -158,7 +175,6 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'store/adapters',
       'store/migrations',
     ],
-    packages: ['yaml'],
   },
 };
 
@@ -213,6 +229,12 @@ const IMPORT_RULES: readonly ImportRule[] = [
     from: inServer('services/', 'transport/call.ts', 'transport/http/site.ts', 'transport/native/link.ts'),
     to: ['node:net', 'node:tls', 'node:dgram', 'node:http', 'node:stream', '@grpc/'],
     reason: 'services must run on any transport, so they cannot use sockets',
+  },
+  {
+    from: ['src/'],
+    exceptFrom: ['src/cli/'],
+    to: inServer('memory/process-memory.ts'),
+    reason: "it changes V8's settings, which only the owner of the process may do",
   },
   { from: inServer('services/', 'monitoring/'), to: ASSEMBLY, reason: SERVER_ORDER },
   { from: inServer('member/', 'maintenance/'), to: [...ASSEMBLY, ...inServer('services/')], reason: SERVER_ORDER },

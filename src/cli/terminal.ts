@@ -1,5 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
-import { collectLimited, TEXT_BYTES_MAX } from './input/files.ts';
+import { collectLimited } from '../runtimes/host/read-limited.ts';
+import { UsageError } from './command.ts';
+import { TEXT_BYTES_MAX } from './input/files.ts';
 import { exactText } from './input/text-input.ts';
 import { lossyLines } from './output/lossy-lines.ts';
 
@@ -69,7 +71,7 @@ export const processTerminal: Terminal = {
   },
   input: async (bytesMax = TEXT_BYTES_MAX) => {
     if (process.stdin.isTTY) process.stderr.write('reading from the terminal; Ctrl-D ends the input\n');
-    return exactText(await collectLimited(process.stdin, 'stdin', bytesMax), 'stdin');
+    return exactText(await collectLimited(process.stdin, 'stdin', bytesMax, UsageError), 'stdin');
   },
   interrupted: () => {
     // Under npm, SIGINT arrives twice for one Ctrl-C: from the terminal and from npm. Keep the handler installed, so

@@ -1,33 +1,12 @@
 import { constants } from 'node:buffer';
-import { open, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
+import { readLimited } from '../../runtimes/host/read-limited.ts';
 import { CommandFailure, UsageError } from '../command.ts';
 
 /** Maximum size of a history, a trace or stdin. Each is read into one string, and this is Node's limit for strings. */
 export const TEXT_BYTES_MAX: number = constants.MAX_STRING_LENGTH;
 /** Maximum size of a hand-written file: a scenario, a question, a config file or a transaction. */
 export const SCRIPT_BYTES_MAX: number = 10 * 2 ** 20;
-
-/** Reads a file, pipe or device. Throws as soon as the input is known to exceed `bytesMax`. */
-export async function readLimited(file: string, bytesMax: number): Promise<Buffer> {
-  await using handle = await open(file);
-  if ((await handle.stat()).size > bytesMax) throw tooLarge(`'${file}'`, bytesMax);
-  return await collectLimited(handle.createReadStream({ autoClose: false }), `'${file}'`, bytesMax);
-}
-
-export async function collectLimited(chunks: AsyncIterable<Buffer>, what: string, bytesMax: number): Promise<Buffer> {
-  const collected: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of chunks) {
-    bytes += chunk.length;
-    if (bytes > bytesMax) throw tooLarge(what, bytesMax);
-    collected.push(chunk);
-  }
-  return Buffer.concat(collected);
-}
-
-function tooLarge(what: string, bytesMax: number): UsageError {
-  return new UsageError(`${what} is larger than the limit of ${bytesMax} bytes: shorten or split it`);
-}
 
 /** @param ErrorClass  the error class to throw if the file cannot be read, which determines the exit code */
 export function readBytes(

@@ -1,7 +1,6 @@
 /** Decides from the data directory and the `initial-*` flags whether a member restarts, founds a cluster or joins one. */
 import { lookup } from 'node:dns/promises';
 import { setTimeout } from 'node:timers/promises';
-import { CommandFailure } from '../../cli/command.ts';
 import type { NodeId } from '../../kernel/address.ts';
 import { shellLine } from '../../kernel/shell.ts';
 import type { Identity } from '../../runtimes/host/directory/directory.ts';
@@ -11,6 +10,7 @@ import { ownerAfterMigration } from '../migrations/index.ts';
 import type { MemberOptions } from '../server/index.ts';
 import type { MembersPage } from '../server/services/http/members.ts';
 import type { EtcdConfig } from './config.ts';
+import { EtcdMemberError } from './errors.ts';
 import type { FlagValues } from './flag-values.ts';
 import { type InitialCluster, initialClusterIfValid, nodeIdOf, parseInitialCluster } from './initial-cluster.ts';
 import { lookUpMembers } from './members-lookup.ts';
@@ -109,7 +109,7 @@ async function join(config: EtcdConfig, cluster: InitialCluster, credentials: Cr
   const addresses = own.map(formatEndpoint);
   const add = shellLine(['etcdctl', 'member', 'add', config.name, '--peer-urls', own.map(formatUrl).join(',')]);
   if (cluster.size === 1)
-    throw new CommandFailure(
+    throw new EtcdMemberError(
       `--initial-cluster-state existing requires the other members in --initial-cluster: use the value that "${add}" prints`,
     );
   for (let attempt = 1; ; attempt += 1) {
@@ -125,15 +125,15 @@ async function join(config: EtcdConfig, cluster: InitialCluster, credentials: Cr
     if (added !== undefined)
       return { name: added.member.node, cluster: peersOf(added.page), joins: added.page.clusterId };
     if (started.length > 0) {
-      throw new CommandFailure(
+      throw new EtcdMemberError(
         `member ${started[0]} at ${addresses.join(', ')} has run before, but its data is not in "${config.directory}". Start it with its own ` +
           `--data-dir or, if the data is lost, run "etcdctl member remove ${started[0]}" and "${add}", and start it again`,
       );
     }
     if (attempt === LOOKUP_ATTEMPTS) {
       if (pages.length > 0)
-        throw new CommandFailure(`the cluster has no member at ${addresses.join(', ')}: first run "${add}"`);
-      throw new CommandFailure(
+        throw new EtcdMemberError(`the cluster has no member at ${addresses.join(', ')}: first run "${add}"`);
+      throw new EtcdMemberError(
         `cannot get the membership from any other member in --initial-cluster (${results.join('; ')}). At least one must be running as 'coterie etcd'`,
       );
     }

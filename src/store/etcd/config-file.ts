@@ -1,7 +1,9 @@
 /** Reads the YAML file of etcd's `--config-file`. */
-import { UsageError } from '../../cli/command.ts';
-import { SCRIPT_BYTES_MAX } from '../../cli/input/files.ts';
-import { readText } from '../../cli/input/text-input.ts';
+
+import { errorMessage } from '../../kernel/realms.ts';
+import { type DecodedText, decodeText } from '../../runtimes/host/decode-text.ts';
+import { readLimited } from '../../runtimes/host/read-limited.ts';
+import { EtcdConfigError } from './errors.ts';
 import { FlagValues } from './flag-values.ts';
 import { type FlagName, SPELLINGS, typeOf } from './flags.ts';
 import { parseGoInteger } from './go-values.ts';
@@ -42,9 +44,11 @@ const SECTIONS = new Map<string, Readonly<Record<string, FlagName>>>([
 /** Top-level fields that no flag corresponds to. */
 const IGNORED_FIELDS = ['discovery-config', 'grpc-additional-server-options', 'socket-options'];
 
+const FILE_BYTES_MAX = 10 * 2 ** 20;
+
 /** Unknown fields only cause a warning, because etcd ignores them too. */
 export async function readConfigFile(file: string): Promise<FlagValues> {
-  const { text, invalidLine } = await readText(file, `the config file "${file}"`, UsageError, SCRIPT_BYTES_MAX);
+  const { text, invalidLine } = await readConfigText(file);
   const values = new FlagValues({ isFromFile: true });
   const warn = (problem: string): void => void values.warnings.push(`in "${file}": ${problem}`);
   if (invalidLine !== null)
@@ -61,7 +65,7 @@ export async function readConfigFile(file: string): Promise<FlagValues> {
         const flag = Object.hasOwn(section, inner) ? section[inner] : undefined;
         if (flag !== undefined) set(flag, flag, `${field}.${inner}`, innerValue);
         else if (inner === 'allowed-cn')
-          throw new UsageError(`${field}.${inner} in "${file}" is not supported: use allowed-hostname`);
+          throw new EtcdConfigError(`${field}.${inner} in "${file}" is not supported: use allowed-hostname`);
         else values.warnings.push(`ignoring the unknown field ${field}.${inner} in "${file}"`);
       }
     } else if (IGNORED_FIELDS.includes(field)) {
@@ -85,21 +89,21 @@ function parseYaml(text: string, file: string, warn: (problem: string) => void):
     return readGoYaml(text, warn);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    throw new UsageError(`the config file "${file}" is not valid YAML: ${error.message}`);
+    throw new EtcdConfigError(`the config file "${file}" is not valid YAML: ${error.message}`);
   }
 }
 
 /** Returns the fields of a mapping that have a value. Their names are in lower case, because etcd ignores the case. */
 function fieldsOf(mapping: YamlValue, what: string): [string, YamlValue][] {
   if (isUnset(mapping)) return [];
-  if (!(mapping instanceof Map)) throw new UsageError(`${what} must consist of fields, such as "name: value"`);
+  if (!(mapping instanceof Map)) throw new EtcdConfigError(`${what} must consist of fields, such as "name: value"`);
   const spellings = new Map<string, string>();
   const fields: [string, YamlValue][] = [];
   for (const [spelling, value] of mapping) {
     if (isUnset(value)) continue;
     const name = spelling.toLowerCase();
     const earlier = spellings.get(name);
-    if (earlier !== undefined) throw new UsageError(`${what} has both ${earlier} and ${spelling}: remove one`);
+    if (earlier !== undefined) throw new EtcdConfigError(`${what} has both ${earlier} and ${spelling}: remove one`);
     spellings.set(name, spelling);
     fields.push([name, value]);
   }
@@ -117,7 +121,7 @@ function toFlagText(name: FlagName, value: YamlValue, source: string): string {
     return value.join(',');
   if (typeof value !== 'string') {
     const expected = type === 'list' ? 'a single value, or a list of those' : 'a single value';
-    throw new UsageError(`${source} must be ${expected}: got ${Array.isArray(value) ? 'a list' : 'fields'}`);
+    throw new EtcdConfigError(`${source} must be ${expected}: got ${Array.isArray(value) ? 'a list' : 'fields'}`);
   }
   if (type === 'string' || type === 'list') return value;
   if (type === 'boolean') return value.replace(/^(y|yes|on)$/i, 'true').replace(/^(n|no|off)$/i, 'false');
@@ -147,8 +151,16 @@ function refuseMisplaced(name: FlagName, file: string): void {
   for (const [section, fields] of SECTIONS) {
     const field = Object.keys(fields).find((each) => fields[each] === name);
     if (field === undefined) continue;
-    throw new UsageError(
+    throw new EtcdConfigError(
       `${name} in "${file}" has no effect in etcd at the top level: write it as ${field} under ${section}`,
     );
+  }
+}
+
+async function readConfigText(file: string): Promise<DecodedText> {
+  try {
+    return decodeText(await readLimited(file, FILE_BYTES_MAX));
+  } catch (cause) {
+    throw new EtcdConfigError(`cannot read the config file "${file}": ${errorMessage(cause)}`, { cause });
   }
 }

@@ -1,12 +1,12 @@
 /** Validates etcd's flags, and applies etcd's defaults. TLS is in `tls.ts`, and the `initial-*` flags in `bootstrap.ts`. */
 
-import { UsageError } from '../../cli/command.ts';
 import { isWildcard, type Scheme } from '../../runtimes/host/net/endpoint.ts';
 import type { RetentionPolicy } from '../api/member-status.ts';
 import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
 import { DEFAULT_REQUEST_LIMITS, HIGHEST_REQUEST_LIMITS } from '../machine/validate.ts';
 import type { MemberOptions } from '../server/index.ts';
 import { advertisedHosts } from '../server/transport/udp/advertised-hosts.ts';
+import { EtcdConfigError } from './errors.ts';
 import type { FlagValues } from './flag-values.ts';
 import { FEATURE_GATES, type FlagName } from './flags.ts';
 import { parseGoBoolean, parseGoDuration } from './go-values.ts';
@@ -100,7 +100,7 @@ function checkApart(listeners: readonly Url[]): void {
   for (const [index, url] of listeners.entries()) {
     const other = listeners.slice(0, index).find((earlier) => overlap(earlier, url));
     if (other !== undefined)
-      throw new UsageError(
+      throw new EtcdConfigError(
         `cannot listen at both ${formatUrl(other)} and ${formatUrl(url)}: give each listen URL its own address or port`,
       );
   }

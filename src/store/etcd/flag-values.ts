@@ -1,4 +1,4 @@
-import { UsageError } from '../../cli/command.ts';
+import { EtcdConfigError } from './errors.ts';
 import { FLAG_NAMES, type FlagName, type FlagType, typeOf } from './flags.ts';
 import { parseGoBoolean, parseGoDuration, parseGoInteger } from './go-values.ts';
 
@@ -35,10 +35,10 @@ export class FlagValues {
   set(name: FlagName, value: FlagValue): void {
     const { text, spelling, source } = value;
     const { form, accepts } = EXPECTED[typeOf(name)];
-    if (!accepts(text)) throw new UsageError(`${source} must be ${form}: got '${text}'`);
+    if (!accepts(text)) throw new EtcdConfigError(`${source} must be ${form}: got '${text}'`);
     const before = this.#values.get(name);
     if (before !== undefined && before.spelling !== spelling)
-      throw new UsageError(`${before.source} and ${source} are the same setting: use only --${name}`);
+      throw new EtcdConfigError(`${before.source} and ${source} are the same setting: use only --${name}`);
     this.#values.set(name, value);
   }
 
@@ -87,7 +87,7 @@ export class FlagValues {
   }
 
   /** Returns an error whose message starts with the flag, variable or field that set `name`. */
-  error(name: FlagName, problem: string): UsageError {
-    return new UsageError(`${this.sourceOf(name)} ${problem}`);
+  error(name: FlagName, problem: string): EtcdConfigError {
+    return new EtcdConfigError(`${this.sourceOf(name)} ${problem}`);
   }
 }

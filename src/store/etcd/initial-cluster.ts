@@ -1,7 +1,7 @@
-import { UsageError } from '../../cli/command.ts';
 import type { NodeId } from '../../kernel/address.ts';
 import { formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { EtcdConfig } from './config.ts';
+import { EtcdConfigError } from './errors.ts';
 import type { FlagValues } from './flag-values.ts';
 import { formatUrl, parseUrl, type Url } from './urls.ts';
 
@@ -29,7 +29,7 @@ export function initialClusterIfValid(values: FlagValues, config: EtcdConfig): I
   try {
     return parseInitialCluster(values, config);
   } catch (error) {
-    if (error instanceof UsageError) return new Map();
+    if (error instanceof EtcdConfigError) return new Map();
     throw error;
   }
 }

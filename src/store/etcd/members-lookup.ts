@@ -1,8 +1,8 @@
 import { get } from 'node:http';
-import { collectLimited } from '../../cli/input/files.ts';
 import { errorMessage } from '../../kernel/realms.ts';
 import { isObject } from '../../lab/located-json/parts.ts';
 import { formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
+import { collectLimited } from '../../runtimes/host/read-limited.ts';
 import type { Credentials } from '../../runtimes/host/tls/credentials.ts';
 import { dial, onTlsFailure } from '../../runtimes/host/tls/tls.ts';
 import { MEMBERS_PATH, type MembersPage } from '../server/services/http/members.ts';

@@ -1,8 +1,7 @@
 /** Reads etcd's settings from the command line, the environment or the config file, with etcd's precedence. */
 
-import { UsageError } from '../../cli/command.ts';
-import type { Terminal } from '../../cli/terminal.ts';
 import { nearest } from '../../kernel/nearest.ts';
+import { EtcdConfigError } from './errors.ts';
 import { FlagValues } from './flag-values.ts';
 import { OBSOLETE_FLAGS, SPELLINGS, typeOf } from './flags.ts';
 
@@ -10,7 +9,7 @@ import { OBSOLETE_FLAGS, SPELLINGS, typeOf } from './flags.ts';
 const SERVICE_VARIABLE = /^ETCD_(\w+_)?(SERVICE_|PORT(_|$))/;
 
 /** A config file replaces all flags and variables. A setting that is both a flag and a variable is an error. */
-export async function readFlags(words: readonly string[], env: Terminal['env']): Promise<FlagValues> {
+export async function readFlags(words: readonly string[], env: NodeJS.ProcessEnv): Promise<FlagValues> {
   const values = new FlagValues({ isFromFile: false });
   const typed = parseCommandLine(words, values);
   if (values.boolean('version')) return values;
@@ -49,21 +48,21 @@ function parseCommandLine(words: readonly string[], values: FlagValues): Set<str
     if (name === undefined) {
       const close = nearest(spelling, [...SPELLINGS.keys()]);
       const hint = close === null ? 'see docs/reference/etcd-flags.md' : `did you mean --${close}?`;
-      throw new UsageError(`unknown flag '--${spelling}': ${hint}`);
+      throw new EtcdConfigError(`unknown flag '--${spelling}': ${hint}`);
     }
     const text = inline ?? (typeOf(name) === 'boolean' ? 'true' : rest.shift());
-    if (text === undefined) throw new UsageError(`--${spelling} needs a value`);
+    if (text === undefined) throw new EtcdConfigError(`--${spelling} needs a value`);
     values.set(name, { text, spelling, source: `--${spelling}` });
   }
   return typed;
 }
 
-function notAFlag(word: string): UsageError {
+function notAFlag(word: string): EtcdConfigError {
   const hint = /^(true|false)$/i.test(word) ? `a boolean flag takes its value after '=', as in --flag=${word}` : '';
-  return new UsageError(`'${word}' is not a valid flag: ${hint || 'etcd takes flags only, such as --name NAME'}`);
+  return new EtcdConfigError(`'${word}' is not a valid flag: ${hint || 'etcd takes flags only, such as --name NAME'}`);
 }
 
-function readEnvironment(env: Terminal['env'], typed: ReadonlySet<string>, values: FlagValues): void {
+function readEnvironment(env: NodeJS.ProcessEnv, typed: ReadonlySet<string>, values: FlagValues): void {
   const spellings = new Map([...SPELLINGS.keys(), ...OBSOLETE_FLAGS].map((each) => [variableOf(each), each]));
   for (const [variable, text] of Object.entries(env)) {
     // Images and install scripts use ETCD_VERSION for the release to download, so etcd does not read it as --version.
@@ -74,7 +73,7 @@ function readEnvironment(env: Terminal['env'], typed: ReadonlySet<string>, value
       continue;
     }
     if (typed.has(spelling))
-      throw new UsageError(`$${variable} conflicts with --${spelling}: unset the variable or remove the flag`);
+      throw new EtcdConfigError(`$${variable} conflicts with --${spelling}: unset the variable or remove the flag`);
     const name = SPELLINGS.get(spelling);
     if (name === undefined) values.addObsolete(spelling);
     else values.set(name, { text, spelling, source: `$${variable}` });

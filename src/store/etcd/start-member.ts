@@ -1,20 +1,11 @@
-/** Runs a member as etcd's flags describe it. */
+/** Starts a member as etcd's flags describe it. */
 
-import { CommandFailure, UsageError } from '../../cli/command.ts';
-import { createEtcdLog } from '../../cli/etcd/log.ts';
-import { notifyReady } from '../../cli/etcd/systemd.ts';
-import { consoleModeFromEnvironment } from '../../cli/flags/console.ts';
-import { parseMemory } from '../../cli/flags/memory.ts';
-import { onStartError, runUntilStopped, tuneGarbageCollector } from '../../cli/processes/member-process.ts';
-import type { Terminal } from '../../cli/terminal.ts';
-import { asError } from '../../kernel/realms.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import { isLoopback } from '../../runtimes/host/net/endpoint.ts';
 import type { ServerTls } from '../../runtimes/host/tls/tls.ts';
 import { checkPort } from '../admin/ports.ts';
-import type { MemberStatus } from '../api/member-status.ts';
+import type { MemberDescription, MemberStatus } from '../api/member-status.ts';
 import { acceptAnyHost, type HostCheck, hostCheck, onlyForWebPages } from '../api/security/host-check.ts';
-import { memberConsole } from '../client/console/member.ts';
 import { checkAdvertised } from '../machine/member-checks.ts';
 import { createSiteServer } from '../server/client-server.ts';
 import { createMemberServer } from '../server/etcd.ts';
@@ -25,38 +16,61 @@ import {
   RemovedError,
   salvageAdvice,
 } from '../server/member/errors.ts';
-import { publish } from '../server/member/publish.ts';
 import { membersSite } from '../server/services/http/members.ts';
 import { type MemberConsole, publicSite } from '../server/services/http/site.ts';
-import { type Listener, type ServerParts, startServer } from '../server/start.ts';
+import { type Listener, type Server, type ServerParts, startServer } from '../server/start.ts';
 import { listen } from '../server/transport/listener.ts';
 import { bootstrap } from './bootstrap.ts';
-import { type EtcdConfig, parseConfig } from './config.ts';
-import { checkEtcdDirectory, checkParentDirectory } from './etcd-data.ts';
+import type { EtcdConfig } from './config.ts';
+import { EtcdConfigError, EtcdMemberError } from './errors.ts';
+import { checkParentDirectory } from './etcd-data.ts';
 import type { FlagValues } from './flag-values.ts';
 import { initialClusterIfValid } from './initial-cluster.ts';
 import { explainCertificates, loadTls } from './tls.ts';
 import { formatUrl, type Url } from './urls.ts';
 
-/** Resolves after a requested stop, and throws if the member fails. */
-export async function runMember(values: FlagValues, terminal: Terminal): Promise<void> {
-  const config = parseConfig(values);
-  const console = memberConsole(consoleModeFromEnvironment(terminal.env));
-  const memoryBytes = parseMemory(terminal.env['COTERIE_MEMORY'] || undefined, 'COTERIE_MEMORY', terminal);
-  const { name, directory, clientListeners, peerListeners, metricsListeners, peerScheme } = config;
+/** What the first phase of a start has loaded and looked up. */
+interface PreparedMember {
+  readonly values: FlagValues;
+  readonly config: EtcdConfig;
+  readonly advertised: NonNullable<MemberDescription['advertised']>;
+  readonly initial: Awaited<ReturnType<typeof bootstrap>>;
+  readonly clientTls: ServerTls | null;
+  readonly peerTls: ServerTls | null;
+  /** For connections to peers. */
+  readonly dialTls: ServerTls | null;
+  readonly onLog: Log;
+}
+
+/** The options that etcd has no flag for. */
+interface StartOptions {
+  readonly memoryBytes: number;
+  readonly console: MemberConsole | undefined;
+  readonly onFailed: (error: Error) => void;
+}
+
+/**
+ * Checks the settings, loads the certificates and finds the member's cluster. It does not change the data directory.
+ * @param openLog  is called once the settings are known to be valid, because it may create a file
+ */
+export async function prepareMember(
+  values: FlagValues,
+  config: EtcdConfig,
+  openLog: () => Log,
+): Promise<PreparedMember> {
+  const { name, clientListeners, peerListeners, metricsListeners, peerScheme } = config;
   const advertised = {
     name,
     peerUrls: config.peerUrls.map((url) => formatUrl({ ...url, scheme: peerScheme })),
     clientUrls: config.clientUrls.map(formatUrl),
   };
   const problem = checkAdvertised(advertised);
-  if (problem !== null) throw new UsageError(problem);
-  await checkEtcdDirectory(values, config, terminal);
+  if (problem !== null) throw new EtcdConfigError(problem);
   await checkParentDirectory(config);
   const clientTls = loadTls(values, 'client', [...clientListeners, ...metricsListeners]);
   const peerTls = loadTls(values, 'peer', peerListeners);
   const dialTls = peerScheme === 'https' ? peerTls : null;
-  const onLog = createEtcdLog(values, name, terminal);
+  const onLog = openLog();
   const initial = await bootstrap(values, config, dialTls?.credentials ?? null);
   const own = initial.cluster?.get(initial.name);
   if (own !== undefined && initial.cluster?.size !== 1)
@@ -66,10 +80,15 @@ export async function runMember(values: FlagValues, terminal: Terminal): Promise
   for (const url of metricsListeners) await checkPort(url, 'metrics');
   logWarnings(values, config, onLog);
   for (const tls of [clientTls, peerTls]) if (tls !== null) tls.credentials.onLog = onLog;
+  return { values, config, advertised, initial, clientTls, peerTls, dialTls, onLog };
+}
 
-  tuneGarbageCollector();
-  const interrupted = terminal.interrupted();
-  const failed = Promise.withResolvers<Error>();
+/** Starts the member and its listeners. It is ready for clients once the caller has published `advertised`. */
+export async function startEtcdMember(
+  { values, config, initial, clientTls, peerTls, dialTls, onLog }: PreparedMember,
+  { memoryBytes, console, onFailed }: StartOptions,
+): Promise<Server> {
+  const { name, directory, peerListeners, metricsListeners } = config;
   const server = await startServer({
     ...initial,
     ...config.member,
@@ -85,25 +104,16 @@ export async function runMember(values: FlagValues, terminal: Terminal): Promise
       ...metricsListeners.map((url) => (parts: ServerParts) => serveMetrics(parts, url, clientTls)),
     ],
     onLog,
-    onFailed: failed.resolve,
-  }).catch(onStartError(onLog, (error) => withRemedy(error, config)));
-  if (server === null) return;
+    onFailed,
+  });
   if (initial.name !== name)
     onLog(`is called "${initial.name}" in Coterie's own logs and commands`, {
       level: 'info',
       event: 'nodeName',
       node: initial.name,
     });
-
   if (initial.joins === undefined) warnIfAlone(server.member.status(), values, config, onLog);
-
-  const stopped = Promise.race([interrupted, failed.promise]);
-  const stopping = new AbortController();
-  void stopped.then(() => stopping.abort());
-  const onReady = (): void => announceReady(config, terminal, onLog);
-  publish(server.member, advertised, stopping.signal, onReady).catch((error) => failed.resolve(asError(error)));
-  const failure = await runUntilStopped(server, stopped, onLog);
-  if (failure !== null) throw withRemedy(failure, config);
+  return server;
 }
 
 function tlsOf({ scheme }: Url, tls: ServerTls | null): ServerTls | undefined {
@@ -192,23 +202,11 @@ function warnIfAlone(
   );
 }
 
-function announceReady({ name, directory, clientListeners }: EtcdConfig, terminal: Terminal, onLog: Log): void {
-  const urls = clientListeners.map(formatUrl);
-  onLog(`ready to serve client requests at ${urls.join(', ')}; pid ${process.pid}, data in ${directory}`, {
-    level: 'info',
-    event: 'ready',
-    urls,
-  });
-  terminal.notifyParent({ event: 'serving', name });
-  const warning = notifyReady(terminal.env);
-  if (warning !== null) onLog(warning, { level: 'warn', event: 'systemd' });
-}
-
 /** Replaces the advice for `coterie serve` in a member's failure with the steps that an operator of etcd takes. */
-function withRemedy(error: Error, { name, directory }: EtcdConfig): Error {
+export function withRemedy(error: Error, { name, directory }: EtcdConfig): Error {
   const rejoin = `run "etcdctl member add", and start it on an empty data directory with --initial-cluster-state existing`;
   const failure = (message: string): Error =>
-    new CommandFailure(`member "${name}" has stopped: ${message}`, { cause: error });
+    new EtcdMemberError(`member "${name}" has stopped: ${message}`, { cause: error });
   if (error instanceof RemovedError) return failure(`it was removed from its cluster. To add it again, ${rejoin}`);
   if (error instanceof RemovedAsLostError)
     return failure(`it was removed from its cluster. To add it again, ${rejoin}. ${salvageAdvice(directory)}`);

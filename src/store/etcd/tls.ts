@@ -1,10 +1,10 @@
 /** Turns etcd's TLS flags into the settings of the client and peer listeners. */
 
-import { CommandFailure, UsageError } from '../../cli/command.ts';
 import { CertificateError } from '../../runtimes/host/tls/certificates.ts';
 import { Credentials } from '../../runtimes/host/tls/credentials.ts';
 import type { TlsPolicy } from '../../runtimes/host/tls/policy.ts';
 import type { ServerTls } from '../../runtimes/host/tls/tls.ts';
+import { EtcdConfigError, EtcdMemberError } from './errors.ts';
 import type { FlagValues } from './flag-values.ts';
 import type { FlagName } from './flags.ts';
 import { formatUrl, type Url } from './urls.ts';
@@ -57,7 +57,7 @@ const CIPHER_SUITES = new Map<string, string>(
 
 /**
  * Loads the certificates for the `https` URLs among `urls`. Returns null if there are none.
- * @throws UsageError  if a flag is missing, or asks for something that cannot be enforced
+ * @throws EtcdConfigError  if a flag is missing, or asks for something that cannot be enforced
  */
 export function loadTls(values: FlagValues, side: 'client' | 'peer', urls: readonly Url[]): ServerTls | null {
   const flags = FLAGS[side];
@@ -82,7 +82,7 @@ export function loadTls(values: FlagValues, side: 'client' | 'peer', urls: reado
     const missing = [flags.cert, flags.key].filter((flag) => values.text(flag) === undefined);
     const remedy = `--${missing.join(' and --')} ('coterie certs' creates certificates)`;
     if (values.boolean(flags.auto)) throw values.error(flags.auto, `is not supported: give ${remedy}`);
-    throw new UsageError(`${formatUrl(secure)} requires ${remedy}`);
+    throw new EtcdConfigError(`${formatUrl(secure)} requires ${remedy}`);
   }
   const [restriction] = restrictions;
   if (ca === undefined && restriction !== undefined)
@@ -109,13 +109,13 @@ export function explainCertificates<Result>(side: 'client' | 'peer', work: () =>
     if (!(error instanceof CertificateError)) throw error;
     const { cert, key, ca, crl } = FLAGS[side];
     const flags = `cert is --${cert}, key is --${key}, ca is --${ca} and crl is --${crl}`;
-    throw new CommandFailure(`${side} TLS: ${error.message} (${flags})`, { cause: error });
+    throw new EtcdMemberError(`${side} TLS: ${error.message} (${flags})`, { cause: error });
   }
 }
 
 function checkPeerFlags(values: FlagValues): void {
   if (values.text('peer-trusted-ca-file') === undefined)
-    throw new UsageError(
+    throw new EtcdConfigError(
       "https peer URLs require --peer-trusted-ca-file: members always verify each other's certificates",
     );
   for (const [flag, usual] of [

@@ -1,6 +1,7 @@
 import { VERSION } from '../../../kernel/version.ts';
+import { EtcdConfigError, EtcdMemberError } from '../../../store/etcd/errors.ts';
 import { readFlags } from '../../../store/etcd/read-flags.ts';
-import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
+import { type Command, EXIT } from '../../command.ts';
 import { connectToSystemd } from '../../etcd/systemd.ts';
 
 export const etcd: Command = {
@@ -41,9 +42,9 @@ Example:
       return EXIT.ok;
     }
     connectToSystemd(terminal.env);
-    const { runMember } = await import('../../../store/etcd/start-member.ts');
+    const { runMember } = await import('../../etcd/run-member.ts');
     await runMember(values, terminal).catch(async (error) => {
-      if (values.isFromFile && (error instanceof UsageError || error instanceof CommandFailure))
+      if (values.isFromFile && (error instanceof EtcdConfigError || error instanceof EtcdMemberError))
         error.message += (await import('../../../store/etcd/config-file.ts')).describeFieldsOf(error.message);
       throw error;
     });

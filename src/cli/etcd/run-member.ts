@@ -1,0 +1,57 @@
+/** Runs a member in this process, as etcd's flags describe it. */
+
+import { asError } from '../../kernel/realms.ts';
+import type { Log } from '../../runtimes/host/log.ts';
+import { memberConsole } from '../../store/client/console/member.ts';
+import { type EtcdConfig, parseConfig } from '../../store/etcd/config.ts';
+import { findEtcdData } from '../../store/etcd/etcd-data.ts';
+import type { FlagValues } from '../../store/etcd/flag-values.ts';
+import { prepareMember, startEtcdMember, withRemedy } from '../../store/etcd/start-member.ts';
+import { formatUrl } from '../../store/etcd/urls.ts';
+import { publish } from '../../store/server/member/publish.ts';
+import { consoleModeFromEnvironment } from '../flags/console.ts';
+import { parseMemory } from '../flags/memory.ts';
+import { onStartError, runUntilStopped, tuneGarbageCollector } from '../processes/member-process.ts';
+import type { Terminal } from '../terminal.ts';
+import { createEtcdLog } from './log.ts';
+import { refuseEtcdData } from './migration-steps.ts';
+import { notifyReady } from './systemd.ts';
+
+/** Resolves after a requested stop, and throws if the member fails. */
+export async function runMember(values: FlagValues, terminal: Terminal): Promise<void> {
+  const config = parseConfig(values);
+  const console = memberConsole(consoleModeFromEnvironment(terminal.env));
+  const memoryBytes = parseMemory(terminal.env['COTERIE_MEMORY'] || undefined, 'COTERIE_MEMORY', terminal);
+  const migration = await findEtcdData(values, config);
+  if (migration !== null) refuseEtcdData(migration, terminal);
+  const prepared = await prepareMember(values, config, () => createEtcdLog(values, config.name, terminal));
+  const { advertised, onLog } = prepared;
+
+  tuneGarbageCollector();
+  const interrupted = terminal.interrupted();
+  const failed = Promise.withResolvers<Error>();
+  const server = await startEtcdMember(prepared, { memoryBytes, console, onFailed: failed.resolve }).catch(
+    onStartError(onLog, (error) => withRemedy(error, config)),
+  );
+  if (server === null) return;
+
+  const stopped = Promise.race([interrupted, failed.promise]);
+  const stopping = new AbortController();
+  void stopped.then(() => stopping.abort());
+  const onReady = (): void => announceReady(config, terminal, onLog);
+  publish(server.member, advertised, stopping.signal, onReady).catch((error) => failed.resolve(asError(error)));
+  const failure = await runUntilStopped(server, stopped, onLog);
+  if (failure !== null) throw withRemedy(failure, config);
+}
+
+function announceReady({ name, directory, clientListeners }: EtcdConfig, terminal: Terminal, onLog: Log): void {
+  const urls = clientListeners.map(formatUrl);
+  onLog(`ready to serve client requests at ${urls.join(', ')}; pid ${process.pid}, data in ${directory}`, {
+    level: 'info',
+    event: 'ready',
+    urls,
+  });
+  terminal.notifyParent({ event: 'serving', name });
+  const warning = notifyReady(terminal.env);
+  if (warning !== null) onLog(warning, { level: 'warn', event: 'systemd' });
+}
