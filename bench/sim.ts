@@ -7,9 +7,10 @@
  * Seeds differ much in their work, and V8 compiles for a third of the time of the first 40: compare two versions over some hundreds.
  */
 import { readFileSync } from 'node:fs';
+import { parseScenario } from '../src/compat/lab/parse-scenario.ts';
 import { type Address, address, type NodeDefinition, Process } from '../src/kernel/index.ts';
-import { parseScenario, storeTrial } from '../src/lab/scenarios/index.ts';
 import { Simulation } from '../src/runtimes/sim/index.ts';
+import { storeTrial } from '../src/store/verification/scenarios/system.ts';
 
 type Ball = { readonly type: 'ball'; readonly count: number };
 

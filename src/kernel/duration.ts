@@ -1,16 +1,24 @@
 import { commaProblem, DECIMAL, scaled } from './quantity.ts';
 
 export const SECOND_MS = 1_000;
+const MINUTE_MS = 60_000;
+const HOUR_MS = 3_600_000;
 export const DAY_MS = 86_400_000;
 
 /** Milliseconds per unit, with its spellings. The first spelling is the one that errors use. */
 const UNITS: readonly (readonly [ms: number, names: readonly string[]])[] = [
   [7 * DAY_MS, ['w', 'week', 'weeks']],
   [DAY_MS, ['d', 'day', 'days']],
-  [3_600_000, ['h', 'hr', 'hrs', 'hour', 'hours']],
-  [60_000, ['m', 'min', 'mins', 'minute', 'minutes']],
+  [HOUR_MS, ['h', 'hr', 'hrs', 'hour', 'hours']],
+  [MINUTE_MS, ['m', 'min', 'mins', 'minute', 'minutes']],
   [SECOND_MS, ['s', 'sec', 'secs', 'second', 'seconds']],
   [1, ['ms', 'msec', 'millisecond', 'milliseconds']],
+];
+
+const ROUNDED_UNITS: readonly (readonly [ms: number, name: string])[] = [
+  [DAY_MS, 'days'],
+  [HOUR_MS, 'h'],
+  [MINUTE_MS, 'min'],
 ];
 
 const BARE = new RegExp(`^${DECIMAL}$`);
@@ -66,8 +74,16 @@ function sumOfParts(text: string, refuse: (why: string) => Error): number {
   return sum;
 }
 
-/** Formats a duration in the largest unit that divides it. */
-export function formatDuration(ms: number): string {
-  const [unitMs, [name]] = UNITS.find(([each]) => ms % each === 0) ?? [1, ['ms']];
-  return `${ms / unitMs}${name}`;
+/**
+ * Formats a duration. By default the text is exact, in the largest unit that divides the duration, and can be parsed
+ * again: `90s`.
+ * @param decimals  rounds the duration to this many decimals of a unit that suits its size: `2.5 min`
+ */
+export function formatDuration(ms: number, decimals?: number): string {
+  if (decimals === undefined) {
+    const [unitMs, [name]] = UNITS.find(([each]) => ms % each === 0) ?? [1, ['ms']];
+    return `${ms / unitMs}${name}`;
+  }
+  const [unitMs, name] = ROUNDED_UNITS.find(([each]) => ms >= 2 * each) ?? [SECOND_MS, 's'];
+  return `${(ms / unitMs).toFixed(decimals)} ${name}`;
 }

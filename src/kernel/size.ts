@@ -47,3 +47,11 @@ function unitProblem(number: string, unit: string): string {
   const size = `${number}${unit.toUpperCase()}`;
   return `'${unit}' is ambiguous, so write ${size}B for powers of 1000 or ${size}iB for powers of 1024`;
 }
+
+const DECIMAL_UNITS = ['B', 'kB', 'MB', 'GB', 'TB'] as const;
+
+/** Formats a size in the decimal unit that suits it: `512 B`, `32.8 kB` or `1.5 GB`. */
+export function formatBytes(bytes: number, smallestUnit: (typeof DECIMAL_UNITS)[number] = 'B'): string {
+  const power = DECIMAL_UNITS.findLastIndex((unit, at) => unit === smallestUnit || bytes >= 1_000 ** at);
+  return power === 0 ? `${bytes} B` : `${(bytes / 1_000 ** power).toFixed(1)} ${DECIMAL_UNITS[power]}`;
+}

@@ -28,7 +28,7 @@ export async function checkedModule(name: string, loader: Loader): Promise<Proto
  */
 export async function trialOf(name: string, loader: Loader): Promise<Trial> {
   if (name.endsWith('.jsonc')) {
-    const { parseScenario } = await import('../lab/scenarios/parse.ts');
+    const { parseScenario } = await import('../store/verification/parse-scenario.ts');
     const scenario = parseScenario(await loader.text(name), name);
     if (scenario.system === 'store') return storeTrial(scenario);
     throw new Error(`the studio opens only scenarios whose system is 'store' (${name} has '${scenario.system}')`);

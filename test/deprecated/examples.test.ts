@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parseScenario } from '../../src/lab/scenarios/index.ts';
+import { parseScenario } from '../../src/compat/lab/parse-scenario.ts';
 import { coterie, node, project } from './project.ts';
 
 for (const [words, expected] of [

@@ -1,5 +1,7 @@
+import { parseScenario } from '../../src/compat/lab/parse-scenario.ts';
 import { formatTrace, parseTrace, replayTrace } from '../../src/kernel/index.ts';
-import { nodesInTrace, parseScenario, storeProtocol, storeTrial } from '../../src/lab/scenarios/index.ts';
+import { nodesInTrace } from '../../src/lab/scenarios/index.ts';
+import { storeProtocol, storeTrial } from '../../src/store/verification/scenarios/system.ts';
 
 /** Runs a seed of a scenario of the store, and returns its trace: the same in Node and in a browser. */
 export function tracedSeed(scenarioText: string, seed: number): string {

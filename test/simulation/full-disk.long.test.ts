@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { storeTrial } from '../../src/lab/scenarios/index.ts';
 import type { Attempt } from '../../src/store/verification/scenarios/clients.ts';
+import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
 import { storeScenario } from './shipped.ts';
 
 const [FULL_MS, ROOM_MS] = [3_000, 7_000];

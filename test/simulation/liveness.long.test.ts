@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { storeTrial } from '../../src/lab/scenarios/index.ts';
 import { runPlan } from '../../src/lab/scenarios/trial.ts';
 import { Auth } from '../../src/store/machine/auth/auth.ts';
 import { Watcher } from '../../src/store/sharding/watch/watcher.ts';
+import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
 import { scenarioOf } from './shipped.ts';
 
 const SEEDS_MAX = 40;

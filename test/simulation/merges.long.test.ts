@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { storeTrial } from '../../src/lab/scenarios/index.ts';
 import { MergeTask } from '../../src/store/sharding/merge/merge.ts';
 import { TransferTask } from '../../src/store/sharding/split/transfer.ts';
+import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
 import { scenarioOf } from './shipped.ts';
 
 const SEEDS_MAX = 200;

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Address } from '../../src/kernel/index.ts';
-import { storeTrial } from '../../src/lab/scenarios/index.ts';
 import type { Membership, Replica, Vote } from '../../src/protocols/index.ts';
 import { Acceptor } from '../../src/replication/acceptor.ts';
 import { type Candidate, Election } from '../../src/replication/election.ts';
@@ -11,6 +10,7 @@ import type { Command, Execute, Promised, Read } from '../../src/replication/mes
 import { Reader } from '../../src/replication/reader.ts';
 import type { Moment } from '../../src/replication/state-machine.ts';
 import { storeNode } from '../../src/store/machine/node.ts';
+import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
 import { replicaWith } from './replica-with.ts';
 import { scenarioOf, storeScenario } from './shipped.ts';
 

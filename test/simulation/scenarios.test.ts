@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { parseScenario, storeTrial } from '../../src/lab/scenarios/index.ts';
+import { parseScenario } from '../../src/compat/lab/parse-scenario.ts';
+import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
 
 const DIRECTORY = new URL('../../scenarios/', import.meta.url);
 const SEEDS_MAX = 8;

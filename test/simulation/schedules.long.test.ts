@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
-import { storeTrial } from '../../src/lab/scenarios/index.ts';
 import { Replica } from '../../src/protocols/index.ts';
 import { storeNode } from '../../src/store/machine/node.ts';
 import { ALL_DEFAULT_LIMITS } from '../../src/store/verification/scenarios/limits.ts';
+import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
 import { scenarioOf, shipped, storeScenario } from './shipped.ts';
 
 const SEEDS = Array.from({ length: 12 }, (_, index) => index + 1);

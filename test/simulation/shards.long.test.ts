@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { replayTrace } from '../../src/kernel/index.ts';
-import { nodesInTrace, storeProtocol, storeTrial } from '../../src/lab/scenarios/index.ts';
+import { nodesInTrace } from '../../src/lab/scenarios/index.ts';
 import type { Moment } from '../../src/protocols/index.ts';
 import type { RoutedRequest, SplitCommand } from '../../src/store/sharding/messages.ts';
 import { Admission } from '../../src/store/sharding/shard/admission.ts';
@@ -11,6 +11,7 @@ import { DeduplicationTable } from '../../src/store/sharding/txn/deduplication.t
 import { Participant } from '../../src/store/sharding/txn/participant.ts';
 import { InstrumentedGroup } from '../../src/store/verification/scenarios/shards/instrumented.ts';
 import { instrumentedNode } from '../../src/store/verification/scenarios/shards/protocol.ts';
+import { storeProtocol, storeTrial } from '../../src/store/verification/scenarios/system.ts';
 import { scenarioOf, shipped } from './shipped.ts';
 
 /** `npm run hunt` runs more of them. A search ends long before the most, however a change has shifted the seeds. */

@@ -1,11 +1,7 @@
 import { readFileSync } from 'node:fs';
-import {
-  parseScenario,
-  type StoreGroup,
-  type StoreNodeFactory,
-  storeTrial,
-  type Trial,
-} from '../../src/lab/scenarios/index.ts';
+import { parseScenario } from '../../src/compat/lab/parse-scenario.ts';
+import type { Trial } from '../../src/lab/scenarios/index.ts';
+import { type StoreGroup, type StoreNodeFactory, storeTrial } from '../../src/store/verification/scenarios/system.ts';
 
 /** A shipped scenario of the store; `node` makes other nodes than the store's own, for tests that break something. */
 export function shipped(name: string, node?: StoreNodeFactory): Trial<StoreGroup> {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address, type Boot, Process, processesOf } from '../../src/kernel/index.ts';
-import { storeTrial } from '../../src/lab/scenarios/index.ts';
 import { type Call, Replica } from '../../src/protocols/index.ts';
 import { StoreRequest } from '../../src/store/api/command_pb.ts';
 import { WatchCreate } from '../../src/store/api/watch_pb.ts';
@@ -11,6 +10,7 @@ import { GATEWAY, REPLICA } from '../../src/store/machine/process-names.ts';
 import { compact } from '../../src/store/machine/requests.ts';
 import type { Change } from '../../src/store/machine/txn/transaction.ts';
 import type { Watch } from '../../src/store/machine/watch/watches.ts';
+import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
 import { scenarioOf } from './shipped.ts';
 import { type Heard, judgeWatch, Truth } from './watch-guarantees.ts';
 

@@ -1,4 +1,4 @@
-import { describeSize } from '../../store/server/describe-shards.ts';
+import { formatBytes } from '../../kernel/size.ts';
 import type { Terminal } from '../terminal.ts';
 
 const REDRAW_INTERVAL_MS = 100;
@@ -46,6 +46,6 @@ export class ProgressLine implements Disposable {
 
 /** Formats progress in bytes, such as `1.0 MB of 4.0 MB (25%)`. `total` is null if it is unknown. */
 export function describeBytes(done: number, total: number | null): string {
-  if (total === null || total === 0) return describeSize(done);
-  return `${describeSize(done)} of ${describeSize(total)} (${Math.floor((100 * done) / total)}%)`;
+  if (total === null || total === 0) return formatBytes(done);
+  return `${formatBytes(done)} of ${formatBytes(total)} (${Math.floor((100 * done) / total)}%)`;
 }

@@ -1,11 +1,11 @@
 import { printable } from '../../kernel/printable.ts';
+import { formatBytes } from '../../kernel/size.ts';
 import { MAX_KEY } from '../../kernel/storage.ts';
 import type { Suggestions } from '../../store/admin/findings.ts';
 import type { Shard } from '../../store/api/shard.ts';
 import {
   describeChanges,
   describeContents,
-  describeSize,
   groupsInOrder,
   LEGEND,
   replicaColumns,
@@ -25,7 +25,7 @@ export function describeOverview(overview: Overview, suggest: Suggestions): stri
   const changes =
     groups.length === 0 ? ['waiting for enough nodes to report before sharding starts'] : describeChanges(overview);
   return [
-    `${counted(groups.length, 'group')} on ${counted(nodes.length, 'node')}: ${counted(keys, 'key')}, ${describeSize(bytes)}, ${load} requests/s\n`,
+    `${counted(groups.length, 'group')} on ${counted(nodes.length, 'node')}: ${counted(keys, 'key')}, ${formatBytes(bytes)}, ${load} requests/s\n`,
     `${groupTable(overview)}${LEGEND}\n`,
     nodeTable(overview),
     ...(changes.length === 0 ? ['no splits, merges or moves in progress'] : changes.map(printable)),
@@ -58,7 +58,7 @@ function groupTable(overview: Overview): string {
   const { headers: heads, cellsFor } = replicaColumns(overview);
   const sizes = bars(
     groups.map(({ bytes }) => bytes),
-    describeSize,
+    formatBytes,
   );
   const loads = bars(
     groups.map(({ load }) => Math.round(load)),
@@ -93,7 +93,7 @@ function nodeTable({ nodes, groups }: Overview): string {
       const held = groups.filter(({ replicas }) => replicas.includes(view.node));
       const led = held.filter(({ leader }) => leader === view.node);
       const bytes = held.reduce((sum, one) => sum + one.bytes, 0);
-      return [view.node, view.domain, view.core, held.length, led.length, describeSize(bytes), stateOf(view)];
+      return [view.node, view.domain, view.core, held.length, led.length, formatBytes(bytes), stateOf(view)];
     });
   return columns([['NODE', 'DOMAIN', 'CORE', 'REPLICAS', 'LEADS', 'SIZE', 'STATE'], ...rows]);
 }

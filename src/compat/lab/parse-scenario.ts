@@ -1,6 +1,7 @@
 import { isObject } from '../../lab/located-json/parts.ts';
 import { field, type JsonNode, number, object } from '../../lab/scenarios/fields.ts';
-import { readScenarioFile, type Scenario, scenarioOf } from '../../lab/scenarios/parse.ts';
+import { readScenarioFile } from '../../lab/scenarios/parse.ts';
+import { type Scenario, scenarioOf } from '../../store/verification/parse-scenario.ts';
 
 const WHOLE = number({ min: 1, whole: true });
 const AT_LEAST_ONE = number({ min: 1 });

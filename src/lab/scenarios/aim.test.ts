@@ -11,8 +11,6 @@ import {
   type Trace,
   type World,
 } from '../../kernel/index.ts';
-import { storeTrial } from '../../store/verification/scenarios/system.ts';
-import { parseScenario } from './parse.ts';
 import { protocolOf } from './protocol.ts';
 import { describeFaults, describeTotals } from './report.ts';
 import { runSeeds } from './seeds.ts';
@@ -143,12 +141,6 @@ test('generated crashes keep to the crash limits', () => {
   const check = { crashing: ['coordinator'], budgets: { crashes: 1 } };
   const aimed = plansOf(trialOf({ check, faults: ['crashes'] })).map(({ aimedFaults = [] }) => crashed(aimedFaults));
   assert.deepEqual(new Set(aimed.map(String)), new Set(['', 'coordinator']));
-});
-
-test('seeds aim no faults at the store', () => {
-  const scenario = parseScenario('{ "system": "store", "nodes": 3, "swarm": {}, "durationMs": 1000 }', 'store');
-  assert.ok(scenario.system === 'store');
-  for (const plan of plansOf(storeTrial(scenario), 5)) assert.ok(!('aimedFaults' in plan));
 });
 
 test('a scenario can drop, delay or duplicate a chosen message', () => {

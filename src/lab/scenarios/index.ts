@@ -4,19 +4,6 @@
  * printed as a counterexample and saved as a trace.
  */
 
-export { parseScenario } from '../../compat/lab/parse-scenario.ts';
-export {
-  STORE,
-  type StoreGroup,
-  type StoreNodeFactory,
-  storeProtocol,
-  storeTrial,
-} from '../../store/verification/scenarios/system.ts';
-export { htmlReport } from '../../store/verification/year/html-report.ts';
-export { resized, type YearScenario } from '../../store/verification/year/scenario.ts';
-export type { YearSummary } from '../../store/verification/year/summary.ts';
-export { formatDuration, textReport } from '../../store/verification/year/text-report.ts';
-export { Year } from '../../store/verification/year/year.ts';
 export { type DescribedStep, describeStep, describeTrace, formatStep } from './describe-trace.ts';
 export { checkExports } from './exports.ts';
 export { nodesInTrace, type Protocol, protocolOf } from './protocol.ts';

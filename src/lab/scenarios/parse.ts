@@ -1,8 +1,6 @@
-import { parseStore, type StoreScenario } from '../../store/verification/scenarios/scenario.ts';
-import { parseYear, type YearScenario } from '../../store/verification/year/scenario.ts';
 import { withoutSchema } from '../located-json/parts.ts';
 import { type JsonProblem, readJson } from '../located-json/read-json.ts';
-import { field, type JsonNode, object, ScenarioError, text, where } from './fields.ts';
+import { type JsonNode, object, ScenarioError, text } from './fields.ts';
 import { checkFaultCount, SETTING, type Setting } from './setting.ts';
 
 /** A scenario for a user's protocol. `module` is a path relative to the scenario file. */
@@ -11,29 +9,17 @@ export interface ProtocolScenario extends Setting {
   readonly module: string;
 }
 
-export type Scenario = ProtocolScenario | StoreScenario | YearScenario;
-
-/** Parses and validates the text of a scenario file. Throws `ScenarioError`. */
-export function parseScenario(file: string, name: string): Scenario {
-  return scenarioOf(readScenarioFile(file), name);
-}
-
 /** Parses the JSON of a scenario file. Throws `ScenarioError`. */
 export function readScenarioFile(file: string): JsonNode {
   const { value, lines } = readJson(file, syntaxError);
   return { value: withoutSchema(value), lines, path: '' };
 }
 
-/** Validates the fields of a parsed scenario file. Throws `ScenarioError`. */
-export function scenarioOf(part: JsonNode, name: string): Scenario {
-  const system = field(part, 'system', text);
-  if (system === 'store') return parseStore(part, name);
-  if (system === 'year') return parseYear(part, name);
+/** Validates the fields of a scenario whose system is a module. Throws `ScenarioError`. */
+export function parseProtocolScenario(part: JsonNode, name: string): ProtocolScenario {
   const setting = object({ system: text, ...SETTING })(part);
   checkFaultCount(setting);
-  if (/\.[cm]?[jt]s$/.test(system)) return { ...setting, system: 'module', module: system, name };
-  const place = where({ ...part, path: 'system' });
-  throw new ScenarioError(`${place}: expected "store", "year", or a module such as "./lock.ts", found "${system}"`);
+  return { ...setting, system: 'module', module: setting.system, name };
 }
 
 function syntaxError({ path, line, column, what }: JsonProblem): ScenarioError {

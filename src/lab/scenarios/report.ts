@@ -1,8 +1,8 @@
+import { formatDuration } from '../../kernel/duration.ts';
 import { printable } from '../../kernel/printable.ts';
 import type { Trace, TraceStep } from '../../kernel/trace.ts';
 import { counted, grouped } from '../../runtimes/check/describe.ts';
 import type { StartedFault } from '../../runtimes/sim/aimed-faults.ts';
-import { formatDuration } from '../../store/verification/year/text-report.ts';
 import { causalPast } from './causal-past.ts';
 import { describeFault, describeTriggeredFault } from './describe-fault.ts';
 import { describeStep } from './describe-trace.ts';
@@ -21,7 +21,7 @@ export function describeTotals(trial: Trial, tally: SeedTotals, seconds: number)
   const operations = `${grouped(tally.operations)} operations, ${grouped(tally.answered)} answered; `;
   const lines = [
     `  ${tally.operations === 0 ? '' : operations}${grouped(steps)} steps`,
-    `  ${formatDuration(simulatedMs)} simulated in ${seconds.toFixed(1)} s (${grouped(faster)}× real time)`,
+    `  ${formatDuration(simulatedMs, 1)} simulated in ${seconds.toFixed(1)} s (${grouped(faster)}× real time)`,
   ];
   if (tally.faults > 0) {
     const aimed = tally.aimedFaults === 0 ? '' : ` (${grouped(tally.aimedFaults)} aimed at a step or message)`;

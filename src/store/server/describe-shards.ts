@@ -49,11 +49,6 @@ export function describeContents({ group, shard }: GroupView, { merges = [] }: O
   return `from ${shard.from === '' ? 'the first key' : describeKey(shard.from)}`;
 }
 
-export function describeSize(bytes: number): string {
-  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
-  return power === 0 ? `${bytes} B` : `${(bytes / 1000 ** power).toFixed(1)} ${' kMGT'[power]}B`;
-}
-
 /** Returns the table columns that show where each group's replicas are. */
 export function replicaColumns({ nodes }: Overview): {
   readonly headers: string[];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ScenarioError } from '../../lab/scenarios/fields.ts';
-import { parseScenario } from '../../lab/scenarios/parse.ts';
+import { parseScenario } from './parse-scenario.ts';
 import type { ClientRequest } from './scenarios/clients.ts';
 import { storeTrial } from './scenarios/system.ts';
 
@@ -101,4 +101,11 @@ test('a scenario means what it says', () => {
   );
   assert.deepEqual(storeTrial(scenario).plan(1), plan);
   assert.notDeepEqual(storeTrial(scenario).plan(2).operations, plan.operations);
+});
+
+test('seeds aim no faults at the store', () => {
+  const scenario = parseScenario('{ "system": "store", "nodes": 3, "swarm": {}, "durationMs": 1000 }', 'store');
+  assert.ok(scenario.system === 'store');
+  const trial = storeTrial(scenario);
+  for (let seed = 1; seed <= 5; seed += 1) assert.ok(!('aimedFaults' in trial.plan(seed)));
 });

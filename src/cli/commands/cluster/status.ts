@@ -1,3 +1,4 @@
+import { formatBytes } from '../../../kernel/size.ts';
 import { checkCluster, isHealthy } from '../../../store/admin/findings.ts';
 import { clusterStatus, failuresTolerated, isSharded, type MemberReport } from '../../../store/admin/status.ts';
 import { expiryDate, isQuarantinedMember } from '../../../store/api/calls/member-warnings.ts';
@@ -63,7 +64,7 @@ function table(members: readonly MemberReport[]): string {
         leader ?? 'none',
         round,
         revision,
-        formatBytes(storageBytes),
+        formatBytes(storageBytes, 'MB'),
         version ?? `etcd ${etcdVersion}`,
         ...(expiry === '' ? [] : [expiry]),
       ];
@@ -83,8 +84,4 @@ function roleOf({ status, learner }: MemberReport): string {
   if (isQuarantinedMember(status)) return 'quarantined';
   if (status.leaderId === status.memberId) return 'leader';
   return learner ? 'learner' : 'follower';
-}
-
-function formatBytes(bytes: number): string {
-  return bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
 }

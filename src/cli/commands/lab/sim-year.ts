@@ -1,3 +1,4 @@
+import { formatDuration } from '../../../kernel/duration.ts';
 import { printable } from '../../../kernel/printable.ts';
 import { argumentWords, shellLine } from '../../../kernel/shell.ts';
 import { MACHINES_MAX } from '../../../lab/scenarios/limits.ts';
@@ -5,7 +6,7 @@ import { grouped } from '../../../runtimes/check/counted.ts';
 import { htmlReport } from '../../../store/verification/year/html-report.ts';
 import { resized, type YearScenario } from '../../../store/verification/year/scenario.ts';
 import type { YearSummary } from '../../../store/verification/year/summary.ts';
-import { formatDuration, textReport } from '../../../store/verification/year/text-report.ts';
+import { textReport } from '../../../store/verification/year/text-report.ts';
 import { Year } from '../../../store/verification/year/year.ts';
 import type { Arguments } from '../../arguments.ts';
 import { EXIT, type ExitCode, UsageError } from '../../command.ts';
@@ -68,7 +69,7 @@ function describe(name: string, year: Year, summary: YearSummary, seconds: numbe
     );
   }
   const verdict = days < scenario.days ? `cut short after ${days} of ${scenario.days} days` : 'holds';
-  const cost = `${grouped(steps)} steps, ${formatDuration(simulatedMs)} simulated in ${seconds.toFixed(1)} s`;
+  const cost = `${grouped(steps)} steps, ${formatDuration(simulatedMs, 1)} simulated in ${seconds.toFixed(1)} s`;
   return (
     `${printable(name)}, seed ${seed}: ${verdict}: no acknowledged write was ` +
     `lost\n${cost}\n\n${textReport(year, summary)}`

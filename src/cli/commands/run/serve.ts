@@ -9,7 +9,6 @@ import { WITHOUT_TLS } from '../../../store/api/security/options.ts';
 import type { ConnectOptions } from '../../../store/client/connect.ts';
 import { memberConsole } from '../../../store/client/console/member.ts';
 import { join } from '../../../store/client/embedded/join.ts';
-import { checkServeDirectory } from '../../../store/etcd/etcd-data.ts';
 import { ownerAfterMigration } from '../../../store/migrations/index.ts';
 import type { MemberOptions } from '../../../store/server/index.ts';
 import { checkExposure, checkPeerPort, type Security } from '../../../store/server/security.ts';
@@ -18,6 +17,7 @@ import { advertisedHosts } from '../../../store/server/transport/udp/advertised-
 import { RECORDING } from '../../../store/verification/recordings/directory.ts';
 import { type Arguments, JSON_FLAG } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, settings, UsageError } from '../../command.ts';
+import { checkServeDirectory } from '../../etcd/migration-steps.ts';
 import { CONSOLE_FLAG, parseConsoleMode } from '../../flags/console.ts';
 import { parseCluster, parseHostPort, parseMemberName, refuseHttps } from '../../flags/host-port.ts';
 import { MAINTENANCE_FLAGS, parseMaintenance } from '../../flags/maintenance.ts';

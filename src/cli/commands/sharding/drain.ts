@@ -1,6 +1,6 @@
 import { printable } from '../../../kernel/printable.ts';
 import { argumentWords, shellLine } from '../../../kernel/shell.ts';
-import { describeSize } from '../../../store/server/describe-shards.ts';
+import { formatBytes } from '../../../kernel/size.ts';
 import type { Overview } from '../../../store/sharding/placement/messages.ts';
 import { type Command, CommandFailure } from '../../command.ts';
 import { withShards } from '../../flags/shards-access.ts';
@@ -54,5 +54,5 @@ function progressOf(node: string, { nodes, groups, settings }: Overview): string
     );
   const held = groups.filter(({ replicas }) => replicas.includes(node));
   if (held.length === 0) return `${node} holds no more replicas and is leaving the core group`;
-  return `${node} still holds ${counted(held.length, 'replica')}, ${describeSize(held.reduce((sum, { bytes }) => sum + bytes, 0))}`;
+  return `${node} still holds ${counted(held.length, 'replica')}, ${formatBytes(held.reduce((sum, { bytes }) => sum + bytes, 0))}`;
 }

@@ -1,8 +1,9 @@
 import { ANY_DURATION } from '../../../kernel/duration.ts';
 import { printable } from '../../../kernel/printable.ts';
+import { formatBytes } from '../../../kernel/size.ts';
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import { describeKey } from '../../../store/api/calls/describe-key.ts';
-import { describeChanges, describeSize } from '../../../store/server/describe-shards.ts';
+import { describeChanges } from '../../../store/server/describe-shards.ts';
 import type { GroupView, Overview } from '../../../store/sharding/placement/messages.ts';
 import { DEFAULT_MERGE_AFTER_MS, DEFAULT_SETTINGS, type Settings } from '../../../store/sharding/placement/settings.ts';
 import { type Arguments, wholeNumber } from '../../arguments.ts';
@@ -265,7 +266,7 @@ function describeMerge(overview: Overview, at: string): string | null {
   const merge = overview.merges?.find(({ right }) => right.from === at);
   if (merge === undefined) return null;
   const target = overview.groups.find(({ group }) => group === merge.merged.group);
-  return target?.shard ? 'deleting the old groups' : `${describeSize(target?.bytes ?? 0)} copied`;
+  return target?.shard ? 'deleting the old groups' : `${formatBytes(target?.bytes ?? 0)} copied`;
 }
 
 /**
@@ -279,7 +280,7 @@ function describeGrowth(overview: Overview): string | null {
 }
 
 function copied({ groups }: Overview): string {
-  return `${describeSize(groups.reduce((sum, { shard, bytes }) => sum + (shard === null ? bytes : 0), 0))} copied`;
+  return `${formatBytes(groups.reduce((sum, { shard, bytes }) => sum + (shard === null ? bytes : 0), 0))} copied`;
 }
 
 function parseShardSettings(given: Arguments): Partial<Settings> {

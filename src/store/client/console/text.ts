@@ -3,6 +3,7 @@
  * `\n` or `\u202e`. The same escapes are read from URLs and search fields, so every key can be named.
  */
 import { printable } from '../../../kernel/printable.ts';
+import { formatBytes } from '../../../kernel/size.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { type Bytes, toText } from '../kv/bytes.ts';
 import { type Content, type Html, html } from './html.ts';
@@ -90,18 +91,6 @@ function truncate(content: Bytes, bytesMax: number): { readonly shown: Uint8Arra
   let end = Math.min(bytes.length, bytesMax);
   while (end > bytesMax - 3 && ((bytes[end] ?? 0) & 0xc0) === 0x80) end -= 1;
   return { shown: bytes.subarray(0, end), rest: bytes.length - end };
-}
-
-export function formatBytes(bytes: number): string {
-  if (bytes < 1e3) return `${bytes} B`;
-  return bytes < 1e6 ? `${(bytes / 1e3).toFixed(1)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
-}
-
-export function formatDuration(ms: number): string {
-  const seconds = Math.round(ms / 1_000);
-  if (seconds < 120) return `${seconds} s`;
-  if (seconds < 7_200) return `${Math.round(seconds / 60)} min`;
-  return seconds < 172_800 ? `${Math.round(seconds / 3_600)} h` : `${Math.round(seconds / 86_400)} days`;
 }
 
 export function formatTime(at: Date): string {

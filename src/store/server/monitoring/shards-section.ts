@@ -1,14 +1,7 @@
 import { escapeHtml } from '../../../kernel/html/page.ts';
+import { formatBytes } from '../../../kernel/size.ts';
 import type { GroupView, Overview } from '../../sharding/placement/messages.ts';
-import {
-  describeChanges,
-  describeContents,
-  describeSize,
-  groupsInOrder,
-  LEGEND,
-  replicaColumns,
-  SIGNS,
-} from '../describe-shards.ts';
+import { describeChanges, describeContents, groupsInOrder, LEGEND, replicaColumns, SIGNS } from '../describe-shards.ts';
 
 const ROWS_MAX = 100;
 
@@ -38,7 +31,7 @@ export function shardsSection(overview: Overview, showsKeys: boolean): string {
       (cell) => `<td${cell.includes(SIGNS.unreachable) ? ' class="wrong"' : ''}>${escapeHtml(cell)}`,
     );
     return `<tr><td>${group.group}<td>${escapeHtml(contents)}${signs.join('')}<td>${group.keys.toLocaleString('en')}
-${bar(group, 'bytes', describeSize(group.bytes))}${bar(group, 'load', `${Math.round(group.load)}/s`)}`;
+${bar(group, 'bytes', formatBytes(group.bytes))}${bar(group, 'load', `${Math.round(group.load)}/s`)}`;
   });
   const more = groups.length > ROWS_MAX ? `. <code>coterie shards</code> shows all ${groups.length} groups.` : '';
   const head = ['group', 'contents', ...headers, 'keys', 'size', 'load']

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { replicaWith } from '../../../../test/simulation/replica-with.ts';
 import type { Address } from '../../../kernel/index.ts';
-import { parseScenario } from '../../../lab/scenarios/parse.ts';
 import { type FailingPlan, failingPlan, shrink } from '../../../lab/scenarios/shrink.ts';
 import { finish, type Trial } from '../../../lab/scenarios/trial.ts';
 import type { Replica } from '../../../protocols/index.ts';
 import { type Candidate, Election } from '../../../replication/election.ts';
 import type { Promised } from '../../../replication/messages.ts';
 import { storeNode } from '../../machine/node.ts';
+import { parseScenario } from '../parse-scenario.ts';
 import { type StoreGroup, storeTrial } from './system.ts';
 
 const SCENARIO = `{

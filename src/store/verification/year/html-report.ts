@@ -1,10 +1,11 @@
+import { formatDuration } from '../../../kernel/duration.ts';
 import { escapeHtml, renderPage } from '../../../kernel/html/page.ts';
 import { logarithm } from '../../../kernel/logarithm.ts';
 import { grouped } from '../../../runtimes/check/counted.ts';
 import { DAY_MS } from './failures.ts';
 import { FAILURES } from './scenario.ts';
 import type { KindSummary, YearSummary } from './summary.ts';
-import { formatDuration, textReport } from './text-report.ts';
+import { formatDowntime, textReport } from './text-report.ts';
 import type { Year } from './year.ts';
 
 const TICKS_MAX = 12;
@@ -33,7 +34,7 @@ export function htmlReport(year: Year, summary: YearSummary): string {
     longest === null
       ? 'No failure caused an outage.'
       : `Mean availability per group was ${(100 * availability.mean).toFixed(4)}%; the longest outage lasted
-${formatDuration(longest.toMs - longest.fromMs)}, on day ${dayOf(longest.fromMs)} (${FAILURES[longest.cause]}).`;
+${formatDowntime(longest.toMs - longest.fromMs)}, on day ${dayOf(longest.fromMs)} (${FAILURES[longest.cause]}).`;
   const about = scenario.about.charAt(0).toUpperCase() + scenario.about.slice(1);
   const failed = summary.kinds.filter(({ incidents }) => incidents > 0).sort((a, b) => b.downMs - a.downMs);
   const body = `<h1><span class="${kind}">${sign}</span> ${escapeHtml(about)}: ${escapeHtml(verdict)}</h1>
@@ -44,7 +45,7 @@ ${outages(year, summary)}
 ${failed.map((each) => lane(year, each)).join('\n')}
 <div class="lane"><span></span>${axis(endMs)}<span></span></div>
 <p class="quiet">An outage lasts from a failure until the group acknowledges a write, if that takes longer than
-${formatDuration(scenario.clients.slowMs)}. Failures are sorted by total downtime. Seed ${seed}.</p>
+${formatDuration(scenario.clients.slowMs, 1)}. Failures are sorted by total downtime. Seed ${seed}.</p>
 <details><summary>All numbers</summary><pre>${escapeHtml(textReport(year, summary))}</pre></details>`;
   return renderPage({ title: scenario.about, style: STYLE, body });
 }
@@ -74,7 +75,7 @@ function lane({ endMs, incidents }: Year, { kind, outages: count, downMs }: Kind
     return `M${along(fromMs, endMs)} 2v6h${along(toMs - fromMs, endMs)}v-6z`;
   });
   const impact =
-    count === 0 ? 'no outage' : `${count === 1 ? '1 outage' : `${grouped(count)} outages`}, ${formatDuration(downMs)}`;
+    count === 0 ? 'no outage' : `${count === 1 ? '1 outage' : `${grouped(count)} outages`}, ${formatDowntime(downMs)}`;
   return `<div class="lane${count === 0 ? ' harmless' : ''}"><span>${FAILURES[kind]} <small>× ${grouped(own.length)}</small></span>
 <svg viewBox="0 0 1000 10" preserveAspectRatio="none"><path${own.length > 200 ? ' class="many"' : ''} d="${d.join('')}"/></svg><span>${impact}</span></div>`;
 }

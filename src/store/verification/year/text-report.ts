@@ -1,17 +1,12 @@
+import { formatDuration } from '../../../kernel/duration.ts';
 import { counted, grouped } from '../../../runtimes/check/counted.ts';
 import { DAY_MS } from './failures.ts';
 import { FAILURES } from './scenario.ts';
 import type { YearSummary } from './summary.ts';
 import type { Year } from './year.ts';
 
-/** Formats a duration in seconds, minutes, hours or days. */
-export function formatDuration(ms: number): string {
-  const seconds = ms / 1000;
-  if (seconds === 0) return '–';
-  if (seconds < 100) return `${seconds.toFixed(1)} s`;
-  if (seconds < 6000) return `${(seconds / 60).toFixed(1)} min`;
-  if (seconds < 172_800) return `${(seconds / 3600).toFixed(1)} h`;
-  return `${(seconds / 86_400).toFixed(1)} days`;
+export function formatDowntime(ms: number): string {
+  return ms === 0 ? '–' : formatDuration(ms, 1);
 }
 
 function percent(share: number): string {
@@ -35,7 +30,7 @@ function facts({ scenario }: Year, summary: YearSummary): (readonly [name: strin
     ['availability per group', shares],
     [
       'downtime, all groups',
-      `${formatDuration(downMs)}, ${(100 * share).toFixed(1)}% of it without a reachable quorum`,
+      `${formatDowntime(downMs)}, ${(100 * share).toFixed(1)}% of it without a reachable quorum`,
     ],
     ['longest outage', longest === null ? 'none' : describeLongest(longest)],
     [
@@ -46,7 +41,7 @@ function facts({ scenario }: Year, summary: YearSummary): (readonly [name: strin
 }
 
 function describeLongest({ group, fromMs, toMs, cause }: NonNullable<YearSummary['longest']>): string {
-  return `${formatDuration(toMs - fromMs)}, group ${group}, on day ${Math.floor(fromMs / DAY_MS) + 1}, cause: ${FAILURES[cause]}`;
+  return `${formatDowntime(toMs - fromMs)}, group ${group}, on day ${Math.floor(fromMs / DAY_MS) + 1}, cause: ${FAILURES[cause]}`;
 }
 
 /** Formats a year as text: the totals, and a table by kind of failure. */
@@ -58,7 +53,7 @@ export function textReport(year: Year, summary: YearSummary): string {
 function failureTable({ kinds }: YearSummary): string {
   const head = ['FAILURE', 'COUNT', 'OUTAGES', 'DOWNTIME', 'LONGEST'];
   const rows = kinds.map(({ kind, incidents, outages, downMs, longestMs }) => {
-    return [FAILURES[kind], ...[incidents, outages].map(grouped), formatDuration(downMs), formatDuration(longestMs)];
+    return [FAILURES[kind], ...[incidents, outages].map(grouped), formatDowntime(downMs), formatDowntime(longestMs)];
   });
   const all = [head, ...rows];
   const widths = head.map((_, column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { parseScenario } from '../../../lab/scenarios/parse.ts';
 import { shardableNode } from '../../sharding/node.ts';
 import { GroupReplica } from '../../sharding/shard/replica.ts';
+import { parseScenario } from '../parse-scenario.ts';
 import { DAY_MS, drawIncidents } from './failures.ts';
 import { htmlReport } from './html-report.ts';
 import { FAILURE_KINDS, type FailureKind, resized, type YearScenario } from './scenario.ts';

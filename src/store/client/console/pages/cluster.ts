@@ -1,4 +1,6 @@
 /** The cluster page of a mounted console, from `store.status()`. A member serves its own, which also has its monitor's data. */
+
+import { formatBytes } from '../../../../kernel/size.ts';
 import {
   describeCorruption,
   describeExpiry,
@@ -10,7 +12,7 @@ import {
 import type { PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
 import { type Content, figures, html, note, table } from '../html.ts';
-import { formatBytes, inline } from '../text.ts';
+import { inline } from '../text.ts';
 
 export async function clusterPage({ store }: PageContext): Promise<View> {
   const status = await store.status();

@@ -1,4 +1,6 @@
 /** Shows one key: its value, its lease and its history. */
+
+import { formatBytes } from '../../../../kernel/size.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
@@ -8,7 +10,7 @@ import { numberParameter, orRefusal, type PageContext, requiredParameter } from 
 import { type ConsoleResponse, SECURITY_HEADERS, type View } from '../frame.ts';
 import { type Content, figures, html, link, note, pager, table, url } from '../html.ts';
 import { keyParameters, leaseLink, resolveKey } from '../key-links.ts';
-import { block, formatBytes, inline } from '../text.ts';
+import { block, inline } from '../text.ts';
 import { yieldIfDue } from '../time-slice.ts';
 
 const VALUE_BYTES_SHOWN = 32 << 10;

@@ -1,4 +1,6 @@
 /** Lists keys by prefix, and searches their names. */
+
+import { formatBytes } from '../../../../kernel/size.ts';
 import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { PageContext } from '../context.ts';
@@ -6,7 +8,7 @@ import type { View } from '../frame.ts';
 import { type Content, type Html, html, link, note, pager, table, url } from '../html.ts';
 import { keyLink, keyParameters, resolveStart, URL_KEY_BYTES_MAX } from '../key-links.ts';
 import { findSubprefixes, readableParts, scanKeys } from '../key-scan.ts';
-import { escapeBytes, formatBytes, inline, unescapeBytes } from '../text.ts';
+import { escapeBytes, inline, unescapeBytes } from '../text.ts';
 import { yieldIfDue } from '../time-slice.ts';
 
 const KEYS_PER_PAGE = 50;

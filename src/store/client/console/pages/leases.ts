@@ -1,11 +1,12 @@
 /** Lists leases, and shows one lease with its keys. */
+
+import { formatDuration } from '../../../../kernel/duration.ts';
 import { leaseDigits } from '../../../machine/lease/leases.ts';
 import { type PageContext, requiredParameter } from '../context.ts';
 import type { View } from '../frame.ts';
 import { type Content, figures, type Html, html, link, note, pager, table, url } from '../html.ts';
 import { keyLink, leaseLink } from '../key-links.ts';
 import { parseLeaseId, readLease, readLeasePage } from '../lease-reads.ts';
-import { formatDuration } from '../text.ts';
 
 const LEASES_PER_PAGE = 50;
 const KEYS_IN_LIST = 3;
@@ -20,8 +21,8 @@ export async function leasesPage(context: PageContext): Promise<View> {
   const { leases, total, last } = await readLeasePage(context, LEASES_PER_PAGE, KEYS_IN_LIST);
   const rows = leases.map(({ id, ttlSeconds, grantedTtlSeconds, keys }): Content[] => [
     leaseLink(id),
-    formatDuration(1_000 * ttlSeconds),
-    formatDuration(1_000 * grantedTtlSeconds),
+    formatDuration(1_000 * ttlSeconds, 0),
+    formatDuration(1_000 * grantedTtlSeconds, 0),
     [
       keys.length === 0 && html`<span class="quiet">none</span>`,
       keys.slice(0, KEYS_IN_LIST).map((key) => html`<div>${keyLink(key)}</div>`),
@@ -45,8 +46,8 @@ export async function leasePage({ store, query }: PageContext): Promise<View> {
   const hasMore = keys.length > KEYS_OF_LEASE;
   const rows = keys.slice(0, KEYS_OF_LEASE).map((key) => [keyLink(key)]);
   const main = html`${figures({
-    'expires in': formatDuration(1_000 * ttlSeconds),
-    TTL: formatDuration(1_000 * grantedTtlSeconds),
+    'expires in': formatDuration(1_000 * ttlSeconds, 0),
+    TTL: formatDuration(1_000 * grantedTtlSeconds, 0),
     keys: hasMore ? `more than ${KEYS_OF_LEASE}` : keys.length,
   })}
 ${table(['Key'], rows, 'No keys are attached to this lease.')}

@@ -1,5 +1,6 @@
 /** Lists queues, and shows the jobs of one queue by state. */
 
+import { formatDuration } from '../../../../kernel/duration.ts';
 import { toByteString } from '../../../api/byte-string.ts';
 import { type QueueStatus, readQueueStatus } from '../../../api/calls/queue-stats.ts';
 import { toBytes } from '../../kv/bytes.ts';
@@ -17,7 +18,7 @@ import { type Content, figures, type Html, html, link, note, pager, table, url }
 import { keyLink, keyParameters, resolveStart } from '../key-links.ts';
 import { scanKeys } from '../key-scan.ts';
 import { nameSearch, readNamedPage } from '../named.ts';
-import { block, formatDuration, formatTime, inline } from '../text.ts';
+import { block, formatTime, inline } from '../text.ts';
 import { yieldIfDue } from '../time-slice.ts';
 
 const JOBS_PER_PAGE = 25;
@@ -47,7 +48,7 @@ export async function queuesPage(context: PageContext): Promise<View> {
         state === 'failed' && counts.failed > 0 ? html`<b class="wrong">${counts.failed}</b>` : counts[state];
       return counts[state] === 0 ? 0 : link(url('queue', { name, state }), count);
     }),
-    oldestWaitingMs !== null && formatDuration(oldestWaitingMs),
+    oldestWaitingMs !== null && formatDuration(oldestWaitingMs, 0),
     workers,
   ]);
   const headings = ['Queue', 'Waiting', 'Delayed', 'Active', 'Failed', 'Oldest waiting', 'Workers'];
@@ -88,7 +89,7 @@ export async function queuePage(context: PageContext): Promise<View> {
   const main = html`${figures({
     status: isPaused ? html`<b class="wrong">paused</b>` : 'running',
     workers,
-    'oldest waiting job': oldestWaitingMs === null ? 'none' : formatDuration(oldestWaitingMs),
+    'oldest waiting job': oldestWaitingMs === null ? 'none' : formatDuration(oldestWaitingMs, 0),
   })}
 <div class="chips">${tabs}<span class="actions">${actionButton(context, isPaused ? 'resume' : 'pause', { name, state })}</span></div>
 <h2>${state === 'waiting' ? 'Waiting jobs, in the order they will run' : `${state.charAt(0).toUpperCase()}${state.slice(1)} jobs`}</h2>
