@@ -1,4 +1,4 @@
-import { withCrashRule } from '../../compat/cli/request-reply.ts';
+import { withCrashRule } from '../flags/after-crash.ts';
 import type { Command } from '../command.ts';
 
 /** A heading of the help, with its commands. */

@@ -1,7 +1,2 @@
-export * from './agreement.ts';
-export * from './client.ts';
-export * from './messages.ts';
-export type { KnownClient } from './reply-cache.ts';
-export { CLIENT_BYTES, ENTRY_BYTES, type Entry, keyOf, ReplyCache } from './reply-cache.ts';
-export * from './server.ts';
-export * from './spec.ts';
+/** The entry point `coterie/protocols/request-reply`. */
+export * from './protocol.ts';

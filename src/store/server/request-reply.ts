@@ -9,7 +9,7 @@ import { rejectAnonymousCalls } from './services/request-reply/auth.ts';
 import { keyValueService } from './services/request-reply/key-value-service.ts';
 import { openLegacySessions } from './services/request-reply/legacy-sessions.ts';
 import { advertisedHosts } from './transport/udp/advertised-hosts.ts';
-import { listenForRequests } from './transport/udp/listen.ts';
+import { listenForRequests } from '../../compat/store/request-reply.ts';
 
 type ServerOptions = Pick<RpcServerOptions, 'key' | 'cacheBytesMax' | 'interceptors' | 'onFailed'>;
 

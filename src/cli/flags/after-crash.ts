@@ -1,4 +1,4 @@
-import type { Command, Flag } from '../../cli/command.ts';
+import type { Command, Flag } from '../command.ts';
 
 /**
  * The crash-recovery strategies that version 0.1 offered. All now behave as `incarnations`: a server numbers its
