@@ -44,6 +44,7 @@ test('internal code imports no public entry point', () => {
   const source = `import { x } from '../kernel/index.ts';`;
   assert.deepEqual(found({ 'src/replication/log.test.ts': source }), []);
   assert.match(found({ 'src/replication/log.ts': source }).join(), /not a public entry point/);
+  assert.match(found({ 'src/cli/run.ts': `await import('../rpc/index.ts');` }).join(), /not a public entry point/);
 });
 
 test('the lab, the store and the parts of the client import in one direction', () => {
@@ -90,17 +91,20 @@ test('the client imports the server only where it runs a member, and only its en
 
 test('an import against the arrows is found, however it is written', () => {
   for (const source of [
-    `import { x } from '../runtimes/sim/index.ts';`,
-    `import type { X } from '../runtimes/sim/index.ts';`,
-    `import '../runtimes/sim/index.ts';`,
-    `export * from '../runtimes/sim/index.ts';`,
-    `export { x } from "../runtimes/sim/index.ts";`,
-    `import {\n  x,\n  type Y,\n} from '../runtimes/sim/index.ts';`,
-    `const x = import('../runtimes/sim/index.ts');`,
-    `import * as sim from './../runtimes/sim/index.ts';`,
+    `import { x } from '../runtimes/sim/engine.ts';`,
+    `import type { X } from '../runtimes/sim/engine.ts';`,
+    `import '../runtimes/sim/engine.ts';`,
+    `export * from '../runtimes/sim/engine.ts';`,
+    `export { x } from "../runtimes/sim/engine.ts";`,
+    `import {\n  x,\n  type Y,\n} from '../runtimes/sim/engine.ts';`,
+    `const x = import('../runtimes/sim/engine.ts');`,
+    `import * as sim from './../runtimes/sim/engine.ts';`,
   ]) {
     const [first, ...more] = found({ 'src/protocols/paxos.ts': source });
-    assert.match(first ?? '', /^src\/protocols\/paxos\.ts: imports '.*sim\/index\.ts': protocols may import kernel$/);
+    assert.match(
+      first ?? '',
+      /^src\/protocols\/paxos\.ts: imports '.*engine\.ts': protocols may import kernel, replication$/,
+    );
     assert.deepEqual(more, []);
   }
 });
@@ -108,7 +112,7 @@ test('an import against the arrows is found, however it is written', () => {
 test('an import along the arrows is allowed', () => {
   assert.deepEqual(
     found({
-      'src/protocols/paxos.ts': `import { x } from '../kernel/index.ts';\nimport { y } from './quorum.ts';`,
+      'src/protocols/paxos.ts': `import { x } from '../kernel/process.ts';\nimport { y } from './quorum.ts';`,
       'src/protocols/quorum.ts': '',
       'src/cli/serve.ts': `import { x } from '../store/server/index.ts';\nimport { y } from 'node:fs';`,
     }),

@@ -151,7 +151,17 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   compat: {
     ...ON_NODE,
     packages: PROTOBUF,
-    folders: [...LAB, 'runtimes/host', 'rpc', 'lab', 'store/adapters', 'store/client', 'store/verification', 'cli'],
+    folders: [
+      ...LAB,
+      'runtimes/host',
+      'rpc',
+      'lab',
+      'store/adapters',
+      'store/client',
+      'store/server',
+      'store/verification',
+      'cli',
+    ],
   },
   cli: {
     ...ON_NODE,
@@ -324,7 +334,7 @@ const IMPURE: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Client files that may use real time. All others take time, timers and randomness from `Clock`, so they can be simulated. */
-const KNOWS_THIS_MACHINE = ['clock', 'backends/grpc-endpoint', 'connect', 'backends/proxy'].map(
+const KNOWS_THIS_MACHINE = ['kv/clock', 'backends/grpc-endpoint', 'connect', 'backends/proxy'].map(
   (name) => `src/store/client/${name}.ts`,
 );
 

@@ -112,12 +112,12 @@ function unknownSetting(name: string, source: string, command: Command): UsageEr
 }
 
 /**
- * Returns whether any command has this setting, since all commands may share one config file. Checks `get` and `serve`
- * first: they have most settings, and loading every command is slow.
+ * Returns whether any command has this setting, since all commands may share one config file. Checks the commands that
+ * introduce settings first, because loading every command is slow and includes the deprecated ones.
  */
 async function isSetting(name: string, command: Command): Promise<boolean> {
   if (settingsOf([command]).includes(name)) return true;
-  for (const word of ['get', 'serve']) if (settingsOf(await commandsOf(word)).includes(name)) return true;
+  for (const word of ['get', 'serve', 'up', 'copy']) if (settingsOf(await commandsOf(word)).includes(name)) return true;
   return settingsOf(await allCommands()).includes(name);
 }
 

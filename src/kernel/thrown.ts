@@ -54,7 +54,15 @@ function ownFolders(): string[] {
   const root = /^(.*\/)kernel\/[^/]*$/.exec(here?.file ?? '')?.[1];
   return root === undefined
     ? []
-    : ['kernel', 'runtimes', 'lab', 'cli', 'compat/lab', 'compat/cli', 'compat/sim', 'store/verification'].map(
-        (folder) => `${root}${folder}/`,
-      );
+    : [
+        'kernel',
+        'runtimes',
+        'lab',
+        'cli',
+        'compat/lab',
+        'compat/cli',
+        'compat/host',
+        'compat/sim',
+        'store/verification',
+      ].map((folder) => `${root}${folder}/`);
 }

@@ -1,4 +1,4 @@
-import type * as protocol from '../protocols/request-reply/index.ts';
+import type * as protocol from '../protocols/request-reply/protocol.ts';
 
 export interface CallOptions {
   /** How many times the call may be executed. Default: `atMostOnce`. */

@@ -1,5 +1,5 @@
 import { type Address, address } from '../kernel/address.ts';
-import type * as protocol from '../protocols/request-reply/index.ts';
+import type * as protocol from '../protocols/request-reply/protocol.ts';
 import type { Endpoint } from '../runtimes/host/net/endpoint.ts';
 import { AddressValidation } from './address-validation.ts';
 import { cut, Reassembler, type Seal } from './datagrams.ts';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { address } from '../kernel/address.ts';
-import * as protocol from '../protocols/request-reply/index.ts';
+import * as protocol from '../protocols/request-reply/protocol.ts';
 import { type Endpoint, formatEndpoint, resolveEndpoint } from '../runtimes/host/net/endpoint.ts';
 import { type CallOptions, type ClientInterceptor, chain, type OutgoingCall } from './call.ts';
 import { type CallError, CancelledError, DeadlineError, ReceivedRejection, UnreachableError } from './errors.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decode } from '../kernel/index.ts';
-import type * as protocol from '../protocols/request-reply/index.ts';
+import type * as protocol from '../protocols/request-reply/protocol.ts';
 import { encodeMessage, NAME_BYTES_MAX, parseMessage } from './message-codec.ts';
 
 const ID = { client: 'c', life: 1, sequence: 2 };

@@ -1,7 +1,7 @@
 import { encode } from '../kernel/data/encode.ts';
 import { isCount } from '../kernel/data/plain.ts';
 import { isBytes } from '../kernel/realms.ts';
-import type * as protocol from '../protocols/request-reply/index.ts';
+import type * as protocol from '../protocols/request-reply/protocol.ts';
 
 type Message = protocol.RequestReplyMessage;
 

@@ -1,6 +1,6 @@
 import { type Address, nodeOf } from '../kernel/address.ts';
 import type { AnyProcess, Message } from '../kernel/process.ts';
-import type * as protocol from '../protocols/request-reply/index.ts';
+import type * as protocol from '../protocols/request-reply/protocol.ts';
 import { Host } from '../runtimes/host/host.ts';
 import { ownerAfterMigration } from '../store/migrations/index.ts';
 import { type Channel, type NetworkCounters, openChannel } from './channel.ts';

@@ -1,4 +1,4 @@
-import * as protocol from '../protocols/request-reply/index.ts';
+import * as protocol from '../protocols/request-reply/protocol.ts';
 
 export type OptionErrorCode =
   /**

@@ -1,5 +1,5 @@
 import { errorMessage, isError } from '../kernel/realms.ts';
-import type * as protocol from '../protocols/request-reply/index.ts';
+import type * as protocol from '../protocols/request-reply/protocol.ts';
 import {
   type CallError,
   DeadlineError,

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { DEFAULT_LIMITS } from '../protocols/index.ts';
-import { DEFAULT_AGREEMENT } from '../protocols/request-reply/index.ts';
+import { DEFAULT_AGREEMENT } from '../protocols/request-reply/protocol.ts';
 import type { ServiceDefinition } from './call.ts';
 import { RpcClient } from './client.ts';
 import {

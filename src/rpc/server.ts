@@ -1,4 +1,4 @@
-import * as protocol from '../protocols/request-reply/index.ts';
+import * as protocol from '../protocols/request-reply/protocol.ts';
 import type { Endpoint } from '../runtimes/host/net/endpoint.ts';
 import { chain, type ServerInterceptor, type ServiceDefinition } from './call.ts';
 import { CancelledError, DeadlineError } from './errors.ts';

@@ -1,6 +1,5 @@
-import { openUdpLink } from '../compat/host/datagram-link.ts';
 import type { Endpoint } from '../runtimes/host/net/endpoint.ts';
-import type { UdpLink } from '../runtimes/host/net/udp-link.ts';
+import { openUdpLink, type UdpLink } from '../runtimes/host/net/udp-link.ts';
 import { type DatagramLimits, type Reassembler, type Seal, UDP_LIMITS } from './datagrams.ts';
 
 export type Link = Pick<UdpLink, 'endpoint' | 'send' | 'close'>;

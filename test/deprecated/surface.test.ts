@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { serveRequestReply } from '../../src/compat/store/request-reply.ts';
 import { address, Process } from '../../src/kernel/index.ts';
 import * as check from '../../src/lab/check.ts';
 import { DatagramLinkError, openTcpLink, openUdpLink } from '../../src/runtimes/host/index.ts';
@@ -21,7 +22,6 @@ import {
   UnknownOutcomeError,
 } from '../../src/store/adapters/rpc/index.ts';
 import { FakeMember } from '../../src/store/server/member/fake-member.fixture.ts';
-import { serveRequestReply } from '../../src/store/server/request-reply.ts';
 
 const host = '127.0.0.1';
 

@@ -7,13 +7,13 @@
 // biome-ignore-all lint/correctness/noUnreachableSuper: an instance of the old implementation is returned instead
 
 import type { ClientOptions } from '../../protocols/request-reply/client.ts';
-import * as current from '../../protocols/request-reply/index.ts';
+import * as current from '../../protocols/request-reply/protocol.ts';
 import type { ServerOptions } from '../../protocols/request-reply/server.ts';
 import type { LedgerInvariant } from '../../protocols/request-reply/spec.ts';
 import { construct, forwardMethods } from './forward-methods.ts';
 import * as old from './request-reply/index.ts';
 
-export * from '../../protocols/request-reply/index.ts';
+export * from '../../protocols/request-reply/protocol.ts';
 
 /** @deprecated Omit `afterCrash`: servers always use incarnation numbers. */
 export type AfterCrash = old.AfterCrash;

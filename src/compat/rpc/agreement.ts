@@ -1,6 +1,6 @@
-import type { requestReply } from '../../protocols/index.ts';
-import type * as protocol from '../../protocols/request-reply/index.ts';
+import type * as protocol from '../../protocols/request-reply/protocol.ts';
 import { OptionError, resolveAgreement } from '../../rpc/options.ts';
+import type * as requestReply from '../protocols/request-reply-namespace.ts';
 
 const RULES: readonly requestReply.AfterCrash[] = ['nothing', 'persisted', 'silence', 'incarnations'];
 

@@ -1,7 +1,6 @@
 import { isIPv6 } from 'node:net';
 import type { DescService } from '@bufbuild/protobuf';
 import { address } from '../../kernel/address.ts';
-import type { requestReply } from '../../protocols/index.ts';
 import { RequestClient } from '../../protocols/request-reply/client.ts';
 import {
   anyPortFor,
@@ -15,6 +14,7 @@ import { lookup } from '../../rpc/naming.ts';
 import { OptionError } from '../../rpc/options.ts';
 import type { Transport } from '../../rpc/transport.ts';
 import { type Endpoint, formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
+import type * as requestReply from '../protocols/request-reply-namespace.ts';
 import { withoutCrashRule } from './agreement.ts';
 import { FailoverClient } from './failover-client.ts';
 import { type FragmentLimits, type TransportKind, tcpTransport, udpTransport } from './transports.ts';

@@ -1,5 +1,4 @@
-import type { requestReply } from '../../protocols/index.ts';
-import * as protocol from '../../protocols/request-reply/index.ts';
+import * as protocol from '../../protocols/request-reply/protocol.ts';
 import type { NetworkCounters } from '../../rpc/channel.ts';
 import type { RpcNode } from '../../rpc/node.ts';
 import { OptionError } from '../../rpc/options.ts';
@@ -12,6 +11,7 @@ import {
 } from '../../rpc/server.ts';
 import type { Transport } from '../../rpc/transport.ts';
 import type { Endpoint } from '../../runtimes/host/net/endpoint.ts';
+import type * as requestReply from '../protocols/request-reply-namespace.ts';
 import { withoutCrashRule } from './agreement.ts';
 import { type FragmentLimits, type TransportKind, tcpTransport, udpTransport } from './transports.ts';
 import { convertBodies } from './wire/bodies.ts';

@@ -1,3 +1,4 @@
+/** The whole protocol, which `rpc/` and its public types refer to as the namespace `protocol`. */
 export * from './agreement.ts';
 export * from './client.ts';
 export * from './messages.ts';

@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
+import { serveRequestReply } from '../../compat/store/request-reply.ts';
 import {
   type Client,
   createClient,
@@ -19,7 +20,7 @@ import {
 import { notExecuted, UnknownOutcomeError } from '../api/calls/errors.ts';
 import { put } from '../machine/requests.ts';
 import { FakeMember } from './member/fake-member.fixture.ts';
-import { type RequestReplyOptions, serveRequestReply } from './request-reply.ts';
+import type { RequestReplyOptions } from './request-reply.ts';
 import { advertisedHosts } from './transport/udp/advertised-hosts.ts';
 
 interface Served {

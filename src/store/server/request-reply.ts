@@ -1,15 +1,14 @@
 import { join } from 'node:path';
-import type { RpcServer, RpcServerOptions, ServerStatus } from '../../compat/rpc/server.ts';
 import { NameTable, namingService } from '../../rpc/naming.ts';
+import type { RpcServer, RpcServerOptions, ServerStatus } from '../../rpc/server.ts';
 import { KeyValue } from '../../rpc/stubs/key_value_pb.ts';
-import { formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
+import { type Endpoint, formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import type { Member } from './api.ts';
 import type { CallCounts } from './services/call-counts.ts';
 import { rejectAnonymousCalls } from './services/request-reply/auth.ts';
 import { keyValueService } from './services/request-reply/key-value-service.ts';
 import { openLegacySessions } from './services/request-reply/legacy-sessions.ts';
 import { advertisedHosts } from './transport/udp/advertised-hosts.ts';
-import { listenForRequests } from '../../compat/store/request-reply.ts';
 
 type ServerOptions = Pick<RpcServerOptions, 'key' | 'cacheBytesMax' | 'interceptors' | 'onFailed'>;
 
@@ -28,14 +27,18 @@ export interface RequestReplyOptions extends ServerOptions {
 /**
  * Serves a member's store over request-reply, Coterie's UDP-based RPC protocol. Also runs a naming service, in which
  * clients can look up this server's addresses.
+ * @param listen  opens the server, and so chooses its transports and wire formats
  * @throws ListenError, DirectoryError, DirectoryHeldError
  * @throws RejectedError  if an advertised host is not a valid address
  */
-export async function serveRequestReply(options: RequestReplyOptions): Promise<RpcServer> {
+export async function serveRequestReply<Server extends RpcServer>(
+  options: RequestReplyOptions,
+  listen: (at: Endpoint, options: Omit<RpcServerOptions, 'listen'>) => Promise<Server>,
+): Promise<Server> {
   const { member, calls, host, port, directory, advertised, ...rest } = options;
   const names = new NameTable();
   let status: (() => ServerStatus) | null = null;
-  const server = await listenForRequests(
+  const server = await listen(
     { host, port },
     {
       directory: join(directory, 'request-reply'),

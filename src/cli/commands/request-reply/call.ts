@@ -212,7 +212,11 @@ async function run(method: Method, route: Route, given: Arguments, terminal: Ter
   const keyFile = given.text('key');
   const key = keyFile === undefined ? {} : { key: await readSecret(keyFile, '--key') };
   // Imported lazily: these modules take longer to load than all other commands together.
-  const { RpcClient, CallError, KeyValue, createClient, protocol } = await import('../../../rpc/index.ts');
+  const { RpcClient } = await import('../../../compat/rpc/client.ts');
+  const protocol = await import('../../../protocols/request-reply/protocol.ts');
+  const { CallError } = await import('../../../rpc/errors.ts');
+  const { createClient } = await import('../../../rpc/stub.ts');
+  const { KeyValue } = await import('../../../rpc/stubs/key_value_pb.ts');
   const { exactlyOnce } = await import('../../../store/adapters/request-reply.ts');
   const tls = { ...parseTlsOptions(given), key: given.text('cert-key') };
   const retry = { ...protocol.DEFAULT_AGREEMENT.retry, tries };

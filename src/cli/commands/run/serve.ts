@@ -145,7 +145,7 @@ Example:
     ];
     if (metrics !== null) listeners.push(({ member, monitor }) => serveMetrics(member, metrics, monitor));
     if (requestReply !== null) {
-      const { serveRequestReply } = await import('../../../store/server/request-reply.ts');
+      const { serveRequestReply } = await import('../../../compat/store/request-reply.ts');
       const udp = { directory: options.directory, onFailed: failed.resolve, ...requestReply };
       listeners.push(({ member, monitor }) => serveRequestReply({ member, calls: monitor.calls, ...udp }));
     }

@@ -4,6 +4,7 @@ import type { Storage } from '../../../kernel/storage.ts';
 import type { ReplicaOutput, ReplicaRecord } from '../../../replication/messages.ts';
 import type { Timing } from '../../../replication/options.ts';
 import { Replica as CurrentReplica, type ReplicaOptions } from '../../../replication/replica.ts';
+import { includeBaseInstances } from '../base-instances.ts';
 import { completeMembership, type OldMembership } from './membership.ts';
 import { ReplicaStorage } from './replica-storage.ts';
 import {
@@ -70,6 +71,7 @@ export class Replica extends CurrentReplica {
     else super.withSoundRows(step, afterwards);
   }
 }
+includeBaseInstances(Replica);
 
 function optionsOf(node: NodeId, old: Partial<OldReplicaArguments>): ReplicaOptions {
   const [timing, limits, initial, storage, machine] = old;

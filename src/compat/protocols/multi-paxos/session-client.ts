@@ -1,4 +1,5 @@
 import { SessionClient as CurrentClient, type SessionClientOptions } from '../../../replication/session-client.ts';
+import { includeBaseInstances } from '../base-instances.ts';
 
 /** @deprecated Use `SessionClientOptions`, and set its `life` to the node's incarnation number (`Boot.life`). */
 export type OldSessionClientOptions = Omit<SessionClientOptions, 'life'>;
@@ -35,3 +36,4 @@ export class SessionClient extends CurrentClient {
     this.checkpoint([record as never]);
   }
 }
+includeBaseInstances(SessionClient);

@@ -1,5 +1,5 @@
 import { type Address, address, nodeOf, processOf } from '../../../kernel/address.ts';
-import type * as protocol from '../../../protocols/request-reply/index.ts';
+import type * as protocol from '../../../protocols/request-reply/protocol.ts';
 import { CountingServer } from '../../../rpc/server.ts';
 import type { AlternateMessage } from '../../../rpc/transport.ts';
 import type * as legacy from '../../protocols/request-reply/index.ts';

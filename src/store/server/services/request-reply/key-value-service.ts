@@ -1,6 +1,6 @@
-import type { ServerStatus } from '../../../../compat/rpc/server.ts';
 import type { IncomingCall, ServiceDefinition } from '../../../../rpc/call.ts';
 import { NoAnswerError, NotExecutedError, RejectedError } from '../../../../rpc/errors.ts';
+import type { ServerStatus } from '../../../../rpc/server.ts';
 import { sessionService } from '../../../../rpc/sessions.ts';
 import { createService, type Handlers } from '../../../../rpc/stub.ts';
 import { KeyValue } from '../../../../rpc/stubs/key_value_pb.ts';
@@ -31,13 +31,16 @@ const TIMEOUT_FRACTION = 0.8;
 const NO_SESSIONS =
   "exactly-once calls need the store's native client: pass the interceptor exactlyOnce() from 'coterie/request-reply' to RpcClient.open";
 
+/** A server that also serves clients of version 0.1 reports the counters of each transport. */
+type HostingStatus = ServerStatus & { readonly transports?: readonly { readonly kind: string }[] };
+
 /**
  * Exposes a member's store as the request-reply service `coterie.KeyValue`.
  * @param server  returns the statistics of the hosting server, or null until it has started
  */
 export function keyValueService(
   member: Member,
-  server: () => ServerStatus | null = () => null,
+  server: () => HostingStatus | null = () => null,
   calls?: CallCounts,
 ): ServiceDefinition {
   const submit: Submit<IncomingCall> = (request, { id, patienceMs, signal, session, isLegacy }) => {
@@ -71,7 +74,7 @@ export function keyValueService(
           // The next three fields are deprecated.
           transports: (serverStatus?.transports ?? []).map(({ kind, ...counts }) => ({ kind, ...toBigInts(counts) })),
           replyCache: { ...cache, entries },
-          executing: BigInt(serverStatus?.executing ?? 0),
+          executing: BigInt(serverStatus?.cache.executing ?? 0),
         };
       },
     },

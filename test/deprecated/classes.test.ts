@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { multiPaxosSpec, Replica, SessionClient } from '../../src/protocols/index.ts';
+import { simulate } from '../../src/store/simulated/index.ts';
+
+test("the processes of a simulated store are instances of the public classes, and not of a user's subclasses", async () => {
+  class OwnReplica extends Replica {}
+  await simulate({ seed: 1, members: 3, faults: [] }, async ({ store, simulation: world }) => {
+    await store.put('key', 'value');
+    assert.equal(world.all(Replica).length, 3);
+    assert.ok(world.all(SessionClient).length >= 3);
+    assert.deepEqual(world.all(OwnReplica), []);
+    assert.equal(multiPaxosSpec.goals.someoneLeads(world), true);
+  });
+  assert.ok(Object.create(OwnReplica.prototype) instanceof OwnReplica);
+  assert.ok(Object.create(OwnReplica.prototype) instanceof Replica);
+  for (const other of [null, 1, {}, Object.create(SessionClient.prototype)]) assert.ok(!(other instanceof Replica));
+});
