@@ -7,6 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { TestCluster } from './cluster.ts';
+import { testMemberModules } from './member-modules.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc');
@@ -138,6 +139,11 @@ describe('an installed package', () => {
       [],
     );
   });
+
+  testMemberModules(() => ({
+    program: join(directory, 'node_modules/coterie/bin/coterie.cjs'),
+    library: join(directory, 'node_modules/coterie/dist/store/client/index.js'),
+  }));
 
   test('keeps the exports and the class names of each merged module', async () => {
     const built = join(directory, 'node_modules/coterie/dist');
