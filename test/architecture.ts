@@ -147,7 +147,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   'compat/protocols': { ...PURE, folders: ['kernel', 'replication', 'protocols'] },
   'compat/sim': { ...PURE, folders: ['kernel', 'runtimes/sim'] },
-  'compat/lab': { ...PURE, folders: [...LAB, 'lab'] },
+  'compat/lab': { ...PURE, folders: [...LAB, 'lab', 'store/verification'] },
   compat: {
     ...ON_NODE,
     packages: PROTOBUF,
