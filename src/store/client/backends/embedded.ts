@@ -15,9 +15,9 @@ import {
   MemberError,
   type MemberErrorCode,
 } from '../kv/errors.ts';
+import { StoppedError, watchStopped } from '../kv/stopped.ts';
 import { warn } from '../kv/warnings.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
-import { StoppedError, watchStopped } from './stopped.ts';
 
 /** Imported on first use, so that `connect()` loads neither the server nor the storage engine. */
 let server: typeof import('../../server/index.ts') | undefined;

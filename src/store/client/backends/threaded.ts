@@ -12,9 +12,9 @@ import { isIdempotent } from '../../machine/validate.ts';
 import type { InstanceOptions } from '../embedded/instance.ts';
 import { type Clock, localClock } from '../kv/clock.ts';
 import { AnswerGoneError, InUseError, UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
+import { StoppedError, watchStopped } from '../kv/stopped.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
 import { openFailure } from './embedded.ts';
-import { StoppedError, watchStopped } from './stopped.ts';
 
 /**
  * A command for the member's thread. Store requests and responses are sent encoded, because cloning an object would

@@ -1,8 +1,8 @@
 import { DEFAULT_TIMING, driftFactor } from '../../../replication/options.ts';
-import { StoppedError } from '../backends/stopped.ts';
 import type { CallOptions } from '../store.ts';
 import type { Clock } from './clock.ts';
 import { LeaseLostError } from './errors.ts';
+import { StoppedError } from './stopped.ts';
 import { inBackground } from './traces.ts';
 
 /**

@@ -3,12 +3,12 @@ import { refuse } from '../../api/refusal.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Event, WatchCreate } from '../../api/watch_pb.ts';
 import type { Backend } from '../backends/backend.ts';
-import { StoppedError, watchStopped } from '../backends/stopped.ts';
 import type { CallOptions, Store } from '../store.ts';
 import { bytesToJson, toText } from './bytes.ts';
 import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
 import { KeyValue } from './key-value.ts';
 import { toKeyValue } from './results.ts';
+import { StoppedError, watchStopped } from './stopped.ts';
 import { backgroundIterator } from './traces.ts';
 
 export interface WatchOptions extends CallOptions {

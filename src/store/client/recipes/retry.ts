@@ -1,6 +1,6 @@
-import { StoppedError } from '../backends/stopped.ts';
 import type { Clock } from '../kv/clock.ts';
 import { AnswerGoneError, RefusedError, UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
+import { StoppedError } from '../kv/stopped.ts';
 
 const RETRY_MS = 100;
 

@@ -1,12 +1,12 @@
 import { assert } from '../../../../kernel/assert.ts';
 import type { Compare, Operation, RangeRequest } from '../../../api/kv_pb.ts';
-import { StoppedError } from '../../backends/stopped.ts';
 import { AnswerGoneError, LeaseLostError, UnavailableError, UnknownOutcomeError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { Lease } from '../../kv/lease.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { keysRead, type TxnResult } from '../../kv/results.ts';
 import type { Selection } from '../../kv/selection.ts';
+import { StoppedError } from '../../kv/stopped.ts';
 import type { Store } from '../../store.ts';
 import { sortableTimestamp } from '../names.ts';
 import { retryTransient } from '../retry.ts';

@@ -1,4 +1,4 @@
-import { ClosedError, UnavailableError } from '../kv/errors.ts';
+import { ClosedError, UnavailableError } from './errors.ts';
 
 /** The member in this process stopped after a fatal error. The request was not executed, and no retry can succeed. */
 export class StoppedError extends UnavailableError {
