@@ -22,6 +22,12 @@ test('docs/reference/api.md says what the types say', async (t) => {
   const shared = ['../api/calls/errors.ts', '../api/member-status.ts'].map(declared).join('\n'); // re-exported by the client
   const page = apiPage(index, (path) => `${declared(path)}\n${shared}`);
   t.assert.fileSnapshot(page, join(ROOT, 'docs/reference/api.md'), { serializers: [String] });
+  const report = readFileSync(join(ROOT, 'api/current.txt'), 'utf8');
+  assert.deepEqual(
+    new Set(page.match(/(?<=^### )\w+$/gm)),
+    new Set(report.match(/(?<=^coterie Store\.)\w+/gm)),
+    'the page lists every member of Store',
+  );
   for (const [, name = ''] of page.matchAll(/^### (\w+)$/gm)) {
     const [, section = ''] = page.split(`### ${name}\n`);
     const [shown = ''] = section.split(/^##/m);

@@ -25,6 +25,9 @@ const EXPLAINED = [
 /** `StoreStatus` stands for these. */
 const BEHIND = ['MemberStatus', 'MemberDescription', 'CertificateExpiry', 'RetentionPolicy'];
 
+/** The file of the interface that `Store` extends. Users cannot name it, so its members are shown as those of `Store`. */
+const STORE_PARENT = './kv/key-value-store.ts';
+
 /**
  * @param index  the source of the entry point
  * @param declarationsOf  gives what the compiler declares for a file, by the path that the entry point imports
@@ -41,7 +44,8 @@ export function apiPage(index: string, declarationsOf: (path: string) => string)
   const explained = EXPLAINED.map((name) => exported.get(name)).filter((part) => part !== undefined);
   const others = [...exported.values()].filter(({ name }) => !EXPLAINED.includes(name));
   const types = `## Types\n\n\`\`\`typescript\n${others.map(declared).join('\n\n')}\n\`\`\`\n`;
-  return [HEAD, ...explained.map(section), types].join('\n');
+  const inherited = partsOf(declarationsOf(STORE_PARENT), '').filter(({ name }) => name === 'KeyValueStore');
+  return [HEAD, ...explained.map((part) => section(part, inherited)), types].join('\n');
 }
 
 function declared({ text, comment }: Part): string {
@@ -52,11 +56,12 @@ function declared({ text, comment }: Part): string {
     : `/**\n${lines.map((line) => ` * ${line}`.trimEnd()).join('\n')}\n */\n${text}`;
 }
 
-function section(part: Part): string {
-  const { name, text, comment } = part;
+/** @param inherited  the declarations whose members `Store` has besides its own */
+function section(part: Part, inherited: readonly Part[]): string {
+  const { name, comment } = part;
   if (name !== 'Store') return `## ${name}\n\n${explained(part)}`;
   const methods = new Map<string, Part>();
-  for (const member of partsOf(text, '    ')) {
+  for (const member of [...inherited, part].flatMap(({ text }) => partsOf(text, '    '))) {
     const before = methods.get(member.name);
     methods.set(member.name, before === undefined ? member : { ...before, text: `${before.text}\n${member.text}` });
   }

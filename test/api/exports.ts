@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Extractor, ExtractorConfig } from '@microsoft/api-extractor';
-import { type ApiDeclaredItem, type ApiItem, ApiPackage } from '@microsoft/api-extractor-model';
+import { type ApiDeclaredItem, ApiInterface, type ApiItem, ApiPackage } from '@microsoft/api-extractor-model';
 import type { Export } from './reference.ts';
 
 export interface Exports {
@@ -48,17 +48,18 @@ export function exportsOf(root: string): Exports {
     const { excerpt } = (base ?? item) as ApiDeclaredItem;
     // Generated messages share a name with their codecs, of which `export type` exports nothing usable.
     if (item.kind === 'Variable' && /^\w+: (?:Union)?Codec</.test(excerpt.text)) return;
-    lines.add(`${path}: ${signatureOf(excerpt.text)}`);
+    const parents = prefix.startsWith(UNEXPORTED) ? [] : unexportedParentsOf(base ?? item, hidden);
+    lines.add(`${path}: ${withoutParents(signatureOf(excerpt.text), parents)}`);
     for (const { canonicalReference } of excerpt.spannedTokens) {
       const used = hidden.get(String(canonicalReference));
-      if (used === undefined || used === base) continue;
+      if (used === undefined || used === base || parents.includes(used)) continue;
       reached.add(used);
       // The parts of a union can be named with `Extract`.
       if (prefix.startsWith(UNEXPORTED) || item.kind === 'TypeAlias' || !TYPE_KINDS.includes(used.kind)) continue;
       unexported.add(`${prefix.split(' ')[0]} needs ${used.displayName} of ${(used as ApiDeclaredItem).fileUrlPath}`);
     }
     if (prefix === UNEXPORTED && item.kind === 'Class') return; // users cannot make one, or name it
-    for (const member of membersOf(item, base)) visit(`${path}.`, member);
+    for (const member of membersOf(item, base, ...parents)) visit(`${path}.`, member);
   };
   const byEntryPoint = new Map<string, Export[]>();
   for (const [index, [entry]] of entries.entries()) {
@@ -67,18 +68,41 @@ export function exportsOf(root: string): Exports {
     const bases = items.map((item) => baseOf(item, everything));
     byEntryPoint.set(
       entry,
-      items.map((item, at) => ({ item: bases[at] ?? item, members: membersOf(item, bases[at]) })),
+      items.map((item, at) => ({
+        item: bases[at] ?? item,
+        members: membersOf(item, bases[at], ...unexportedParentsOf(bases[at] ?? item, hidden)),
+      })),
     );
   }
   for (const item of reached) visit(UNEXPORTED, item);
   return { lines: [...lines], unexported: [...unexported], byEntryPoint };
 }
 
-function membersOf(item: ApiItem, base: ApiItem | undefined): ApiItem[] {
-  const inherited = base?.members.filter(
-    ({ displayName }) => !item.members.some((own) => own.displayName === displayName),
+function membersOf(item: ApiItem, ...bases: readonly (ApiItem | undefined)[]): ApiItem[] {
+  const inherited = bases
+    .flatMap((base) => base?.members ?? [])
+    .filter(({ displayName }) => !item.members.some((own) => own.displayName === displayName));
+  return [...item.members, ...inherited];
+}
+
+/**
+ * Returns the interfaces that `item` extends and that no entry point exports. Users cannot name them, so their members
+ * are listed as those of `item`.
+ */
+function unexportedParentsOf(item: ApiItem, hidden: ReadonlyMap<string, ApiItem>): ApiItem[] {
+  if (!(item instanceof ApiInterface)) return [];
+  return item.extendsTypes.flatMap(({ excerpt }) => {
+    const parent = hidden.get(String(excerpt.spannedTokens[0]?.canonicalReference));
+    const isPlain = parent instanceof ApiInterface && parent.extendsTypes.length === 0;
+    return isPlain && excerpt.text === parent.displayName ? parent : [];
+  });
+}
+
+function withoutParents(signature: string, parents: readonly ApiItem[]): string {
+  return parents.reduce(
+    (text, { displayName: name }) => text.replace(new RegExp(`\\b${name}, |(?:,| extends) ${name}$`), ''),
+    signature,
   );
-  return [...item.members, ...(inherited ?? [])];
 }
 
 /** The folder of the current code for each folder of `src/compat/`. The first match counts. */

@@ -26,8 +26,11 @@ export type { StoreStatus } from './backends/backend.ts';
 export { type ConnectOptions, connect } from './connect.ts';
 export type { OpenConsoleOptions } from './console/open-option.ts';
 export type { Bytes } from './kv/bytes.ts';
+export type { CallOptions, CountOptions, GetOptions, IncrementOptions, ReadOptions } from './kv/call-options.ts';
+export type { Change, WatchOptions } from './kv/change.ts';
 export type { Clock } from './kv/clock.ts';
 export type { ConditionResult, DeleteOptions, PutOptions } from './kv/conditional-writes.ts';
+export type { SchemaIssue } from './kv/errors.ts';
 export {
   AnswerGoneError,
   ClosedError,
@@ -49,9 +52,9 @@ export {
   UnavailableError,
   UnknownOutcomeError,
 } from './kv/errors.ts';
-export type { IncrementOptions } from './kv/increment.ts';
 export type { KeyValue } from './kv/key-value.ts';
 export type { Lease, LeaseOptions } from './kv/lease.ts';
+export type { RangeOptions } from './kv/operations.ts';
 export {
   type Comparison,
   compare,
@@ -63,9 +66,8 @@ export {
 } from './kv/operations.ts';
 export type { DeleteResult, OperationResult, PutResult, TxnResult } from './kv/results.ts';
 export type { Selection } from './kv/selection.ts';
-export type { Transaction, TransactionRangeOptions } from './kv/transact.ts';
+export type { Transaction, TransactionRangeOptions } from './kv/transaction.ts';
 export type { TxnBuilder } from './kv/txn-builder.ts';
-export type { Change, WatchOptions } from './kv/watch.ts';
 export { type OpenOptions, open } from './open.ts';
 export type {
   Collection,
@@ -90,6 +92,6 @@ export type { JobHandler, Queue, QueueOptions, WorkOptions } from './recipes/que
 export type { CloseOptions, Worker } from './recipes/queue/worker.ts';
 export type { RateLimit } from './recipes/rate-limiter/permits.ts';
 export type { RateLimiter, RateLimitResult } from './recipes/rate-limiter/rate-limiter.ts';
-export type { SchemaIssue, SchemaResult, StandardSchema } from './recipes/standard-schema.ts';
+export type { SchemaResult, StandardSchema } from './recipes/standard-schema.ts';
 export type { Message, SubscribeOptions, Topic, TopicOptions } from './recipes/topic/topic.ts';
-export type { CallOptions, CountOptions, GetOptions, RangeOptions, ReadOptions, Store } from './store.ts';
+export type { Store } from './store.ts';

@@ -9,10 +9,11 @@ import { type OpenConsoleOptions, toConsoleSettings } from './console/open-optio
 import { toRetentionPolicy } from './embedded/keep-history.ts';
 import { toMemoryBytes } from './embedded/memory-option.ts';
 import { describe } from './kv/bytes.ts';
+import type { CallOptions } from './kv/call-options.ts';
 import { DirectoryError, InvalidArgumentError } from './kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from './kv/unknown-options.ts';
 import { warnOnce } from './kv/warnings.ts';
-import type { CallOptions, Store } from './store.ts';
+import type { Store } from './store.ts';
 
 export interface OpenOptions
   extends CallOptions,

@@ -1,9 +1,9 @@
 import { assert } from '../../../kernel/assert.ts';
 import { RefusedError } from '../../../store/client/kv/errors.ts';
 import type { KeyValue } from '../../../store/client/kv/key-value.ts';
-import { op } from '../../../store/client/kv/operations.ts';
+import { op, type RangeOptions } from '../../../store/client/kv/operations.ts';
 import type { Selection } from '../../../store/client/kv/selection.ts';
-import type { RangeOptions, Store } from '../../../store/client/store.ts';
+import type { Store } from '../../../store/client/store.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import { ENDPOINT_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withStore } from '../../flags/store-access.ts';
 import { dataLine, toHex, valueLine } from '../../output/escaped-output.ts';

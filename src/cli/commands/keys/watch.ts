@@ -1,6 +1,6 @@
 import { bytesToJson } from '../../../store/client/kv/bytes.ts';
+import type { Change, WatchOptions } from '../../../store/client/kv/change.ts';
 import { RefusedError, UnavailableError } from '../../../store/client/kv/errors.ts';
-import type { Change, WatchOptions } from '../../../store/client/kv/watch.ts';
 import { type Command, CommandFailure, EXIT } from '../../command.ts';
 import { ENDPOINT_FLAGS, HEX_FLAG, parseSelection, SELECTION_FLAGS, withStore } from '../../flags/store-access.ts';
 import { dataLine, toHex } from '../../output/escaped-output.ts';

@@ -7,8 +7,9 @@
  */
 import type { Compare, Operation } from '../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
-import type { CallOptions, Store } from '../store.ts';
+import type { CallOptions } from './call-options.ts';
 import { RefusedError } from './errors.ts';
+import type { KeyValueStore } from './key-value-store.ts';
 import { op } from './operations.ts';
 
 const { txnOperationsMax } = DEFAULT_REQUEST_LIMITS;
@@ -17,7 +18,7 @@ const FAN_OUT = Math.floor(txnOperationsMax / 3);
 
 /** Applies `writes` if all `compares` hold, and returns whether they did. */
 export async function commitIf(
-  store: Pick<Store, 'commit'>,
+  store: Pick<KeyValueStore, 'commit'>,
   compares: readonly Compare[],
   writes: readonly Operation[],
   options: CallOptions,

@@ -3,11 +3,12 @@
 import { compareBytes } from '../../api/byte-string.ts';
 import type { Compare } from '../../api/kv_pb.ts';
 import type { KeyRange } from '../../api/span.ts';
-import type { CallOptions } from '../store.ts';
 import { describe, toText } from './bytes.ts';
+import type { CallOptions } from './call-options.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { KeyValue } from './key-value.ts';
-import { compare, type DeleteShape, type PutShape } from './operations.ts';
+import { compare, DELETE_OPTIONS, type DeleteShape, PUT_OPTIONS, type PutShape } from './operations.ts';
+import type { OptionNames } from './unknown-options.ts';
 
 export interface DeleteOptions extends DeleteShape, CallOptions {
   /**
@@ -26,6 +27,9 @@ export interface PutOptions extends PutShape, CallOptions {
   /** Writes only if the key does not exist. Default: false. */
   readonly ifAbsent?: boolean | undefined;
 }
+
+export const STORE_PUT_OPTIONS: OptionNames<PutOptions> = { ...PUT_OPTIONS, if: true, ifAbsent: true };
+export const STORE_DELETE_OPTIONS: OptionNames<DeleteOptions> = { ...DELETE_OPTIONS, if: true };
 
 /** The outcome of a write's condition. */
 export interface ConditionResult {

@@ -1,7 +1,6 @@
 import { printable } from '../../../kernel/printable.ts';
 import type { ListenErrorCode } from '../../../runtimes/host/net/listen-error.ts';
 import type { StoreErrorCode } from '../../api/command_pb.ts';
-import type { SchemaIssue } from '../recipes/standard-schema.ts';
 
 export { AnswerGoneError, UnavailableError, UnknownOutcomeError } from '../../api/calls/errors.ts';
 
@@ -154,6 +153,12 @@ export class JobError extends Error {
 export class NonRetryableError extends Error {
   override readonly name: string = 'NonRetryableError';
   readonly code = 'nonRetryable';
+}
+
+/** One validation error, with the path of the invalid field. */
+export interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
 /** A value does not match its collection's schema. The message names the key and each invalid field. */

@@ -1,10 +1,11 @@
 import type { Operation } from '../../api/kv_pb.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
-import type { GetOptions, ReadOptions, Store } from '../store.ts';
 import { type Bytes, describe, toKey } from './bytes.ts';
+import type { GetOptions, ReadOptions } from './call-options.ts';
 import { inGroups } from './commit-if.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
 import type { KeyValue } from './key-value.ts';
+import type { KeyValueStore } from './key-value-store.ts';
 import { op, wholeNumber } from './operations.ts';
 import { keysRead, type OperationResult } from './results.ts';
 
@@ -13,7 +14,7 @@ const BATCH_BYTES_MAX = 512 * 1024;
 
 /** Reads keys in as many transactions as they need, all at the revision of the first. */
 export async function getMany(
-  store: Pick<Store, 'commit'>,
+  store: Pick<KeyValueStore, 'commit'>,
   keys: readonly Bytes[],
   { revision: given, consistency = 'linearizable', signal }: GetOptions,
 ): Promise<(KeyValue | null)[]> {
@@ -41,7 +42,7 @@ export async function getMany(
 
 /** Reads all keys in one request of nested transactions. No compaction can come between them, but the response may be large. */
 async function readAtOnce(
-  store: Pick<Store, 'commit'>,
+  store: Pick<KeyValueStore, 'commit'>,
   keys: readonly Uint8Array[],
   options: ReadOptions,
 ): Promise<(KeyValue | null)[]> {
@@ -54,7 +55,7 @@ async function readAtOnce(
 }
 
 async function readAt(
-  store: Pick<Store, 'commit'>,
+  store: Pick<KeyValueStore, 'commit'>,
   batches: readonly (readonly Uint8Array[])[],
   requested: number,
   options: ReadOptions,

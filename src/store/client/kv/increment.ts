@@ -6,19 +6,15 @@
 import { toByteString } from '../../api/byte-string.ts';
 import { IncrementRequest, type IncrementResponse } from '../../api/command_pb.ts';
 import { decimalIn, isSafeInteger } from '../../machine/txn/decimal.ts';
-import type { CallOptions, Store } from '../store.ts';
 import { type Bytes, describe, toKey, toText } from './bytes.ts';
+import type { CallOptions, IncrementOptions } from './call-options.ts';
 import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
+import type { KeyValueStore } from './key-value-store.ts';
 import { compare, op } from './operations.ts';
 import { keysRead } from './results.ts';
 import { validTtl } from './ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 import { untilAborted } from './until-aborted.ts';
-
-export interface IncrementOptions extends CallOptions {
-  /** TTL of the key if this call creates it, as in `put`. An existing key keeps the TTL that it has. Default: no TTL. */
-  readonly ttlMs?: number | undefined;
-}
 
 type Send = (request: IncrementRequest, options: CallOptions) => Promise<IncrementResponse>;
 
@@ -28,12 +24,12 @@ const CONFLICTS_BEFORE_BACKOFF = 3;
 const BACKOFF_MS_MAX = 20;
 
 export class Counters {
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #send: Send;
   /** The last compare-and-swap loop of each key. This client's loops take turns, so that they do not conflict. */
   readonly #lastSwaps = new Map<string, Promise<unknown>>();
 
-  constructor(store: Store, send: Send) {
+  constructor(store: KeyValueStore, send: Send) {
     this.#store = store;
     this.#send = send;
   }

@@ -1,9 +1,10 @@
 import { DEFAULT_TIMING, driftFactor } from '../../../replication/options.ts';
-import type { CallOptions } from '../store.ts';
+import type { CallOptions } from './call-options.ts';
 import type { Clock } from './clock.ts';
 import { LeaseLostError } from './errors.ts';
 import { StoppedError } from './stopped.ts';
 import { inBackground } from './traces.ts';
+import type { OptionNames } from './unknown-options.ts';
 
 /**
  * A lease with a TTL. Keys attached to the lease are deleted when it expires or is revoked. It never expires earlier
@@ -30,6 +31,8 @@ export interface LeaseOptions extends CallOptions {
   /** Renews the lease in the background. Pass false for keys that should expire after the TTL. Default: true. */
   readonly keepAlive?: boolean;
 }
+
+export const LEASE_OPTIONS: OptionNames<LeaseOptions> = { keepAlive: true, signal: true };
 
 /** The store requests that a lease needs. */
 export interface LeaseCalls {

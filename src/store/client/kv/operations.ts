@@ -1,13 +1,13 @@
 import type { Compare, DeleteRequest, Operation, PutRequest, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { KeyRange } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import { DELETE_OPTIONS, PUT_OPTIONS, READ_SHAPE, TXN_FIELDS } from '../option-names.ts';
 import { type Bytes, describe, toBytes, toKey } from './bytes.ts';
+import { type CallOptions, READ_OPTIONS, type ReadOptions } from './call-options.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { Lease } from './lease.ts';
 import { refuseMisnamedBound, type Selection, toKeyRange } from './selection.ts';
 import { type ExpiringPut, validTtl } from './ttl.ts';
-import { warnOfUnknownOptions } from './unknown-options.ts';
+import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 
 /** Options of a range read, for `op.get` and `store.range`. */
 export interface ReadShape {
@@ -29,6 +29,14 @@ export interface ReadShape {
   readonly minCreateRevision?: number;
   /** Highest `createRevision` to return. Default: no bound. */
   readonly maxCreateRevision?: number;
+}
+
+export interface RangeOptions extends ReadOptions, ReadShape {
+  /**
+   * Maximum number of keys fetched per request. Default: 512. Pages start at 16 keys and grow, and stay smaller when
+   * values are large. Larger pages need fewer round trips and more memory.
+   */
+  readonly pageSize?: number;
 }
 
 /** Options of a put, for `op.put` and `store.put`. */
@@ -62,6 +70,28 @@ export interface Txn {
   readonly success?: readonly Operation[];
   readonly failure?: readonly Operation[];
 }
+
+const READ_SHAPE: OptionNames<ReadShape> = {
+  revision: true,
+  limit: true,
+  order: true,
+  sortBy: true,
+  keysOnly: true,
+  minModRevision: true,
+  maxModRevision: true,
+  minCreateRevision: true,
+  maxCreateRevision: true,
+};
+
+export const RANGE_OPTIONS: OptionNames<RangeOptions> = { ...READ_SHAPE, pageSize: true, ...READ_OPTIONS };
+export const PUT_OPTIONS: OptionNames<PutShape & CallOptions> = {
+  ttlMs: true,
+  lease: true,
+  previous: true,
+  signal: true,
+};
+export const DELETE_OPTIONS: OptionNames<DeleteShape & CallOptions> = { previous: true, signal: true };
+const TXN_FIELDS: OptionNames<Txn> = { compares: true, success: true, failure: true };
 
 /**
  * Builds the operations of a transaction, for `store.txn()` and `store.commit()`. Nothing is sent until the transaction

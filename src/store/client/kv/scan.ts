@@ -1,16 +1,16 @@
 import { isUnbounded, successor } from '../../api/span.ts';
-import type { RangeOptions, Store } from '../store.ts';
 import { RefusedError } from './errors.ts';
 import type { KeyValue } from './key-value.ts';
-import type { Selection } from './selection.ts';
-import { toKeyRange } from './selection.ts';
+import type { KeyValueStore } from './key-value-store.ts';
+import type { RangeOptions } from './operations.ts';
+import { type Selection, toKeyRange } from './selection.ts';
 
 /**
  * Iterates over keys in key order, for callers that need no snapshot. Unlike `Store.range`, it continues at the latest
  * revision after a compaction. A key that exists throughout is yielded exactly once.
  */
 export async function* scan(
-  store: Pick<Store, 'range'>,
+  store: Pick<KeyValueStore, 'range'>,
   keys: Selection,
   options: Omit<RangeOptions, 'revision' | 'sortBy'> = {},
 ): AsyncGenerator<KeyValue> {

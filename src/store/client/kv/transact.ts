@@ -3,18 +3,18 @@ import type { Compare, DeleteRequest, PutRequest } from '../../api/kv_pb.ts';
 import { includes, type KeyRange, spanOf } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
-import type { CallOptions, RangeOptions, Store } from '../store.ts';
 import { type Bytes, toKey } from './bytes.ts';
+import type { CallOptions } from './call-options.ts';
 import { commitIf } from './commit-if.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
 import { KeyValue } from './key-value.ts';
+import type { KeyValueStore } from './key-value-store.ts';
 import { compare, op, type PutShape, wholeNumber } from './operations.ts';
 import type { TxnResult } from './results.ts';
 import { type Selection, toKeyRange } from './selection.ts';
 import { type OwnWrite, RangeRead } from './transact-range.ts';
+import type { Transaction, TransactionRangeOptions } from './transaction.ts';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
-
-export type TransactionRangeOptions = Pick<RangeOptions, 'limit' | 'order' | 'keysOnly' | 'pageSize'>;
 
 const RANGE_OPTIONS: OptionNames<TransactionRangeOptions> = {
   limit: true,
@@ -23,29 +23,13 @@ const RANGE_OPTIONS: OptionNames<TransactionRangeOptions> = {
   pageSize: true,
 };
 
-/** The reads and writes of one `Store.transact` call. Writes are buffered until the body returns. */
-export interface Transaction {
-  /**
-   * Reads one key, or resolves with null if it does not exist. The transaction sees its own writes; such a key has
-   * `modRevision` 0, because it is not committed yet.
-   */
-  get(key: Bytes): Promise<KeyValue | null>;
-  /**
-   * Iterates over the selected keys in key order, with the writes that the transaction has made when the iteration
-   * starts. The transaction is retried if a key is added, changed or deleted in the part of the range that was read.
-   */
-  range(keys: Selection, options?: TransactionRangeOptions): AsyncIterable<KeyValue>;
-  put(key: Bytes, value: Bytes, options?: Pick<PutShape, 'ttlMs' | 'lease'>): void;
-  delete(key: Bytes): void;
-}
-
 /**
  * Runs the body with optimistic concurrency control (Kung and Robinson, 1981). All reads see one revision, and the
  * writes commit only if no key that was read has changed since; otherwise the body is retried. A conflict means that
  * another write succeeded, so the system as a whole always makes progress.
  */
 export async function transact<R>(
-  store: Pick<Store, 'commit' | 'range'>,
+  store: Pick<KeyValueStore, 'commit' | 'range'>,
   body: (transaction: Transaction) => Promise<R>,
   options: CallOptions,
 ): Promise<R> {
@@ -69,7 +53,7 @@ interface TrackedRead {
 type BufferedWrite = PutRequest | DeleteRequest;
 
 class Attempt implements Transaction {
-  readonly #store: Pick<Store, 'commit' | 'range'>;
+  readonly #store: Pick<KeyValueStore, 'commit' | 'range'>;
   readonly #options: CallOptions;
   /** Result of the first read. Its revision is the snapshot for all later reads. */
   #first: Promise<TxnResult> | null = null;
@@ -84,7 +68,7 @@ class Attempt implements Transaction {
   #compacted: RefusedError | null = null;
   #isFinished = false;
 
-  constructor(store: Pick<Store, 'commit' | 'range'>, options: CallOptions) {
+  constructor(store: Pick<KeyValueStore, 'commit' | 'range'>, options: CallOptions) {
     this.#store = store;
     this.#options = options;
   }

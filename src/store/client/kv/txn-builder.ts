@@ -1,5 +1,5 @@
 import type { Compare, Operation } from '../../api/kv_pb.ts';
-import type { CallOptions } from '../store.ts';
+import type { CallOptions } from './call-options.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { Txn } from './operations.ts';
 import type { TxnResult } from './results.ts';

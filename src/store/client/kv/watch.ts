@@ -3,37 +3,14 @@ import { refuse } from '../../api/refusal.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Event, WatchCreate } from '../../api/watch_pb.ts';
 import type { Backend } from '../backends/backend.ts';
-import type { CallOptions, Store } from '../store.ts';
 import { bytesToJson, toText } from './bytes.ts';
+import type { Change, WatchOptions } from './change.ts';
 import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
 import { KeyValue } from './key-value.ts';
+import type { KeyValueStore } from './key-value-store.ts';
 import { toKeyValue } from './results.ts';
 import { StoppedError, watchStopped } from './stopped.ts';
 import { backgroundIterator } from './traces.ts';
-
-export interface WatchOptions extends CallOptions {
-  /**
-   * Yields the existing keys first, as puts in key order, and then every change. If the watch falls behind compaction,
-   * it reads the keys again and yields the differences as puts and deletes. Cannot be combined with `revision`.
-   * Default: false.
-   */
-  readonly initial?: boolean;
-  /** First revision to deliver, which may be in the past. Default: only changes made after the watch starts. */
-  readonly revision?: number;
-  /** Includes the key's previous value in each change, unless that value has been compacted. Default: false. */
-  readonly previous?: boolean;
-}
-
-/** A watch event. `kv` is the new key and value after a put, and null after a delete. */
-export type Change = {
-  readonly key: Uint8Array;
-  /** The key decoded as UTF-8. */
-  readonly keyText: string;
-  /** Revision of the change. Changes made by one transaction share a revision. */
-  readonly revision: number;
-  /** The key before the change. Null if it did not exist, was compacted, or the `previous` option was not set. */
-  readonly previous: KeyValue | null;
-} & ({ readonly type: 'put'; readonly kv: KeyValue } | { readonly type: 'delete'; readonly kv: null });
 
 /**
  * The last change delivered for each existing key, by the key in hex. After a compaction, a new snapshot is compared
@@ -56,7 +33,7 @@ const BACKOFF_MS_MAX = 1_000;
  * change is lost or repeated.
  */
 export function watchChanges(
-  store: Store,
+  store: KeyValueStore,
   backend: Backend,
   watched: WatchSpec,
   signal: AbortSignal,
@@ -65,7 +42,7 @@ export function watchChanges(
 }
 
 async function* streamChanges(
-  store: Store,
+  store: KeyValueStore,
   backend: Backend,
   { range, revision, initial = false, previous = false }: WatchSpec,
   signal: AbortSignal,
@@ -116,7 +93,7 @@ async function currentRevision(backend: Backend, range: KeyRange, signal: AbortS
 }
 
 async function* readSnapshot(
-  store: Store,
+  store: KeyValueStore,
   { key, end }: KeyRange,
   revision: number,
   known: LastChanges,

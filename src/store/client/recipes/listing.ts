@@ -1,9 +1,10 @@
 import { findNames, type QueueStatus, type ReadRanges, readQueueStatus } from '../../api/calls/queue-stats.ts';
 import { describe, toBytes } from '../kv/bytes.ts';
+import type { ReadOptions } from '../kv/call-options.ts';
 import { InvalidArgumentError } from '../kv/errors.ts';
+import type { KeyValueStore } from '../kv/key-value-store.ts';
 import { wholeNumber } from '../kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../kv/unknown-options.ts';
-import type { ReadOptions, Store } from '../store.ts';
 import { type CronStatus, readCronStatus } from './cron/cron-admin.ts';
 
 /** Options of `Store.queues` and `Store.crons`. */
@@ -19,17 +20,17 @@ export interface ListOptions extends ReadOptions {
 
 const LIST_OPTIONS: OptionNames<ListOptions> = { prefix: true, limit: true, consistency: true, signal: true };
 
-export function listQueues(store: Store, options: ListOptions): Promise<QueueStatus[]> {
+export function listQueues(store: KeyValueStore, options: ListOptions): Promise<QueueStatus[]> {
   const nowMs = (): number => store.clock.date().getTime();
   return list(store, 'queue', options, (name, call) => readQueueStatus(reader(store, call), name, nowMs));
 }
 
-export function listCrons(store: Store, options: ListOptions): Promise<CronStatus[]> {
+export function listCrons(store: KeyValueStore, options: ListOptions): Promise<CronStatus[]> {
   return list(store, 'cron', options, (name, call) => readCronStatus(store, name, call));
 }
 
 async function list<Status extends { readonly name: string }>(
-  store: Store,
+  store: KeyValueStore,
   kind: 'cron' | 'queue',
   options: ListOptions,
   readStatus: (name: string, call: ReadOptions) => Promise<Status | null>,
@@ -50,7 +51,7 @@ async function list<Status extends { readonly name: string }>(
   return found.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-export function reader(store: Store, call: ReadOptions): ReadRanges {
+export function reader(store: KeyValueStore, call: ReadOptions): ReadRanges {
   return async (ranges) => {
     const { results } = await store.commit({ success: ranges }, call);
     return results.filter((result) => result.type === 'get');

@@ -1,3 +1,5 @@
+import type { SchemaIssue } from '../kv/errors.ts';
+
 /**
  * Version 1 of Standard Schema (https://standardschema.dev), the interface shared by Zod, Valibot, ArkType and others.
  * Validation turns an `Input` into an `Output`, which can differ because of defaults and transforms.
@@ -16,9 +18,3 @@ export interface StandardSchema<Input, Output> {
 export type SchemaResult<Output> =
   | { readonly value: Output; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] };
-
-/** One validation error, with the path of the invalid field. */
-export interface SchemaIssue {
-  readonly message: string;
-  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
-}

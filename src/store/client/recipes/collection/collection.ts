@@ -2,14 +2,15 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Operation } from '../../../api/kv_pb.ts';
 import { isWaiter } from '../../../api/lock-keys.ts';
 import { describe } from '../../kv/bytes.ts';
+import type { CallOptions, GetOptions } from '../../kv/call-options.ts';
+import type { WatchOptions } from '../../kv/change.ts';
 import { InvalidArgumentError, InvalidValueError } from '../../kv/errors.ts';
 import { toLossyJson } from '../../kv/json-value.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
-import { compare, op, type PutShape, wholeNumber } from '../../kv/operations.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
+import { compare, op, type PutShape, type RangeOptions, wholeNumber } from '../../kv/operations.ts';
 import type { TxnResult } from '../../kv/results.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
-import type { WatchOptions } from '../../kv/watch.ts';
-import type { CallOptions, GetOptions, RangeOptions, Store } from '../../store.ts';
 import type { StandardSchema } from '../standard-schema.ts';
 
 /** A value in a collection. `key` does not include the collection's prefix. */
@@ -63,11 +64,11 @@ const PUT_OPTIONS: OptionNames<EntryPutOptions> = { ttlMs: true, lease: true, ..
 const UPDATE_OPTIONS: OptionNames<UpdateOptions> = { lease: true, ttlMs: true, signal: true };
 
 export class StoredCollection<Input, Output> implements Collection<Input, Output> {
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #prefix: string;
   readonly #schema: StandardSchema<Input, Output>;
 
-  constructor(store: Store, prefix: string, schema: StandardSchema<Input, Output>) {
+  constructor(store: KeyValueStore, prefix: string, schema: StandardSchema<Input, Output>) {
     if (typeof prefix !== 'string')
       throw new InvalidArgumentError(`a collection's prefix must be a string: got ${describe(prefix)}`);
     if (typeof schema?.['~standard']?.validate !== 'function') {

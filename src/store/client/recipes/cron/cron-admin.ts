@@ -1,10 +1,11 @@
 /** Inspects, triggers and removes a cron, from any process. */
+
+import { CALL_OPTIONS, type CallOptions, type ReadOptions } from '../../kv/call-options.ts';
 import { CronError } from '../../kv/errors.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
 import { warnOfUnknownOptions } from '../../kv/unknown-options.ts';
-import { CALL_OPTIONS } from '../../option-names.ts';
-import type { CallOptions, ReadOptions, Store } from '../../store.ts';
 import { distinctMicros, sortableTimestamp } from '../names.ts';
 import { JobState } from '../queue/job-keys.ts';
 import { CronKeys, type LastRun, newTriggerId, parseBody, parseLastRun, parseScheduleId } from './cron-keys.ts';
@@ -36,7 +37,11 @@ export interface CronStatus {
 const JOBS_MAX = 128;
 
 /** Returns null if the keys below `cron/NAME/` are not those of a cron, or if there are none. */
-export async function readCronStatus(store: Store, name: string, options: ReadOptions): Promise<CronStatus | null> {
+export async function readCronStatus(
+  store: KeyValueStore,
+  name: string,
+  options: ReadOptions,
+): Promise<CronStatus | null> {
   const { jobs, lastRun: lastRunKey } = new CronKeys(name);
   const success = [
     op.get({ prefix: jobs.body('') }, { limit: JOBS_MAX }),
@@ -87,7 +92,7 @@ export async function readCronStatus(store: Store, name: string, options: ReadOp
  * Adds a job beside the cron's schedule, which stays as it is. A worker of version 0.2 would delete that job without
  * running it, and does not wait for other runs, so the trigger is refused while one is alive.
  */
-export async function triggerCron(store: Store, name: string, options: CallOptions): Promise<void> {
+export async function triggerCron(store: KeyValueStore, name: string, options: CallOptions): Promise<void> {
   warnOfUnknownOptions('triggerCron', options, CALL_OPTIONS);
   const { jobs } = new CronKeys(name);
   const { clock } = store;
@@ -117,7 +122,7 @@ export async function triggerCron(store: Store, name: string, options: CallOptio
   throw new CronError('cronNoInstance', `${refused}: no live process runs it; start one first`);
 }
 
-export async function removeCron(store: Store, name: string, options: CallOptions): Promise<boolean> {
+export async function removeCron(store: KeyValueStore, name: string, options: CallOptions): Promise<boolean> {
   warnOfUnknownOptions('removeCron', options, CALL_OPTIONS);
   const { jobs, claims, lastRun } = new CronKeys(name);
   const { signal } = options;

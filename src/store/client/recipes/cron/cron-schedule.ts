@@ -20,9 +20,9 @@ import { Cron } from 'croner';
 import type { Operation } from '../../../api/kv_pb.ts';
 import { InvalidArgumentError, RefusedError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
-import type { Store } from '../../store.ts';
 import { sortableTimestamp } from '../names.ts';
 import type { CompletionPolicy, Job } from '../queue/held-job.ts';
 import type { JobFailure } from '../queue/job-failure.ts';
@@ -50,14 +50,14 @@ export class CronSchedule implements CompletionPolicy {
   readonly attempts: number = ATTEMPTS;
   readonly id: string;
   readonly keys: JobKeys;
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #cronKeys: CronKeys;
   readonly #nextTime: NextTime;
   /** The jobs that this worker holds but does not run, by fencing token, with the reason. */
   readonly #skipped: Map<number, 'late' | 'unclaimed'> = new Map();
 
   /** @throws InvalidArgumentError */
-  constructor(store: Store, name: string, pattern: string, timeZone: string) {
+  constructor(store: KeyValueStore, name: string, pattern: string, timeZone: string) {
     this.#cronKeys = new CronKeys(name);
     this.id = `${pattern} ${timeZone}`;
     this.keys = this.#cronKeys.jobs;

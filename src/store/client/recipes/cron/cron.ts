@@ -1,8 +1,8 @@
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive } from '../../kv/operations.ts';
 import { inBackground } from '../../kv/traces.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { warn } from '../../kv/warnings.ts';
-import type { Store } from '../../store.ts';
 import type { Job } from '../queue/held-job.ts';
 import { QueueWorker, type Worker } from '../queue/worker.ts';
 import { CronSchedule } from './cron-schedule.ts';
@@ -45,7 +45,7 @@ const CRON_OPTIONS: OptionNames<CronOptions> = {
 
 /** Starts a worker for a queue whose only jobs are the cron's schedules. See `CronSchedule`. */
 export async function cron(
-  store: Store,
+  store: KeyValueStore,
   name: string,
   pattern: string,
   work: (run: Run) => Promise<void>,

@@ -9,14 +9,15 @@ import {
 } from '../../../api/calls/wait-queue.ts';
 import type { Compare } from '../../../api/kv_pb.ts';
 import { type Bytes, toBytes, toKey } from '../../kv/bytes.ts';
+import type { CallOptions } from '../../kv/call-options.ts';
 import { LeaseLostError, RefusedError } from '../../kv/errors.ts';
 import { KeyValue } from '../../kv/key-value.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import type { Lease } from '../../kv/lease.ts';
 import { op } from '../../kv/operations.ts';
 import { keysRead, type TxnResult } from '../../kv/results.ts';
 import { inBackground } from '../../kv/traces.ts';
 import type { OptionNames } from '../../kv/unknown-options.ts';
-import type { CallOptions, Store } from '../../store.ts';
 import { retryTransient } from '../retry.ts';
 
 /**
@@ -86,9 +87,9 @@ const CHECK_INTERVAL_MS = 1_000;
  * Acquires a lock, permit or leadership: grants a lease, joins the wait queue, and waits to reach the front. The lease
  * is revoked on release or failure.
  */
-export async function acquire(store: Store, request: AcquireRequest & IfAvailable): Promise<Term | null>;
-export async function acquire(store: Store, request: AcquireRequest): Promise<Term>;
-export async function acquire(store: Store, request: AcquireRequest): Promise<Term | null> {
+export async function acquire(store: KeyValueStore, request: AcquireRequest & IfAvailable): Promise<Term | null>;
+export async function acquire(store: KeyValueStore, request: AcquireRequest): Promise<Term>;
+export async function acquire(store: KeyValueStore, request: AcquireRequest): Promise<Term | null> {
   const { name, value = '', permits, ifAvailable = false, ttlSeconds = TTL_SECONDS, signal } = request;
   const bytes = toKey(name, 'a name');
   const valueBytes = toBytes(value, 'a value');
@@ -112,7 +113,7 @@ export async function acquire(store: Store, request: AcquireRequest): Promise<Te
 }
 
 export async function* observeLeaders(
-  store: Store,
+  store: KeyValueStore,
   name: string,
   { signal }: CallOptions,
 ): AsyncGenerator<KeyValue | null> {
@@ -122,9 +123,9 @@ export async function* observeLeaders(
 }
 
 /**
- * Adapts a `Store` to the wait queue. Requests are retried, so a waiter keeps waiting while the store is unavailable.
+ * Adapts a store to the wait queue. Requests are retried, so a waiter keeps waiting while the store is unavailable.
  */
-function waitQueueStore(store: Store, signal: AbortSignal | undefined): WaitQueueStore {
+function waitQueueStore(store: KeyValueStore, signal: AbortSignal | undefined): WaitQueueStore {
   const commit: WaitQueueStore['commit'] = (txn) =>
     retryTransient(store.clock, signal, async () => toWaitQueueResult(await store.commit(txn, { signal })));
   const changed: WaitQueueStore['changed'] = async ({ key, end }, revision) => {
@@ -146,11 +147,11 @@ class HeldLock implements Term {
   readonly token: number;
   readonly holds: Compare;
   readonly signal: AbortSignal;
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #lease: Lease;
   #stopNextCheck: () => void;
 
-  constructor(store: Store, lease: Lease, entry: WaitQueueEntry) {
+  constructor(store: KeyValueStore, lease: Lease, entry: WaitQueueEntry) {
     this.#store = store;
     this.#lease = lease;
     this.token = entry.createRevision;

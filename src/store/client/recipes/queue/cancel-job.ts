@@ -1,14 +1,15 @@
 import type { Operation } from '../../../api/kv_pb.ts';
+import type { CallOptions } from '../../kv/call-options.ts';
 import { RefusedError } from '../../kv/errors.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
-import type { CallOptions, Store } from '../../store.ts';
 import { findJob } from './find-job.ts';
 import type { JobKeys, StateKey } from './job-keys.ts';
 import type { JobOutcomes } from './job-outcomes.ts';
 
 /** Removes a job that has not completed or failed. Deleting its state key fences the worker that runs it. */
 export async function cancelJob(
-  store: Store,
+  store: KeyValueStore,
   keys: JobKeys,
   outcomes: JobOutcomes,
   id: string,
@@ -35,7 +36,7 @@ export async function cancelJob(
 
 /** Returns the write that tells a job's worker of the cancellation, or nothing if that worker is dead. */
 async function notifyWorker(
-  store: Store,
+  store: KeyValueStore,
   keys: JobKeys,
   { ownerOrTime: name, id, revision }: StateKey,
   options: CallOptions,

@@ -1,7 +1,7 @@
 import type { Operation } from '../../../api/kv_pb.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
-import type { Store } from '../../store.ts';
 import { sortableTimestamp } from '../names.ts';
 import { isUnchanged } from './job-claims.ts';
 import { type JobKeys, rankOf, type StateKey } from './job-keys.ts';
@@ -13,12 +13,12 @@ const PAGE_SIZE = 100;
  * than a page is due, this moves the due jobs that have a priority to `waiting/`, which is in order of priority.
  */
 export class DueJobs {
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
   /** The first key that has not been examined. */
   #from: string;
 
-  constructor(store: Store, keys: JobKeys) {
+  constructor(store: KeyValueStore, keys: JobKeys) {
     this.#store = store;
     this.#keys = keys;
     this.#from = keys.stateKeys('delayed').prefix;

@@ -1,10 +1,11 @@
 /** Finds a job by id. */
 import { describe } from '../../kv/bytes.ts';
+import type { CallOptions } from '../../kv/call-options.ts';
 import { InvalidArgumentError, RefusedError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
-import type { CallOptions, Store } from '../../store.ts';
 import { sortableTimestamp } from '../names.ts';
 import { firstPosition, isBlank } from './job-body.ts';
 import { DEFAULT_KEEP_MS, microsInId, wasGeneratedFor } from './job-ids.ts';
@@ -27,7 +28,7 @@ export type FoundJob = { readonly revision: number } & (
  * added by 0.2 with an id or a delay, needs a scan of the states in `scanned`.
  */
 export async function findJob(
-  store: Store,
+  store: KeyValueStore,
   keys: JobKeys,
   id: string,
   { signal }: CallOptions,
@@ -58,7 +59,7 @@ export function requireJobId(id: string): void {
   throw new InvalidArgumentError(`a job's id must be a non-empty string: got ${describe(id)}`);
 }
 
-function isRecentlyGenerated({ clock }: Store, keys: JobKeys, id: string): boolean {
+function isRecentlyGenerated({ clock }: KeyValueStore, keys: JobKeys, id: string): boolean {
   return wasGeneratedFor(keys, id) && clock.date().getTime() - microsInId(id) / 1_000 < DEFAULT_KEEP_MS;
 }
 
@@ -72,7 +73,7 @@ function removedJob(body: KeyValue | undefined, outcome: KeyValue | undefined, r
 }
 
 async function findStateKey(
-  store: Store,
+  store: KeyValueStore,
   keys: JobKeys,
   id: string,
   body: KeyValue,

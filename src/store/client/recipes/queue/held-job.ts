@@ -1,9 +1,9 @@
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
 import { InvalidArgumentError, JobError, LeaseLostError, RefusedError } from '../../kv/errors.ts';
 import { toJson } from '../../kv/json-value.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import type { Lease } from '../../kv/lease.ts';
 import { compare, op } from '../../kv/operations.ts';
-import type { Store } from '../../store.ts';
 import type { Held } from '../lock/lock.ts';
 import { distinctMicros } from '../names.ts';
 import { retryTransient } from '../retry.ts';
@@ -52,7 +52,7 @@ export interface CompletionPolicy {
 
 /** What the jobs that a worker claims under one lease share. */
 export interface JobContext {
-  readonly store: Store;
+  readonly store: KeyValueStore;
   readonly keys: JobKeys;
   readonly lease: Lease;
   readonly completion: CompletionPolicy;

@@ -4,13 +4,15 @@
  * A call reads the job once, and then follows one watch on the whole queue, which all calls share. The watch starts before
  * that read, and ends with the last call. If it falls behind compaction, it starts again and each call reads again.
  */
+
+import type { CallOptions } from '../../kv/call-options.ts';
+import type { Change } from '../../kv/change.ts';
 import { JobError, RefusedError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op } from '../../kv/operations.ts';
 import { inBackground } from '../../kv/traces.ts';
 import { untilAborted } from '../../kv/until-aborted.ts';
-import type { Change } from '../../kv/watch.ts';
-import type { CallOptions, Store } from '../../store.ts';
 import { retryTransient } from '../retry.ts';
 import { type FoundJob, findJob, requireJobId } from './find-job.ts';
 import { isBlank } from './job-body.ts';
@@ -51,12 +53,12 @@ interface Observer {
 }
 
 export class JobResults {
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
   readonly #keepMs: number;
   #watch: SharedWatch | null = null;
 
-  constructor(store: Store, keys: JobKeys, keepMs: number) {
+  constructor(store: KeyValueStore, keys: JobKeys, keepMs: number) {
     this.#store = store;
     this.#keys = keys;
     this.#keepMs = keepMs;

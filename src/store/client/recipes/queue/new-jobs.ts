@@ -1,13 +1,13 @@
 /** Validates new jobs, and builds the transactions that add them. */
 import type { Operation } from '../../../api/kv_pb.ts';
 import { describe } from '../../kv/bytes.ts';
+import type { CallOptions } from '../../kv/call-options.ts';
 import type { Clock } from '../../kv/clock.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import { toJson } from '../../kv/json-value.ts';
 import { compare, op, positive, type Txn, wholeNumber } from '../../kv/operations.ts';
 import { intendedOption, type OptionNames, unknownNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { warnOnce } from '../../kv/warnings.ts';
-import type { CallOptions } from '../../store.ts';
 import { distinctMicros, sortableTimestamp } from '../names.ts';
 import { toBody } from './job-body.ts';
 import { generateId } from './job-ids.ts';

@@ -3,7 +3,7 @@
  * claims than the limit. If the response to a claim is late, the permit no longer says when the handler starts, so the
  * job takes a new permit first.
  */
-import type { Store } from '../../store.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { Permits, type RateLimit } from '../rate-limiter/permits.ts';
 import { retryTransient } from '../retry.ts';
 import type { JobKeys } from './job-keys.ts';
@@ -19,9 +19,9 @@ export class QueueLimiter {
   readonly lateMs: number;
   /** How often to read the permits while none is free. The store can free one sooner than this worker can know. */
   readonly rereadMs: number;
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
 
-  constructor(store: Store, keys: JobKeys, rate: RateLimit) {
+  constructor(store: KeyValueStore, keys: JobKeys, rate: RateLimit) {
     this.#store = store;
     this.permits = new Permits(store, keys.rateLimit, rate);
     this.lateMs = Math.max(LATE_MS_MIN, rate.windowMs * LATE_SHARE);

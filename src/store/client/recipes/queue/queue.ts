@@ -1,13 +1,13 @@
 import type { Operation } from '../../../api/kv_pb.ts';
 import { describe } from '../../kv/bytes.ts';
+import { CALL_OPTIONS, type CallOptions, READ_OPTIONS } from '../../kv/call-options.ts';
 import { InvalidArgumentError, RefusedError } from '../../kv/errors.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive, wholeNumber } from '../../kv/operations.ts';
 import { scan } from '../../kv/scan.ts';
 import { validTtl } from '../../kv/ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { warnOnce } from '../../kv/warnings.ts';
-import { CALL_OPTIONS, READ_OPTIONS } from '../../option-names.ts';
-import type { CallOptions, Store } from '../../store.ts';
 import { distinctMicros, keyPrefix, sortableTimestamp } from '../names.ts';
 import { type RateLimit, validRateLimit } from '../rate-limiter/permits.ts';
 import { cancelJob } from './cancel-job.ts';
@@ -137,7 +137,7 @@ const ATTEMPTS = 5;
 const BACKOFF_MS = 1_000;
 
 export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #name: string;
   readonly #keys: JobKeys;
   readonly #attempts: number;
@@ -149,7 +149,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   /** Null if the queue stores no results. */
   readonly #results: JobResults | null;
 
-  constructor(store: Store, name: string, options: QueueOptions) {
+  constructor(store: KeyValueStore, name: string, options: QueueOptions) {
     warnOfUnknownOptions('queue', options, QUEUE_OPTIONS);
     const { attempts = ATTEMPTS, backoffMs = BACKOFF_MS, timeoutMs, rateLimit, keepResultsMs } = options;
     if (wholeNumber(keepResultsMs, 'keepResultsMs') > 0) validTtl(Number(keepResultsMs), 'keepResultsMs');

@@ -1,6 +1,6 @@
 import { ClosedError } from '../../kv/errors.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import type { Lease } from '../../kv/lease.ts';
-import type { Store } from '../../store.ts';
 import type { HeldJob } from './held-job.ts';
 import type { JobKeys } from './job-keys.ts';
 
@@ -8,7 +8,7 @@ const RETRY_DELAY_MS = 1_000;
 
 /** The jobs that a worker runs under one lease. Aborts their signals when the lease is lost or they are cancelled. */
 export class RunningJobs<T> {
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
   readonly #lease: Lease;
   readonly #worker: string;
@@ -17,7 +17,7 @@ export class RunningJobs<T> {
   readonly #cancellations: Set<string> = new Set();
   #watching: Promise<void> | null = null;
 
-  constructor(store: Store, keys: JobKeys, lease: Lease, worker: string) {
+  constructor(store: KeyValueStore, keys: JobKeys, lease: Lease, worker: string) {
     this.#store = store;
     this.#keys = keys;
     this.#lease = lease;

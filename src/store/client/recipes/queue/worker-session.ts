@@ -2,12 +2,12 @@ import { assert } from '../../../../kernel/assert.ts';
 import type { Compare, Operation, RangeRequest } from '../../../api/kv_pb.ts';
 import { AnswerGoneError, LeaseLostError, UnavailableError, UnknownOutcomeError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import type { Lease } from '../../kv/lease.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { keysRead, type TxnResult } from '../../kv/results.ts';
 import type { Selection } from '../../kv/selection.ts';
 import { StoppedError } from '../../kv/stopped.ts';
-import type { Store } from '../../store.ts';
 import { sortableTimestamp } from '../names.ts';
 import { retryTransient } from '../retry.ts';
 import { CompletionBatches } from './completion-batches.ts';
@@ -90,7 +90,7 @@ export interface WorkerSessionOptions<T> {
  * claim fail, and reading its active jobs shows which claims succeeded.
  */
 export class WorkerSession<T> {
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
   readonly #lease: Lease;
   readonly #options: WorkerSessionOptions<T>;
@@ -144,7 +144,7 @@ export class WorkerSession<T> {
   #watch: AbortController | null = null;
   #wakeUp: PromiseWithResolvers<void> = Promise.withResolvers();
 
-  constructor(store: Store, keys: JobKeys, lease: Lease, options: WorkerSessionOptions<T>) {
+  constructor(store: KeyValueStore, keys: JobKeys, lease: Lease, options: WorkerSessionOptions<T>) {
     this.#store = store;
     this.#keys = keys;
     this.#lease = lease;

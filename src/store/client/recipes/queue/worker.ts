@@ -1,9 +1,9 @@
 import { onAbort } from '../../../api/calls/abort.ts';
 import { ClosedError, JobError, LeaseLostError, NonRetryableError, RefusedError } from '../../kv/errors.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { wholeNumber } from '../../kv/operations.ts';
 import { inBackground, inNewTrace } from '../../kv/traces.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
-import type { Store } from '../../store.ts';
 import { isTransient } from '../retry.ts';
 import type { CompletionPolicy, HeldJob, Job } from './held-job.ts';
 import { callListener, JobEvents, type WorkerEvents, warnOfFailure } from './job-events.ts';
@@ -69,7 +69,7 @@ const RETRY_DELAY_MS = 100;
 const HAND_BACK_MS = 1_000;
 
 export class QueueWorker<T> implements Worker<T> {
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
   readonly #config: WorkerConfig<T>;
   /** Aborts on `close()`, and on an error that stops the worker. */
@@ -84,7 +84,7 @@ export class QueueWorker<T> implements Worker<T> {
   #isPastDeadline = false;
   #session: WorkerSession<T> | null = null;
 
-  constructor(store: Store, keys: JobKeys, work: WorkerConfig<T>) {
+  constructor(store: KeyValueStore, keys: JobKeys, work: WorkerConfig<T>) {
     this.#store = store;
     this.#keys = keys;
     this.#config = work;

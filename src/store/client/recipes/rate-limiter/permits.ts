@@ -15,11 +15,11 @@ import type { Compare, Operation, RangeRequest } from '../../../api/kv_pb.ts';
 import { describe } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op, positive } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
 import { validTtl } from '../../kv/ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
-import type { Store } from '../../store.ts';
 
 /** At most `limit` permits in any period of `windowMs`. */
 export interface RateLimit {
@@ -71,7 +71,7 @@ export class Permits {
   readonly query: RangeRequest;
   /** How much longer than the window a permit counts, to allow for clock drift. */
   readonly driftMarginMs: number;
-  readonly #store: Pick<Store, 'clock' | 'commit'>;
+  readonly #store: Pick<KeyValueStore, 'clock' | 'commit'>;
   readonly #prefix: string;
   readonly #rate: RateLimit;
   /** In key order. */
@@ -80,7 +80,7 @@ export class Permits {
   #own: { readonly key: string; readonly untilMs: number } | null = null;
 
   /** @param prefix  holds the buckets, and no other keys */
-  constructor(store: Pick<Store, 'clock' | 'commit'>, prefix: string, rate: RateLimit) {
+  constructor(store: Pick<KeyValueStore, 'clock' | 'commit'>, prefix: string, rate: RateLimit) {
     this.#store = store;
     this.#prefix = prefix;
     this.#rate = rate;

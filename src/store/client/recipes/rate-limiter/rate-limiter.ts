@@ -1,11 +1,11 @@
 /** Serves the calls of rate limiters. `permits.ts` has the algorithm. */
 import { describe, toBytes } from '../../kv/bytes.ts';
+import { CALL_OPTIONS, type CallOptions } from '../../kv/call-options.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { keysRead } from '../../kv/results.ts';
 import { warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { untilAborted } from '../../kv/until-aborted.ts';
-import { CALL_OPTIONS } from '../../option-names.ts';
-import type { CallOptions, Store } from '../../store.ts';
 import { keyPrefix } from '../names.ts';
 import { Permits, type RateLimit, validRateLimit } from './permits.ts';
 
@@ -44,12 +44,12 @@ const SWEEP_SIZE_MIN = 64;
 
 /** The limits that one client uses. Limiters with the same name and options share their state. */
 export class RateLimiters {
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #secondsLeft: SecondsLeft;
   readonly #keys = new Map<string, LimitedKey>();
   #sweepSize = SWEEP_SIZE_MIN;
 
-  constructor(store: Store, secondsLeft: SecondsLeft) {
+  constructor(store: KeyValueStore, secondsLeft: SecondsLeft) {
     this.#store = store;
     this.#secondsLeft = secondsLeft;
   }
@@ -85,7 +85,7 @@ export class RateLimiters {
 
 /** Serves the calls for one key in arrival order. Calls that arrive during a request share the next one. */
 class LimitedKey {
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #rate: RateLimit;
   readonly #permits: Permits;
   readonly #secondsLeft: SecondsLeft;
@@ -95,7 +95,7 @@ class LimitedKey {
   /** When the store will have deleted the keys of the lease that was last asked about, on `clock.now()`. */
   #expiry: { readonly lease: bigint; readonly atMs: number } | null = null;
 
-  constructor(store: Store, prefix: string, rate: RateLimit, secondsLeft: SecondsLeft) {
+  constructor(store: KeyValueStore, prefix: string, rate: RateLimit, secondsLeft: SecondsLeft) {
     this.#store = store;
     this.#rate = rate;
     this.#permits = new Permits(store, prefix, rate);

@@ -1,12 +1,12 @@
 import { isWaiter } from '../../../api/lock-keys.ts';
+import { CALL_OPTIONS, type CallOptions } from '../../kv/call-options.ts';
 import { RefusedError } from '../../kv/errors.ts';
 import { toJson } from '../../kv/json-value.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive, wholeNumber } from '../../kv/operations.ts';
 import { backgroundIterator } from '../../kv/traces.ts';
 import { TTL_MS_MAX } from '../../kv/ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
-import { CALL_OPTIONS } from '../../option-names.ts';
-import type { CallOptions, Store } from '../../store.ts';
 import { distinctMicros, keyPrefix, sortableTimestamp } from '../names.ts';
 
 export interface TopicOptions {
@@ -41,11 +41,11 @@ const SUBSCRIBE_OPTIONS: OptionNames<SubscribeOptions> = { after: true, signal: 
 const PAGE = 128;
 
 export class StoredTopic<T> implements Topic<T> {
-  readonly #store: Store;
+  readonly #store: KeyValueStore;
   readonly #prefix: string;
   readonly #ttlMs: number;
 
-  constructor(store: Store, name: string, options: TopicOptions) {
+  constructor(store: KeyValueStore, name: string, options: TopicOptions) {
     warnOfUnknownOptions('topic', options, TOPIC_OPTIONS);
     const { keepSeconds = 3_600 } = options;
     this.#store = store;

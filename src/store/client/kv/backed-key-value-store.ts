@@ -1,0 +1,366 @@
+import { renewed } from '../../../kernel/data/renewed.ts';
+import { compareBytes } from '../../api/byte-string.ts';
+import { onAbort } from '../../api/calls/abort.ts';
+import { PageSize, readPages } from '../../api/calls/pages.ts';
+import type { StoreRefusal } from '../../api/command_pb.ts';
+import type { Compare, Operation, OperationResponse, RangeRequest } from '../../api/kv_pb.ts';
+import {
+  LeaseGrantRequest,
+  LeaseKeepAliveRequest,
+  LeaseRevokeRequest,
+  type LeasesRequest,
+  LeaseTimeToLiveRequest,
+} from '../../api/lease_pb.ts';
+import { isRefused } from '../../api/refusal.ts';
+import type { ResponseTo } from '../../api/response.ts';
+import { isUnbounded, type KeyRange } from '../../api/span.ts';
+import { compact } from '../../machine/requests.ts';
+import { isIdempotent } from '../../machine/validate.ts';
+import type { Backend, ClientRequest, StoreStatus } from '../backends/backend.ts';
+import { type Bytes, describe, toText } from './bytes.ts';
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  type CountOptions,
+  GET_OPTIONS,
+  type GetOptions,
+  type IncrementOptions,
+  READ_OPTIONS,
+  type ReadOptions,
+} from './call-options.ts';
+import { type Change, WATCH_OPTIONS, type WatchOptions } from './change.ts';
+import type { Clock } from './clock.ts';
+import {
+  type ConditionResult,
+  conditionOf,
+  type DeleteOptions,
+  type PutOptions,
+  STORE_DELETE_OPTIONS,
+  STORE_PUT_OPTIONS,
+  withOutcome,
+} from './conditional-writes.ts';
+import { ClosedError, InvalidArgumentError, RefusedError, UnknownOutcomeError } from './errors.ts';
+import { getMany } from './get-many.ts';
+import { Counters } from './increment.ts';
+import type { KeyValue } from './key-value.ts';
+import type { KeyValueStore } from './key-value-store.ts';
+import { ClientLease, LEASE_OPTIONS, type Lease, type LeaseCalls, type LeaseOptions } from './lease.ts';
+import { op, positive, RANGE_OPTIONS, type RangeOptions, rangeRequest, type Txn, wholeNumber } from './operations.ts';
+import { type DeleteResult, type PutResult, type TxnResult, toKeyValue, toKeyValues, toTxnResult } from './results.ts';
+import { type Selection, toKeyRange } from './selection.ts';
+import { traced } from './traces.ts';
+import { transact } from './transact.ts';
+import type { Transaction } from './transaction.ts';
+import { hasTtl, SharedLeases } from './ttl.ts';
+import { TxnBuilder } from './txn-builder.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
+import { warnOnce } from './warnings.ts';
+import { watchChanges } from './watch.ts';
+
+/** Implements all of `Store` but the recipes on top of a `Backend`, which decides where requests are executed. */
+export class BackedKeyValueStore implements KeyValueStore {
+  readonly clock: Clock;
+  readonly #backend: Backend;
+  readonly #sharedLeases: SharedLeases;
+  readonly #counters: Counters;
+  #inFlight = new Map<number, { readonly read: boolean; readonly reject: (error: Error) => void }>();
+  /** Open watches. `close()` aborts them, including those that the caller is not iterating at that moment. */
+  readonly #watches = new Set<AbortController>();
+  #lastCallId = 0;
+  /**
+   * Call this to let the Node.js process exit again. The store keeps the process alive while calls are in flight; null
+   * when there are none.
+   */
+  #releaseProcess: (() => void) | null = null;
+  #closed: Promise<void> | null = null;
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+    this.clock = backend.clock;
+    this.#counters = new Counters(this, (request, options) => this.#call(request, options));
+    this.#sharedLeases = new SharedLeases(this.clock, {
+      grant: async (ttlSeconds) => (await this.#send(LeaseGrantRequest.of({ ttlSeconds }), {})).id,
+      renew: async (id) => (await this.#send(LeaseKeepAliveRequest.of({ id }), {})).ttlSeconds > 0,
+      secondsLeft: (id) => this.secondsLeft(id),
+    });
+  }
+
+  async get(key: Bytes, options: GetOptions = {}): Promise<KeyValue | null> {
+    warnOfUnknownOptions('get', options, GET_OPTIONS);
+    const response = await this.#call(
+      op.get({ key }, { revision: wholeNumber(options.revision, 'revision') }),
+      options,
+    );
+    return toKeyValue(response.kvs[0] ?? null);
+  }
+
+  getMany(keys: readonly Bytes[], options: GetOptions = {}): Promise<(KeyValue | null)[]> {
+    warnOfUnknownOptions('getMany', options, GET_OPTIONS);
+    return getMany(this, keys, options);
+  }
+
+  range(keys: Selection, options: RangeOptions = {}): AsyncIterable<KeyValue> {
+    warnOfUnknownOptions('range', options, RANGE_OPTIONS);
+    const whole = rangeRequest(toKeyRange(keys), options, false);
+    const { pageSize } = options;
+    if (pageSize !== undefined) positive(pageSize, 'pageSize');
+    const pages = (): AsyncGenerator<readonly KeyValue[]> =>
+      whole.sortBy === 'key' ? this.#pages(whole, new PageSize(pageSize), options) : this.#onePage(whole, options);
+    return { [Symbol.asyncIterator]: () => flatten(pages()) };
+  }
+
+  async count(keys: Selection, options: CountOptions = {}): Promise<number> {
+    warnOfUnknownOptions('count', options, GET_OPTIONS);
+    const shape = { revision: wholeNumber(options.revision, 'revision') };
+    const response = await this.#call(rangeRequest(toKeyRange(keys), shape, true), options);
+    return response.count;
+  }
+
+  watch(keys: Bytes | Selection, options: WatchOptions = {}): AsyncIterable<Change> {
+    warnOfUnknownOptions('watch', options, WATCH_OPTIONS);
+    const range = toKeyRange(keys);
+    const revision = wholeNumber(options.revision, 'revision');
+    if (range.end.length > 0 && !isUnbounded(range.end) && compareBytes(range.key, range.end) >= 0) {
+      throw new InvalidArgumentError(
+        `watch range is empty: "from" must be less than "to" (got "${toText(range.key)}" and "${toText(range.end)}")`,
+      );
+    }
+    if (revision > 0 && options.initial) {
+      throw new InvalidArgumentError(
+        `watch options "initial" and "revision" cannot be combined (got revision ${revision}): pass only one`,
+      );
+    }
+    return { [Symbol.asyncIterator]: () => this.#watch({ ...options, range, revision }) };
+  }
+
+  async *#watch(
+    options: WatchOptions & { readonly range: KeyRange; readonly revision: number },
+  ): AsyncGenerator<Change> {
+    const ended = new AbortController();
+    this.#watches.add(ended);
+    const changes = watchChanges(this, this.#backend, options, ended.signal);
+    try {
+      for (;;) {
+        const { done, value } = await this.#guarded(options.signal, true, () => changes.next());
+        if (done) return;
+        yield value;
+      }
+    } finally {
+      this.#watches.delete(ended);
+      ended.abort();
+    }
+  }
+
+  async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<PutResult & ConditionResult> {
+    warnOfUnknownOptions('put', options, STORE_PUT_OPTIONS);
+    const { lease = 0n, previous = false, ttlMs } = options;
+    const request = op.put(key, value, { lease, previous, ttlMs });
+    const condition = conditionOf(request, options);
+    const response = await (condition === null
+      ? this.#write(request, options)
+      : this.#writeIf(condition, request, options));
+    const succeeded = response.type === 'put';
+    const result = { revision: response.revision, previous: succeeded ? toKeyValue(response.previous) : null };
+    return withOutcome(result, condition, succeeded);
+  }
+
+  async delete(keys: Bytes | Selection, options: DeleteOptions = {}): Promise<DeleteResult & ConditionResult> {
+    warnOfUnknownOptions('delete', options, STORE_DELETE_OPTIONS);
+    const request = op.delete(keys, { previous: options.previous ?? false });
+    const condition = conditionOf(request, { if: options.if });
+    const response = await (condition === null
+      ? this.#call(request, options)
+      : this.#writeIf(condition, request, options));
+    const { revision } = response;
+    if (response.type !== 'delete') return { revision, deleted: 0, previous: [], succeeded: false };
+    return withOutcome(
+      { revision, deleted: response.deleted, previous: toKeyValues(response.previous) },
+      condition,
+      true,
+    );
+  }
+
+  increment(key: Bytes, by = 1, options: IncrementOptions = {}): Promise<number> {
+    return this.#counters.increment(key, by, options);
+  }
+
+  txn(): TxnBuilder {
+    return new TxnBuilder((txn, options) => this.commit(txn, options));
+  }
+
+  async commit(txn: Txn, options: ReadOptions = {}): Promise<TxnResult> {
+    warnOfUnknownOptions('commit', options, READ_OPTIONS);
+    const response = await this.#write(op.txn(txn), options);
+    return toTxnResult(response);
+  }
+
+  transact<R>(body: (transaction: Transaction) => Promise<R>, options: CallOptions = {}): Promise<R> {
+    warnOfUnknownOptions('transact', options, CALL_OPTIONS);
+    return traced('transact', 'internal', () => transact(this, body, options));
+  }
+
+  async lease(ttlSeconds: number, options: LeaseOptions = {}): Promise<Lease> {
+    warnOfUnknownOptions('lease', options, LEASE_OPTIONS);
+    positive(ttlSeconds, 'ttlSeconds');
+    const requestedAtMs = this.clock.now();
+    const granted = await this.#call(LeaseGrantRequest.of({ ttlSeconds }), options);
+    const calls: LeaseCalls = {
+      // Renewals are not traced: they would add child spans to the caller's trace for as long as the lease lives.
+      keepAlive: async (id) => (await this.#send(LeaseKeepAliveRequest.of({ id }), {})).ttlSeconds,
+      revoke: async (id) => void (await this.#call(LeaseRevokeRequest.of({ id }), {})),
+    };
+    const { keepAlive = true } = options;
+    return new ClientLease(granted.id, granted.ttlSeconds, requestedAtMs, this.clock, calls, keepAlive);
+  }
+
+  /** Lists leases or reads one, for the console. It is not part of `Store`. */
+  queryLeases<Request extends LeasesRequest | LeaseTimeToLiveRequest>(request: Request): Promise<ResponseTo<Request>> {
+    return this.#call(request, {});
+  }
+
+  /** Resolves with the whole seconds that a lease has left. The request is not traced. */
+  protected async secondsLeft(id: bigint): Promise<number> {
+    return (await this.#send(LeaseTimeToLiveRequest.of({ id }), {})).ttlSeconds;
+  }
+
+  async compact(revision: number, options: CallOptions = {}): Promise<void> {
+    warnOfUnknownOptions('compact', options, CALL_OPTIONS);
+    await this.#call(compact(wholeNumber(revision, 'revision')), options);
+  }
+
+  async status(options: CallOptions = {}): Promise<StoreStatus> {
+    warnOfUnknownOptions('status', options, CALL_OPTIONS);
+    return withJson(await this.#guarded(options.signal, true, () => this.#backend.status(options.signal)));
+  }
+
+  close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    for (const { read, reject } of this.#inFlight.values()) reject(closedInFlight(read));
+    for (const watch of this.#watches) watch.abort();
+    this.#releaseProcess ??= this.clock.keepProcess();
+    await this.#backend.close().finally(() => this.#allowExit());
+  }
+
+  async *#pages(whole: RangeRequest, size: PageSize, options: ReadOptions): AsyncGenerator<readonly KeyValue[]> {
+    const pages = readPages({ ...whole, uncounted: true }, size, (page) => this.#call(page, options));
+    for await (const { kvs } of pages) yield toKeyValues(kvs);
+  }
+
+  async *#onePage(whole: RangeRequest, options: ReadOptions): AsyncGenerator<readonly KeyValue[]> {
+    const page = await this.#call(whole, options);
+    yield toKeyValues(page.kvs);
+  }
+
+  /** Returns the write's response, or the transaction's if the condition does not hold. */
+  async #writeIf(condition: Compare, request: Operation, { signal }: CallOptions): Promise<OperationResponse> {
+    const response = await this.#write(op.txn({ compares: [condition], success: [request] }), { signal });
+    return { ...(response.responses[0] ?? response), revision: response.revision };
+  }
+
+  /** Like `#call`, for a request that may contain puts with `ttlMs`. */
+  #write<Request extends Operation>(request: Request, options: ReadOptions): Promise<ResponseTo<Request>> {
+    if (!hasTtl(request)) return this.#call(request, options);
+    const send = (leased: Operation) => this.#call(leased, options);
+    return this.#sharedLeases.write(request, options.signal, send) as Promise<ResponseTo<Request>>;
+  }
+
+  #call<Request extends ClientRequest>(request: Request, options: ReadOptions): Promise<ResponseTo<Request>> {
+    const operation = request.type === 'range' && request.end.length === 0 ? 'get' : request.type;
+    return traced(operation, 'client', () => this.#send(request, options));
+  }
+
+  #send<Request extends ClientRequest>(
+    request: Request,
+    { consistency, signal }: ReadOptions,
+  ): Promise<ResponseTo<Request>> {
+    if (consistency !== undefined) warnOfUnknownConsistency(consistency);
+    const sent = consistency === 'stale' ? staleRead(request) : request;
+    return this.#guarded(signal, isIdempotent(request), () => this.#backend.call(sent, signal));
+  }
+
+  /**
+   * Runs a call and tracks it as in flight. The promise settles when the call completes, the signal aborts or the store
+   * closes, whichever is first.
+   */
+  #guarded<T extends object>(
+    signal: AbortSignal | undefined,
+    read: boolean,
+    call: () => Promise<T | StoreRefusal>,
+  ): Promise<T> {
+    if (this.#closed !== null)
+      return Promise.reject(new ClosedError('the store is closed: call open() or connect() again to get a new one'));
+    if (signal?.aborted) return Promise.reject(signal.reason);
+    return new Promise((resolve, reject) => {
+      const response = call();
+      this.#releaseProcess ??= this.clock.keepProcess();
+      this.#lastCallId += 1;
+      const id = this.#lastCallId;
+      this.#inFlight = renewed(this.#inFlight, id).set(id, { read, reject });
+      const stopListening = signal && onAbort(signal, () => reject(signal.reason));
+      // Hot path: `finally` would allocate three more promises.
+      response.then(
+        (result) => {
+          this.#end(id, stopListening);
+          if (isRefused(result)) reject(new RefusedError(result.code, result.message));
+          else resolve(result);
+        },
+        (error) => {
+          this.#end(id, stopListening);
+          reject(error);
+        },
+      );
+    });
+  }
+
+  #end(id: number, stopListening: (() => void) | undefined): void {
+    this.#inFlight.delete(id);
+    if (this.#inFlight.size === 0 && this.#closed === null) this.#allowExit();
+    stopListening?.();
+  }
+
+  #allowExit(): void {
+    this.#releaseProcess?.();
+    this.#releaseProcess = null;
+  }
+}
+
+async function* flatten(pages: AsyncIterable<readonly KeyValue[]>): AsyncGenerator<KeyValue> {
+  for await (const page of pages) yield* page;
+}
+
+function warnOfUnknownConsistency(consistency: unknown): void {
+  if (consistency === 'linearizable' || consistency === 'stale') return;
+  const message = `consistency must be 'linearizable' or 'stale': got ${describe(consistency)}, so the read is linearizable`;
+  warnOnce('unknownOption', 'consistency', message);
+}
+
+function closedInFlight(read: boolean): ClosedError | UnknownOutcomeError {
+  if (read) return new ClosedError('the store was closed while this call was in flight');
+  return new UnknownOutcomeError('the store was closed while this write was in flight');
+}
+
+/** Marks every read in the request as stale, so that a member can serve it from local state. */
+function staleRead<Request extends ClientRequest>(request: Request): Request {
+  if (request.type === 'range') return { ...request, stale: true };
+  if (request.type !== 'txn') return request;
+  const lists = {
+    success: request.success.map(staleRead<Operation>),
+    failure: request.failure.map(staleRead<Operation>),
+  };
+  return { ...request, ...lists };
+}
+
+/** Adds a `toJSON` that writes the 64-bit ids as strings, because `JSON.stringify` throws on a bigint. */
+function withJson(status: StoreStatus): StoreStatus {
+  const inJson = (_: string, field: unknown): unknown => (typeof field === 'bigint' ? String(field) : field);
+  const toJSON = (): unknown => JSON.parse(JSON.stringify({ ...status }, inJson));
+  return Object.defineProperty({ ...status }, 'toJSON', { value: toJSON });
+}

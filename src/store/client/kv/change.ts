@@ -1,0 +1,30 @@
+/** What a watch takes and yields. `watch.ts` implements it. */
+import type { CallOptions } from './call-options.ts';
+import type { KeyValue } from './key-value.ts';
+import type { OptionNames } from './unknown-options.ts';
+
+export interface WatchOptions extends CallOptions {
+  /**
+   * Yields the existing keys first, as puts in key order, and then every change. If the watch falls behind compaction,
+   * it reads the keys again and yields the differences as puts and deletes. Cannot be combined with `revision`.
+   * Default: false.
+   */
+  readonly initial?: boolean;
+  /** First revision to deliver, which may be in the past. Default: only changes made after the watch starts. */
+  readonly revision?: number;
+  /** Includes the key's previous value in each change, unless that value has been compacted. Default: false. */
+  readonly previous?: boolean;
+}
+
+export const WATCH_OPTIONS: OptionNames<WatchOptions> = { initial: true, revision: true, previous: true, signal: true };
+
+/** A watch event. `kv` is the new key and value after a put, and null after a delete. */
+export type Change = {
+  readonly key: Uint8Array;
+  /** The key decoded as UTF-8. */
+  readonly keyText: string;
+  /** Revision of the change. Changes made by one transaction share a revision. */
+  readonly revision: number;
+  /** The key before the change. Null if it did not exist, was compacted, or the `previous` option was not set. */
+  readonly previous: KeyValue | null;
+} & ({ readonly type: 'put'; readonly kv: KeyValue } | { readonly type: 'delete'; readonly kv: null });
