@@ -95,7 +95,7 @@ function partsOf(source: string, indent: string): Part[] {
     const plain = text.replaceAll(new RegExp(`^${indent}`, 'gm'), '').replace(/^(?:export |declare )+/, '');
     parts.push({
       name,
-      text: plain.replaceAll(/^ {4}(?:#private;|constructor\(.*)\n/gm, ''),
+      text: plain.replaceAll(/^ {4}(?:#private;|constructor\(.*)\n/gm, '').trimEnd(),
       comment: comment.replaceAll(/^ *\* ?/gm, '').trim(),
     });
   }

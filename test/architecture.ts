@@ -567,7 +567,10 @@ function bodyStart(text: string, offset: number): number {
   return text.length;
 }
 
-/** Finds import cycles, which make initialization depend on load order. Type-only imports are harmless and ignored. */
+/**
+ * Finds import cycles, which make initialization depend on load order. Type-only imports do not, and count only between
+ * files of the client, so that each of its parts can be read without those above it.
+ */
 function cycles(tree: SourceTree): string[] {
   const found: string[] = [];
   const done = new Set<string>();
@@ -579,7 +582,9 @@ function cycles(tree: SourceTree): string[] {
     done.add(path);
     above.push(path);
     for (const { from, typeOnly } of imports(withoutComments(source))) {
-      if (from.startsWith('.') && !typeOnly) visit(resolve(path, from));
+      if (!from.startsWith('.')) continue;
+      const target = resolve(path, from);
+      if (!typeOnly || (path.startsWith(CLIENT) && target.startsWith(CLIENT))) visit(target);
     }
     above.pop();
   };
