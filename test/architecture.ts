@@ -42,6 +42,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'store/sharding': { ...PURE, folders: ['kernel', 'replication', 'store/api', 'store/machine'] },
   'store/api/calls': { ...ON_NODE, folders: ['kernel', 'replication', 'store/api'] },
   'store/api/security': { ...ON_NODE, folders: ['runtimes/host'] },
+  'store/pages': { ...ON_NODE, node: false, folders: ['kernel', 'store/api', 'store/api/calls'] },
   'store/migrations': {
     ...ON_NODE,
     packages: ['lmdb'],
@@ -61,6 +62,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'store/api/security',
       'store/machine',
       'store/sharding',
+      'store/pages',
       'store/migrations',
     ],
   },
@@ -76,6 +78,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'store/api/security',
       'store/machine',
       'store/server',
+      'store/pages',
       'store/migrations',
     ],
   },

@@ -1,6 +1,7 @@
+import { escapeHtml } from '../../kernel/html/page.ts';
 import { StepKind, type Timeline } from '../timeline.ts';
 import { rankMessageTypes } from './chart.ts';
-import { escaped, widthOf } from './shapes.ts';
+import { widthOf } from './shapes.ts';
 
 /** The input of `drawMap`, which draws the nodes and the messages in flight between them at one step of a run. */
 export interface MapView {
@@ -284,7 +285,7 @@ function cutsAt({ cuts }: Timeline, at: number, nodes: readonly Box[]): readonly
 function nodeElement(name: string, box: Box, isLast: boolean, role: string | null): string {
   const state = `node${role === 'down' ? ' down' : ''}${isLast ? ' last' : ''}`;
   const texts = role === null ? textIn(box, name, 4.5) : `${textIn(box, name, 0)}${textIn(box, role, 11, 'role')}`;
-  return `<g class="${state}" data-node="${escaped(name)}">${pill(box)}${texts}</g>`;
+  return `<g class="${state}" data-node="${escapeHtml(name)}">${pill(box)}${texts}</g>`;
 }
 
 function pill({ x, y, width, height }: Box): string {
@@ -293,7 +294,7 @@ function pill({ x, y, width, height }: Box): string {
 }
 
 function textIn({ x, y }: Box, text: string, below: number, kind?: string): string {
-  return `<text${kind === undefined ? '' : ` class="${kind}"`} x="${round(x)}" y="${round(y + below)}">${escaped(text)}</text>`;
+  return `<text${kind === undefined ? '' : ` class="${kind}"`} x="${round(x)}" y="${round(y + below)}">${escapeHtml(text)}</text>`;
 }
 
 function isUpAt({ lane, kind }: Timeline, at: number, node: number): boolean {
@@ -303,7 +304,7 @@ function isUpAt({ lane, kind }: Timeline, at: number, node: number): boolean {
 
 function chipElement({ nodes, types }: Timeline, { group, text, ...box }: Chip, colour: string): string {
   const { from, to, type, messages } = group;
-  const title = escaped(`${types[type]} from ${nodes[from]} to ${nodes[to]}`);
+  const title = escapeHtml(`${types[type]} from ${nodes[from]} to ${nodes[to]}`);
   const button = `data-message="${messages[0]}" role="button" tabindex="0" aria-label="${title}"`;
   return `<g class="message ${colour}" ${button}><title>${title}</title>${pill(box)}${text === '' ? '' : textIn(box, text, 4)}</g>`;
 }

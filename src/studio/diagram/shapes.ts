@@ -1,4 +1,4 @@
-import { printableLines } from '../../kernel/printable.ts';
+import { escapeHtml } from '../../kernel/html/page.ts';
 
 /**
  * A drawing primitive. Coordinates are in flat arrays, so that thousands of lines are one shape and one canvas stroke.
@@ -63,14 +63,10 @@ export function faded(ink: string, opacity: number): string {
     .padStart(2, '0')}`;
 }
 
-export function escaped(text: string): string {
-  return printableLines(text).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
-}
-
 /** Renders shapes as a standalone SVG, for pages without scripts and for golden files that can be viewed. */
 export function toSvg(title: string, shapes: readonly Shape[], width: number, height: number): string {
   const size = `viewBox="0 0 ${width} ${height}" width="${width}" height="${height}"`;
-  const elements = [`<title>${escaped(title)}</title>`, ...shapes.map(elementOf)].join('\n');
+  const elements = [`<title>${escapeHtml(title)}</title>`, ...shapes.map(elementOf)].join('\n');
   return `<svg xmlns="http://www.w3.org/2000/svg" ${size}>\n${elements}\n</svg>\n`;
 }
 
@@ -105,7 +101,7 @@ function elementOf(shape: Shape): string {
       const halo = shape.halo === undefined ? '' : ` paint-order="stroke" stroke="${shape.halo}" stroke-width="4"`;
       const place = `x="${rounded(shape.x)}" y="${rounded(shape.y + shape.size * 0.35)}"`;
       const font = `font-family="${FONT}" font-size="${shape.size}"${weight} text-anchor="${anchor}"`;
-      return `<text ${place} fill="${ink}" ${font}${halo}>${escaped(shape.text)}</text>`;
+      return `<text ${place} fill="${ink}" ${font}${halo}>${escapeHtml(shape.text)}</text>`;
     }
     default:
       return shape satisfies never;

@@ -90,8 +90,8 @@ test('the picture shows leaders, moves, splits and the silent, and no key steers
       serializers: [String],
     },
   );
-  assert.match(shardsSection(overview, true), /&lt;b.*x1b/);
-  assert.doesNotMatch(shardsSection(overview, false), /x1b/);
+  assert.match(shardsSection(overview, true).markup, /&lt;b.*x1b/);
+  assert.doesNotMatch(shardsSection(overview, false).markup, /x1b/);
 });
 
 test('the overview shows a merge while it copies, and while its sources await deletion', () => {
@@ -116,7 +116,7 @@ test('the overview shows a merge while it copies, and while its sources await de
     obstacles: [],
   });
   const suggestions = new SuggestedCommands(new Arguments([], new Map()));
-  for (const render of [(one) => describeOverview(one, suggestions), (one) => shardsSection(one, false)]) {
+  for (const render of [(one) => describeOverview(one, suggestions), (one) => shardsSection(one, false).markup]) {
     assert.match(
       render(withShards([left, right, null])),
       /groups 2 and 3 are merging into group 4, because they are small/,

@@ -1,9 +1,11 @@
 /** The writes that the console offers. Each is a POST with its arguments in the URL, so no body is ever read. */
+
+import { type Content, html } from '../../../kernel/html/template.ts';
 import { CONSOLE_ACTION } from '../../api/console.ts';
 import { InvalidArgumentError } from '../kv/errors.ts';
 import type { Store } from '../store.ts';
 import { requiredParameter, type Viewer } from './context.ts';
-import { type Content, html, type Parameters, url } from './html.ts';
+import { type Parameters, url } from './html.ts';
 
 interface Action {
   readonly label: string;

@@ -86,7 +86,10 @@ test('a handler is mounted below a path, by its option or by a framework', async
   });
   for (const base of [byOption, likeExpress]) {
     assert.equal((await send(`${base}admin/keys`)).headers['location'], './keys/');
-    assert.match((await send(`${base}admin/keys/`)).text, /history .* Members .* a leader \d+\.\d+\.\d+/);
+    assert.match(
+      (await send(`${base}admin/keys/`)).text,
+      /✓ a is the leader .* history .* Members a leader version \d+\.\d+\.\d+/,
+    );
     assert.match((await send(`${base}admin/keys/keys`)).text, /No keys/);
     assert.equal((await send(`${base}admin/keys/other`)).status, 404);
   }

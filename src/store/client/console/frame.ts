@@ -1,8 +1,9 @@
 /** The document around every page: navigation, style, the script for live updates, and the security headers. */
 import { hash } from 'node:crypto';
 import { renderPage } from '../../../kernel/html/page.ts';
+import { type Content, Html, html } from '../../../kernel/html/template.ts';
 import { type ConsoleSection, NAVIGATION_STYLE, renderNavigation } from '../../api/console.ts';
-import { type Content, Html, html } from './html.ts';
+import { CLUSTER_STYLE } from '../../pages/cluster.ts';
 
 export interface View {
   readonly title: string;
@@ -21,7 +22,7 @@ export interface ConsoleResponse {
   readonly body: string | Uint8Array;
 }
 
-const STYLE = `${NAVIGATION_STYLE}
+const STYLE = `${NAVIGATION_STYLE}${CLUSTER_STYLE}
 body { max-width: 1000px; padding-top: 24px; font-variant-numeric: tabular-nums; }
 h1 { font-size: 24px; margin-bottom: 12px; }
 h1 .data { font-size: 20px; }

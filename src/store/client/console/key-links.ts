@@ -1,9 +1,10 @@
 /** Names keys in URLs. A key that is too long for a URL is named by its beginning and a digest. */
 import { hash } from 'node:crypto';
+import { type Html, html } from '../../../kernel/html/template.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { leaseDigits } from '../../machine/lease/leases.ts';
 import type { PageContext } from './context.ts';
-import { type Html, html, link, type Parameters, url } from './html.ts';
+import { link, type Parameters, url } from './html.ts';
 import { scanKeys } from './key-scan.ts';
 import { escapeBytes, inline, unescapeBytes } from './text.ts';
 

@@ -1,7 +1,9 @@
 /** Pages through the queues or crons that a viewer may read. */
+
+import { type Html, html } from '../../../kernel/html/template.ts';
 import { nameIn } from '../../api/queue-keys.ts';
 import { orRefusal, type PageContext } from './context.ts';
-import { type Html, html, pager, url } from './html.ts';
+import { pager, url } from './html.ts';
 import { URL_KEY_BYTES_MAX } from './key-links.ts';
 import { findSubprefixes, readableParts } from './key-scan.ts';
 import { yieldIfDue } from './time-slice.ts';

@@ -1,10 +1,11 @@
 /** The console itself: turns a request that has passed the checks of its server into a response. */
+
+import { type Content, html } from '../../../kernel/html/template.ts';
 import { errorMessage, isError } from '../../../kernel/realms.ts';
 import { CONSOLE_ACTION, CONSOLE_PAGES, type ConsolePage, type ConsoleSection } from '../../api/console.ts';
 import { noticeFor, runAction } from './actions.ts';
 import type { PageContext, Viewer } from './context.ts';
 import { type ConsoleResponse, renderView, SECURITY_HEADERS, type View } from './frame.ts';
-import { type Content, html } from './html.ts';
 import { clusterPage } from './pages/cluster.ts';
 import { cronsHeader, cronsPage } from './pages/crons.ts';
 import { downloadValue, keyPage } from './pages/key.ts';

@@ -2,11 +2,12 @@
  * Shows any bytes as text. Invalid UTF-8 becomes `\xff`, and control, bidirectional and invisible characters become
  * `\n` or `\u202e`. The same escapes are read from URLs and search fields, so every key can be named.
  */
+
+import { type Content, type Html, html } from '../../../kernel/html/template.ts';
 import { printable } from '../../../kernel/printable.ts';
 import { formatBytes } from '../../../kernel/size.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { type Bytes, toText } from '../kv/bytes.ts';
-import { type Content, type Html, html } from './html.ts';
 
 /** Matches a run of well-formed UTF-8 in a byte string (The Unicode Standard, table 3-7), or else one invalid byte. */
 const UTF8_RUN =
@@ -91,8 +92,4 @@ function truncate(content: Bytes, bytesMax: number): { readonly shown: Uint8Arra
   let end = Math.min(bytes.length, bytesMax);
   while (end > bytesMax - 3 && ((bytes[end] ?? 0) & 0xc0) === 0x80) end -= 1;
   return { shown: bytes.subarray(0, end), rest: bytes.length - end };
-}
-
-export function formatTime(at: Date): string {
-  return Number.isNaN(at.getTime()) ? 'invalid time' : `${at.toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 }

@@ -1,4 +1,4 @@
-import { escapeHtml } from '../../../kernel/html/page.ts';
+import { type Html, html } from '../../../kernel/html/template.ts';
 import { formatBytes } from '../../../kernel/size.ts';
 import type { GroupView, Overview } from '../../sharding/placement/messages.ts';
 import { describeChanges, describeContents, groupsInOrder, LEGEND, replicaColumns, SIGNS } from '../describe-shards.ts';
@@ -19,29 +19,25 @@ export const SHARDS_STYLE = `
  * @param showsKeys  false while authentication is enabled: every user can open the page, and range bounds reveal other
  *   users' keys
  */
-export function shardsSection(overview: Overview, showsKeys: boolean): string {
+export function shardsSection(overview: Overview, showsKeys: boolean): Html {
   const groups = groupsInOrder(overview);
   const { headers, cellsFor } = replicaColumns(overview);
   const bar = (group: GroupView, of: 'bytes' | 'load', text: string) =>
-    `<td class="bar" style="--share: ${(group[of] / Math.max(1, ...groups.map((other) => other[of]))).toFixed(3)}">${text}`;
+    html`<td class="bar" style="--share: ${(group[of] / Math.max(1, ...groups.map((other) => other[of]))).toFixed(3)}">${text}`;
   const rows = groups.slice(0, ROWS_MAX).map((group) => {
     const contents =
       showsKeys || group.shard?.partition !== null ? describeContents(group, overview) : 'key range (hidden)';
-    const signs = cellsFor(group).map(
-      (cell) => `<td${cell.includes(SIGNS.unreachable) ? ' class="wrong"' : ''}>${escapeHtml(cell)}`,
+    const signs = cellsFor(group).map((cell) =>
+      cell.includes(SIGNS.unreachable) ? html`<td class="wrong">${cell}` : html`<td>${cell}`,
     );
-    return `<tr><td>${group.group}<td>${escapeHtml(contents)}${signs.join('')}<td>${group.keys.toLocaleString('en')}
-${bar(group, 'bytes', formatBytes(group.bytes))}${bar(group, 'load', `${Math.round(group.load)}/s`)}`;
+    return html`<tr><td>${String(group.group)}<td>${contents}${signs}<td>${group.keys}
+${bar(group, 'bytes', formatBytes(group.bytes))}${bar(group, 'load', `${Math.round(group.load)}/s`)}\n`;
   });
-  const more = groups.length > ROWS_MAX ? `. <code>coterie shards</code> shows all ${groups.length} groups.` : '';
-  const head = ['group', 'contents', ...headers, 'keys', 'size', 'load']
-    .map((name) => `<th>${escapeHtml(name)}`)
-    .join('');
-  return `<h2>Shards</h2>
-<div class="shards"><table><tr>${head}${rows.join('\n')}</table></div>
+  const more = groups.length > ROWS_MAX && html`. <code>coterie shards</code> shows all ${groups.length} groups.`;
+  const head = ['group', 'contents', ...headers, 'keys', 'size', 'load'].map((name) => html`<th>${name}`);
+  return html`<h2>Shards</h2>
+<div class="shards"><table><tr>${head}${rows}</table></div>
 <p class="quiet legend">${LEGEND}${more}</p>
-<ul>${overview.obstacles.map((one) => `<li class="wrong">${escapeHtml(one)}</li>`).join('')}
-${describeChanges(overview)
-  .map((one) => `<li>${escapeHtml(one)}</li>`)
-  .join('')}</ul>`;
+<ul>${overview.obstacles.map((one) => html`<li class="wrong">${one}</li>`)}
+${describeChanges(overview).map((one) => html`<li>${one}</li>`)}</ul>`;
 }

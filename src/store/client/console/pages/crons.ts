@@ -1,11 +1,14 @@
 /** Lists crons with their next and last runs. */
+
+import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
+import { formatTime } from '../../../pages/elements.ts';
 import { type CronStatus, readCronStatus } from '../../recipes/cron/cron-admin.ts';
 import { actionButton } from '../actions.ts';
 import type { PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
-import { type Content, type Html, html, table } from '../html.ts';
+import { table } from '../html.ts';
 import { nameSearch, readNamedPage } from '../named.ts';
-import { formatTime, inline } from '../text.ts';
+import { inline } from '../text.ts';
 
 export function cronsHeader(context: PageContext): Html {
   return html`<h1>Crons</h1>${nameSearch('crons', context)}`;

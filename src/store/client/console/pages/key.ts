@@ -1,6 +1,8 @@
 /** Shows one key: its value, its lease and its history. */
 
+import { type Content, html } from '../../../../kernel/html/template.ts';
 import { formatBytes } from '../../../../kernel/size.ts';
+import { figures, note } from '../../../pages/elements.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
@@ -8,7 +10,7 @@ import { keysRead } from '../../kv/results.ts';
 import type { Store } from '../../store.ts';
 import { numberParameter, orRefusal, type PageContext, requiredParameter } from '../context.ts';
 import { type ConsoleResponse, SECURITY_HEADERS, type View } from '../frame.ts';
-import { type Content, figures, html, link, note, pager, table, url } from '../html.ts';
+import { link, pager, table, url } from '../html.ts';
 import { keyParameters, leaseLink, resolveKey } from '../key-links.ts';
 import { block, inline } from '../text.ts';
 import { yieldIfDue } from '../time-slice.ts';

@@ -1,11 +1,13 @@
 /** Lists keys by prefix, and searches their names. */
 
+import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
 import { formatBytes } from '../../../../kernel/size.ts';
 import { fromByteString, toByteString } from '../../../api/byte-string.ts';
+import { note } from '../../../pages/elements.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
-import { type Content, type Html, html, link, note, pager, table, url } from '../html.ts';
+import { link, pager, table, url } from '../html.ts';
 import { keyLink, keyParameters, resolveStart, URL_KEY_BYTES_MAX } from '../key-links.ts';
 import { findSubprefixes, readableParts, scanKeys } from '../key-scan.ts';
 import { escapeBytes, inline, unescapeBytes } from '../text.ts';

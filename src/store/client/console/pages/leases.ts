@@ -1,10 +1,12 @@
 /** Lists leases, and shows one lease with its keys. */
 
 import { formatDuration } from '../../../../kernel/duration.ts';
+import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
 import { leaseDigits } from '../../../machine/lease/leases.ts';
+import { figures, note } from '../../../pages/elements.ts';
 import { type PageContext, requiredParameter } from '../context.ts';
 import type { View } from '../frame.ts';
-import { type Content, figures, type Html, html, link, note, pager, table, url } from '../html.ts';
+import { link, pager, table, url } from '../html.ts';
 import { keyLink, leaseLink } from '../key-links.ts';
 import { parseLeaseId, readLease, readLeasePage } from '../lease-reads.ts';
 

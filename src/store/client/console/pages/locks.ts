@@ -3,12 +3,14 @@
  * common prefix, so they are found through the leases that their keys are attached to.
  */
 
+import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
 import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import { isWaiter, SLASH, waiterPrefix } from '../../../api/lock-keys.ts';
 import { leaseDigits } from '../../../machine/lease/leases.ts';
+import { note } from '../../../pages/elements.ts';
 import { orRefusal, type PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
-import { type Content, type Html, html, link, note, pager, table, url } from '../html.ts';
+import { link, pager, table, url } from '../html.ts';
 import { keyParameters, leaseLink, resolveStart, URL_KEY_BYTES_MAX } from '../key-links.ts';
 import { type Scan, scanKeys } from '../key-scan.ts';
 import { readLeasePage } from '../lease-reads.ts';

@@ -1,8 +1,10 @@
 /** Lists queues, and shows the jobs of one queue by state. */
 
 import { formatDuration } from '../../../../kernel/duration.ts';
+import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
 import { toByteString } from '../../../api/byte-string.ts';
 import { type QueueStatus, readQueueStatus } from '../../../api/calls/queue-stats.ts';
+import { figures, formatTime, note } from '../../../pages/elements.ts';
 import { toBytes } from '../../kv/bytes.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
@@ -14,11 +16,11 @@ import type { Store } from '../../store.ts';
 import { actionButton } from '../actions.ts';
 import { type PageContext, requiredParameter } from '../context.ts';
 import type { View } from '../frame.ts';
-import { type Content, figures, type Html, html, link, note, pager, table, url } from '../html.ts';
+import { link, pager, table, url } from '../html.ts';
 import { keyLink, keyParameters, resolveStart } from '../key-links.ts';
 import { scanKeys } from '../key-scan.ts';
 import { nameSearch, readNamedPage } from '../named.ts';
-import { block, formatTime, inline } from '../text.ts';
+import { block, inline } from '../text.ts';
 import { yieldIfDue } from '../time-slice.ts';
 
 const JOBS_PER_PAGE = 25;

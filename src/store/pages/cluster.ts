@@ -1,0 +1,202 @@
+/**
+ * Renders the cluster page, for a member and for a mounted console. A console has only the status that one member
+ * reports. A member adds its monitor's data.
+ */
+import { type Content, type Html, html } from '../../kernel/html/template.ts';
+import { formatBytes } from '../../kernel/size.ts';
+import {
+  CORRUPTION_ADVICE,
+  describeCorruption,
+  describeExpiry,
+  describeHistory,
+  describeRetention,
+  expiresSoon,
+  expiryDate,
+  isQuarantinedMember,
+  RENEWAL_ADVICE,
+} from '../api/calls/member-warnings.ts';
+import type { CertificateExpiry, MemberDescription, MemberStatus } from '../api/member-status.ts';
+import { figures } from './elements.ts';
+
+interface MonitorData {
+  /** The members that the monitor has heard from or lost. */
+  readonly members: ReadonlyMap<string, MonitoredMember>;
+  readonly callsPerSecond: number;
+  readonly keys: number;
+  readonly leases: number;
+  readonly watchers: number;
+  readonly shards: Content;
+  timeline(member: string): Html;
+}
+
+/** A `connected` member is reachable, but runs an older version that reports nothing. */
+type MonitoredMember = MemberReport | 'connected' | 'down';
+
+interface MemberReport {
+  readonly revision: number;
+  readonly callsPerSecond: number;
+  readonly watchers: number;
+  readonly roundTripMs: number;
+  /** Absent for release 0.2. */
+  readonly details?:
+    | { readonly version: string; readonly certificates: readonly CertificateExpiry[]; readonly hasRetention: boolean }
+    | undefined;
+}
+
+interface Cluster {
+  readonly status: MemberStatus;
+  readonly nowMs: number;
+  readonly monitor?: MonitorData;
+}
+
+export const CLUSTER_STYLE = `
+.members { list-style: none; margin: 0; padding: 0; }
+.member { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 340px), 1fr)); gap: 8px; padding: 14px 0; border-top: 1px solid var(--line); overflow-wrap: anywhere; }
+.node { display: inline-block; min-width: 42px; margin-right: 6px; padding: 3px 12px; border: 1.5px solid var(--quiet); border-radius: 16px; text-align: center; }
+.leader .node { border-color: var(--blue); background: var(--new); }
+.down .node { border-style: dashed; color: var(--quiet); }
+.details { grid-column: 1 / -1; max-width: none; margin: 0; font-size: 13px; }
+.warning { max-width: none; padding: 8px 12px; border-left: 3px solid var(--wrong); background: var(--raised); }
+`;
+
+const RETENTION_ADVICE = html`Unless programs read old revisions, set a retention period on every member:
+<code>--keep-history 1h</code> for a server, or <code>keepHistory: '1h'</code> for <code>open()</code>.`;
+
+export function renderCluster(cluster: Cluster): { readonly headline: string; readonly content: Html } {
+  const { headline, advice } = summarize(cluster);
+  const content = html`${advice === null ? html`<h1><span class="right">✓</span> ${headline}</h1>` : html`<h1 class="wrong">✕ ${headline}</h1><p>${advice}</p>`}
+${historyWarning(cluster)}${expiryWarning(cluster)}
+${totals(cluster)}
+${cluster.monitor?.shards ?? null}
+<h2>Members</h2>
+<ul class="members">${cluster.status.members.map((member) => memberRow(member, cluster))}</ul>`;
+  return { headline, content };
+}
+
+/** Returns a headline for the most serious problem. The advice is null if no problem is known. */
+function summarize({ status, monitor }: Cluster): { headline: string; advice: Html | null } {
+  const { leader, members, isFull, groups, leaderlessGroups } = status;
+  const corruption = describeCorruption(status);
+  if (corruption !== null)
+    return { headline: 'Replicas differ', advice: html`CORRUPT alarm: ${corruption}. ${CORRUPTION_ADVICE}` };
+  const down = members.filter(({ name }) => monitor?.members.get(name) === 'down');
+  const voters = members.filter(({ learner }) => !learner);
+  const quorum = `${Math.floor(voters.length / 2) + 1} of the ${voters.length} voters`;
+  if (leader === null)
+    return {
+      headline: 'No leader',
+      advice: html`This member cannot accept writes until ${quorum} are running and can reach each other.`,
+    };
+  if (leaderlessGroups)
+    return {
+      headline: `No leader in ${leaderlessGroups} of ${groups} groups`,
+      advice: html`The keys of these groups are unavailable until a majority of their replicas are running and can reach each other.`,
+    };
+  if (isFull)
+    return {
+      headline: 'The store is full',
+      advice: html`Writes are rejected. Delete keys and compact, free disk space, or raise the quota. Then check <code>coterie alarm list</code>.`,
+    };
+  if (down.length === 0) {
+    // Only a monitor knows that the other members are reachable.
+    const verdict = monitor === undefined ? '' : 'Healthy: ';
+    return {
+      headline: groups ? `All ${groups} groups have leaders` : `${verdict}${leader} is the leader`,
+      advice: null,
+    };
+  }
+  const names = down.map(({ name }) => name).join(', ');
+  return {
+    headline: `${names} ${down.length === 1 ? 'is' : 'are'} unreachable`,
+    advice: html`${leader} is the leader. The store stays available while ${quorum} are up. Restart ${names}, or see <code>coterie member replace --help</code>.`,
+  };
+}
+
+function historyWarning(cluster: Cluster): Content {
+  const { status } = cluster;
+  const leaderCompacts = status.leader !== null && reportOf(status.leader, cluster)?.details?.hasRetention;
+  return status.isMostlyHistory && !leaderCompacts ? warning(describeHistory(status), RETENTION_ADVICE) : null;
+}
+
+function expiryWarning(cluster: Cluster): Content {
+  const { status, nowMs } = cluster;
+  const expiring = status.members.flatMap(({ name }) => {
+    const soon = (detailsOf(name, cluster)?.certificates ?? []).filter((each) => expiresSoon(each, nowMs));
+    return soon.map((certificate) => ({ name, ...certificate }));
+  });
+  const [first] = expiring.sort((a, b) => a.expiresAtMs - b.expiresAtMs);
+  if (first === undefined) return null;
+  const others = expiring.length > 1 ? `Certificates that need renewal: ${expiring.length}, marked below. ` : '';
+  return warning(describeExpiry(first.name, first, nowMs), others + RENEWAL_ADVICE);
+}
+
+function warning(what: string, advice: Content): Html {
+  return html`<p class="warning"><b>${what.charAt(0).toUpperCase()}${what.slice(1)}.</b> ${advice}</p>`;
+}
+
+function totals({ status, monitor }: Cluster): Html {
+  const { revision, storageBytes, storageBytesInUse, historyBytes, keepHistory, groups } = status;
+  return figures({
+    'calls/s': monitor?.callsPerSecond ?? null,
+    revision,
+    keys: monitor?.keys ?? null,
+    size: formatBytes(groups ? storageBytesInUse : storageBytes),
+    history: historyBytes !== undefined && formatBytes(historyBytes),
+    retention: keepHistory !== undefined && describeRetention(keepHistory).replace('revisions', 'rev.'),
+    ...(groups ? { groups } : { leases: monitor?.leases ?? null }),
+    watchers: monitor?.watchers ?? null,
+  });
+}
+
+function memberRow({ name, learner, clientAddress }: MemberDescription, cluster: Cluster): Html {
+  const { status, monitor } = cluster;
+  const state = monitor?.members.get(name);
+  const voterRole = name === status.leader ? 'leader' : status.leader === null ? 'voter' : 'follower';
+  const role = state === 'down' ? 'down' : learner ? 'learner' : voterRole;
+  const trouble = role === 'down' ? 'unreachable' : isQuarantinedMember(status, name) && 'quarantined';
+  const word = trouble === false ? role : html`<span class="wrong">${trouble}</span>`;
+  const where = `${clientAddress}${state === 'connected' ? ' · older version, no statistics' : ''}`;
+  return html`<li class="member ${role}"><div><b class="node">${name}</b> ${word} <span class="quiet">${where && `· ${where}`}</span></div>
+${memberFigures(name, cluster)}${detailsRow(name, cluster)}${monitor?.timeline(name) ?? null}</li>\n`;
+}
+
+function memberFigures(name: string, cluster: Cluster): Content {
+  const { status, monitor } = cluster;
+  const report = reportOf(name, cluster);
+  if (monitor === undefined || report === undefined) return null;
+  const revisions = [...monitor.members.values()].flatMap((state) => (typeof state === 'object' ? state.revision : []));
+  return figures({
+    lag: !status.groups && Math.max(...revisions) - report.revision,
+    'calls/s': report.callsPerSecond,
+    watchers: report.watchers,
+    'round trip': name === status.name ? 'local' : html`${report.roundTripMs} ms`,
+  });
+}
+
+function detailsRow(name: string, cluster: Cluster): Content {
+  const details = detailsOf(name, cluster);
+  if (details === undefined && reportOf(name, cluster) === undefined) return null;
+  const { version, etcdVersion, certificates = [] } = details ?? {};
+  const expiries = certificates.map((certificate) => {
+    const text = `${certificate.kind === 'ca' ? 'CA' : certificate.kind} certificate until ${expiryDate(certificate)}`;
+    return [' · ', expiresSoon(certificate, cluster.nowMs) ? html`<b class="wrong">${text}</b>` : text];
+  });
+  const release =
+    version === undefined && etcdVersion !== undefined
+      ? `etcd API ${etcdVersion}`
+      : `version ${version ?? '0.2 or older'}`;
+  return html`<p class="details quiet">${release}${expiries}</p>`;
+}
+
+/** Returns undefined for another member that is unmonitored, is unreachable or runs release 0.2. */
+function detailsOf(
+  name: string,
+  cluster: Cluster,
+): Pick<MemberStatus, 'version' | 'etcdVersion' | 'certificates'> | undefined {
+  return name === cluster.status.name ? cluster.status : reportOf(name, cluster)?.details;
+}
+
+function reportOf(name: string, { monitor }: Cluster): MemberReport | undefined {
+  const state = monitor?.members.get(name);
+  return typeof state === 'object' ? state : undefined;
+}
