@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { nearest } from '../kernel/nearest.ts';
+import { errorMessage } from '../kernel/realms.ts';
 import { VERSION } from '../kernel/version.ts';
 import type { ErrorCode } from '../store/client/kv/errors.ts';
 import { type Arguments, parse } from './arguments.ts';
@@ -151,7 +152,7 @@ function unknownCommand(group: string, typed: string, names: readonly string[]):
 }
 
 function oneLine(error: unknown): string {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = errorMessage(error);
   const hint = error instanceof CommandFailure ? undefined : HINTS.get(codeOf(error));
   const whole = hint === undefined ? message : `${message}: ${hint}`;
   return whole.replaceAll(/\s*\n\s*/g, ' ');

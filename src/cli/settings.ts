@@ -1,7 +1,8 @@
 /** Settings are flags that may also come from a `COTERIE_*` environment variable or a JSON config file. */
 
+import { isRecord as isObject } from '../kernel/is-object.ts';
 import { nearest } from '../kernel/nearest.ts';
-import { fieldPath, isObject, withoutSchema } from '../lab/located-json/parts.ts';
+import { fieldPath, withoutSchema } from '../lab/located-json/parts.ts';
 import type { Arguments } from './arguments.ts';
 import { type Command, type Flag, UsageError } from './command.ts';
 import { allCommands, commandsOf } from './commands/index.ts';

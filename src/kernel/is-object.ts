@@ -2,3 +2,8 @@
 export function isObject<T extends object = Readonly<Record<string, unknown>>>(value: unknown): value is T {
   return typeof value === 'object' && value !== null;
 }
+
+/** Like `isObject`, but false for an array: what JSON calls an object. */
+export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return isObject(value) && !Array.isArray(value);
+}

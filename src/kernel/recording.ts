@@ -3,7 +3,8 @@ import { digest } from './data/digest.ts';
 import { print } from './data/print.ts';
 import { ObservedStorage } from './observed-storage.ts';
 import type { Effect, Event, Message } from './process.ts';
-import { type Divergence, divergedBefore, messageOf, type Repeated, Replay } from './replay.ts';
+import { errorMessage } from './realms.ts';
+import { type Divergence, divergedBefore, type Repeated, Replay } from './replay.ts';
 import { saveState } from './saved-state.ts';
 import type { Storage } from './storage.ts';
 import type { NodeStep, ProcessStep, TraceStep } from './trace.ts';
@@ -88,7 +89,7 @@ export class RecordingReplay extends Replay {
     const observed = [...this.#observed.values()].flatMap((storage) => storage.take());
     const { found: recordedRows = [], error: _, ...rest } = common;
     const found = this.#hasBegunTrace ? observed : recordedRows;
-    const ending = failure === null ? {} : { error: messageOf(failure.thrown) };
+    const ending = failure === null ? {} : { error: errorMessage(failure.thrown) };
     const step = { ...rest, event, effects, ...ending, ...(found.length > 0 && { found }) };
     const isSame = digestOf(effects) === expected;
     const other = isSame

@@ -324,7 +324,7 @@ export function divergedBefore(
   if (process === undefined) {
     return { expected: `a process at ${traced.process}`, found: 'none: its node is down, or has no such process' };
   }
-  const error = failure === null ? undefined : messageOf(failure.thrown);
+  const error = failure === null ? undefined : errorMessage(failure.thrown);
   if (error !== traced.error) return { expected: describeEnding(traced.error), found: describeEnding(error) };
   return choices.divergence();
 }

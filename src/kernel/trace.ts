@@ -4,6 +4,7 @@ import type { Corruption } from './data/corruption.ts';
 import { fromJson, type Json, toJson } from './data/json.ts';
 import { isNestedTooDeeply, NESTED_TOO_DEEPLY } from './data/nesting.ts';
 import { DEPTH_MAX, isCount } from './data/plain.ts';
+import { isRecord } from './is-object.ts';
 import type { SentMessage } from './node.ts';
 import type { FoundRow, StorageState } from './observed-storage.ts';
 import type { Effect, Event, Message } from './process.ts';
@@ -182,12 +183,8 @@ function parseLine(line: string, number: number, code: 'badHeader' | 'badStep'):
   } catch (cause) {
     throw new TraceError(code, number, `invalid JSON: ${(cause as Error).message}`, { cause });
   }
-  if (!isFields(value)) throw new TraceError(code, number, `expected a JSON object, found ${line.slice(0, 40)}`);
+  if (!isRecord(value)) throw new TraceError(code, number, `expected a JSON object, found ${line.slice(0, 40)}`);
   return value;
-}
-
-function isFields(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function parseHeader(line: Fields): TraceHeader {
@@ -242,15 +239,15 @@ function checkStep(line: Fields): string | null {
 function checkFields(line: Fields, strings: readonly string[], objects: readonly string[] = []): string | null {
   const string = strings.find((name) => typeof line[name] !== 'string');
   if (string !== undefined) return `a ${line['type']} needs a string "${string}"`;
-  const object = objects.find((name) => !isFields(line[name]));
+  const object = objects.find((name) => !isRecord(line[name]));
   return object === undefined ? null : `a ${line['type']} needs an object "${object}"`;
 }
 
 function checkProcessStep({ process, event, choices, effects, updates = [] }: Fields): string | null {
   if (typeof process !== 'string') return '"process" must be an address';
-  if (!isFields(event) || !isEventType(event)) return '"event" must have the type recover, start, message or timer';
+  if (!isRecord(event) || !isEventType(event)) return '"event" must have the type recover, start, message or timer';
   if (!Array.isArray(choices) || !choices.every(Number.isSafeInteger)) return '"choices" must be a list of integers';
-  if (!Array.isArray(effects) || !effects.every(isFields)) return '"effects" must be a list of objects';
+  if (!Array.isArray(effects) || !effects.every(isRecord)) return '"effects" must be a list of objects';
   if (!Array.isArray(updates) || !updates.every(isUpdate)) return '"updates" must be a list of [path, value] pairs';
   return null;
 }

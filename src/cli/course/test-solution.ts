@@ -2,6 +2,7 @@
 import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { nearest } from '../../kernel/nearest.ts';
+import { errorMessage } from '../../kernel/realms.ts';
 import { formatTrace } from '../../kernel/trace.ts';
 import { gradeTest, type TestResult } from '../../lab/course/grade.ts';
 import { type Lab, LabError, type LabTest } from '../../lab/course/lab.ts';
@@ -115,7 +116,7 @@ function saveTrace(directory: string, { test, failure }: TestResult, warn: (why:
     writeFileSync(file, formatTrace(failure.trace), { flag: 'wx' });
     return file;
   } catch (error) {
-    if (failure !== null) warn(`cannot save ${file}: ${error instanceof Error ? error.message : error}`);
+    if (failure !== null) warn(`cannot save ${file}: ${errorMessage(error)}`);
     return null;
   }
 }

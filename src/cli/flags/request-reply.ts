@@ -1,4 +1,5 @@
 import { open } from 'node:fs/promises';
+import { errorMessage } from '../../kernel/realms.ts';
 import { flagWords, shellWord } from '../../kernel/shell.ts';
 import { isAdvertisable, isWildcard } from '../../runtimes/host/net/endpoint.ts';
 import type { RequestReplyOptions } from '../../store/server/request-reply.ts';
@@ -111,7 +112,7 @@ async function firstBytes(path: string, flag: string): Promise<Uint8Array> {
     }
     return buffer.subarray(0, length);
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = errorMessage(cause);
     throw new UsageError(`cannot read the secret of ${flag}: ${reason}`, { cause });
   }
 }

@@ -2,6 +2,7 @@
  * Decodes the text files that commands read. Line endings are left to the parsers, so that they stay intact in values.
  */
 
+import { errorMessage } from '../../kernel/realms.ts';
 import { type DecodedText, decodeText } from '../../runtimes/host/decode-text.ts';
 import { CommandFailure, UsageError } from '../command.ts';
 import { readBytes, TEXT_BYTES_MAX } from './files.ts';
@@ -13,7 +14,7 @@ export function decodeInput(bytes: Buffer, name: string, ErrorClass: ErrorClass 
   try {
     return decodeText(bytes);
   } catch (cause) {
-    throw new ErrorClass(`cannot read ${name}: ${cause instanceof Error ? cause.message : cause}`, { cause });
+    throw new ErrorClass(`cannot read ${name}: ${errorMessage(cause)}`, { cause });
   }
 }
 

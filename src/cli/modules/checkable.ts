@@ -1,5 +1,6 @@
 import { NondeterminismError } from '../../kernel/determinism/error.ts';
 import { isObject } from '../../kernel/is-object.ts';
+import { errorMessage } from '../../kernel/realms.ts';
 import { checkExports } from '../../lab/scenarios/exports.ts';
 import { protocolOf } from '../../lab/scenarios/protocol.ts';
 import { asksSomething, checkModel } from '../../runtimes/check/known-fields.ts';
@@ -86,7 +87,7 @@ export function blamingModule<T>(use: () => T): T {
     return use();
   } catch (error) {
     if (error instanceof NondeterminismError) throw error;
-    const why = error instanceof Error ? error.message : String(error);
+    const why = errorMessage(error);
     throw new UsageError(`cannot check the module: ${why}${duplicateCopyAdvice(why)}`, { cause: error });
   }
 }

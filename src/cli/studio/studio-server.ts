@@ -1,4 +1,5 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http';
+import { errorMessage } from '../../kernel/realms.ts';
 import { formatTrace, type Trace } from '../../kernel/trace.ts';
 import type { HostCheck } from '../../store/api/security/host-check.ts';
 import { siteFile } from './site.ts';
@@ -29,7 +30,7 @@ interface StudioResponse {
 export function studioServer(files: StudioFiles, checkHost: HostCheck): Server {
   return createServer(async (request, response) => {
     const { status, body, type } = await respond(request, files, checkHost).catch(
-      (error): StudioResponse => ({ status: 500, body: `${error instanceof Error ? error.message : error}\n` }),
+      (error): StudioResponse => ({ status: 500, body: `${errorMessage(error)}\n` }),
     );
     response.writeHead(status, {
       allow: 'GET, HEAD',

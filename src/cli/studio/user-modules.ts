@@ -5,6 +5,7 @@
 import { readFileSync, realpathSync } from 'node:fs';
 import { isAbsolute, posix, relative, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { errorMessage } from '../../kernel/realms.ts';
 import { withoutText } from '../../lab/source-text.ts';
 import type { ServedSource } from '../../studio/source/file.ts';
 import { withoutTypes } from '../modules/import-module.ts';
@@ -125,7 +126,7 @@ function toJavaScript(source: string, name: string): string {
   try {
     return withoutTypes(source);
   } catch (error) {
-    return `throw new SyntaxError(${JSON.stringify(`${name}: ${error instanceof Error ? error.message : error}`)});\n`;
+    return `throw new SyntaxError(${JSON.stringify(`${name}: ${errorMessage(error)}`)});\n`;
   }
 }
 

@@ -1,4 +1,4 @@
-import { isObject } from '../../lab/located-json/parts.ts';
+import { isRecord } from '../../kernel/is-object.ts';
 import { field, type JsonNode, number, object } from '../../lab/scenarios/fields.ts';
 import { readScenarioFile } from '../../lab/scenarios/parse.ts';
 import { type Scenario, scenarioOf } from '../../store/verification/parse-scenario.ts';
@@ -30,8 +30,8 @@ export function parseScenario(file: string, name: string): Scenario {
  */
 function upgraded(part: JsonNode): JsonNode {
   const { value } = part;
-  if (!isObject(value) || value['system'] !== 'year') return part;
-  if (!isObject(value['clients']) || !('count' in value['clients'])) return part;
+  if (!isRecord(value) || value['system'] !== 'year') return part;
+  if (!isRecord(value['clients']) || !('count' in value['clients'])) return part;
   const { count, timeoutMs, slowMs } = field(part, 'clients', OLD_CLIENTS);
   const clients = { gates: count, sample: SAMPLE, timeoutMs, slowMs };
   // In version 0.1, `timing` configured failure detection in idle groups. Node heartbeats now do that, so its value

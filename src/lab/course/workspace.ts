@@ -1,6 +1,7 @@
 /** The directory in which a student works: the handout, the code, and `lab.json`, which names the lab and the language. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { errorMessage } from '../../kernel/realms.ts';
 import { withoutByteOrderMark } from '../../kernel/text-file.ts';
 import { type Lab, LabError, type TextSource } from './lab.ts';
 
@@ -90,7 +91,7 @@ function read(source: TextSource): string {
   try {
     return typeof source === 'string' ? source : readFileSync(source, 'utf8');
   } catch (cause) {
-    throw new LabError(`cannot read a file of the lab: ${cause instanceof Error ? cause.message : cause}`, { cause });
+    throw new LabError(`cannot read a file of the lab: ${errorMessage(cause)}`, { cause });
   }
 }
 
@@ -103,7 +104,7 @@ export function readManifest(directory: string): Manifest | null {
   try {
     fields = { ...JSON.parse(withoutByteOrderMark(readFileSync(file, 'utf8'))) };
   } catch (cause) {
-    throw new LabError(`${expected}: ${cause instanceof Error ? cause.message : cause}`, { cause });
+    throw new LabError(`${expected}: ${errorMessage(cause)}`, { cause });
   }
   const { lab, language: given, ...others } = fields;
   const language = LANGUAGES.find((known) => known === given);

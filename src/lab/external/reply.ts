@@ -3,6 +3,7 @@ import { type Address, nodeOf } from '../../kernel/address.ts';
 import { equalInOrder } from '../../kernel/data/equal.ts';
 import type { Json } from '../../kernel/data/json.ts';
 import { print } from '../../kernel/data/print.ts';
+import { isRecord } from '../../kernel/is-object.ts';
 import { nearest } from '../../kernel/nearest.ts';
 import { printableLines } from '../../kernel/printable.ts';
 import type { Message } from '../../kernel/process.ts';
@@ -50,8 +51,8 @@ export function parseReplyLine(line: string): ReplyLine {
   if (latest?.line === line) return latest;
   const json = new ParsedJson(line);
   const reply = json.value;
-  if (!isFields(reply) || !('state' in reply || 'error' in reply)) {
-    const found = isFields(reply) ? Object.keys(reply).find((key) => nearest(key, ['state']) !== null) : undefined;
+  if (!isRecord(reply) || !('state' in reply || 'error' in reply)) {
+    const found = isRecord(reply) ? Object.keys(reply).find((key) => nearest(key, ['state']) !== null) : undefined;
     const hint = found === undefined ? LOG_TO_STDERR : `did you mean "state" instead of "${excerpt(found)}"?`;
     throw invalid(
       `a reply must be an object with "state" or "error", but the program printed ${excerpt(line)}; ${hint}`,
@@ -106,14 +107,14 @@ function recordsOf(json: ParsedJson, records: readonly unknown[]): unknown[] {
   requireAtMost(records.length, RECORDS_MAX, 'records');
   return records.map((record, index) => {
     const text =
-      json.exactText(records, index) ?? (isFields(record) && EXACT in record ? JSON.stringify(record) : null);
+      json.exactText(records, index) ?? (isRecord(record) && EXACT in record ? JSON.stringify(record) : null);
     return text === null ? record : { [EXACT]: text };
   });
 }
 
 /** Returns the JSON text of a record of a `Reply`. */
 export function recordText(record: unknown): string {
-  return isFields(record) && EXACT in record ? String(record[EXACT]) : JSON.stringify(record);
+  return isRecord(record) && EXACT in record ? String(record[EXACT]) : JSON.stringify(record);
 }
 
 function sendOf(
@@ -133,7 +134,7 @@ function sendOf(
       `${path}.dest names the node "${excerpt(dest)}", which does not exist; expected one of: ${peers.join(', ')}`,
     );
   }
-  if (!isFields(body)) throw mismatch(`${path}.body`, 'an object', body);
+  if (!isRecord(body)) throw mismatch(`${path}.body`, 'an object', body);
   const { type } = body;
   if (typeof type !== 'string') throw mismatch(`${path}.body.type`, 'a string', type);
   if (EXACT in body) throw invalid(`${path}.body must not have the field "${EXACT}", which is reserved`);
@@ -166,12 +167,8 @@ function timerOf(timer: unknown, path: string): TimerChange {
   return { type: 'set', name, minMs: ms, maxMs };
 }
 
-function isFields(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 function requireFields(what: string, value: unknown, known: readonly string[]): asserts value is Fields {
-  if (!isFields(value)) throw mismatch(what, 'an object', value);
+  if (!isRecord(value)) throw mismatch(what, 'an object', value);
   const unknown = Object.keys(value).find((name) => !known.includes(name));
   if (unknown === undefined) return;
   const meant = nearest(excerpt(unknown), known);

@@ -1,6 +1,7 @@
 import { print } from '../../kernel/data/print.ts';
+import { isRecord } from '../../kernel/is-object.ts';
 import { isMisspelling } from '../../kernel/nearest.ts';
-import { fieldPath, isObject } from '../located-json/parts.ts';
+import { fieldPath } from '../located-json/parts.ts';
 
 /** An invalid scenario. The message gives the location, what was expected and what was found. */
 export class ScenarioError extends Error {
@@ -158,7 +159,7 @@ export function field<T>(part: JsonNode, name: string, read: Read<T>): T {
 }
 
 function fieldsOf(part: JsonNode): Readonly<Record<string, unknown>> {
-  if (isObject(part.value)) return part.value;
+  if (isRecord(part.value)) return part.value;
   throw unexpected(part, 'an object');
 }
 

@@ -3,6 +3,7 @@ import { print } from '../../kernel/data/print.ts';
 import { isObject } from '../../kernel/is-object.ts';
 import type { Message, NodeDefinition } from '../../kernel/process.ts';
 import type { Random } from '../../kernel/random.ts';
+import { errorMessage } from '../../kernel/realms.ts';
 import type { Spec } from '../../kernel/spec.ts';
 import { checkFields, checkProperties } from '../../runtimes/check/known-fields.ts';
 import type { Roles } from '../../runtimes/sim/domains.ts';
@@ -165,7 +166,7 @@ function checkedSpec(spec: Spec, name: string): Spec {
     checkProperties('spec.', { ...spec });
     return spec;
   } catch (error) {
-    throw new ScenarioError(`${name}: ${error instanceof Error ? error.message : error}`);
+    throw new ScenarioError(`${name}: ${errorMessage(error)}`);
   }
 }
 

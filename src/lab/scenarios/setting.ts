@@ -1,10 +1,10 @@
+import { isRecord } from '../../kernel/is-object.ts';
 import type { AimedFault, MessageSelector } from '../../runtimes/sim/aimed-faults.ts';
 import { selectorOf } from '../../runtimes/sim/aimed-faults.ts';
 import type { Domains } from '../../runtimes/sim/domains.ts';
 import type { Fault } from '../../runtimes/sim/faults.ts';
 import type { ClockOptions, Delay, DiskOptions, NetworkOptions } from '../../runtimes/sim/options.ts';
 import { ALL_FAULT_KINDS, type FaultKind, type SwarmBounds } from '../../runtimes/sim/swarm.ts';
-import { isObject } from '../located-json/parts.ts';
 import type { CrashLimits } from './crash-limits.ts';
 import {
   type FieldsOf,
@@ -127,7 +127,7 @@ const SELECTOR = object({
   to: optional(text),
 });
 /** Reads a `MessageSelector`. A plain number selects the n-th of all messages. */
-const MESSAGE: Read<MessageSelector> = (part) => (isObject(part.value) ? SELECTOR(part) : { nth: ORDINAL(part) });
+const MESSAGE: Read<MessageSelector> = (part) => (isRecord(part.value) ? SELECTOR(part) : { nth: ORDINAL(part) });
 const MESSAGE_FAULT_FIELDS = {
   drop: {},
   delay: FOR_A_TIME,
@@ -155,7 +155,7 @@ const FAULT: Read<ListedFault> = (part) => {
 };
 
 function startOf(part: JsonNode): (typeof STARTS)[keyof typeof STARTS] {
-  const given = Object.entries(STARTS).filter(([name]) => isObject(part.value) && name in part.value);
+  const given = Object.entries(STARTS).filter(([name]) => isRecord(part.value) && name in part.value);
   if (given.length <= 1) return given[0]?.[1] ?? STARTS.atMs;
   const names = given.map(([name]) => `"${name}"`).join(' and ');
   throw new ScenarioError(`${where(part)}: a fault has only one start, found ${names}`);

@@ -1,4 +1,5 @@
 import { NondeterminismError } from '../../kernel/determinism/error.ts';
+import { errorMessage } from '../../kernel/realms.ts';
 import { describeReason } from '../../kernel/spec.ts';
 import { framesOf } from '../../kernel/thrown.ts';
 import { DeclarationError } from './declaration-error.ts';
@@ -124,7 +125,7 @@ export class Findings<S, A> {
 
   #reportError(error: unknown, what: string, run: Run<S, A>, attempted: A | null): void {
     if (error instanceof DeclarationError || error instanceof NondeterminismError) throw error;
-    this.report({ type: 'error', reason: `${what}${messageOf(error)}`, frames: framesOf(error), run, attempted });
+    this.report({ type: 'error', reason: `${what}${errorMessage(error)}`, frames: framesOf(error), run, attempted });
   }
 
   cut(by: Cut['by'], states: number): void {
@@ -170,8 +171,4 @@ function firstFailing<About extends readonly unknown[]>(
     }
   }
   return null;
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -2,6 +2,7 @@ import { clone } from '../../kernel/data/clone.ts';
 import type { Corruption } from '../../kernel/data/corruption.ts';
 import type { SentMessage } from '../../kernel/node.ts';
 import type { Effect, Event, Message, StepContext } from '../../kernel/process.ts';
+import { errorMessage } from '../../kernel/realms.ts';
 import type {
   MessageFate,
   NodeStep,
@@ -40,7 +41,7 @@ export class Recorder {
       event,
       choices: this.#choices,
       effects,
-      ...(error === undefined ? {} : { error: error instanceof Error ? error.message : String(error) }),
+      ...(error === undefined ? {} : { error: errorMessage(error) }),
     };
     this.#choices = [];
     this.#steps.push(clone(step));

@@ -1,6 +1,7 @@
 /** Periodic backups into a directory, with a limit on how many are kept. */
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { errorMessage } from '../../kernel/realms.ts';
 import { sleep } from '../../runtimes/host/time.ts';
 import { explainFileError } from '../server/maintenance/backup-file.ts';
 
@@ -31,7 +32,7 @@ export async function repeatBackups(
       dueMs = performance.now() + everyMs;
       await once();
     } catch (error) {
-      if (!signal.aborted) onFailed(error instanceof Error ? error.message : String(error));
+      if (!signal.aborted) onFailed(errorMessage(error));
       dueMs = Math.min(dueMs, performance.now() + RETRY_MS);
     }
   }

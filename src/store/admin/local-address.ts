@@ -2,6 +2,7 @@ import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { errorMessage } from '../../kernel/realms.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import { AdminError } from './errors.ts';
 import { checkPort } from './ports.ts';
@@ -24,7 +25,7 @@ export async function addressTowards({ host, port }: Endpoint, isMember: boolean
   } catch (cause) {
     const routed = isMember ? await addressOfRoute({ host, port }).catch(() => null) : null;
     if (routed !== null) return routed;
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = errorMessage(cause);
     throw new AdminError(
       `cannot reach a member at ${formatEndpoint({ host, port })}: ${why}. Join through another member`,
       { cause },

@@ -4,6 +4,7 @@ import { closeSync, existsSync, fdatasyncSync, openSync, rmSync, statfsSync, wri
 import { connect } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { errorMessage } from '../../kernel/realms.ts';
 import { DEFAULT_TIMING } from '../../replication/options.ts';
 import { spaceOf } from '../../runtimes/host/disk.ts';
 import { descriptorsMax } from '../../runtimes/host/net/admission.ts';
@@ -116,7 +117,7 @@ export async function* measureDisk(data: string): Results {
   } catch (error) {
     yield problem(
       'unwritable',
-      `cannot write in "${directory}": ${reasonOf(error)}`,
+      `cannot write in "${directory}": ${errorMessage(error)}`,
       "Check the path of the member's data directory, and run doctor as the user that owns it.",
     );
   } finally {
@@ -147,7 +148,7 @@ export async function* measureMember({ name, address, peerAddress }: MemberRepor
   const unreachable = (at: string) => (error: unknown) =>
     problem(
       'unreachable',
-      `cannot reach ${name} at ${at}: ${reasonOf(error)}`,
+      `cannot reach ${name} at ${at}: ${errorMessage(error)}`,
       'Check that the member is running and that no firewall blocks the port.',
     );
   if (peerAddress !== '') {
@@ -188,8 +189,4 @@ async function timeOf(work: () => unknown): Promise<number> {
   const startMs = performance.now();
   await work();
   return performance.now() - startMs;
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,6 +1,6 @@
 import { get } from 'node:http';
+import { isRecord } from '../../kernel/is-object.ts';
 import { errorMessage } from '../../kernel/realms.ts';
-import { isObject } from '../../lab/located-json/parts.ts';
 import { formatEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import { collectLimited } from '../../runtimes/host/read-limited.ts';
 import type { Credentials } from '../../runtimes/host/tls/credentials.ts';
@@ -51,7 +51,7 @@ export async function lookUpMembers(url: Url, credentials: Credentials | null): 
 }
 
 function isMembersPage(page: unknown): page is MembersPage {
-  if (!isObject(page)) return false;
+  if (!isRecord(page)) return false;
   const { clusterId, members } = page;
   return (
     typeof clusterId === 'string' && /^[\da-f]+$/.test(clusterId) && Array.isArray(members) && members.every(isListed)
@@ -59,7 +59,7 @@ function isMembersPage(page: unknown): page is MembersPage {
 }
 
 function isListed(member: unknown): boolean {
-  if (!isObject(member)) return false;
+  if (!isRecord(member)) return false;
   const { id, node, peerAddresses, hasStarted } = member;
   const isText = (value: unknown): boolean => typeof value === 'string';
   return (

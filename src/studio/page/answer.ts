@@ -1,3 +1,5 @@
+import { errorMessage } from '../../kernel/realms.ts';
+
 /**
  * Web worker that computes the answers for the questions page. It runs the example application in `examples/questions`,
  * as `coterie ask` does.
@@ -35,6 +37,6 @@ addEventListener('message', async ({ data: { number, question } }: MessageEvent<
   try {
     postMessage({ number, answer: ask(question, { states: STATES_MAX }) } satisfies Reply);
   } catch (error) {
-    postMessage({ number, error: error instanceof Error ? error.message : String(error) } satisfies Reply);
+    postMessage({ number, error: errorMessage(error) } satisfies Reply);
   }
 });

@@ -1,5 +1,6 @@
 import { html } from 'htm/preact';
 import { render, type VNode } from 'preact';
+import { errorMessage } from '../../kernel/realms.ts';
 import { detectEncoding } from '../../kernel/text-file.ts';
 
 let leave: (() => void) | null = null;
@@ -45,7 +46,7 @@ function showLoading(): void {
 }
 
 function showError(error: unknown): void {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = errorMessage(error);
   document.getElementById('said')?.remove();
   render(html`<p class="failed" role="alert">${text}<br /><a href="./">Home</a></p>`, document.body);
 }

@@ -1,5 +1,6 @@
 import { effect } from '@preact/signals';
 import { html, render } from 'htm/preact';
+import { errorMessage } from '../../kernel/realms.ts';
 import type { Trace } from '../../kernel/trace.ts';
 import { checkedModule } from '../loader.ts';
 import { MISSING_MODULE, openLink } from '../open.ts';
@@ -130,7 +131,7 @@ async function simulate(name: string, seed: number): Promise<Trace> {
 function attempt(session: Session, task: (session: Session) => Promise<void>): void {
   session.notice.value?.stop?.();
   task(session).catch((error) => {
-    session.notice.value = { text: error instanceof Error ? error.message : String(error) };
+    session.notice.value = { text: errorMessage(error) };
   });
 }
 

@@ -1,5 +1,6 @@
 /** Web worker for the studio's long jobs: simulating, model checking and estimating failure probabilities. */
 import { installTraps } from '../../kernel/determinism/guard.ts';
+import { errorMessage } from '../../kernel/realms.ts';
 import type { Trace } from '../../kernel/trace.ts';
 import type { Budgets } from '../../runtimes/check/process/options.ts';
 import { findCounterexample, searchWhole } from '../lesson.ts';
@@ -49,7 +50,7 @@ addEventListener('message', ({ data: { job, allowedModules } }: MessageEvent<Wor
   const restore = installTraps(); // before the protocol is loaded, so that a copy of `Math.random` is trapped too
   work(job, loader)
     .finally(restore)
-    .then(post, (error) => post({ type: 'failed', why: error instanceof Error ? error.message : String(error) }));
+    .then(post, (error) => post({ type: 'failed', why: errorMessage(error) }));
 });
 
 function post(message: WorkerMessage): void {

@@ -4,6 +4,7 @@ import { equal } from '../../../kernel/data/equal.ts';
 import { print } from '../../../kernel/data/print.ts';
 import { nearest } from '../../../kernel/nearest.ts';
 import { printable } from '../../../kernel/printable.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
 import {
   type Call,
   HistoryError,
@@ -210,7 +211,7 @@ function withFileName<T>(file: string, work: () => T): T {
     return work();
   } catch (error) {
     if (error instanceof HistoryError) throw new UsageError(`${file}: ${error.message}`, { cause: error });
-    const why = error instanceof Error ? error.message : String(error);
+    const why = errorMessage(error);
     throw new UsageError(`${file} cannot be checked: ${why}`, { cause: error });
   }
 }
@@ -238,7 +239,7 @@ async function draw(out: string, file: string, { verdict, text, bars, proof }: V
   try {
     await writeFile(out, historyPage({ title: basename(file), verdict, text, bars, proof }));
   } catch (error) {
-    throw new UsageError(`cannot write the HTML report: ${error instanceof Error ? error.message : error}`);
+    throw new UsageError(`cannot write the HTML report: ${errorMessage(error)}`);
   }
 }
 

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { printable } from '../../../kernel/printable.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
 import { flagWords, shellLine } from '../../../kernel/shell.ts';
 import { LocalCluster } from '../../../store/admin/local-cluster.ts';
 import {
@@ -122,7 +123,7 @@ async function checkPorts(nodes: readonly LocalNode[]): Promise<void> {
         if (at !== null) await checkPort(parseHostPort(at, `the address for ${who}`), who);
       }
     } catch (error) {
-      throw new CommandFailure(`member ${name} did not start: ${error instanceof Error ? error.message : error}`);
+      throw new CommandFailure(`member ${name} did not start: ${errorMessage(error)}`);
     }
   }
 }

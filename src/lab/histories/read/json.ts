@@ -1,4 +1,5 @@
 import { isNestedTooDeeply, NESTED_TOO_DEEPLY } from '../../../kernel/data/nesting.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
 import { splitLines } from '../../../kernel/text-file.ts';
 import { HistoryError } from '../history.ts';
 import { type Form, malformed } from './form.ts';
@@ -85,7 +86,7 @@ function parse(source: string, line: number, layout: string): unknown {
     });
   } catch (error) {
     if (error instanceof HistoryError) throw error;
-    const why = error instanceof Error ? error.message : String(error);
+    const why = errorMessage(error);
     const what = `line ${line}: not a JSON value (${why}): ${layout}`;
     throw new HistoryError('malformed', what);
   }

@@ -27,6 +27,7 @@ import {
   type NodeDefinition,
   step,
 } from '../../../kernel/process.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
 import type { TraceStep } from '../../../kernel/trace.ts';
 import {
   type Flush,
@@ -381,7 +382,7 @@ class NodeStep implements Runtime<Armed> {
       this.#record?.({ ...traced, choices: this.#choices.chosen.slice(drawn), effects });
       return effects;
     } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
+      const message = errorMessage(error);
       this.#record?.({ ...traced, choices: this.#choices.chosen.slice(drawn), effects: [], error: message });
       throw error;
     }

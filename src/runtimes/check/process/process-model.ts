@@ -1,8 +1,8 @@
 import { type NodeId, nodeOf } from '../../../kernel/address.ts';
 import { NondeterminismError } from '../../../kernel/determinism/error.ts';
 import type { SentMessage } from '../../../kernel/node.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
 import { DeclarationError } from '../declaration-error.ts';
-import { messageOf } from '../findings.ts';
 import { type Fingerprint, Hasher } from '../fingerprint.ts';
 import type { PrintedModel, Properties } from '../model.ts';
 import { describeTimerBudget, type Scope } from '../scope.ts';
@@ -197,7 +197,7 @@ class ModelOfProcesses<H> {
     } catch (error) {
       if (error instanceof NondeterminismError) throw error;
       const node = this.#cache.nodes[index];
-      throw new Error(`node '${node}' threw during boot: ${messageOf(error)}`, { cause: error });
+      throw new Error(`node '${node}' threw during boot: ${errorMessage(error)}`, { cause: error });
     }
   }
 

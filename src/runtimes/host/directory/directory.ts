@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { NodeId } from '../../../kernel/address.ts';
 import { count, record, text } from '../../../kernel/data/schema.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
+import { isRecord } from '../../../kernel/is-object.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { withoutByteOrderMark } from '../../../kernel/text-file.ts';
 import { isMissing, localDisk, makeDirectory, replaceDurably } from '../disk.ts';
@@ -282,7 +283,7 @@ function writeIdentityFile(path: string, { format, node, cluster, clusterId, his
 function parse(text: string): Readonly<Record<string, unknown>> | null {
   try {
     const value: unknown = JSON.parse(withoutByteOrderMark(text));
-    return typeof value === 'object' && value !== null && !Array.isArray(value) ? { ...value } : null;
+    return isRecord(value) ? { ...value } : null;
   } catch {
     return null;
   }

@@ -1,6 +1,7 @@
 /** The sharded store as the application sees it: keys, transactions, and the sequential specification. */
 import { assert } from '../../../../kernel/assert.ts';
 import type { Json } from '../../../../kernel/data/json.ts';
+import { isObject } from '../../../../kernel/is-object.ts';
 import { ILLEGAL, type SequentialModel, UNKNOWN } from '../../../histories/sequential-model.ts';
 import { checkKeyValueReply, keyValueModel } from '../../key-value.ts';
 import type { Body } from '../../lab.ts';
@@ -96,8 +97,7 @@ export function checkShardedStoreReply(request: Body, reply: Body): string | nul
     return `it needs "results", a list with one reply for each of the ${operations.length} operations`;
   for (const [index, operation] of operations.entries()) {
     const result: Json = results[index];
-    const isObject = typeof result === 'object' && result !== null;
-    const problem = isObject ? checkKeyValueReply(operation, result as Body) : 'it must be an object';
+    const problem = isObject(result) ? checkKeyValueReply(operation, result as Body) : 'it must be an object';
     if (problem !== null) return `results[${index}] is malformed: ${problem}`;
   }
   return null;

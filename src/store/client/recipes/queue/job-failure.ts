@@ -18,7 +18,10 @@ export function describeFailure(thrown: unknown): JobFailure {
     const chain = causeChain(thrown);
     const stacks = chain.flatMap((each) => (isError(each) && typeof each.stack === 'string' ? [each.stack] : []));
     const stack = stacks.map((each) => each.slice(0, STACK_LENGTH_MAX)).join('\nCaused by: ');
-    return { error: chain.map(messageOf).join(': ').slice(0, ERROR_LENGTH_MAX), stack: stack || undefined };
+    return {
+      error: chain.map(messageWithInnerErrors).join(': ').slice(0, ERROR_LENGTH_MAX),
+      stack: stack || undefined,
+    };
   } catch {
     return { error: 'the handler threw a value that cannot be read', stack: undefined };
   }
@@ -33,7 +36,7 @@ function causeChain(thrown: unknown): unknown[] {
   return chain;
 }
 
-function messageOf(thrown: unknown): string {
+function messageWithInnerErrors(thrown: unknown): string {
   const inner = isError(thrown) && 'errors' in thrown && Array.isArray(thrown.errors) ? thrown.errors : [];
   const own = ownMessageOf(thrown);
   return inner.length === 0 ? own : `${own}: ${inner.slice(0, CAUSES_MAX).map(ownMessageOf).join('; ')}`;
