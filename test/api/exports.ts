@@ -110,6 +110,7 @@ const CURRENT_FOLDERS = [
   ['protocols/multi-paxos/', 'replication/'],
   ['protocols/', 'protocols/request-reply/'],
   ['rpc/', 'rpc/'],
+  ['store/', 'rpc/'],
 ] as const;
 
 /** A class or interface in `src/compat/` may extend the current one of the same name. The two are listed as one. */
