@@ -1,6 +1,6 @@
 /** Settings are flags that may also come from a `COTERIE_*` environment variable or a JSON config file. */
 
-import { isRecord as isObject } from '../kernel/is-object.ts';
+import { isRecord } from '../kernel/is-object.ts';
 import { nearest } from '../kernel/nearest.ts';
 import { fieldPath, withoutSchema } from '../lab/located-json/parts.ts';
 import type { Arguments } from './arguments.ts';
@@ -71,12 +71,12 @@ async function readConfig(command: Command, file: string, { warn }: Terminal): P
     ({ line, what }) => new UsageError(`${file}:${line}: ${what}; ${form}`),
   );
   const all = withoutSchema(written);
-  if (!isObject(all)) throw new UsageError(`${file}: ${form}`);
+  if (!isRecord(all)) throw new UsageError(`${file}: ${form}`);
   const found = new Map<string, Setting>();
   for (const [name, value] of Object.entries(all)) {
     const source = `${file}:${lines.get(fieldPath('', name)) ?? 1}`;
     if (name === 'config' || !(await isSetting(name, command))) throw unknownSetting(name, source, command);
-    const items: unknown[] = name === 'cluster' && isObject(value) ? membersOf(value, source) : [value].flat();
+    const items: unknown[] = name === 'cluster' && isRecord(value) ? membersOf(value, source) : [value].flat();
     if (items.some((item) => typeof item === 'object') || (typeof value === 'boolean' && command.flags[name]?.value))
       throw new UsageError(
         `${source}: ${name} must be ${command.flags[name]?.value ?? 'a string, a number, a boolean or a list of those'}: got ${JSON.stringify(value)}`,

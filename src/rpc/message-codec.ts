@@ -1,5 +1,6 @@
 import { encode } from '../kernel/data/encode.ts';
 import { isCount } from '../kernel/data/plain.ts';
+import { isObject } from '../kernel/is-object.ts';
 import { isBytes } from '../kernel/realms.ts';
 import type * as protocol from '../protocols/request-reply/protocol.ts';
 
@@ -140,6 +141,6 @@ function isTime(value: unknown): value is number {
 }
 
 function isMetadata(value: unknown): value is protocol.Metadata {
-  const isObject = typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
-  return isObject && Object.values(value).every((text) => typeof text === 'string');
+  const isPlain = isObject(value) && Object.getPrototypeOf(value) === Object.prototype;
+  return isPlain && Object.values(value).every((text) => typeof text === 'string');
 }

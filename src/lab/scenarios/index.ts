@@ -4,11 +4,7 @@
  * printed as a counterexample and saved as a trace.
  */
 
-export { type DescribedStep, describeStep, describeTrace, formatStep } from './describe-trace.ts';
-export { checkExports } from './exports.ts';
 export { nodesInTrace, type Protocol, protocolOf } from './protocol.ts';
-export { describeFaults, describeShrinking, describeTotals, selectExcerpt } from './report.ts';
-export { neverReached, runSeeds, type SeedTotals } from './seeds.ts';
+export { neverReached, runSeeds } from './seeds.ts';
 export { settingOf } from './setting.ts';
-export { type FailingPlan, shrink } from './shrink.ts';
-export { type Failure, type Plan, type PlannedInput, protocolTrial, type Trial } from './trial.ts';
+export { protocolTrial, type Trial } from './trial.ts';
