@@ -1,4 +1,4 @@
-import { resolve } from 'node:path';
+import { extname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { printable } from '../../../kernel/printable.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
@@ -33,7 +33,7 @@ import { nextSteps } from '../../output/next-steps.ts';
 import { programName, withProgramName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
 
-const MAIN = fileURLToPath(import.meta.url).replace(/commands[/\\]up(\.[jt]s)$/, 'main$1');
+const MAIN = fileURLToPath(new URL(`../../main${extname(import.meta.url)}`, import.meta.url));
 
 export const up: Command = {
   name: 'up',
