@@ -20,7 +20,9 @@ const PAGES = ['store.md', 'coordination.md', 'jobs.md', 'crons.md'].map((name) 
 /** Reads the code blocks of this folder's doc comments, and of the guide. */
 async function examples(): Promise<Example[]> {
   const found: Example[] = [];
-  const sources = (await readdir(import.meta.dirname)).filter((name) => /^[a-z-]+\.ts$/.test(name));
+  const sources = (await readdir(import.meta.dirname, { recursive: true })).filter((name) =>
+    /^(?:(?:kv|embedded)\/)?[a-z-]+\.ts$/.test(name),
+  );
   for (const file of [...sources.map((name) => join(import.meta.dirname, name)), ...PAGES]) {
     const source = await readFile(file, 'utf8');
     for (const [index, [, block = '']] of [...source.matchAll(/```ts\n(.*?)```/gs)].entries()) {

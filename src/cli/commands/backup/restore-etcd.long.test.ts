@@ -143,7 +143,7 @@ for (const [name, revision, keys] of [
 test("the database of etcd's data directory needs a flag, because it may lack writes", async () => {
   const [directory, data] = [newPath(), newPath()];
   const file = join(directory, 'member/snap/db');
-  await mkdir(join(file, '../..'), { recursive: true });
+  await mkdir(join(file, '..'), { recursive: true });
   await writeFile(file, fixture('member.db'));
   await assertRefused(/etcd data directory, not a snapshot: .*etcdctl snapshot save/, directory);
   await assertRefused(/no checksum.*write-ahead log.*etcdctl snapshot save.*--skip-hash-check/, file);

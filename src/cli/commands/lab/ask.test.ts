@@ -11,7 +11,7 @@ function ask(...typed: readonly string[]): Promise<Printed> {
 }
 
 function question(name: string): string {
-  return fileURLToPath(new URL(`../../../questions/${name}.json`, import.meta.url));
+  return fileURLToPath(new URL(`../../../../questions/${name}.json`, import.meta.url));
 }
 
 describe('coterie ask', () => {
@@ -33,7 +33,7 @@ describe('coterie ask', () => {
     it(`reports the answer to ${name} as the golden file says`, async (t: TestContext) => {
       const { code, stdout, stderr } = await ask(question(name));
       assert.deepEqual({ code, stderr }, { code: 0, stderr: '' });
-      const golden = fileURLToPath(new URL(`../golden/ask-${name}.txt`, import.meta.url));
+      const golden = fileURLToPath(new URL(`../../golden/ask-${name}.txt`, import.meta.url));
       const told = stdout.replace(/\d+ distinct states/, 'N distinct states'); // it changes with any change of the protocol
       t.assert.fileSnapshot(told, golden, { serializers: [String] });
     });

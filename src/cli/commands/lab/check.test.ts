@@ -264,7 +264,7 @@ export const spec = { invariants: { any: () => null } };`);
       const file = join(directory, `returns-${answer}.mjs`);
       await writeFile(
         file,
-        `export { nodes } from '${new URL(`../../../${NAIVE}`, import.meta.url)}';
+        `export { nodes } from '${new URL(`../../../../${NAIVE}`, import.meta.url)}';
 export const spec = { invariants: { fine: () => ${answer} } };`,
       );
       for (const command of ['check', 'sim']) {

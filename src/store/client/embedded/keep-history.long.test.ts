@@ -71,7 +71,7 @@ test('a store that is mostly history says so in its status and in one warning, u
 });
 
 test('a program that exits at once, without closing its store, compacts what its earlier runs wrote', async (t) => {
-  const program = `import { open } from ${JSON.stringify(join(import.meta.dirname, 'index.ts'))};
+  const program = `import { open } from ${JSON.stringify(join(import.meta.dirname, '../index.ts'))};
     const store = await open(${JSON.stringify(temporaryDirectory(t))}, { keepHistory: '1ms' });
     console.log((await store.status()).compactRevision);
     await store.put('k', 'v');

@@ -172,7 +172,7 @@ describe('a member of a sharded store', () => {
     assert.partialDeepStrictEqual(await served.member.call(everything, { ...LONG_TIMEOUT, ended }), { count: 4 });
     assert(served.member.status().answerBytes > 4_000_000);
     resolve();
-    await ended;
+    await new Promise(setImmediate);
     assert.equal(served.member.status().answerBytes, 0);
     const { previous } = await store.delete({ prefix: 'long/' }, { previous: true });
     assert.deepEqual(

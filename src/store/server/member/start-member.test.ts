@@ -86,6 +86,20 @@ describe('starting members', { concurrency: true }, () => {
     });
   }
 
+  test('a survivor that is started without its peer address listens there, and refuses the lost members', async (t) => {
+    const { root, start, listenAs } = await stoppedCluster(t);
+    await forceNewCluster(join(root, 'a'), {});
+    const events: unknown[] = [];
+    const options = { cluster: null, clientAddress: '127.0.0.1:1', onLog: (_, fields) => events.push(fields?.event) };
+    const survivor = await start('a', options);
+    await assert.rejects(start('b'), REMOVED);
+    await survivor.close();
+
+    await listenAs('a', () => {});
+    await write(await start('a', options));
+    assert(events.includes('notListening'), events.join());
+  });
+
   test('a lost member that is running when the survivor returns cuts itself off', async (t) => {
     const { root, start } = await stoppedCluster(t);
     await forceNewCluster(join(root, 'c'), {});

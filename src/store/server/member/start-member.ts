@@ -1,6 +1,6 @@
 /** Runs a member on this machine: opens a `Host`, with real sockets and a real disk, and connects it to a `RunningMember`. */
 import type { NodeId } from '../../../kernel/address.ts';
-import { isError } from '../../../kernel/realms.ts';
+import { errorMessage, isError } from '../../../kernel/realms.ts';
 import { isMember } from '../../../replication/membership.ts';
 import { Host } from '../../../runtimes/host/host.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
@@ -146,11 +146,16 @@ function hasLoggedRemoval({ core, name }: HostedMember): boolean {
   return core.learner.membership.removed.includes(name) && !core.isLeader;
 }
 
-/** A cluster member that was given no peer address listens at the one in the replicated membership. */
+/**
+ * A cluster member that was given no peer address listens at the one in the replicated membership. A server that is the
+ * last member does so if it can, because former members stop only once it has refused them.
+ */
 async function listenAtStoredAddress({ node: host, core, name }: HostedMember, options: MemberOptions): Promise<void> {
-  const { addresses } = core.learner.membership;
+  const { addresses, removed } = core.learner.membership;
   const stored = addresses.get(name)?.peer ?? null;
-  if (host.endpoint !== null || stored === null || addresses.size === 1) return;
+  const isAlone = addresses.size === 1;
+  const hasFormerPeers = removed.length > 0 && options.clientAddress !== undefined;
+  if (host.endpoint !== null || stored === null || (isAlone && !hasFormerPeers)) return;
   try {
     await checkPeerPort(options, stored);
     await host.listen(stored);
@@ -158,7 +163,9 @@ async function listenAtStoredAddress({ node: host, core, name }: HostedMember, o
     if (isError(error)) {
       error.message += ". That is this member's address in its cluster: to change it, start it with --peer HOST:PORT";
     }
-    throw error;
+    if (!isAlone) throw error;
+    const warning = `cannot refuse former members that return, or accept new ones: ${errorMessage(error)}`;
+    return options.onLog?.(warning, { level: 'warn', event: 'notListening' });
   }
   options.onLog?.(`listening for peers at ${formatEndpoint(stored)}, this member's address in the cluster`, {
     level: 'info',
