@@ -1,5 +1,5 @@
-import { withCrashRule } from '../flags/after-crash.ts';
 import type { Command } from '../command.ts';
+import { withCrashRule } from '../flags/after-crash.ts';
 
 /** A heading of the help, with its commands. */
 export interface Section {

@@ -1,9 +1,9 @@
 import type { Command } from '../../cli/command.ts';
 import { callCommands } from '../../cli/commands/request-reply/call.ts';
+import { withCrashRule } from '../../cli/flags/after-crash.ts';
 import { parseHostPort } from '../../cli/flags/host-port.ts';
 import { DEFAULT_SERVER } from '../../cli/flags/request-reply.ts';
 import { splitList } from '../../runtimes/host/net/endpoint.ts';
-import { withCrashRule } from '../../cli/flags/after-crash.ts';
 
 const TRANSPORT = { value: 'udp|tcp', help: "Deprecated: use 'put' and 'get' for large values (default: udp)" };
 

@@ -27,13 +27,6 @@ export interface Agreement {
   readonly afterCrash: AfterCrash;
 }
 
-export const DEFAULT_AGREEMENT: Agreement = {
-  retry: { tries: 5, firstTimeoutMs: 200, backoff: 2, timeoutMsMax: 5_000, jitter: 0.2 },
-  propagationMsMax: 2_000,
-  driftMax: 0.001,
-  afterCrash: 'incarnations',
-};
-
 /**
  * Returns the maximum time between the first and last transmission of a request, in whole milliseconds. Clients send
  * this value to servers.

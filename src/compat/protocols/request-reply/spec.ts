@@ -1,5 +1,5 @@
 import type { Outcome } from './client.ts';
-import { isFiltered, type Semantics } from './messages.ts';
+import type { Semantics } from './messages.ts';
 
 /** Observed history of one call. */
 export interface Observation {
@@ -56,13 +56,6 @@ export const truthfulOutcomes: LedgerInvariant = each(({ executions, outcome }) 
       return outcome satisfies never;
   }
 });
-
-/** Invariant: a deduplicated call is never executed twice. */
-export const atMostOnce: LedgerInvariant = each(({ semantics, executions }) =>
-  isFiltered(semantics) && executions > 1 ? `was executed ${times(executions)}` : null,
-);
-
-export const requestReplySpec: Readonly<Record<string, LedgerInvariant>> = { atMostOnce, truthfulOutcomes };
 
 const UNSEEN: Observation = { semantics: 'atMostOnce', executions: 0, outcome: null };
 
