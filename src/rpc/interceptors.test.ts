@@ -38,7 +38,10 @@ async function outcomesOf(reason: Error | null, thrown: unknown): Promise<string
     throw thrown;
   };
   const call = incoming(abort.signal);
-  await assert.rejects(metrics.server(call, () => tracing(call, execute)));
+  await assert.rejects(
+    metrics.server(call, () => tracing(call, execute)),
+    (error) => error === thrown,
+  );
   const counted = metrics.methods().get(METHOD)?.outcomes ?? {};
   return [...Object.keys(counted), ...spans.map(({ outcome }) => outcome)];
 }
@@ -97,7 +100,7 @@ describe('a handler that stops when its signal aborts', () => {
       // Until the server is reached before the deadline: a busy machine may take its time.
       for (let timeoutMs = 20; !isStarted; timeoutMs *= 2) {
         const options = outcome === 'cancelled' ? { signal: cancel.signal } : { timeoutMs };
-        await assert.rejects(client.call(METHOD, NOTHING, { semantics: 'atLeastOnce', ...options }));
+        await assert.rejects(client.call(METHOD, NOTHING, { semantics: 'atLeastOnce', ...options }), { code: outcome });
       }
       while (!metrics.methods().has(METHOD)) await setImmediate();
       assert.deepEqual(Object.keys(metrics.methods().get(METHOD)?.outcomes ?? {}), [outcome]);

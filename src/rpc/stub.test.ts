@@ -146,7 +146,7 @@ describe('interceptors', () => {
     const naming = createClient(Naming, client);
     await naming.lookup({});
     await naming.lookup({});
-    await assert.rejects(naming.unregister({}));
+    await assert.rejects(naming.unregister({}), { code: 'rejected' });
     for (const counted of [metrics, served]) {
       assert.deepEqual(counted.methods().get('coterie.Naming/Lookup')?.outcomes, { ok: 2 });
       assert.deepEqual(counted.methods().get('coterie.Naming/Unregister')?.outcomes, { rejected: 1 });

@@ -5,10 +5,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { startProgram } from '../../src/lab/external/child/index.ts';
 import { skipWithout } from '../tools.ts';
+import { until } from './until.ts';
 
 const LOCK = 'examples/external/lock.ts';
 const SERVER = 'python3 examples/external/server.py';
@@ -84,10 +84,17 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
     // The step has begun once the request arrives. Before that, the process that cleans up may not have started.
     const command = `read request; sleep 1000 & echo $$ $! > ${file}; wait`;
     const cli = spawn(process.execPath, ['src/cli/main.ts', 'check', LOCK, '--exec', command, '--exec-timeout', '1h']);
-    while (readFileSync(file, 'utf8') === '') await setTimeout(20);
+    await until(
+      () => readFileSync(file, 'utf8') || undefined,
+      () => 'the step does not begin',
+    );
     cli.kill(signal);
     await once(cli, 'exit');
-    for (const pid of readFileSync(file, 'utf8').trim().split(' ')) while (isRunning(pid)) await setTimeout(20);
+    for (const pid of readFileSync(file, 'utf8').trim().split(' '))
+      await until(
+        () => !isRunning(pid) || undefined,
+        () => `process ${pid} is left behind`,
+      );
   });
 }
 

@@ -181,7 +181,7 @@ describe('the instances of a service', () => {
     await rename(b.directory, `${b.directory}-kept`);
     await a.empty();
     const isGiven = a.start();
-    const isGivenUp = assert.rejects(b.start());
+    const isGivenUp = assert.rejects(b.start(), { actual: 'has ended' });
     await until(
       () => ([a, b].every(({ complaints }) => /is waiting to join the cluster/.test(complaints)) ? true : undefined),
       () => `they do not say that they wait: ${a.complaints} ${b.complaints}`,

@@ -273,9 +273,13 @@ test('a timer of 0 fires once, after all that has arrived; an equal timer is the
   await host.close();
 });
 
-/** Sends itself messages without end. */
+/** No machine delivers this many messages in the 20 ms of the timer. */
+const TURNS_MAX = 5_000_000;
+
+/** Sends itself messages until its timer fires. */
 class Spinner extends Process<Count, 'stop', never, string> {
   private stopped = false;
+  private turns = 0;
 
   override onStart(): void {
     this.setTimer('stop', 20);
@@ -283,7 +287,9 @@ class Spinner extends Process<Count, 'stop', never, string> {
   }
 
   override onMessage(): void {
-    if (!this.stopped) this.send(this.self, { type: 'count' });
+    this.turns += 1;
+    if (this.turns === TURNS_MAX) this.output('the timer did not fire');
+    else if (!this.stopped) this.send(this.self, { type: 'count' });
   }
 
   override onTimer(): void {
@@ -293,13 +299,14 @@ class Spinner extends Process<Count, 'stop', never, string> {
 }
 
 test('a process that is never done keeps nobody from timers and sockets', async (t) => {
-  const done = Promise.withResolvers<void>();
+  const done = Promise.withResolvers<unknown>();
   const host = await openHost(await temporaryDirectory(t), {
     definition: () => new Map([['spinner', new Spinner()]]),
-    onOutput: () => done.resolve(),
+    onOutput: (_process, output) => done.resolve(output),
   });
-  await done.promise;
+  const first = await done.promise;
   await host.close();
+  assert.equal(first, 'stopped');
 });
 
 type Keep = { readonly type: 'keep'; readonly key: string } | { readonly type: 'kept' };

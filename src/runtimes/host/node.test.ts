@@ -1,4 +1,4 @@
-import { test } from 'node:test';
+import { after } from 'node:test';
 import { setTimeout as passed } from 'node:timers/promises';
 import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import { nodeSuite, type Scenario } from '../../kernel/node.suite.ts';
@@ -26,7 +26,7 @@ nodeSuite(
   { isExhaustive: false },
 );
 
-test('the directories of these tests are removed', async () => {
+after(async () => {
   for (const remove of cleanings) await remove();
 });
 

@@ -148,7 +148,11 @@ test('a rebuilt response equals the first one unless its history is compacted, w
       return super.answer(command, [revision < 0 ? revision : this.versions.revision, ...did]);
     }
   }
-  assert.throws(() => assertAnswersLast(Forgetful), 'one that answers from the present state is found');
+  assert.throws(
+    () => assertAnswersLast(Forgetful),
+    /Property failed/,
+    'one that answers from the present state is found',
+  );
 });
 
 function assertAnswersLast(Machine: typeof StoreMachine): void {

@@ -4,6 +4,7 @@ import { connect } from 'node:http2';
 import { connect as connectSocket, createServer, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { Client, credentials, status } from '@grpc/grpc-js';
+import { until } from '../../../test/e2e/until.ts';
 import { VERSION } from '../../kernel/version.ts';
 import { authService, Credentials } from '../api/auth_pb.ts';
 import { UnavailableError, UnknownOutcomeError } from '../api/calls/errors.ts';
@@ -396,11 +397,14 @@ test('closing does not wait for a caller that never ends its call', async (t) =>
     te: 'trailers',
   });
   stream.on('error', () => {});
-  const gone = new Promise((resolve) => stream.on('close', resolve));
   stream.write(Buffer.alloc(3)); // an incomplete frame header
   await new Promise((resolve) => session.ping(resolve));
-  await server.close();
-  await gone;
+  const closed = server.close();
+  await until(
+    () => stream.closed || undefined,
+    () => 'the server keeps the call open',
+  );
+  await closed;
 });
 
 test('what is not HTTP/2 gets nothing, and the server goes on', async (t) => {
@@ -410,20 +414,18 @@ test('what is not HTTP/2 gets nothing, and the server goes on', async (t) => {
   const noise = Buffer.alloc(100, 0x5a);
   for (const bytes of [Buffer.from('GET / HTTP/1.1\r\n\r\n'), noise, Buffer.concat([preface, settings, noise])]) {
     const socket = connectSocket(server.port, '127.0.0.1');
-    const closed = new Promise((resolve) =>
-      socket
-        .resume()
-        .on('error', () => {})
-        .on('close', resolve),
-    );
+    socket.resume().on('error', () => {});
     socket.write(bytes);
-    await closed;
+    await until(
+      () => socket.closed || undefined,
+      () => `the server keeps the connection that sent ${bytes}`,
+    );
   }
   const reset = connectSocket(server.port, '127.0.0.1');
   await once(reset, 'connect');
   reset.write(preface);
   reset.resetAndDestroy();
-  await client.call(kvService.put, put('k', 'v'));
+  await assert.doesNotReject(client.call(kvService.put, put('k', 'v')));
 });
 
 test('stores that hold the same at a revision hash the same there, whatever happened since', async (t) => {

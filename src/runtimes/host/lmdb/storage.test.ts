@@ -255,7 +255,7 @@ test('a file that was cut short is an error, not the end of the process', async 
   await engine.storage('kv').flush();
   await engine.close();
   await truncate(join(directory, 'data.mdb'), 8192);
-  assert.throws(() => LmdbEngine.open(directory).storage('kv').get('key'));
+  assert.throws(() => LmdbEngine.open(directory).storage('kv').get('key'), /is damaged.*the file is truncated/);
 });
 
 async function temporaryDirectory(t: { after: (clean: () => Promise<void>) => void }): Promise<string> {
@@ -342,7 +342,12 @@ test('the first flush after a compaction may free many pages', async (t) => {
   await storage.flush();
   await engine.reclaim();
   for (let index = 0; index < 3_000; index += 4) storage.delete(`${index}`);
-  await storage.flush().finally(() => engine.close());
+  try {
+    await storage.flush();
+    assert.deepEqual([storage.get('0'), storage.get('1')?.length], [undefined, 3_000]);
+  } finally {
+    await engine.close();
+  }
 });
 
 async function bytesIn(directory: string): Promise<number> {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, Socket } from 'node:net';
 import { test } from 'node:test';
+import { PATIENCE_MS } from '../../../../test/e2e/until.ts';
 import { address, type NodeId } from '../../../kernel/address.ts';
 import type { Message } from '../../../kernel/process.ts';
 import { nextTurn } from '../time.ts';
@@ -117,6 +118,7 @@ test('a peer that comes up later, or moves, is reached', async (t) => {
   nowhere.close();
   const a = node(t, 'a', { peers: new Map([['b', { host: '127.0.0.1', port }]]) });
   await a.until(() => a.lines.some((line) => line.includes('no connection to node "b": connect ECONNREFUSED')));
+  assert.equal(a.transport.isConnected('b'), false);
   a.transport.setPeers(new Map([['b', await b.transport.listen(LOCAL)]]));
   await a.until(() => a.transport.isConnected('b'));
 });
@@ -271,7 +273,15 @@ class Station {
 
   /** Waits for a condition that may come true with a message or a line of the log. */
   async until(condition: () => boolean): Promise<void> {
-    while (!condition()) await this.#wake.promise;
+    const timer = setTimeout(
+      () => this.#wake.reject(new Error(`never true: ${condition}\n${this.lines}`)),
+      PATIENCE_MS,
+    );
+    try {
+      while (!condition()) await this.#wake.promise;
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
   #changed(): void {

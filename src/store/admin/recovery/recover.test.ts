@@ -215,7 +215,10 @@ for (const laterMs of [0, 5_000]) {
     const store = cluster(['abc', 'abc', 'ade']);
     const backup = { revision: store.call(both('first')).revision, takenAt: new Date(NOW_MS - 1).toISOString() };
     lose(store, 'de');
-    await assert.rejects(recover(survivorsOf(store, 'listLeases'), await plan(store), NOW_MS, () => {}));
+    await assert.rejects(
+      recover(survivorsOf(store, 'listLeases'), await plan(store), NOW_MS, () => {}),
+      /interrupted/,
+    );
     const before = store.call(both('meanwhile')).revision;
     const revision = await recover(survivorsOf(store), await plan(store), NOW_MS + laterMs, () => {});
     const last = store.call(both('last')).revision;

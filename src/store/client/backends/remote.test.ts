@@ -3,6 +3,7 @@ import { createServer as createHttp2Server, constants as http2 } from 'node:http
 import { createServer, connect as dial, type Server } from 'node:net';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { PATIENCE_MS } from '../../../../test/e2e/until.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../api/calls/errors.ts';
 import { WatchCreate } from '../../api/watch_pb.ts';
 import { type EtcdServer, serveEtcd } from '../../server/etcd.ts';
@@ -174,11 +175,12 @@ describe('the remote store, without a server', () => {
     await server.close();
     await using store = connect(server.address);
     let again: Promise<EtcdServer> | null = null;
-    for (;;) {
+    for (const deadline = Date.now() + PATIENCE_MS; ; ) {
       try {
         await store.put('k', 'v');
         break;
-      } catch {
+      } catch (error) {
+        assert(error instanceof UnavailableError && Date.now() < deadline, error);
         // Started by a timer, which would never fire if the failing calls left no time for anything else.
         again ??= setTimeout(1).then(() =>
           serveEtcd({ member: new FakeMember(), host: '127.0.0.1', port: server.port }),

@@ -160,7 +160,7 @@ describe('a member of a sharded store', () => {
       );
     };
     const { revision } = await run(2, LONG_TIMEOUT.timeoutMs);
-    await assert.rejects(run(1, 200));
+    await assert.rejects(run(1, 200), { code: 'unknownOutcome' });
     assert((await run(3, LONG_TIMEOUT.timeoutMs)).revision - revision < 10);
   });
 
@@ -204,7 +204,7 @@ describe('a member of a sharded store', () => {
     const [first, second] = [served.member.call(range(KEY), large), served.member.call(range(KEY))];
     impatient.abort();
     await Promise.all([
-      assert.rejects(first),
+      assert.rejects(first, { name: 'AbortError' }),
       assert.rejects(second, { message: /requests waiting in this member have reached its limit/ }),
     ]);
     assert.equal((await served.member.call(range(KEY), LONG_TIMEOUT)).type, 'range');

@@ -59,5 +59,6 @@ test('a member of a cluster listens at its stored peer address when it is starte
   members[1] = await start('b', null);
   const socket = connect(other, '127.0.0.1');
   await once(socket, 'connect');
+  assert.equal(socket.remotePort, other);
   socket.destroy();
 });

@@ -128,7 +128,7 @@ test('page and metrics follow a cluster while it loses its leader, and then its 
   const write = here.member.call(put(Buffer.from('key'), Buffer.from('')), { ...LONG_TIMEOUT, signal: cancel.signal });
   await shows(metrics, /proposals_pending 1\n/);
   cancel.abort();
-  await assert.rejects(write);
+  await assert.rejects(write, { name: 'AbortError' });
   await shows(metrics, failures, /has_leader 0\n/, /proposals_failed_total 1\n/, /proposals_pending 0\n/);
   await shows(`${here.address}/livez`, /^ok/);
 });
