@@ -1,12 +1,12 @@
 /** Job control under every fault. Each check also runs against a broken variant, which it must catch. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compare, op } from '../../src/store/client/index.ts';
-import { CompletionBatches } from '../../src/store/client/recipes/queue/completion-batches.ts';
-import { HeldJob } from '../../src/store/client/recipes/queue/held-job.ts';
-import { Permits } from '../../src/store/client/recipes/rate-limiter/permits.ts';
-import { retryTransient } from '../../src/store/client/recipes/retry.ts';
-import { simulate } from '../../src/store/simulated/index.ts';
+import { compare, op } from '../../index.ts';
+import { CompletionBatches } from './completion-batches.ts';
+import { HeldJob } from './held-job.ts';
+import { Permits } from '../rate-limiter/permits.ts';
+import { retryTransient } from '../retry.ts';
+import { simulate } from '../../../simulated/index.ts';
 
 const SEEDS = 10;
 const JOBS = 24;

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Address } from '../../src/kernel/index.ts';
-import type { Membership, Replica, Vote } from '../../src/protocols/index.ts';
-import { Acceptor } from '../../src/replication/acceptor.ts';
-import { type Candidate, Election } from '../../src/replication/election.ts';
-import { Leader, type Proposal } from '../../src/replication/leader.ts';
-import { Learner } from '../../src/replication/learner.ts';
-import type { Command, Execute, Promised, Read } from '../../src/replication/messages.ts';
-import { Reader } from '../../src/replication/reader.ts';
-import type { Moment } from '../../src/replication/state-machine.ts';
-import { storeNode } from '../../src/store/machine/node.ts';
-import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
-import { replicaWith } from './replica-with.ts';
-import { scenarioOf, storeScenario } from './shipped.ts';
+import type { Address } from '../kernel/index.ts';
+import type { Membership, Replica, Vote } from '../protocols/index.ts';
+import { Acceptor } from './acceptor.ts';
+import { type Candidate, Election } from './election.ts';
+import { Leader, type Proposal } from './leader.ts';
+import { Learner } from './learner.ts';
+import type { Command, Execute, Promised, Read } from './messages.ts';
+import { Reader } from './reader.ts';
+import type { Moment } from './state-machine.ts';
+import { storeNode } from '../store/machine/node.ts';
+import { storeTrial } from '../store/verification/scenarios/system.ts';
+import { replicaWith } from '../../test/simulation/replica-with.ts';
+import { scenarioOf, storeScenario } from '../../test/simulation/shipped.ts';
 
 /**
  * Each of these breaks one rule that the protocol's safety rests on. Two more are too rarely fatal for a few seeds, and
