@@ -3,10 +3,14 @@
  *
  *   npm run hunt -- --minutes 60          start at a random seed
  *   npm run hunt -- --fuzz                run only the fuzzers
+ *   npm run hunt -- --wide                run the tests' wide seed ranges once, however long they take
  *   npm run hunt -- --real                inject faults into five real nodes in network namespaces instead
  *   npm run -s coterie -- sim everything --seed 259   rerun one seed, shrink it and print it
  */
+
+import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
+import { globSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,12 +29,15 @@ const { values } = parseArgs({
     from: { type: 'string' },
     fuzz: { type: 'boolean', default: false },
     real: { type: 'boolean', default: false },
+    wide: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
 
-if (values.help) console.log('npm run hunt -- [--minutes N] [--from SEED] [--fuzz | --real] [--json]');
+if (values.help)
+  console.log('npm run hunt -- [--minutes N] [--from SEED] [--fuzz | --real] [--json]\nnpm run hunt -- --wide');
+else if (values.wide) runWideRanges();
 else {
   const minutes = Number(values.minutes);
   if (!(minutes > 0)) throw new RangeError(`--minutes takes a number above 0: got ${values.minutes}`);
@@ -38,6 +45,15 @@ else {
   if (values.real && (values.fuzz || values.json))
     throw new RangeError('--real cannot be combined with --fuzz or --json');
   await (values.real ? huntRealNodes : values.fuzz ? fuzzAlone : hunt)(minutes, from);
+}
+
+/** Runs the test files that take their number of seeds from `test/seeds.ts`. */
+function runWideRanges(): void {
+  if (process.argv.length > 3) throw new RangeError('--wide cannot be combined with other flags');
+  const tests = globSync('{src,test}/**/*.test.ts', { exclude: ['**/node_modules'] });
+  const files = tests.filter((file) => readFileSync(file, 'utf8').includes('seedCount('));
+  const env = { ...process.env, SEEDS: 'wide', INIT_CWD: process.cwd() };
+  process.exitCode = spawnSync(process.execPath, ['scripts/test.ts', ...files], { env, stdio: 'inherit' }).status ?? 1;
 }
 
 /** Uses a new cluster for each seed, so that the history to check stays short. */

@@ -7,7 +7,14 @@ export type Suite = (typeof SUITES)[number];
 
 const END_TO_END = /^test\/(e2e|clients)\//;
 /** Slow files start first, so that no file runs alone at the end. `node --test` would sort alphabetically. */
-const ORDER = [/e2e\/coordination\.|admin-fuzz|simulation\/seeds\./, END_TO_END, /^test\//, /^src\/store\//, /./];
+const ORDER = [
+  /^test\/course\/.*long|e2e\/(install|upgrade)/,
+  /e2e\/(coordination|tour)\.|admin-fuzz|simulation\/seeds\.|^test\/(api|etcd-users|real-nodes)\//,
+  END_TO_END,
+  /^test\//,
+  /^src\/store\//,
+  /./,
+];
 
 export interface Selection {
   /** Paths relative to the project, in the order in which the files start. */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { loadCheckable } from '../cli/modules/checkable.ts';
 import { protocolNamed } from '../cli/modules/protocol-named.ts';
@@ -9,15 +10,20 @@ import type { FaultKind } from '../runtimes/sim/index.ts';
 
 /** The results that the standard tests expect of a catalogue entry. */
 export interface Shown {
-  /** Number of distinct states that the default check explores. */
-  readonly states: number;
+  /**
+   * Number of distinct states that the default check explores. An entry with many states says 'many', and calls
+   * `holdsInAllStates` in its long test file.
+   */
+  readonly states: number | 'many';
   /** The property that the entry's mistake violates, and the length of the shortest counterexample. */
   readonly mistake: { readonly violates: string; readonly steps: number };
   /** A fault that the entry does not tolerate, and the property that it violates. Null if the simulator finds none. */
   readonly breaksUnder: { readonly fault: FaultKind; readonly violates: string } | null;
 }
 
-const SEEDS = 10;
+/** Number of states that the short test of an entry with many states explores. */
+const FIRST_STATES = 5_000;
+const SEEDS = { short: 2, long: 10 };
 /** Number of seeds within which a fault that is not tolerated must cause a violation. */
 const SEEDS_TO_BREAK = 100;
 
@@ -27,11 +33,8 @@ const SEEDS_TO_BREAK = 100;
  */
 export function showsItself(name: string, { states, mistake, breaksUnder }: Shown): void {
   describe(name, () => {
-    test(`holds in each of its ${states} states, and reaches its goals`, async () => {
-      const result = await checked(name);
-      assert.deepEqual(result.violations, []);
-      assert.equal(result.states, states);
-    });
+    if (states === 'many') holdsInFirstStates(name);
+    else holdsInAllStates(name, states);
 
     test(`with its mistake violates ${mistake.violates} in ${mistake.steps} steps`, async () => {
       const [violation] = (await checked(`${name}/mistake`)).violations;
@@ -40,10 +43,7 @@ export function showsItself(name: string, { states, mistake, breaksUnder }: Show
     });
 
     test('holds at its larger size, under the faults that it tolerates', async () => {
-      const larger = await simulation(name, null);
-      const { end, tally } = finish(runSeeds(larger, { first: 1, count: SEEDS }));
-      assert.equal(end.type, 'holds', end.type === 'violated' ? JSON.stringify(end.failing.failure) : end.type);
-      assert.deepEqual(neverReached(larger, tally), []);
+      await assertHolds(name, SEEDS.short);
     });
 
     if (breaksUnder === null) return;
@@ -56,10 +56,45 @@ export function showsItself(name: string, { states, mistake, breaksUnder }: Show
   });
 }
 
+export function holdsInAllStates(name: string, states: number): void {
+  test(`${name} holds in each of its ${states} states, and reaches its goals`, async () => {
+    const result = await checked(name);
+    assert.deepEqual(result.violations, []);
+    assert.equal(result.states, states);
+  });
+}
+
+function holdsInFirstStates(name: string): void {
+  test(`${name} holds in its first ${FIRST_STATES} states`, async () => {
+    assert.ok(existsSync(new URL(`${name}/${name}.long.test.ts`, import.meta.url)), 'a long test checks all states');
+    assert.deepEqual((await checked(name, { limits: { states: FIRST_STATES } })).violations, []);
+  });
+}
+
+/** Registers the long form of an entry's simulation, which has enough seeds to reach all that the entry aims at. */
+export function holdsInAllSeeds(name: string): void {
+  test(`${name} holds in ${SEEDS.long} seeds at its larger size, and reaches its goals`, async () => {
+    assert.deepEqual(await assertHolds(name, SEEDS.long), []);
+  });
+}
+
+/** Simulates the entry under the faults that it tolerates, and returns what no seed reached. */
+async function assertHolds(name: string, seeds: number): Promise<readonly string[]> {
+  const larger = await simulation(name, null);
+  const { end, tally } = finish(runSeeds(larger, { first: 1, count: seeds }));
+  assert.equal(end.type, 'holds', end.type === 'violated' ? JSON.stringify(end.failing.failure) : end.type);
+  return neverReached(larger, tally);
+}
+
 /** Runs the default check of an entry or a variant, such as `paxos` or `paxos/mistake`. */
-export async function checked(subject: string): Promise<Result<unknown, unknown>> {
+export async function checked(
+  subject: string,
+  options: { readonly limits?: { readonly states: number } } = {},
+): Promise<Result<unknown, unknown>> {
   const checkable = await loadCheckable(subject);
-  return checkable.type === 'model' ? explore(checkable.model) : explore(processModel(checkable.options));
+  return checkable.type === 'model'
+    ? explore(checkable.model, options)
+    : explore(processModel(checkable.options), options);
 }
 
 /** Returns the entry's default simulation, with `fault` added to the faults that the entry tolerates. */

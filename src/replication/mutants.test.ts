@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { seedCount } from '../../test/seeds.ts';
+import { replicaWith } from '../../test/simulation/replica-with.ts';
+import { scenarioOf, storeScenario } from '../../test/simulation/shipped.ts';
 import type { Address } from '../kernel/index.ts';
 import type { Membership, Replica, Vote } from '../protocols/index.ts';
+import { storeNode } from '../store/machine/node.ts';
+import { storeTrial } from '../store/verification/scenarios/system.ts';
 import { Acceptor } from './acceptor.ts';
 import { type Candidate, Election } from './election.ts';
 import { Leader, type Proposal } from './leader.ts';
@@ -9,10 +14,6 @@ import { Learner } from './learner.ts';
 import type { Command, Execute, Promised, Read } from './messages.ts';
 import { Reader } from './reader.ts';
 import type { Moment } from './state-machine.ts';
-import { storeNode } from '../store/machine/node.ts';
-import { storeTrial } from '../store/verification/scenarios/system.ts';
-import { replicaWith } from '../../test/simulation/replica-with.ts';
-import { scenarioOf, storeScenario } from '../../test/simulation/shipped.ts';
 
 /**
  * Each of these breaks one rule that the protocol's safety rests on. Two more are too rarely fatal for a few seeds, and
@@ -139,16 +140,20 @@ const SCENARIOS: Readonly<Record<string, ReturnType<typeof scenarioOf>>> = {
 /** These seeds caught a mutant when last looked at, so its search begins there. */
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'an acceptor that does not log its vote': 6,
-  'an acceptor that answers before its log is durable': 11,
-  'a candidate that ignores the votes reported to it': 3,
-  'a leader that one vote too few satisfies': 10,
+  'an acceptor that answers before its log is durable': 12,
+  'a candidate that ignores the votes reported to it': 4,
+  'a leader that one vote too few satisfies': 13,
+  'a candidate that one promise too few elects': 3,
+  'a leader that gives out a read index before it has finished the slot': 13,
+  'two changes of the members at once': 3,
 };
 
 const SEEDS_MAX = 60;
 
 test('elections among members that are behind harm nobody', () => {
   const trial = storeTrial(storeScenario(ELECTIONS, 'elections'));
-  for (let seed = 1; seed <= 12; seed += 1) assert.equal(trial.run(trial.plan(seed)).failure, null, `seed ${seed}`);
+  for (let seed = 1; seed <= seedCount(6, 12); seed += 1)
+    assert.equal(trial.run(trial.plan(seed)).failure, null, `seed ${seed}`);
 });
 
 test('concurrent membership changes are safe', () => {

@@ -15,10 +15,9 @@ import {
 } from '../../src/store/api/election_pb.ts';
 import { LeaseGrantRequest, leaseService } from '../../src/store/api/lease_pb.ts';
 import { LockRequest, lockService, UnlockRequest } from '../../src/store/api/lock_pb.ts';
-import { BackedStore } from '../../src/store/client/backed-store.ts';
-import { EmbeddedBackend } from '../../src/store/client/backends/embedded.ts';
 import { connect, type Store } from '../../src/store/client/index.ts';
-import { type LockFixture, lockSuite } from '../../src/store/client/recipes/lock/lock.suite.ts';
+import { embedded } from '../../src/store/client/recipes/embedded.fixture.ts';
+import { lockSuite } from '../../src/store/client/recipes/lock/lock.suite.ts';
 import { queueSuite } from '../../src/store/client/recipes/queue/queue.suite.ts';
 import { recipesSuite } from '../../src/store/client/recipes/recipes.suite.ts';
 import { storeSuite } from '../../src/store/client/store.suite.ts';
@@ -26,7 +25,7 @@ import { TestClient } from '../../src/store/server/transport/grpc/test-client.fi
 import { MAIN, TestCluster } from './cluster.ts';
 import { coterie } from './command.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
-import { Instances, outliving } from './instances.ts';
+import { Instances } from './instances.ts';
 import { until } from './until.ts';
 
 const SUITES = [lockSuite, queueSuite, recipesSuite];
@@ -36,18 +35,6 @@ for (const suite of SUITES) {
     const directory = await mkdtemp(join(tmpdir(), 'coterie-locks-'));
     return embedded(directory, () => rm(directory, { recursive: true }));
   });
-  suite('a store in memory', () => embedded(null, async () => {}));
-}
-
-async function embedded(directory: string | null, remove: () => Promise<void>): Promise<LockFixture> {
-  const backend = await EmbeddedBackend.start(directory, 'a');
-  return {
-    connect: () => new BackedStore(outliving(backend)),
-    tearDown: async () => {
-      await backend.close();
-      await remove();
-    },
-  };
 }
 
 interface Served {

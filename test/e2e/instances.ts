@@ -2,9 +2,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BackedStore } from '../../src/store/client/backed-store.ts';
-import type { Backend } from '../../src/store/client/backends/backend.ts';
 import { ThreadedBackend } from '../../src/store/client/backends/threaded.ts';
 import type { Store } from '../../src/store/client/index.ts';
+import { outliving } from '../../src/store/client/recipes/embedded.fixture.ts';
 import { freePorts } from './ports.ts';
 
 /** Runs three instances of a service as their users have them, but all in this process. */
@@ -46,15 +46,4 @@ export class Instances {
     for (const backend of this.#backends) await backend.close();
     await rm(this.#directory, { recursive: true });
   }
-}
-
-/** Gives the same backend to a store that is closed before it. */
-export function outliving(backend: Backend): Backend {
-  return {
-    clock: backend.clock,
-    call: (request, signal) => backend.call(request, signal),
-    watch: (request, signal) => backend.watch(request, signal),
-    status: (signal) => backend.status(signal),
-    close: async () => {},
-  };
 }

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 const REST_MS = 200;
 const starts = new Set<Promise<unknown>>();
 
-/** Waits for a process or a group's replica to start, and slows down whoever calls `pace` meanwhile. */
+/** Waits for a process, a group's replica or a user's session to start, and slows down whoever calls `pace` meanwhile. */
 export function starting<T>(start: Promise<T>): Promise<T> {
   starts.add(start);
   return start.finally(() => starts.delete(start));

@@ -1,4 +1,4 @@
-/** The rolling upgrade that each `upgrade-from-VERSION.long.test.ts` runs. */
+/** The rolling upgrade that each `upgrade-from-VERSION.long.test.ts` runs, and its short form for `upgrade.test.ts`. */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -15,6 +15,7 @@ import { operatorOf } from '../releases/operator.ts';
 import { MAIN, TestCluster, TestNode } from './cluster.ts';
 import { execute } from './command.ts';
 import { Load } from './load.ts';
+import { starting } from './pace.ts';
 import { freePorts } from './ports.ts';
 import { PATIENCE_MS, until } from './until.ts';
 
@@ -29,15 +30,31 @@ interface OldRelease {
   readonly format: number;
 }
 
+interface Variant {
+  readonly isSharded: boolean;
+  /** Whether members also return to the old release, and one is killed after the upgrade. */
+  readonly goesBack: boolean;
+}
+
 export function testRollingUpgrades(old: OldRelease): void {
   for (const isSharded of [false, true]) {
     const cluster = `a ${isSharded ? 'sharded ' : ''}cluster of ${old.version}`;
-    test(`${cluster} is upgraded under load, and may go back until the last member`, (t) => upgrade(t, old, isSharded));
+    test(`${cluster} is upgraded under load, and may go back until the last member`, (t) =>
+      upgrade(t, old, { isSharded, goesBack: true }));
   }
   test(`a member of ${old.version} cannot join a cluster that has been upgraded`, (t) => joinAfterUpgrade(t, old));
 }
 
-async function upgrade(t: TestContext, { commit, format }: OldRelease, isSharded: boolean): Promise<void> {
+export function testShortRollingUpgrade(old: OldRelease): void {
+  test(`a cluster of ${old.version} is upgraded under load`, (t) =>
+    upgrade(t, old, { isSharded: false, goesBack: false }));
+}
+
+async function upgrade(
+  t: TestContext,
+  { commit, format }: OldRelease,
+  { isSharded, goesBack }: Variant,
+): Promise<void> {
   const release = await unpackRelease(t, commit);
   const cluster = await TestCluster.start(3, [], release.main);
   t.after(() => cluster.close());
@@ -75,23 +92,26 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, isSharded
       await using local = connect(node.client, { ...AS_ROOT, discover: false });
       assert.equal((await local.get('zoo/yak'))?.valueText, value);
     }
-    await operator(`role add role-${round}`);
-    await verifyUsers((login) => release.connect(node.client, { ...login, timeoutMs: PATIENCE_MS }));
+    // A login hashes a password, which takes long while the loads compete for the processor.
+    await starting(operator(`role add role-${round}`));
+    await starting(verifyUsers((login) => release.connect(node.client, { ...login, timeoutMs: PATIENCE_MS })));
     if (isSharded) await operator(`shards split large/${round}`);
     if (isSharded && format >= FORMAT_0_3 && round % 2 === 0) await operator(`shards merge large/${round - 1}`);
     await Promise.all([oldLoad.progress(20), newLoad.progress(20)]);
   };
   await restart(a, CURRENT);
-  await restart(b, CURRENT, 'kill');
-  await restart(a, release.main);
-  await restart(c, CURRENT);
-  await restart(b, release.main, 'kill');
-  await restart(a, CURRENT);
+  if (goesBack) {
+    await restart(b, CURRENT, 'kill');
+    await restart(a, release.main);
+    await restart(c, CURRENT);
+    await restart(b, release.main, 'kill');
+    await restart(a, CURRENT);
+  } else await restart(c, CURRENT, 'kill');
   assert.deepEqual(await Promise.all(nodes.map((node) => node.format())), [format, format, format]);
   for (const node of [a, c]) assert.doesNotMatch(node.complaints, new RegExp(`has format ${FORMAT}$`, 'm'));
   await restart(b, CURRENT);
   for (const node of nodes) await untilUpgraded(node);
-  await restart(c, CURRENT, 'kill');
+  if (goesBack) await restart(c, CURRENT, 'kill');
   if (isSharded) {
     const { groups } = JSON.parse(await operator('shards --json'));
     for (const { group } of groups.filter(({ group }) => group !== CORE))

@@ -21,10 +21,11 @@ import { singleKeySpan } from '../../src/store/sharding/txn/read-write-set.ts';
 import { Feed } from '../../src/store/sharding/watch/feed.ts';
 import { Watcher } from '../../src/store/sharding/watch/watcher.ts';
 import type { WatchClient } from '../../src/store/verification/scenarios/shards/watch-client.ts';
+import { seedCount } from '../seeds.ts';
 import { judgeWatch, Truth } from './watch-guarantees.ts';
 import { WatchedCluster } from './watched-cluster.ts';
 
-const SEEDS = Number(process.env['SEEDS'] ?? 4);
+const SEEDS = seedCount(1, 4);
 const [NODES, KEYS] = [[...'abcde'], [...'acfhkmpsuy']];
 /** Two nodes that fail take the quorum of some groups, and leave that of others. */
 const REPLICAS = [[...'abc'], [...'abc'], [...'cde'], [...'bde']];
@@ -187,10 +188,14 @@ const FLAWS: Readonly<Record<string, (mock: TestContext['mock']) => unknown>> = 
     }),
 };
 
+/** These seeds caught a flaw when last looked at, so its search begins there. */
+const FIRST_SEEDS: Readonly<Record<string, number>> = { 'a feed that passes over a stuck transaction, and tells nobody': 4 };
+
 for (const [name, inject] of Object.entries(FLAWS)) {
   test(`simulation catches ${name}`, (t) => {
     inject(t.mock);
-    for (let seed = 1; seed <= 40; seed += 1) if (storm(seed).wrong !== null) return t.diagnostic(`seed ${seed}`);
+    const first = FIRST_SEEDS[name] ?? 1;
+    for (let seed = first; seed < first + 40; seed += 1) if (storm(seed).wrong !== null) return t.diagnostic(`seed ${seed}`);
     assert.fail('40 seeds did not catch it');
   });
 }

@@ -19,6 +19,7 @@ import { GATEWAY } from '../../src/store/machine/process-names.ts';
 import { put, txn } from '../../src/store/machine/requests.ts';
 import type { StoreScenario } from '../../src/store/verification/scenarios/scenario.ts';
 import { replicaAt, type StoreNodeFactory, storeProtocol } from '../../src/store/verification/scenarios/system.ts';
+import { seedCount } from '../seeds.ts';
 import { replicaWith } from './replica-with.ts';
 import { scenarioOf } from './shipped.ts';
 
@@ -211,7 +212,7 @@ const CHECKPOINTS = [scenarioOf('everything'), LEADERS_CUT_OFF].map((world) => (
   limits: OFTEN,
 }));
 
-const SEEDS = 25;
+const SEEDS = seedCount(4, 25);
 
 for (const world of [scenarioOf('everything'), scenarioOf('clock-drift'), LEADERS_CUT_OFF, ...CHECKPOINTS]) {
   test(`no lease ends early, each ends, and its keys at once, in ${SEEDS} seeds of ${world.name}`, (t) => {

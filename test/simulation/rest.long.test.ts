@@ -7,10 +7,11 @@ import { Quiescence } from '../../src/replication/quiescence.ts';
 import type { Consequences } from '../../src/replication/state-machine.ts';
 import { linksBetween } from '../../src/runtimes/sim/faults.ts';
 import { swarm } from '../../src/runtimes/sim/index.ts';
+import { seedCount } from '../seeds.ts';
 import { Group, type GroupOptions, Journal } from './group.ts';
 import { replicaWith } from './replica-with.ts';
 
-const SEEDS = Number(process.env['SEEDS'] ?? 6);
+const SEEDS = seedCount(6, 24);
 
 function running(group: Group): NodeId[] {
   return group.sim.nodes.filter((node) => group.sim.isUp(node));

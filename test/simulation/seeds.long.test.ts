@@ -1,25 +1,20 @@
-import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { shipped } from './shipped.ts';
+import { seedCount } from '../seeds.ts';
+import { assertHolds } from './holds.ts';
 
-/**
- * The first and the last seed of each scenario. `npm run coverage:sim` measures what they execute, and `npm run hunt`
- * runs more. Lower seeds run in `store.test.ts` and `shards.long.test.ts`.
- */
+/** The number of seeds of each scenario. `npm run coverage:sim` measures what the wide ranges execute. */
 const SEEDS = {
-  everything: [31, 80],
-  'native-clients': [1, 20],
-  shards: [6, 45],
-  'link-cut': [1, 20],
-  partitions: [6, 20],
-  failover: [1, 20],
-  'large-values': [1, 5],
+  everything: seedCount(30, 80),
+  'native-clients': seedCount(8, 20),
+  shards: seedCount(10, 45),
+  'link-cut': seedCount(6, 20),
+  partitions: seedCount(6, 20),
+  failover: seedCount(8, 20),
+  'large-values': seedCount(2, 5),
 };
+/** `scenarios.long.test.ts` checks the same of the scenarios with one kind of fault. */
+const MUST_REACH_ALL = ['everything', 'shards', 'partitions'];
 
-for (const [name, [first, last]] of Object.entries(SEEDS)) {
-  test(`the store holds in seeds ${first} to ${last} of ${name}`, () => {
-    const trial = shipped(name);
-    for (let seed = first; seed <= last; seed += 1)
-      assert.equal(trial.run(trial.plan(seed)).failure, null, `npm run -s coterie -- sim ${name} --seed ${seed}`);
-  });
+for (const [name, count] of Object.entries(SEEDS)) {
+  test(`the store holds in ${count} seeds of ${name}`, () => assertHolds(name, count, MUST_REACH_ALL.includes(name)));
 }

@@ -12,21 +12,15 @@ import { Participant } from '../../src/store/sharding/txn/participant.ts';
 import { InstrumentedGroup } from '../../src/store/verification/scenarios/shards/instrumented.ts';
 import { instrumentedNode } from '../../src/store/verification/scenarios/shards/protocol.ts';
 import { storeProtocol, storeTrial } from '../../src/store/verification/scenarios/system.ts';
-import { scenarioOf, shipped } from './shipped.ts';
+import { assertHolds } from './holds.ts';
+import { scenarioOf } from './shipped.ts';
 
-/** `npm run hunt` runs more of them. A search ends long before the most, however a change has shifted the seeds. */
-const SEEDS = { least: 5, most: 100 };
+/** `seeds.long.test.ts` runs more of them. A search ends long before the most, however a change has shifted the seeds. */
+const SEEDS = { least: 2, most: 100 };
 
 for (const name of ['shards', 'partitions']) {
   test(`a store that grows is strictly serializable and loses nothing, while ${scenarioOf(name).about}`, () => {
-    const trial = shipped(name);
-    const missing = new Set(trial.reaches);
-    for (let seed = 1; seed <= (missing.size > 0 ? SEEDS.most : SEEDS.least); seed += 1) {
-      const { failure, reached } = trial.run(trial.plan(seed));
-      assert.equal(failure, null, `npm run -s coterie -- sim ${name} --seed ${seed}`);
-      for (const what of reached) missing.delete(what);
-    }
-    assert.deepEqual([...missing], [], 'what no seed led to');
+    assertHolds(name, SEEDS.least);
   });
 }
 

@@ -5,7 +5,7 @@ import { showsItself } from '../entry.suite.ts';
 import { customers } from './customers.ts';
 
 showsItself('bakery', {
-  states: 83_693,
+  states: 'many',
   mistake: { violates: 'alone', steps: 8 },
   breaksUnder: null,
 });

@@ -5,7 +5,7 @@ import { showsItself } from '../entry.suite.ts';
 import { machines } from './index.ts';
 
 showsItself('berkeley', {
-  states: 22_068,
+  states: 'many',
   mistake: { violates: 'aBrokenOneMovesNobody', steps: 6 },
   breaksUnder: null,
 });

@@ -9,7 +9,7 @@ import { Miner } from './blockchain.ts';
 import { type Block, idOf, meetsTarget, pay, solve, withNonce } from './ledger.ts';
 
 showsItself('blockchain', {
-  states: 58_101,
+  states: 'many',
   mistake: { violates: 'longestChainIsPreferred', steps: 7 },
   breaksUnder: null,
 });

@@ -6,7 +6,7 @@ import { Lieutenant } from './byzantine-generals.ts';
 import { army } from './index.ts';
 
 showsItself('byzantine-generals', {
-  states: 115_052,
+  states: 'many',
   mistake: { violates: 'aLoyalCommanderIsObeyed', steps: 4 },
   breaksUnder: { fault: 'drops', violates: 'aLoyalCommanderIsObeyed' },
 });

@@ -7,7 +7,7 @@ import { showsItself } from '../entry.suite.ts';
 import { chain, check, spec } from './index.ts';
 
 showsItself('chain-replication', {
-  states: 44_599,
+  states: 'many',
   mistake: { violates: 'linearizable', steps: 7 },
   breaksUnder: null,
 });

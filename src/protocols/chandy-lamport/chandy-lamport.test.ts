@@ -7,7 +7,7 @@ import { Bank } from './chandy-lamport.ts';
 import { BALANCE } from './spec.ts';
 
 showsItself('chandy-lamport', {
-  states: 22_613,
+  states: 'many',
   mistake: { violates: 'nothingIsLost', steps: 8 },
   breaksUnder: null,
 });

@@ -9,7 +9,7 @@ import { LossyProposer } from './lossy-proposer.ts';
 import { Acceptor, type Vote } from './paxos.ts';
 
 showsItself('paxos', {
-  states: 26_542,
+  states: 'many',
   mistake: { violates: 'agreement', steps: 16 },
   breaksUnder: null,
 });

@@ -6,7 +6,7 @@ import { Client, isNewer, NONE } from './quorum-register.ts';
 import { EMPTY_HISTORY, withOperation } from './spec.ts';
 
 showsItself('quorum-register', {
-  states: 125_561,
+  states: 'many',
   mistake: { violates: 'noReadGoesBack', steps: 13 },
   breaksUnder: null,
 });

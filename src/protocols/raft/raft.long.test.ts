@@ -2,8 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadCheckable } from '../../cli/modules/checkable.ts';
 import { explore, processModel } from '../../runtimes/check/index.ts';
+import { holdsInAllStates } from '../entry.suite.ts';
 import { BoundedServer } from './bounded.ts';
 import { check, servers, spec } from './index.ts';
+
+holdsInAllStates('raft', 189_179);
 
 test('three servers hold through three elections, which is enough for Figure 8', () => {
   const nodes = new Map(Object.entries(servers((others) => new BoundedServer(others))));

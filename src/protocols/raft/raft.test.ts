@@ -9,7 +9,7 @@ import { faults, keyValueService, larger, servers, spec } from './index.ts';
 import { Server } from './raft.ts';
 
 showsItself('raft', {
-  states: 189_179,
+  states: 'many',
   mistake: { violates: 'onlyCompleteLogsCanWin', steps: 14 },
   breaksUnder: null,
 });

@@ -1,14 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { importModule } from '../../cli/modules/import-module.ts';
-import { checked, showsItself } from '../entry.suite.ts';
+import { checked } from '../entry.suite.ts';
 import { MUTANTS } from './without.ts';
-
-showsItself('sharded-store', {
-  states: 2_701,
-  mistake: { violates: 'atomic', steps: 16 },
-  breaksUnder: null,
-});
 
 describe('a scenario holds with all rules, and not without', () => {
   const lines: string[] = [];

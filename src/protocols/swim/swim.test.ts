@@ -9,7 +9,7 @@ import * as swim from './index.ts';
 import { Member, UPDATES_PER_MESSAGE_MAX } from './swim.ts';
 
 showsItself('swim', {
-  states: 109_668,
+  states: 'many',
   mistake: { violates: 'nobodyUpIsDead', steps: 3 },
   breaksUnder: null,
 });

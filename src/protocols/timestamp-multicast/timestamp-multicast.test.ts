@@ -8,7 +8,7 @@ import { TimedMember } from './timestamp-multicast.ts';
 const group = (...names: string[]) => peers(names, (others) => new TimedMember(others, 1));
 
 showsItself('timestamp-multicast', {
-  states: 39_849,
+  states: 'many',
   mistake: { violates: 'inOneOrder', steps: 4 },
   breaksUnder: null,
 });

@@ -5,7 +5,7 @@ import { showsItself } from '../entry.suite.ts';
 import { members } from './index.ts';
 
 showsItself('token-ring', {
-  states: 23_973,
+  states: 'many',
   mistake: { violates: 'alone', steps: 1 },
   breaksUnder: null,
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { seedCount } from '../../../test/seeds.ts';
 import { clone, MemoryStorage, print } from '../../kernel/index.ts';
 import type { StoreRequest } from '../api/command_pb.ts';
 import { execute } from '../machine/execute.fixture.ts';
@@ -8,7 +9,7 @@ import { StoreMachine } from '../machine/machine.ts';
 import { someRequest } from '../machine/some-request.fixture.ts';
 import { SimulatedCluster } from './cluster.fixture.ts';
 
-const SEEDS = Number(process.env['SEEDS'] ?? 3);
+const SEEDS = seedCount(1, 3);
 const FUTURE = 2 ** 40;
 
 /** Maps the revisions in a request onto revisions that exist, because a sharded store leaves gaps. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { seedCount } from '../../../../test/seeds.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { owns } from '../../api/shard.ts';
 import { put, txn } from '../../machine/requests.ts';
@@ -9,7 +10,7 @@ import { lose, NOW_MS, plan, survivorsOf } from './recover.fixture.ts';
 import { recover } from './recover.ts';
 
 const KEYS = [...'bdhjnqvy'];
-const SEEDS = 60;
+const SEEDS = seedCount(24, 60);
 
 function randomFrom(seed) {
   let state = seed * 7_919;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { seedCount } from '../../../../test/seeds.ts';
 import { address, type Event, type Message, step } from '../../../kernel/index.ts';
 import { DEFAULT_TIMING, NO_BALLOT } from '../../../protocols/index.ts';
 import { applyMapChange } from '../core/map-changes.ts';
@@ -133,7 +134,7 @@ test('late plans and changes of members do nothing, moves leave no names behind,
 
 test('nothing is lost, and every move ends, though nodes crash and moves are diverted at any moment', () => {
   const nodes = ['a', 'b', 'c', 'd', 'e'];
-  for (let seed = Number(process.env['FIRST'] ?? 1); seed <= Number(process.env['SEEDS'] ?? 2); seed += 1) {
+  for (let seed = Number(process.env['FIRST'] ?? 1); seed <= seedCount(1, 4); seed += 1) {
     const cluster = new PlacedCluster(
       nodes.slice(0, 3),
       nodes.slice(3),

@@ -1,14 +1,17 @@
 /** Job control under every fault. Each check also runs against a broken variant, which it must catch. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { seedCount } from '../../../../../test/seeds.ts';
+import { simulate } from '../../../simulated/index.ts';
 import { compare, op } from '../../index.ts';
-import { CompletionBatches } from './completion-batches.ts';
-import { HeldJob } from './held-job.ts';
 import { Permits } from '../rate-limiter/permits.ts';
 import { retryTransient } from '../retry.ts';
-import { simulate } from '../../../simulated/index.ts';
+import { CompletionBatches } from './completion-batches.ts';
+import { HeldJob } from './held-job.ts';
 
-const SEEDS = 10;
+const SEEDS = seedCount(2, 10);
+/** The search for a planted bug ends at the first seed that catches it. */
+const SEARCH_SEEDS = 10;
 const JOBS = 24;
 const SERVICES = ['ann', 'bob', 'cyd'];
 const QUIET = { ttlSeconds: 2, concurrency: 2, onError: () => {} };
@@ -92,7 +95,7 @@ function limitRate(seed) {
 }
 
 const BACKLOG = 600;
-const BACKLOG_SEEDS = 4;
+const BACKLOG_SEEDS = seedCount(1, 4);
 
 /** Workers drain more jobs than one poll reads, and complete them in batches. Returns what is wrong. */
 function drainBacklog(seed) {
@@ -120,7 +123,7 @@ function drainBacklog(seed) {
   });
 }
 
-async function firstViolation(check, seeds = SEEDS) {
+async function firstViolation(check, seeds = SEARCH_SEEDS) {
   for (let seed = 1; seed <= seeds; seed += 1) {
     const wrong = await check(seed);
     if (wrong !== null) return `seed ${seed}: ${wrong}`;
@@ -129,7 +132,7 @@ async function firstViolation(check, seeds = SEEDS) {
 }
 
 test(`no job is lost, and each is cancelled or has one result, in ${SEEDS} seeds`, async () => {
-  assert.equal(await firstViolation(controlJobs), null);
+  assert.equal(await firstViolation(controlJobs, SEEDS), null);
 });
 
 test('simulation catches a worker that completes a job that it should hand back', async (t) => {
@@ -142,7 +145,7 @@ test('simulation catches a worker that completes a job that it should hand back'
 });
 
 test(`no rate limit is exceeded in ${SEEDS} seeds`, async () => {
-  assert.equal(await firstViolation(limitRate), null);
+  assert.equal(await firstViolation(limitRate, SEEDS), null);
 });
 
 test('simulation catches a claim that does not check for permits that others took', async (t) => {
@@ -163,5 +166,5 @@ test('simulation catches a batch that drops the result of a job', async (t) => {
   t.mock.method(CompletionBatches.prototype, 'commit', function (condition, writes) {
     return commit.call(this, condition, writes.slice(-1));
   });
-  assert.match(await firstViolation(drainBacklog, BACKLOG_SEEDS), /completed exactly once/);
+  assert.match(await firstViolation(drainBacklog), /completed exactly once/);
 });

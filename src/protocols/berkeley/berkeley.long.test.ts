@@ -1,0 +1,3 @@
+import { holdsInAllStates } from '../entry.suite.ts';
+
+holdsInAllStates('berkeley', 22_068);

@@ -1,0 +1,3 @@
+import { holdsInAllStates } from '../entry.suite.ts';
+
+holdsInAllStates('byzantine-generals', 115_052);

@@ -1,0 +1,3 @@
+import { holdsInAllStates } from '../entry.suite.ts';
+
+holdsInAllStates('lockstep', 40_925);

@@ -1,0 +1,3 @@
+import { holdsInAllStates } from '../entry.suite.ts';
+
+holdsInAllStates('paxos', 26_542);

@@ -1,0 +1,3 @@
+import { holdsInAllStates } from '../entry.suite.ts';
+
+holdsInAllStates('quorum-register', 125_561);

@@ -1,0 +1,4 @@
+import { embedded } from '../embedded.fixture.ts';
+import { queueSuite } from './queue.suite.ts';
+
+queueSuite('a store in memory', embedded);

@@ -1,0 +1,4 @@
+import { embedded } from './embedded.fixture.ts';
+import { recipesSuite } from './recipes.suite.ts';
+
+recipesSuite('a store in memory', embedded);
