@@ -4,6 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { FORMAT, FORMAT_0_3 } from '../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../src/store/client/connect.ts';
 import { connect, op } from '../../src/store/client/index.ts';
@@ -32,29 +33,25 @@ interface OldRelease {
 
 interface Variant {
   readonly isSharded: boolean;
-  /** Whether members also return to the old release, and one is killed after the upgrade. */
-  readonly goesBack: boolean;
+  /** The long form also returns members to the old release, restarts one afterwards, and adds users with the old CLI. */
+  readonly isLong: boolean;
 }
 
 export function testRollingUpgrades(old: OldRelease): void {
   for (const isSharded of [false, true]) {
     const cluster = `a ${isSharded ? 'sharded ' : ''}cluster of ${old.version}`;
     test(`${cluster} is upgraded under load, and may go back until the last member`, (t) =>
-      upgrade(t, old, { isSharded, goesBack: true }));
+      upgrade(t, old, { isSharded, isLong: true }));
   }
   test(`a member of ${old.version} cannot join a cluster that has been upgraded`, (t) => joinAfterUpgrade(t, old));
 }
 
 export function testShortRollingUpgrade(old: OldRelease): void {
   test(`a cluster of ${old.version} is upgraded under load`, (t) =>
-    upgrade(t, old, { isSharded: false, goesBack: false }));
+    upgrade(t, old, { isSharded: false, isLong: false }));
 }
 
-async function upgrade(
-  t: TestContext,
-  { commit, format }: OldRelease,
-  { isSharded, goesBack }: Variant,
-): Promise<void> {
+async function upgrade(t: TestContext, { commit, format }: OldRelease, { isSharded, isLong }: Variant): Promise<void> {
   const release = await unpackRelease(t, commit);
   const cluster = await TestCluster.start(3, [], release.main);
   t.after(() => cluster.close());
@@ -65,13 +62,18 @@ async function upgrade(
     const { code, stderr } = await execute(process.execPath, typed, { input });
     assert.equal(code, 0, `${line}: ${stderr}`);
   };
+  const runInProcess = async (line: string, input = ''): Promise<void> => {
+    const typed = [...line.split(' '), `--endpoints=${endpoints}`];
+    const { code, stderr } = await runRecorded(typed, { input: async () => input });
+    assert.equal(code, 0, `${line}: ${stderr}`);
+  };
   if (isSharded) await runRelease('shards grow --at j,t');
   await using oldClient = release.connect(endpoints, AS_ROOT);
   await using newClient = connect(endpoints, AS_ROOT);
   await using anonymous = release.connect(endpoints, { timeoutMs: PATIENCE_MS });
   await writeContents(anonymous);
   if (format >= FORMAT_0_3) await writeLaterContents(release, endpoints);
-  await writeUsers(runRelease);
+  await writeUsers(isLong ? runRelease : runInProcess);
 
   await using oldLoad = new Load(endpoints, 4, release.connect(endpoints, AS_ROOT));
   await using newLoad = new Load(endpoints, 4, connect(endpoints, AS_ROOT));
@@ -100,7 +102,7 @@ async function upgrade(
     await Promise.all([oldLoad.progress(20), newLoad.progress(20)]);
   };
   await restart(a, CURRENT);
-  if (goesBack) {
+  if (isLong) {
     await restart(b, CURRENT, 'kill');
     await restart(a, release.main);
     await restart(c, CURRENT);
@@ -111,7 +113,7 @@ async function upgrade(
   for (const node of [a, c]) assert.doesNotMatch(node.complaints, new RegExp(`has format ${FORMAT}$`, 'm'));
   await restart(b, CURRENT);
   for (const node of nodes) await untilUpgraded(node);
-  if (goesBack) await restart(c, CURRENT, 'kill');
+  if (isLong) await restart(c, CURRENT, 'kill');
   if (isSharded) {
     const { groups } = JSON.parse(await operator('shards --json'));
     for (const { group } of groups.filter(({ group }) => group !== CORE))

@@ -189,13 +189,16 @@ const FLAWS: Readonly<Record<string, (mock: TestContext['mock']) => unknown>> = 
 };
 
 /** These seeds caught a flaw when last looked at, so its search begins there. */
-const FIRST_SEEDS: Readonly<Record<string, number>> = { 'a feed that passes over a stuck transaction, and tells nobody': 4 };
+const FIRST_SEEDS: Readonly<Record<string, number>> = {
+  'a feed that passes over a stuck transaction, and tells nobody': 4,
+};
 
 for (const [name, inject] of Object.entries(FLAWS)) {
   test(`simulation catches ${name}`, (t) => {
     inject(t.mock);
     const first = FIRST_SEEDS[name] ?? 1;
-    for (let seed = first; seed < first + 40; seed += 1) if (storm(seed).wrong !== null) return t.diagnostic(`seed ${seed}`);
+    for (let seed = first; seed < first + 40; seed += 1)
+      if (storm(seed).wrong !== null) return t.diagnostic(`seed ${seed}`);
     assert.fail('40 seeds did not catch it');
   });
 }
