@@ -10,3 +10,6 @@ test(`the store is linearizable and loses nothing under every fault at once, in 
   assert.ok(everything().reaches.length >= 8);
   assertHolds('everything', SEEDS);
 });
+
+for (const name of ['bit-rot', 'slow-disk', 'native-clients', 'rolling-restart'])
+  test(`the store is linearizable and loses nothing in one seed of ${name}`, () => assertHolds(name, 1));
