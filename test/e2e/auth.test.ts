@@ -33,9 +33,10 @@ import { MethodTable } from '../../src/store/server/transport/call.ts';
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
 import { freePorts } from './ports.ts';
+import { PATIENCE_MS } from './until.ts';
 
 const password = 'correct:horse';
-const ANN = { user: 'ann', password };
+const ANN = { user: 'ann', password, timeoutMs: PATIENCE_MS };
 const SET_UP = [
   'user add root',
   'user grant root root',
