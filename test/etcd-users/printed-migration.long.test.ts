@@ -63,7 +63,7 @@ for (const names of [['one'], ['one', 'two', 'three']]) {
     const files = hashFiles(root);
     const steps = [];
     for (const member of members) {
-      const { code, stderr } = await coterie(['etcd', ...flagsOf(member)]);
+      const { code, stderr } = await coterie(['etcd', ...flagsOf(member)], { cwd: root });
       assert.equal(code, 1);
       const [save, restore, dataDir] = [/^ +(etcdctl .*)/m, /^ {5}(.* restore .*)/m, /again, with --data-dir (.*)/].map(
         (pattern) => pattern.exec(stderr)?.[1] ?? assert.fail(stderr),
