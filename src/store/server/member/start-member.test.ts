@@ -22,6 +22,11 @@ async function write(member: HostedMember): Promise<void> {
   assert.equal((await member.call(put(Uint8Array.of(1), Uint8Array.of(1)), PATIENT)).type, 'put');
 }
 
+function refuseAsRemoved(clusterId: string) {
+  const refusal = { type: 'refused', cluster: 'a,b,c', reason: '', verdict: 'removed', clientAddress: '' } as const;
+  return (socket: Socket) => socket.end(frameOf(encodeGreeting({ ...refusal, clusterId })));
+}
+
 /** Founds a cluster of a, b and c in which all members have met, and stops it. */
 async function stoppedCluster(t: TestContext) {
   const root = await mkdtemp(join(tmpdir(), 'coterie-start-'));
@@ -127,10 +132,7 @@ describe('starting members', { concurrency: true }, () => {
 
   test('a refusal counts only if it names the own cluster, and only until that peer accepts the member again', async (t) => {
     const { root, clusterId, start, listenAs } = await stoppedCluster(t);
-    const refuseAsA = (id: string) => {
-      const refusal = { type: 'refused', cluster: 'a,b,c', reason: '', verdict: 'removed', clientAddress: '' } as const;
-      return listenAs('a', (socket) => socket.end(frameOf(encodeGreeting({ ...refusal, clusterId: id }))));
-    };
+    const refuseAsA = (id: string) => listenAs('a', refuseAsRemoved(id));
     for (const other of ['f00', '']) {
       const stop = await refuseAsA(other);
       await (await start('c')).close();
@@ -144,6 +146,15 @@ describe('starting members', { concurrency: true }, () => {
     await start('a');
     await write(await start('c'));
     assert(!existsSync(join(root, 'c', 'removed.json')));
+  });
+
+  test("a member remembers a refusal that arrives before its log has told it the cluster's id", async (t) => {
+    const { root, clusterId, start, listenAs } = await stoppedCluster(t);
+    const stop = await listenAs('a', refuseAsRemoved(clusterId));
+    const joining = { directory: join(root, 'empty'), joins: clusterId };
+    await assert.rejects(start('c', joining), REMOVED);
+    stop();
+    await assert.rejects(start('c', joining), REMOVED);
   });
 
   test('another cluster that has removed a member of the same name does not stop this one', async (t) => {

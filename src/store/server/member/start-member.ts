@@ -55,6 +55,8 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     if (hasStarted) options.onFailed?.(explain(error));
   });
   const removal = new RemovalFile(directory, options.onLog);
+  // After a restart the log may not yet show that the cluster's id was chosen, although handshakes already use it.
+  const clusterId = (): string => member?.core.learner.membership.cluster || owner?.clusterId || options.joins || '';
   let rejected: Promise<void> | null = null;
   /** Stops the member. It is cut off at once, because its owner may take any time to close it. */
   const reject = (error: Error, remember: () => Promise<void> = async () => {}): void => {
@@ -89,7 +91,7 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     onFatal: (error) => lifecycle.fail(error),
     onRefused: ({ verdict, by, reason, door }) => {
       if (verdict === 'lostData') return reject(new LostDataError(name, by, reason, door));
-      reject(new RemovedError(name), () => removal.save({ clusterId: clusterIdOf(member), by }));
+      reject(new RemovedError(name), () => removal.save({ clusterId: clusterId(), by }));
     },
     onForeign: (peer, names, at) => {
       if (member === null || !isInWrongCluster(member, options, foreignPeers, { peer, names, at })) return;
@@ -121,7 +123,7 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     if (!options.isOffline) {
       await listenAtStoredAddress(member, options);
       const accepting = await host.contactPeers(PEER_ANSWER_MS_MAX);
-      if (rejected === null && (await removal.applies(clusterIdOf(member), accepting))) reject(new RemovedError(name));
+      if (rejected === null && (await removal.applies(clusterId(), accepting))) reject(new RemovedError(name));
       if (accepting.size === 0 && hasLoggedRemoval(member)) reject(new RemovedError(name));
       await rejected;
       if (lifecycle.failure === null) host.releaseMessages();
@@ -136,10 +138,6 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
   }
   hasStarted = true;
   return member;
-}
-
-function clusterIdOf(member: HostedMember | null): string {
-  return member?.core.learner.membership.cluster ?? '';
 }
 
 function hasLoggedRemoval({ core, name }: HostedMember): boolean {
