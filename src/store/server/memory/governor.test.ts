@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { CHECK_MS, MemoryGovernor } from './governor.ts';
 import { QUIET_MS } from './idle-detector.ts';
 import { ManualTimers } from './timers.fixture.ts';
@@ -91,4 +92,16 @@ test('a closed governor does nothing', async () => {
   governor.close();
   await run(2 * QUIET_MS, 0, 200);
   assert.deepEqual([timers.pending, steps], [0, []]);
+});
+
+test('a quiet period is measured by the clock, even if the timers fire late', async () => {
+  const { timers, steps, run } = setUp();
+  await run(1_000, 1, 10);
+  await run(1_000, 1);
+  for (let passedMs = 0; passedMs <= QUIET_MS; passedMs += 10 * CHECK_MS) {
+    timers.block(10 * CHECK_MS);
+    timers.advance(0);
+  }
+  await setImmediate();
+  assert.deepEqual(steps, ['trim', 'shrink']);
 });

@@ -4,7 +4,7 @@ import type { Environment } from '../environment.ts';
 export const QUIET_MS = 15_000;
 
 interface IdleOptions {
-  readonly environment: Pick<Environment, 'setTimer'>;
+  readonly environment: Pick<Environment, 'setTimer' | 'realNow'>;
   /** Time between two samples of the load. It must divide `QUIET_MS`. */
   readonly intervalMs: number;
   /** The most load that a quiet period may have. */
@@ -44,13 +44,18 @@ export class IdleDetector {
 
   #arm(): void {
     const { environment, intervalMs } = this.#options;
-    if (!this.#isClosed) this.#cancelTimer = environment.setTimer(intervalMs, () => this.#sample());
+    if (this.#isClosed) return;
+    const armedMs = environment.realNow();
+    // A timer fires late on a busy machine. It may also fire a little early by this clock, which must not cost a sample.
+    this.#cancelTimer = environment.setTimer(intervalMs, () =>
+      this.#sample(Math.max(intervalMs, environment.realNow() - armedMs)),
+    );
   }
 
-  #sample(): void {
-    const { intervalMs, quietLoadMax, sampleLoad, onIdle } = this.#options;
+  #sample(elapsedMs: number): void {
+    const { quietLoadMax, sampleLoad, onIdle } = this.#options;
     const load = this.#period.load + sampleLoad();
-    this.#period = load > quietLoadMax ? { ms: 0, load: 0 } : { ms: this.#period.ms + intervalMs, load };
+    this.#period = load > quietLoadMax ? { ms: 0, load: 0 } : { ms: this.#period.ms + elapsedMs, load };
     if (this.#period.ms < QUIET_MS) return this.#arm();
     this.#cancelTimer = null;
     onIdle();

@@ -20,7 +20,7 @@ export class IdleTrim {
   #eventsSinceSample = 0;
   #eventsSinceTrim = 0;
 
-  constructor(member: Trimmable, environment: Pick<Environment, 'setTimer'>) {
+  constructor(member: Trimmable, environment: Pick<Environment, 'setTimer' | 'realNow'>) {
     this.#member = member;
     this.#detector = new IdleDetector({
       environment,
