@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
+import { allCommands } from './commands/index.ts';
 import { withProgramName } from './program-name.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -102,6 +103,13 @@ test("a message from an older member loses its 'npx', and other text stays", () 
     withProgramName(`npx coterie wrote "coterie data": see 'npx coterie status', or run: npx coterie migrate a`),
     `npx coterie wrote "coterie data": see 'coterie status', or run: coterie migrate a`,
   );
+});
+
+test('every command is rewritten, and no other text that starts with the name of the program', async () => {
+  for (const name of [...(await allCommands()).map(({ name }) => name), 'help', '--help', '--version'])
+    assert.equal(withProgramName(`see 'npx coterie ${name}'`), `see 'coterie ${name}'`);
+  for (const text of ["user 'npx coterie admin'", "directory 'npx coterie backups'", "key 'npx coterie get-all'"])
+    assert.equal(withProgramName(text), text);
 });
 
 test('only the CLI decides on npx, and only the README explains it', () => {

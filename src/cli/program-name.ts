@@ -41,8 +41,17 @@ export function programName(directory?: string): string {
   return shellLine([isOnPath('node', process.execPath) ? 'node' : process.execPath, entryPoint]);
 }
 
+/**
+ * The first word of every command. Messages also quote users' keys and paths, which must stay as they are. The commands
+ * import this module, so it cannot import their table; a test compares the two.
+ */
+const FIRST_WORDS =
+  'alarm|ask|auth|backup|call|certs|check|compact|copy|cron|del|doctor|drain|elect|etcd|get|help|incr|lab|lease|lock|' +
+  'member|migrate|protocols|put|queue|recover|replay|restore|role|run|serve|shards|sim|status|studio|txn|up|user|' +
+  'verify|watch|--help|--version';
+
 /** Members of release 0.3 and earlier write `npx coterie` in the errors that they send. */
-const SUGGESTED_PROGRAM = /(?<='|run: )(?:npx )?coterie(?= [a-z-])/g;
+const SUGGESTED_PROGRAM = new RegExp(`(?<='|run: )(?:npx )?coterie(?= (?:${FIRST_WORDS})(?![\\w/-]))`, 'g');
 
 /** Replaces `coterie` with `programName()` in each command that a message suggests. */
 export function withProgramName(message: string): string {
