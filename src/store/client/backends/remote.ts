@@ -1,4 +1,4 @@
-import { authService, type Credentials } from '../../api/auth_pb.ts';
+import { type AuthenticateResponse, authService, type Credentials } from '../../api/auth_pb.ts';
 import { isAuthFailure, isStaleToken } from '../../api/calls/status-texts.ts';
 import { clusterService, type Member, MemberListRequest, type MemberListResponse } from '../../api/cluster_pb.ts';
 import type { Method } from '../../api/codec.ts';
@@ -46,8 +46,10 @@ export function methodFor<Request extends ClientRequest>({ type }: Request): Met
 const READ_ATTEMPT_MS = 2_000;
 /** Failover timeout for lease renewals. Three members can be tried within the minimum TTL of two seconds. */
 const KEEP_ALIVE_ATTEMPT_MS = 500;
-/** Failover timeout for logins. A member may wait one second for a leader, and then queue the password for hashing. */
+/** First failover timeout for logins. A member may wait one second for a leader, and then queue the password for hashing. */
 const LOGIN_ATTEMPT_MS = 3_000;
+/** A login starts another round of attempts only if this much of its timeout remains. */
+const LOGIN_ROUND_MS_MIN = 2_000;
 /** New calls skip a member that has not responded for this long. By then, etcd would have replaced a frozen leader. */
 const SILENT_MS = 1_000;
 const CONNECT_ATTEMPT_MS = 2_000;
@@ -64,8 +66,8 @@ const NO_INCREMENT_MS = 60_000;
 
 /**
  * A backend for etcd's gRPC API, with failover. Requests go to one member until it fails, and then to the next. Each
- * member is tried at most once per call. A read fails over after any failure; a write only if it was certainly not
- * executed.
+ * member is tried at most once per call, except by a login. A read fails over after any failure; a write only if it was
+ * certainly not executed.
  */
 export class RemoteBackend implements Backend {
   readonly clock: Clock;
@@ -93,18 +95,7 @@ export class RemoteBackend implements Backend {
   ) {
     this.login =
       credentials &&
-      new Login(
-        tryingStoredForms(credentials.password, (password) =>
-          this.#tryEndpoints(
-            {
-              ...encodeCall(authService.authenticate, { ...credentials, password }),
-              isLastResort: ({ token }) => isLocalToken(token),
-            },
-            LOGIN_ATTEMPT_MS,
-            undefined,
-          ),
-        ),
-      );
+      new Login(tryingStoredForms(credentials.password, (password) => this.#logIn({ ...credentials, password })));
     this.#endpoints = addresses.map(createEndpoint);
     this.#createEndpoint = createEndpoint;
     this.#timeoutMs = timeoutMs;
@@ -236,6 +227,25 @@ export class RemoteBackend implements Backend {
 
   async close(): Promise<void> {
     for (const endpoint of this.#endpoints) endpoint.close();
+  }
+
+  /** Busy members may all need longer than the failover timeout, so each further round of attempts doubles it. */
+  async #logIn(credentials: Credentials): Promise<AuthenticateResponse> {
+    const call = {
+      ...encodeCall(authService.authenticate, credentials),
+      isLastResort: ({ token }: AuthenticateResponse) => isLocalToken(token),
+    };
+    const deadline = this.clock.now() + this.#timeoutMs;
+    for (let attemptMs = LOGIN_ATTEMPT_MS; ; attemptMs *= 2) {
+      const startMs = this.clock.now();
+      try {
+        return await this.#tryEndpoints(call, attemptMs, undefined, deadline);
+      } catch (error) {
+        const nowMs = this.clock.now();
+        const hasTimedOut = error instanceof UnavailableError && nowMs - startMs >= attemptMs;
+        if (!hasTimedOut || deadline - nowMs < LOGIN_ROUND_MS_MIN) throw error;
+      }
+    }
   }
 
   #attempt<Reply>(
