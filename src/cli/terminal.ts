@@ -2,6 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { collectLimited } from '../runtimes/host/read-limited.ts';
 import { UsageError } from './command.ts';
 import { TEXT_BYTES_MAX } from './input/files.ts';
+import { readHiddenLines } from './input/hidden-lines.ts';
 import { exactText } from './input/text-input.ts';
 import { lossyLines } from './output/lossy-lines.ts';
 
@@ -25,6 +26,8 @@ export interface Terminal {
   progress(line: string | null): void;
   /** Reads all of stdin as text. Throws above `bytesMax`, which defaults to `TEXT_BYTES_MAX`. */
   input(bytesMax?: number): Promise<string>;
+  /** Asks for one line per prompt, without echo. Resolves with null unless stdin is a terminal. */
+  askHidden?(prompts: readonly string[]): Promise<string[] | null>;
   /** Resolves on SIGINT or SIGTERM, or when the parent that forked this process exits. */
   interrupted(): Promise<void>;
   /** Sends an event to the parent over IPC, if this process was forked. */
@@ -73,6 +76,7 @@ export const processTerminal: Terminal = {
     if (process.stdin.isTTY) process.stderr.write('reading from the terminal; Ctrl-D ends the input\n');
     return exactText(await collectLimited(process.stdin, 'stdin', bytesMax, UsageError), 'stdin');
   },
+  askHidden: async (prompts) => (process.stdin.isTTY ? readHiddenLines(prompts, process.stdin, process.stderr) : null),
   interrupted: () => {
     // Under npm, SIGINT arrives twice for one Ctrl-C: from the terminal and from npm. Keep the handler installed, so
     // that the second signal does not kill the process.

@@ -171,9 +171,18 @@ function command<Request, Response>(
 
 /** Reads the password from stdin, because an argument would be visible in the process list. */
 async function withPassword(given: Arguments, terminal: Terminal): Promise<{ name: string; password: string }> {
-  const password = withoutTrailingLines(await terminal.input());
+  const { name } = named(given);
+  const typed = await terminal.askHidden?.([`Password for ${printable(name)}: `, 'Repeat the password: ']);
+  const password = typed ? confirmedPassword(typed) : withoutTrailingLines(await terminal.input());
   if (password === '') throw new UsageError("expected a password on stdin, but stdin was empty: add '< FILE'");
-  return { ...named(given), password };
+  return { name, password };
+}
+
+function confirmedPassword([password = '', repeated]: readonly string[]): string {
+  if (password.trim() === '') throw new UsageError('no password was typed; nothing was changed');
+  if (password !== repeated) throw new UsageError('the two passwords differ; nothing was changed');
+  if (password.includes('\ufffd')) throw new UsageError('the password is not valid UTF-8: set the terminal to UTF-8');
+  return password;
 }
 
 function parsePermissionType(typed: string): PermissionType {
