@@ -366,7 +366,7 @@ test('a flush that fails stops the node', async (t) => {
     onFatal: fatal.resolve,
   });
   host.deliver('keeper', { type: 'keep', key: 'a' });
-  assert.match((await fatal.promise).message, /cannot flush the storage of "keeper": .*MDB_MAP_FULL/);
+  assert.match((await fatal.promise).message, /cannot flush the storage of "keeper": (?!\w*Error:).*MDB_MAP_FULL/);
   assert.deepEqual(outputs, ['has a']);
   await host.close();
 });

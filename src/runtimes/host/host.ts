@@ -3,7 +3,7 @@ import { type Address, address, type NodeId, nodeOf, processOf } from '../../ker
 import { decode } from '../../kernel/data/decode.ts';
 import { Node, type Nursery, type Resident } from '../../kernel/node.ts';
 import type { AnyProcess, Message } from '../../kernel/process.ts';
-import { asError } from '../../kernel/realms.ts';
+import { asError, errorMessage } from '../../kernel/realms.ts';
 import type { PendingTimer } from '../../kernel/timers.ts';
 import { Activity } from './activity.ts';
 import { Alarm } from './alarm.ts';
@@ -351,7 +351,7 @@ export class Host {
   #updateIdentity(what: string, write: (directory: DataDirectory) => Promise<void>): void {
     this.#identityUpdates = this.#identityUpdates
       .then(() => (this.#data === null ? undefined : write(this.#data.directory)))
-      .catch((error) => this.#fail(new Error(`cannot store ${what}: ${String(error)}`, { cause: error })));
+      .catch((error) => this.#fail(new Error(`cannot store ${what}: ${errorMessage(error)}`, { cause: error })));
   }
 
   #resident(name: string): Resident<PendingTimer> {

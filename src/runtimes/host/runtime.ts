@@ -2,6 +2,7 @@
  * Implements the kernel's `Runtime` and `Nursery` (which supports child processes) with a real clock, write-ahead log
  * and storage engine.
  */
+
 import { randomBytes } from 'node:crypto';
 import { type Address, address } from '../../kernel/address.ts';
 import { encodeParts } from '../../kernel/data/encode.ts';
@@ -9,6 +10,7 @@ import type { Nursery, Resident, Runtime, Writing } from '../../kernel/node.ts';
 import { HeldStorage } from '../../kernel/own-storage.ts';
 import { type Message, step } from '../../kernel/process.ts';
 import { Random } from '../../kernel/random.ts';
+import { errorMessage } from '../../kernel/realms.ts';
 import { type PendingTimer, Timers } from '../../kernel/timers.ts';
 import type { Alarm } from './alarm.ts';
 import type { Dispatcher } from './dispatcher.ts';
@@ -106,6 +108,7 @@ function flushStorage(parts: RuntimeParts, resident: Resident<PendingTimer>, don
       parts.recorder?.onNode({ at: now(), node, type: 'completeFlush', storage });
       parts.dispatcher.enqueue(resident, { type: 'message', from, message: done });
     },
-    (error) => parts.onFailed(new Error(`cannot flush the storage of "${name}": ${String(error)}`, { cause: error })),
+    (error) =>
+      parts.onFailed(new Error(`cannot flush the storage of "${name}": ${errorMessage(error)}`, { cause: error })),
   );
 }

@@ -1,3 +1,4 @@
+import { errorMessage } from '../../../kernel/realms.ts';
 import { DamagedRowError } from '../../../kernel/storage.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { GroupId } from '../../api/shard.ts';
@@ -60,7 +61,10 @@ export class PageHasher {
     } catch (error) {
       if (error instanceof DamagedRowError) node.deliver(replicaName(group), { type: 'damaged', row: error.row });
       else
-        this.#onLog?.(`cannot compare its replica of group ${group}: ${error}`, { level: 'error', event: 'damaged' });
+        this.#onLog?.(`cannot compare its replica of group ${group}: ${errorMessage(error)}`, {
+          level: 'error',
+          event: 'damaged',
+        });
     }
     return null;
   }
