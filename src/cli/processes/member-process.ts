@@ -18,7 +18,8 @@ const DRAINED =
 /**
  * Large values live in buffers outside V8's heap. By default, Node 24 runs a full garbage collection for every 64 MB of
  * such external memory. This V8 flag avoids that by counting external memory towards V8's overall memory limit instead.
- * Other Node versions may not have the flag.
+ * Other Node versions may not have the flag. Call this after the imports: once a flag has changed, V8 rejects the code
+ * that other processes have put into the compile cache.
  */
 export function tuneGarbageCollector(): void {
   if (process.version.startsWith('v24.')) setFlagsFromString('--external-memory-accounted-in-global-limit');

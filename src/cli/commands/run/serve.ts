@@ -127,7 +127,6 @@ Example:
     await checkServeDirectory(given, terminal);
     const { options, client, requestReply } = await optionsOf(given, access, security);
     await checkExposure(security, client);
-    tuneGarbageCollector();
     // Imported lazily, so that other commands do not load the storage engine.
     const { startServer } = await import('../../../store/server/start.ts');
     const { serveEtcd, serveMetrics } = await import('../../../store/server/etcd.ts');
@@ -149,6 +148,7 @@ Example:
       const udp = { directory: options.directory, onFailed: failed.resolve, ...requestReply };
       listeners.push(({ member, monitor }) => serveRequestReply({ member, calls: monitor.calls, ...udp }));
     }
+    tuneGarbageCollector();
     const server = await startServer({
       ...options,
       ...recording,
