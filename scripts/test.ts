@@ -1,11 +1,11 @@
 /** `npm test`: runs test files in one pool, so that some compute while others wait. */
 import { spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
+import { COMPILE_CACHE, fillCompileCache } from './test/compile-cache.ts';
 import { DURATIONS_FILE, describeSlowest, recordDurations } from './test/durations.ts';
 import { type Selection, SUITES, type Suite, select, suiteOf } from './test/select.ts';
 
@@ -83,10 +83,10 @@ function runStaticChecks(): void {
 
 function runTests({ files, omittedLong, names, watch }: Plan): void {
   const resolver = join(import.meta.dirname, '../test/resolve-sources.cjs');
-  process.env['NODE_COMPILE_CACHE'] ??= join(tmpdir(), 'node-compile-cache');
+  process.env['NODE_COMPILE_CACHE'] = COMPILE_CACHE;
   process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} --require ${JSON.stringify(resolver)}`;
   if (files.some((file) => suiteOf(file) !== 'unit')) {
-    compile([...files, ...globSync(['src/{cli,protocols,store,runtimes}/**/*.ts', 'test/e2e/*.ts'])]);
+    fillCompileCache([...files, ...globSync(['src/{cli,protocols,store,runtimes}/**/*.ts', 'test/e2e/*.ts'])]);
   }
 
   const durations = new Map<string, number>();
@@ -121,15 +121,4 @@ function runTests({ files, omittedLong, names, watch }: Plan): void {
   // The reporter prints a round's last lines after this event.
   events.on('test:watch:drained', () => setImmediate(summarize));
   events.compose(new spec()).on('end', summarize).pipe(process.stdout);
-}
-
-/**
- * Fills the compile cache. Else each test file would load the type stripper, and so would each process that is killed
- * before it writes the cache. Node compiles all imports before it runs the first, which here ends the process.
- */
-function compile(modules: readonly string[]): void {
-  const urls = ['data:text/javascript,process.exit()', ...modules.map((file) => `./${file}`)];
-  const input = urls.map((url) => `import ${JSON.stringify(url)};`).join('\n');
-  // Errors are ignored here: a file that does not compile fails its own test.
-  spawnSync(process.execPath, ['--input-type=module'], { input });
 }

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { skipWithout } from '../tools.ts';
 
 const MAIN = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
@@ -28,7 +29,7 @@ export function temporaryDirectory(t): string {
 /** Returns a new directory with the lab's skeleton. */
 export async function skeleton(t, lab, language = 'typescript'): Promise<string> {
   const directory = temporaryDirectory(t);
-  const { code, stderr } = await coterie(['lab', 'new', lab, directory, '--lang', language]);
+  const { code, stderr } = await runRecorded(['lab', 'new', lab, directory, '--lang', language]);
   assert.equal(code, 0, stderr);
   return directory;
 }

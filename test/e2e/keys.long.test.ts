@@ -15,7 +15,7 @@ const AS_ANN = { ...ANN, timeoutMs: 60_000 };
 
 for (const version of ['this version', '0.2']) {
   test(`keys on a member of ${version}, with authentication`, async (t) => {
-    const program = version === '0.2' ? (await unpackRelease(t, 'bb9b3f3')).main : undefined;
+    const program = version === '0.2' ? (await unpackRelease('bb9b3f3')).main : undefined;
     const cluster = await TestCluster.start(1, [], program);
     t.after(() => cluster.close());
     const { endpoints } = cluster;

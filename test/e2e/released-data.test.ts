@@ -1,137 +1,30 @@
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
-import { FORMAT, FORMAT_0_2, FORMAT_0_3 } from '../../src/runtimes/host/directory/format.ts';
-import { connectNatively } from '../../src/store/client/connect.ts';
+import { FORMAT_0_3 } from '../../src/runtimes/host/directory/format.ts';
 import { connect } from '../../src/store/client/index.ts';
 import { unpack } from '../releases/archives.ts';
+import { describeKeys, ROOT, SHORT_LIVED, verifyHistory } from '../releases/contents.ts';
+
 import {
-  describeKeys,
-  ROOT,
-  SHORT_LIVED,
-  verifyHistory,
-  verifyJobs,
-  verifyLease,
-  verifyUsers,
-} from '../releases/contents.ts';
-import { verifyLaterContents } from '../releases/later-contents.ts';
-import { operatorOf } from '../releases/operator.ts';
-import { storedGroups } from '../releases/stored-groups.ts';
-import { MAIN, TestCluster } from './cluster.ts';
-import { PATIENCE_MS, until } from './until.ts';
+  OPTIONS,
+  RELEASE_0_2,
+  RELEASE_0_3,
+  readJson,
+  serve,
+  settledBoundaries,
+  testFixture,
+  testShardedStore,
+  verifyFeatures,
+  verifyStoredGroups,
+  WRITERS,
+} from './released-data.ts';
 
-/** The data names the client addresses of another run, which must not be dialled. */
-const OPTIONS = { discover: false, timeoutMs: PATIENCE_MS };
+for (const writer of WRITERS) testFixture(writer, 'one-member', 1);
+testShardedStore(RELEASE_0_3);
 
-const readJson = async (...path: string[]) => JSON.parse(await readFile(join(...path), 'utf8'));
-
-async function serve(t: TestContext, count: number, data: string): Promise<TestCluster> {
-  const cluster = await TestCluster.start(count, [], MAIN, data);
-  t.after(() => cluster.close());
-  return cluster;
-}
-
-/** Checks all but the keys and their history, and that the cluster moves to this version's format. */
-async function verifyFeatures({ endpoints, nodes }: TestCluster, format: number): Promise<void> {
-  const options = { ...OPTIONS, ...(format >= FORMAT_0_2 && ROOT) };
-  await using store = connect(endpoints, options);
-  const leases = connectNatively(endpoints, options);
-  try {
-    await verifyLease(store, leases);
-    if (format >= FORMAT_0_3) await verifyLaterContents(store, leases);
-  } finally {
-    await leases.close();
-  }
-  await verifyJobs(store);
-  if (format >= FORMAT_0_2) await verifyUsers((login) => connect(endpoints, { ...OPTIONS, ...login }));
-  await until(
-    async () => (await store.get(SHORT_LIVED)) === null || undefined,
-    () => `${SHORT_LIVED} does not expire`,
-  );
-  for (const node of nodes) {
-    await until(
-      async () => (await node.format()) === FORMAT || undefined,
-      () => `${node.name} keeps its old format`,
-    );
-  }
-}
-
-/** Checks at which step each member's groups were stopped. */
-async function verifyStoredGroups(data: string, expected: readonly string[]): Promise<void> {
-  for (const member of ['a', 'b', 'c']) {
-    const groups = await storedGroups(join(data, member));
-    const steps = groups.map(({ from, phase, prepared }) => `${from}: ${phase}, ${prepared} prepared`);
-    assert.deepEqual(steps.toSorted(), expected);
-  }
-}
-
-/** Waits until no split or merge is in progress, and returns the keys at which the shards start. */
-async function settledBoundaries({ endpoints }: TestCluster): Promise<string[]> {
-  const operator = operatorOf(endpoints);
-  const { groups } = await until(
-    async () => {
-      const overview = JSON.parse(await operator('shards --json'));
-      return overview.splits.length + overview.merges.length === 0 ? overview : undefined;
-    },
-    () => 'the splits and merges do not finish',
-  );
-  return groups.flatMap(({ shard }) => shard?.from ?? []).toSorted();
-}
-
-const RELEASES = [
-  { version: '0.2', commit: 'bb9b3f3', format: FORMAT_0_2 },
-  { version: '0.3', commit: '39c9ff22', format: FORMAT_0_3 },
-] as const;
-
-for (const { commit, format } of [{ commit: 'd408555', format: 4 } as const, ...RELEASES]) {
-  for (const [fixture, count] of [
-    ['one-member', 1],
-    ['three-members', 3],
-  ] as const) {
-    test(`the fixture ${fixture} of format ${format} opens with its keys, history, leases, jobs and crons`, async (t) => {
-      const data = await unpack(t, commit, fixture);
-      assert.equal((await readJson(data, 'a/identity.json')).format, format);
-      const expected = await readJson(data, 'expected.json');
-      const cluster = await serve(t, count, data);
-      for (const endpoint of cluster.endpoints) {
-        await using store = connect(endpoint, { ...OPTIONS, ...(format >= FORMAT_0_2 && ROOT) });
-        assert.deepEqual(await describeKeys(store), expected.keys);
-        await verifyHistory(store, expected);
-      }
-      await verifyFeatures(cluster, format);
-    });
-  }
-}
-
-for (const { version, commit, format } of RELEASES) {
-  test(`a sharded store of ${version} finishes the splits and the transaction in which it was stopped`, async (t) => {
-    const data = await unpack(t, commit, 'sharded');
-    await verifyStoredGroups(data, [
-      ': held, 1 prepared', // the first shard, which splits at e
-      ': loading, 0 prepared', // its right-hand shard, which has no range yet
-      ': settled, 0 prepared', // the group of the leases
-      'j: ceded, 0 prepared',
-      'n: settled, 0 prepared',
-      't: settled, 1 prepared',
-    ]);
-    const [expected, transfer] = [await readJson(data, 'expected.json'), await readJson(data, 'transfer.json')];
-    const cluster = await serve(t, 3, data);
-    assert.deepEqual(await settledBoundaries(cluster), ['', 'e', 'j', 'n', 't']);
-
-    await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
-    const balances = { 'bank/ann': '70', 'zoo/yak': '130' };
-    for (const [key, balance] of Object.entries(balances)) {
-      const { valueText, modRevision, version } = (await store.get(key)) ?? assert.fail(`${key} is gone`);
-      assert.deepEqual([valueText, modRevision, version], [balance, transfer.revision, 2]);
-    }
-    const isUntouched = ({ key }) => !(key in balances);
-    assert.deepEqual((await describeKeys(store)).filter(isUntouched), expected.keys.filter(isUntouched));
-    await verifyHistory(store, expected);
-    await verifyFeatures(cluster, format);
-  });
-
+for (const { version, commit, format } of [RELEASE_0_2, RELEASE_0_3]) {
   test(`a backup of ${version} is restored with its keys, leases, users, jobs and crons`, async (t) => {
     const data = await unpack(t, commit, 'backup');
     const backup = join(data, 'store.backup');

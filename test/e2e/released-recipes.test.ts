@@ -7,7 +7,7 @@ import { TestCluster } from './cluster.ts';
 import { PATIENCE_MS, until } from './until.ts';
 
 test('recipes beside a client of 0.2', async (t) => {
-  const release = await unpackRelease(t, 'bb9b3f3');
+  const release = await unpackRelease('bb9b3f3');
   const cluster = await TestCluster.start(1);
   t.after(() => cluster.close());
   await using old = release.connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });

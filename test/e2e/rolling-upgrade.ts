@@ -52,7 +52,7 @@ export function testShortRollingUpgrade(old: OldRelease): void {
 }
 
 async function upgrade(t: TestContext, { commit, format }: OldRelease, { isSharded, isLong }: Variant): Promise<void> {
-  const release = await unpackRelease(t, commit);
+  const release = await unpackRelease(commit);
   const cluster = await TestCluster.start(3, [], release.main);
   t.after(() => cluster.close());
   const { endpoints, nodes } = cluster;
@@ -140,7 +140,7 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
 
 /** A new member has no data that it could refuse, so the cluster must refuse its connections. */
 async function joinAfterUpgrade(t: TestContext, { commit }: OldRelease): Promise<void> {
-  const { main } = await unpackRelease(t, commit);
+  const { main } = await unpackRelease(commit);
   const directory = await mkdtemp(join(tmpdir(), 'coterie-upgrade-'));
   const addresses = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
   const [a, b] = ['a', 'b'].map((name, index) => {

@@ -13,7 +13,7 @@ TestNode.servesCalls = true;
 const LARGE = new Uint8Array(300_000).fill(7);
 
 test('a cluster of format 4 skips a release: it is upgraded under load, and may go back until the last member', async (t) => {
-  const { main: before } = await unpackRelease(t, 'd408555');
+  const { main: before } = await unpackRelease('d408555');
   const cluster = await TestCluster.start(3, [], before);
   t.after(() => cluster.close());
   const [a, b, c] = [cluster.node('a'), cluster.node('b'), cluster.node('c')];

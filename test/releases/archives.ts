@@ -1,10 +1,18 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtemp, rm, symlink } from 'node:fs/promises';
+import { hash } from 'node:crypto';
+import { existsSync, globSync } from 'node:fs';
+import { mkdir, mkdtemp, readFile, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { fillCompileCache } from '../../scripts/test/compile-cache.ts';
 import type { connect, op } from '../../src/store/client/index.ts';
+
+/** Below the project's root, where imports of dependencies resolve. */
+const UNPACKED = join(import.meta.dirname, '../../.tmp/releases');
+/** The modules with which a release's members and clients begin. */
+const RELEASE_MODULES = 'src/{cli/{run,start,commands/serve},store/server/{index,start,etcd},store/client/index}.ts';
 
 /** The released commits. docs/operations/upgrades.md lists their versions and formats. */
 export type Commit = 'd0d8ec7' | 'd408555' | 'bb9b3f3' | '39c9ff22';
@@ -33,11 +41,24 @@ export async function unpack(t: TestContext, commit: Commit, name: string): Prom
   return directory;
 }
 
-/** Unpacks the source of a release. It runs with this checkout's dependencies. */
-export async function unpackRelease(t: TestContext, commit: Commit): Promise<Release> {
-  const directory = await unpack(t, commit, 'source');
-  await symlink(join(import.meta.dirname, '../../node_modules'), join(directory, 'node_modules'));
-  return releaseIn(directory);
+/**
+ * Returns a release that runs with this checkout's dependencies. All tests share one copy of its source, which they must
+ * not change: the compile cache is keyed by path, and without it each process of the release takes seconds to start.
+ */
+export async function unpackRelease(commit: Commit): Promise<Release> {
+  const digest = hash('sha1', await readFile(archiveOf(commit, 'source'))).slice(0, 8);
+  const checkout = join(UNPACKED, `${commit}-${digest}`);
+  if (!existsSync(checkout)) {
+    await mkdir(UNPACKED, { recursive: true });
+    const incomplete = await mkdtemp(`${checkout}-`);
+    extract(commit, 'source', incomplete);
+    await rename(incomplete, checkout).catch(async (error) => {
+      await rm(incomplete, { recursive: true });
+      if (!existsSync(checkout)) throw error; // else another test file was faster
+    });
+  }
+  fillCompileCache(globSync(RELEASE_MODULES, { cwd: checkout }).map((file) => join(checkout, file)));
+  return releaseIn(checkout);
 }
 
 export async function releaseIn(checkout: string): Promise<Release> {
