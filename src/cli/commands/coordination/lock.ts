@@ -18,7 +18,8 @@ export const lock: Command = {
   },
   notes: `
 Exits with the command's exit code. If the lock is lost, for example because the store was unreachable for
-longer than the TTL, the command receives SIGTERM, and SIGKILL five seconds later.
+longer than the TTL, the command and all processes that it started receive SIGTERM, and SIGKILL five seconds
+later. Ctrl-C and SIGTERM end them in the same way, before the lock is released.
 
 The command gets the lock's key in $COTERIE_LOCK_KEY and its fencing token in $COTERIE_LOCK_TOKEN. A
 transaction with the condition 'if create KEY = TOKEN' writes only while the lock is held. Compatible with

@@ -42,8 +42,9 @@ value as JSON on stdin, and the job ID in $COTERIE_JOB_ID. If the command exits 
 is retried with exponential backoff until --attempts is reached. Use 'queue list' and 'queue retry' for failed
 jobs. Ctrl-C waits for running commands to finish.
 
-A command gets SIGTERM, and SIGKILL five seconds later, if its job times out or is cancelled, or when
---shutdown-timeout has passed. In the last case the job goes back to the queue.
+A command and all processes that it started get SIGTERM, and SIGKILL five seconds later, if its job times out
+or is cancelled, if the worker loses its lease, or when --shutdown-timeout has passed. In the last two cases
+the job goes back to the queue.
 
 Example:
 
@@ -66,10 +67,17 @@ Example:
       async (queue, store) => {
         await queue.counts(); // fail fast if the store is unreachable; a worker would wait for it
         using _ = reportOutages(store, given, terminal);
-        const worker = queue.work((job) => runJob(given, job, noRetryCode), options);
+        const commands = new Set<Promise<unknown>>();
+        const worker = queue.work((job) => {
+          const command = runJob(given, job, noRetryCode).finally(() => commands.delete(command));
+          commands.add(command);
+          return command;
+        }, options);
         await Promise.race([terminal.interrupted(), once(worker.signal, 'abort')]);
         const failure: unknown = worker.signal.reason;
         await worker.close(shutdownMs === undefined ? {} : { timeoutMs: shutdownMs });
+        // The worker does not wait for the handlers that it has aborted, whose processes may still need a SIGKILL.
+        await Promise.allSettled(commands);
         if (failure !== undefined) throw failure;
       },
       parseQueueOptions(given),
