@@ -80,6 +80,7 @@ export type {
 export type { CronOptions, Run } from './recipes/cron/cron.ts';
 export type { CronStatus } from './recipes/cron/cron-admin.ts';
 export type { LastRun } from './recipes/cron/cron-keys.ts';
+export type { SkippedRuns } from './recipes/cron/skipped-runs.ts';
 export type { ListOptions } from './recipes/listing.ts';
 export type { ElectOptions, Held, HoldOptions, IfAvailable, Semaphore, Term } from './recipes/lock/lock.ts';
 export type { Job } from './recipes/queue/held-job.ts';

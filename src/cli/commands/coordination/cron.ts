@@ -1,5 +1,6 @@
 import { CronError } from '../../../store/client/kv/errors.ts';
 import type { CronStatus } from '../../../store/client/recipes/cron/cron-admin.ts';
+import { describeSkipped } from '../../../store/client/recipes/cron/skipped-runs.ts';
 import type { Command } from '../../command.ts';
 import { EXIT } from '../../command.ts';
 import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
@@ -13,7 +14,8 @@ const list: Command = {
   flags: { prefix: { value: 'TEXT', help: 'List only crons whose name starts with TEXT' }, ...ENDPOINT_FLAGS },
   notes: `
 Programs create crons with store.cron(). INSTANCES is the number of live processes that run the cron. Times
-are in UTC. With --json, prints one line per cron.
+are in UTC. If a cron has skipped due times, because they were missed or passed during a run, the column
+SKIPPED shows the latest of them. With --json, prints one line per cron, with up to ten such ranges.
 
 Example:
 
@@ -22,7 +24,12 @@ Example:
   async run(given, terminal) {
     const crons = await withStore(given, terminal, (store) => store.crons({ prefix: given.text('prefix') ?? '' }));
     const header = ['NAME', 'PATTERN', 'TIME ZONE', 'INSTANCES', 'NEXT RUN', 'LAST RUN', 'OUTCOME'];
-    await printListing(given, terminal, crons, { header, toRow, whenEmpty: 'no crons' });
+    const hasSkipped = crons.some(({ skipped }) => skipped !== undefined);
+    await printListing(given, terminal, crons, {
+      header: hasSkipped ? [...header, 'SKIPPED'] : header,
+      toRow: (status) => (hasSkipped ? [...toRow(status), formatSkipped(status)] : toRow(status)),
+      whenEmpty: 'no crons',
+    });
     return EXIT.ok;
   },
 };
@@ -75,6 +82,12 @@ function toRow({ name, pattern, timeZone, instances, nextRun, lastRun, isRunning
   const ended = lastRun?.error == null ? (lastRun?.outcome ?? '-') : `${lastRun.outcome}: ${lastRun.error}`;
   const outcome = isRunning ? `${ended} (running now)` : ended;
   return [name, pattern ?? '-', timeZone ?? '-', instances, formatTime(nextRun), formatTime(lastRun?.at), outcome];
+}
+
+function formatSkipped({ skipped: [latest] = [] }: CronStatus): string {
+  if (latest === undefined) return '-';
+  const until = latest.count === 1 ? '' : ` to ${formatTime(latest.to)}`;
+  return `${describeSkipped(latest)}: ${formatTime(latest.from)}${until}`;
 }
 
 function formatTime(time: Date | null | undefined): string {

@@ -92,6 +92,19 @@ test('crons are listed, triggered and removed', async (t) => {
   for (const verb of ['trigger', 'remove']) await refused(`cron ${verb} report`, 4, /no cron/);
 });
 
+test('cron list shows skipped times', async (t) => {
+  const { store, printed } = await setUp(t);
+  const pattern = '0 0 0 1 1 * 2020-2022,2199';
+  await (await store.cron('c', pattern, assert.fail)).close();
+  await store.delete({ prefix: 'cron/c/delayed/' });
+  await store.put(`cron/c/body/${pattern} UTC`, '"2020-01-01T00:00:00.000Z"');
+  await store.put(`cron/c/delayed/2020-01-01T00:00:00.000000Z/${pattern} UTC`, '{"attempts":0}');
+  const ran = Promise.withResolvers<unknown>();
+  await using _cron = await store.cron('c', pattern, async (run) => ran.resolve(run));
+  await ran.promise;
+  assert.match(await printed('cron list'), /SKIPPED\n.* 2 missed: 2020-01-01T00:00:00Z to 2021-01-01T00:00:00Z\n$/);
+});
+
 test('with authentication, listings follow permissions, and /metrics has totals without names', async (t) => {
   const { served, printed, refused } = await setUp(t);
   const setup = [

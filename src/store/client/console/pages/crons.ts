@@ -3,6 +3,7 @@
 import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
 import { formatTime } from '../../../pages/elements.ts';
 import { type CronStatus, readCronStatus } from '../../recipes/cron/cron-admin.ts';
+import { describeSkipped } from '../../recipes/cron/skipped-runs.ts';
 import { actionButton } from '../actions.ts';
 import type { PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
@@ -23,18 +24,30 @@ export async function cronsPage(context: PageContext): Promise<View> {
       status: 403,
       main: html`<p class="empty">Your roles do not allow reading these crons. A cron needs read permission for the prefix <code>cron/NAME/</code>.</p>`,
     };
-  const rows = page.statuses.map(({ name, pattern, timeZone, nextRun, lastRun, isRunning, instances }): Content[] => [
-    [inline(name), isRunning && html` <span class="right">running</span>`],
-    [inline(pattern ?? ''), html`<div class="quiet">${(timeZone ?? '').slice(0, 64)}</div>`],
-    nextRun === null ? 'never' : formatTime(nextRun),
-    describeRun(lastRun),
-    instances === 0 ? html`<span class="wrong">none</span>` : instances,
-    actionButton(context, instances === 0 ? 'remove' : 'trigger', { name }),
-  ]);
+  const rows = page.statuses.map(
+    ({ name, pattern, timeZone, nextRun, lastRun, skipped, isRunning, instances }): Content[] => [
+      [inline(name), isRunning && html` <span class="right">running</span>`],
+      [inline(pattern ?? ''), html`<div class="quiet">${(timeZone ?? '').slice(0, 64)}</div>`],
+      nextRun === null ? 'never' : formatTime(nextRun),
+      describeRun(lastRun),
+      describeLatestSkipped(skipped),
+      instances === 0 ? html`<span class="wrong">none</span>` : instances,
+      actionButton(context, instances === 0 ? 'remove' : 'trigger', { name }),
+    ],
+  );
   return {
     ...frame,
-    main: [table(['Cron', 'Schedule', 'Next run', 'Last run', 'Instances', ''], rows, 'No crons.'), page.pager],
+    main: [
+      table(['Cron', 'Schedule', 'Next run', 'Last run', 'Skipped', 'Instances', ''], rows, 'No crons.'),
+      page.pager,
+    ],
   };
+}
+
+function describeLatestSkipped([latest]: CronStatus['skipped'] = []): Content {
+  if (latest === undefined) return html`<span class="quiet">none</span>`;
+  return html`<span class="wrong">${describeSkipped(latest)}</span>
+<div class="quiet">${formatTime(latest.from)}${latest.count !== 1 && html` to ${formatTime(latest.to)}`}</div>`;
 }
 
 function describeRun(run: CronStatus['lastRun']): Content {

@@ -8,8 +8,9 @@ import { keysRead } from '../../kv/results.ts';
 import { warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { distinctMicros, sortableTimestamp } from '../names.ts';
 import { JobState } from '../queue/job-keys.ts';
-import { CronKeys, type LastRun, newTriggerId, parseBody, parseLastRun, parseScheduleId } from './cron-keys.ts';
-import { nextRunOf } from './cron-schedule.ts';
+import { CronKeys, type LastRun, newTriggerId, parseBody, parseLastRun, parseSkipped } from './cron-keys.ts';
+import { parseScheduleId, timesOf } from './cron-pattern.ts';
+import type { SkippedRuns } from './skipped-runs.ts';
 
 /** A cron as returned by `Store.crons`. */
 export interface CronStatus {
@@ -27,6 +28,8 @@ export interface CronStatus {
   readonly nextRun: Date | null;
   /** Null until a run has ended. Instances of Coterie 0.2 do not record their runs. */
   readonly lastRun: LastRun | null;
+  /** The latest ten ranges of due times that did not run, newest first. Absent if none is recorded. */
+  readonly skipped?: readonly SkippedRuns[];
   /** Whether a live instance is executing a run. */
   readonly isRunning: boolean;
   /** Number of live processes that run this cron. One that crashed counts until its `ttlSeconds` have passed. */
@@ -42,15 +45,16 @@ export async function readCronStatus(
   name: string,
   options: ReadOptions,
 ): Promise<CronStatus | null> {
-  const { jobs, lastRun: lastRunKey } = new CronKeys(name);
+  const { jobs, lastRun: lastRunKey, skipped: skippedKey } = new CronKeys(name);
   const success = [
     op.get({ prefix: jobs.body('') }, { limit: JOBS_MAX }),
     op.get({ prefix: jobs.worker() }),
     op.get(jobs.stateKeys('active'), { limit: JOBS_MAX, keysOnly: true }),
     op.get(lastRunKey),
+    op.get(skippedKey),
   ];
   const { results } = await store.commit({ success }, options);
-  const [bodies = [], leased = [], active = [], [last] = []] = results.map(keysRead);
+  const [bodies = [], leased = [], active = [], [last] = [], [ranges] = []] = results.map(keysRead);
   const workers = leased.filter(({ lease }) => lease !== 0n);
   const dedications = workers.map(({ valueText }) => valueText);
   const runningIds = workers.flatMap((worker) => {
@@ -74,15 +78,19 @@ export async function readCronStatus(
   const nextRuns = followed.flatMap(({ id, due }) => {
     const isRetried = lastRun?.isTriggered === false && lastRun.at.getTime() === due.getTime();
     if (!isRetried && !runningIds.includes(id)) return [due.getTime()];
-    return nextRunOf(id, Math.max(due.getTime(), store.clock.date().getTime())) ?? [];
+    return timesOf(id)(Math.max(due.getTime(), store.clock.date().getTime())) ?? [];
   });
   const schedule = parseScheduleId(followed[0]?.id ?? dedications[0] ?? '');
+  const skipped = parseSkipped(ranges).map(
+    ({ fromMs, toMs, count, reason }): SkippedRuns => ({ from: new Date(fromMs), to: new Date(toMs), count, reason }),
+  );
   return {
     name,
     pattern: schedule?.pattern ?? null,
     timeZone: schedule?.timeZone ?? null,
     nextRun: nextRuns.length === 0 ? null : new Date(Math.min(...nextRuns)),
     lastRun,
+    ...(skipped.length > 0 && { skipped }),
     isRunning: runningIds.length > 0,
     instances: workers.length,
   };

@@ -5,6 +5,7 @@ import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
 import { distinctMicros, keyPrefix } from '../names.ts';
 import { JobKeys } from '../queue/job-keys.ts';
+import { SKIPPED_RANGES_MAX, type SkippedRange, skippedRangesV1 } from './skipped-runs.ts';
 
 /** How the latest attempt at a run ended. */
 export interface LastRun {
@@ -38,9 +39,11 @@ const TRIGGER = 'trigger-';
  * The key layout of a cron, below `cron/NAME/`. It is that of a queue (see `JobKeys`), plus:
  *
  *     claims/TIME          the id of the schedule that executes the run at TIME
+ *     claims/skipped       the latest due times that did not run
  *     _last-run            how the latest attempt ended
  *
- * Both sort before `delayed/`, because workers of version 0.2 parse every key from there to `workers/` as a state key.
+ * They sort before `delayed/`, because workers of version 0.2 parse every key from there to `workers/` as a state key.
+ * Version 0.3 never reads `claims/skipped`, and deletes it only when it removes the cron.
  *
  * A job is a schedule, whose id is `PATTERN ZONE`, or a triggered run, whose id is `trigger-RANDOM`. Its body is the
  * time of its run.
@@ -48,13 +51,20 @@ const TRIGGER = 'trigger-';
 export class CronKeys {
   readonly jobs: JobKeys;
   readonly claims: string;
+  readonly skipped: string;
   readonly lastRun: string;
 
   constructor(name: string) {
     const prefix = keyPrefix('cron', name);
     this.jobs = new JobKeys(prefix);
     this.claims = `${prefix}claims/`;
+    this.skipped = `${this.claims}skipped`;
     this.lastRun = `${prefix}_last-run`;
+  }
+
+  putSkipped(ranges: readonly SkippedRange[]): PutRequest {
+    const newest = ranges.toSorted((a, b) => b.toMs - a.toMs).slice(0, SKIPPED_RANGES_MAX);
+    return op.put(this.skipped, JSON.stringify(skippedRangesV1.save(newest)));
   }
 
   putLastRun({ at, finishedAt, ...rest }: LastRun): PutRequest {
@@ -77,10 +87,10 @@ export function parseBody(kv: KeyValue): Date | null {
   return typeof stored === 'string' && !Number.isNaN(Date.parse(stored)) ? new Date(stored) : null;
 }
 
-/** Returns null if `id` is not the id of a schedule. */
-export function parseScheduleId(id: string): { readonly pattern: string; readonly timeZone: string } | null {
-  const space = id.lastIndexOf(' ');
-  return space < 0 ? null : { pattern: id.slice(0, space), timeZone: id.slice(space + 1) };
+/** Returns no ranges if the key is absent or holds anything else. */
+export function parseSkipped(kv: KeyValue | undefined): readonly SkippedRange[] {
+  const stored = kv && jsonOrNull(kv);
+  return skippedRangesV1.check(stored, 'ignore') === null ? skippedRangesV1.load(stored) : [];
 }
 
 export function newTriggerId(clock: Clock): string {

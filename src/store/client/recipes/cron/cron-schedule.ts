@@ -7,6 +7,8 @@
  *
  * - Before a run, the worker claims the due time by creating the key `claims/TIME`. If several schedules are due at the
  *   same time, only one of them runs.
+ * - If several due times have passed, the worker claims the latest. The same transaction stores that time in the body,
+ *   so that a retry by any version has the same time, and records the earlier times as skipped.
  * - Runs do not overlap: a worker waits for runs that live workers claimed earlier.
  * - When a schedule with no live worker is due, a worker of another schedule takes it. That worker runs it only if its
  *   own pattern also matches the time, and deletes the abandoned schedule either way.
@@ -16,9 +18,8 @@
  *
  * Workers of version 0.2 write no claims, and delete any schedule other than their own when it is due.
  */
-import { Cron } from 'croner';
 import type { Operation } from '../../../api/kv_pb.ts';
-import { InvalidArgumentError, RefusedError } from '../../kv/errors.ts';
+import { RefusedError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
@@ -28,17 +29,29 @@ import type { CompletionPolicy, Job } from '../queue/held-job.ts';
 import type { JobFailure } from '../queue/job-failure.ts';
 import { backoff, type JobKeys, type JobProgress, type StateKey } from '../queue/job-keys.ts';
 import { retryTransient } from '../retry.ts';
-import { CronKeys, isTrigger, type LastRun, parseScheduleId } from './cron-keys.ts';
+import { CronKeys, isTrigger, type LastRun, parseSkipped } from './cron-keys.ts';
+import { isDue, latestTime, type NextTime, parsePattern, SECOND_MS, timesOf } from './cron-pattern.ts';
+import { includesTime, type SkippedRange, skippedRanges } from './skipped-runs.ts';
 
 const ATTEMPTS = 5;
 const BACKOFF_MS = 1_000;
 const RECREATE_PAUSE_MS = 100;
 const OVERLAP_POLL_MS = 100;
-/** Patterns have a resolution of one second. */
-const SECOND_MS = 1_000;
 
-/** Returns the first due time after a given time, or null if there is none. */
-type NextTime = (afterMs: number) => number | null;
+/** What a worker has decided to do with the job that it holds. */
+interface Admission {
+  /** The job's fencing token. */
+  readonly token: number;
+  /** A run is `late` after its starting deadline, and `unclaimed` if it is not this schedule's to execute. */
+  readonly verdict: 'run' | 'late' | 'unclaimed';
+  /** The time of the run. It is later than the job's value if due times were missed. */
+  readonly atMs: number;
+  readonly decidedAtMs: number;
+  /** The record of skipped times. Runs do not overlap, so no other worker changes it before this job ends. */
+  readonly skipped: readonly SkippedRange[];
+  /** The times that had been claimed for other runs, in ascending order. */
+  readonly claimedMs: readonly number[];
+}
 
 /** A stored schedule's due time, as read at a revision. */
 export interface DueTime {
@@ -53,8 +66,8 @@ export class CronSchedule implements CompletionPolicy {
   readonly #store: KeyValueStore;
   readonly #cronKeys: CronKeys;
   readonly #nextTime: NextTime;
-  /** The jobs that this worker holds but does not run, by fencing token, with the reason. */
-  readonly #skipped: Map<number, 'late' | 'unclaimed'> = new Map();
+  /** The decision on the latest job. A cron's worker holds one job at a time. */
+  #admission: Admission | null = null;
 
   /** @throws InvalidArgumentError */
   constructor(store: KeyValueStore, name: string, pattern: string, timeZone: string) {
@@ -92,7 +105,7 @@ export class CronSchedule implements CompletionPolicy {
     const { clock } = this.#store;
     for (let pending = first; pending !== null; ) {
       const dueMs = await this.#untilDeleted(pending, signal);
-      if (this.#nextTime(dueMs) === null) return;
+      if (this.#nextTime(Math.max(dueMs, this.#nowMs())) === null) return;
       await clock.wait(RECREATE_PAUSE_MS, signal);
       pending = await retryTransient(clock, signal, () => this.create(dueMs - SECOND_MS));
     }
@@ -135,24 +148,50 @@ export class CronSchedule implements CompletionPolicy {
    * @param lateMs  how long after its due time a scheduled run may start
    */
   async admit(job: Job<string>, lateMs: number): Promise<boolean> {
-    const isLate = !isTrigger(job.id) && job.attempt === 1 && this.#nowMs() - Date.parse(job.value) > lateMs;
-    if (!isLate && (await this.#claimRun(job))) return true;
-    this.#skipped.set(job.token, isLate && job.id === this.id ? 'late' : 'unclaimed');
-    return false;
-  }
-
-  /**
-   * Claims the right to execute the run at the job's due time, so that no other schedule of this cron runs at that time
-   * too.
-   */
-  async #claimRun(job: Job<string>): Promise<boolean> {
-    const dueMs = Date.parse(job.value);
-    if (job.id !== this.id && !isTrigger(job.id) && !isDue(this.#nextTime, dueMs)) return false;
     const { clock } = this.#store;
+    if (this.#chooseTime(job, Date.parse(job.value)) === null) {
+      const nowMs = this.#nowMs();
+      this.#admission = {
+        token: job.token,
+        verdict: 'unclaimed',
+        atMs: nowMs,
+        decidedAtMs: nowMs,
+        skipped: [],
+        claimedMs: [],
+      };
+      return false;
+    }
     while (await retryTransient(clock, job.signal, () => this.#isEarlierRunActive(job))) {
       await clock.wait(OVERLAP_POLL_MS, job.signal);
     }
-    return isTrigger(job.id) || retryTransient(clock, job.signal, () => this.#tryClaim(job, dueMs));
+    if (isTrigger(job.id)) return true;
+    this.#admission = await retryTransient(clock, job.signal, () => this.#claimRun(job, lateMs));
+    return this.#admission.verdict === 'run';
+  }
+
+  /** Returns the time of the job's run. */
+  timeOf(job: Job<string>): Date {
+    return new Date(this.#admissionOf(job.token)?.atMs ?? job.value);
+  }
+
+  #admissionOf(token: number): Admission | null {
+    return this.#admission?.token === token ? this.#admission : null;
+  }
+
+  /**
+   * Returns the time to run for a job that has been due since `dueMs`. A retry keeps its time. Returns null for an
+   * abandoned schedule whose time does not match this worker's pattern.
+   */
+  #chooseTime({ id, attempt }: Job<string>, dueMs: number): number | null {
+    if (isTrigger(id)) return dueMs;
+    const untilMs = attempt === 1 ? this.#nowMs() : dueMs;
+    const ownMs = latestTime(this.#nextTime, dueMs, untilMs);
+    if (id === this.id) return ownMs;
+    const abandoned = timesOf(id);
+    const isShared = (atMs: number): boolean =>
+      isDue(this.#nextTime, atMs) && (atMs === dueMs || isDue(abandoned, atMs));
+    const shared = [dueMs, ownMs, latestTime(abandoned, dueMs, untilMs)].filter(isShared);
+    return shared.length === 0 ? null : Math.max(...shared);
   }
 
   async #isEarlierRunActive(job: Job<string>): Promise<boolean> {
@@ -166,21 +205,69 @@ export class CronSchedule implements CompletionPolicy {
       .some(({ revision, ownerOrTime: owner }) => revision < job.token && isAlive(owner));
   }
 
-  async #tryClaim(job: Job<string>, dueMs: number): Promise<boolean> {
-    const key = this.#claim(dueMs);
+  /** Chooses the time of the run and claims it, so that no other schedule of this cron runs at that time too. */
+  async #claimRun(job: Job<string>, lateMs: number): Promise<Admission> {
+    const cronKeys = this.#cronKeys;
+    const bodyKey = this.keys.body(job.id);
     const { results } = await this.#store.commit({
-      success: [op.get(key), op.get({ prefix: this.keys.body('') }), op.get({ prefix: this.keys.worker() })],
+      success: [
+        op.get({ from: this.#claim(Date.parse(job.value)), to: cronKeys.skipped }),
+        op.get(cronKeys.skipped),
+        op.get({ prefix: this.keys.body('') }),
+        op.get({ prefix: this.keys.worker() }),
+      ],
     });
-    const [[claim] = [], schedules = [], workers = []] = results.map(keysRead);
-    if (claim !== undefined) return claim.valueText === job.id;
-    if (job.id === this.id && schedules.some((other) => this.#runsWithoutClaim(other, dueMs, workers))) return false;
+    const [claims = [], [record] = [], schedules = [], workers = []] = results.map(keysRead);
+    // The body is newer than the job's value if an earlier call has committed, and its response was lost.
+    const body = schedules.find(({ keyText }) => keyText === bodyKey);
+    const dueMs = body === undefined ? Date.parse(job.value) : parseDueMs(body.valueText);
+    const atMs = this.#chooseTime(job, dueMs) ?? dueMs;
+    const claimedMs = claims
+      .filter(({ keyText, valueText }) => keyText !== this.#claim(dueMs) || valueText !== job.id)
+      .map(({ keyText }) => Date.parse(keyText.slice(cronKeys.claims.length)));
+    const claim = claims.find(({ keyText }) => keyText === this.#claim(atMs));
+    // While this schedule was deleted, another may have passed the time and already deleted its claim.
+    const hasPassed = (other: KeyValue): boolean =>
+      other.keyText > this.#claim(atMs) &&
+      other.createRevision < (body?.createRevision ?? 0) &&
+      isDue(timesOf(other.valueText), atMs);
+    const isTaken =
+      claim === undefined
+        ? claims.some(hasPassed) ||
+          (job.id === this.id && schedules.some((other) => this.#runsWithoutClaim(other, atMs, workers)))
+        : claimedMs.includes(atMs);
+    const isLate = job.attempt === 1 && this.#nowMs() - atMs > lateMs;
+    const verdict = isTaken ? 'unclaimed' : isLate ? 'late' : 'run';
+
+    const toMs = verdict === 'late' ? atMs : atMs - 1;
+    const missed = skippedRanges({ schedule: job.id, reason: 'missed', fromMs: dueMs, toMs }, claimedMs);
+    const recorded = parseSkipped(record);
+    // During a deploy, this schedule may run a time that another has skipped.
+    const isRevised = verdict === 'run' && recorded.some((range) => includesTime(range, atMs));
+    const revise = (range: SkippedRange) => (includesTime(range, atMs) ? skippedRanges(range, [atMs]) : [range]);
+    const skipped = [...missed, ...(isRevised ? recorded.flatMap(revise) : recorded)];
+    const admission: Admission = { token: job.token, verdict, atMs, decidedAtMs: this.#nowMs(), skipped, claimedMs };
+    // Without a run, the record is written in the transaction that advances the schedule.
+    if (verdict !== 'run') return admission;
+
     const earliestMs = Math.min(dueMs, ...schedules.map(({ valueText }) => parseDueMs(valueText)));
     const claimed = await this.#store.commit({
-      compares: [job.holds, compare.version(key).equals(0)],
-      success: [op.delete({ from: this.#cronKeys.claims, to: this.#claim(earliestMs) }), op.put(key, job.id)],
-      failure: [op.get(key)],
+      compares: [
+        job.holds,
+        compare.modRevision(bodyKey).equals(body?.modRevision ?? 0),
+        compare.version(this.#claim(atMs)).equals(claim?.version ?? 0),
+      ],
+      success: [
+        op.delete({ from: cronKeys.claims, to: this.#claim(earliestMs) }),
+        op.put(this.#claim(atMs), job.id),
+        ...(atMs === dueMs ? [] : [this.#putBody(job.id, atMs)]),
+        ...(missed.length > 0 || isRevised ? [cronKeys.putSkipped(skipped)] : []),
+      ],
+      failure: [op.get(job.holds.key)],
     });
-    return claimed.succeeded || keysRead(claimed.results[0])[0]?.valueText === job.id;
+    if (claimed.succeeded) return { ...admission, decidedAtMs: this.#nowMs() };
+    const isHeld = keysRead(claimed.results[0])[0]?.createRevision === job.token;
+    return isHeld ? this.#claimRun(job, lateMs) : { ...admission, verdict: 'unclaimed' };
   }
 
   /**
@@ -190,29 +277,33 @@ export class CronSchedule implements CompletionPolicy {
   #runsWithoutClaim(schedule: KeyValue, dueMs: number, workers: readonly KeyValue[]): boolean {
     const id = schedule.keyText.slice(this.keys.body('').length);
     const dedications = workers.map(({ valueText }) => valueText);
-    if (id === this.id || dedications.includes(id) || !isDue(parseId(id), dueMs)) return false;
+    if (id === this.id || dedications.includes(id) || !isDue(timesOf(id), dueMs)) return false;
     const hasRun = schedule.version > 1;
     return parseDueMs(schedule.valueText) > dueMs ? hasRun : dedications.includes('');
   }
 
   done(job: StateKey, body: string): Operation[] {
-    const skipped = this.#skipped.get(job.revision);
-    this.#skipped.delete(job.revision);
-    const advance = this.#advance(job.id, body, { attempts: 0 });
-    if (skipped === 'unclaimed') return advance;
-    return [...advance, this.#record(job, body, skipped === 'late' ? 'skipped' : 'completed', null)];
+    const verdict = this.#admissionOf(job.revision)?.verdict ?? 'run';
+    const advance = this.#advance(job, body, { attempts: 0 });
+    if (verdict === 'unclaimed' || (verdict === 'late' && job.id !== this.id)) return advance;
+    return [...advance, this.#record(job, body, verdict === 'late' ? 'skipped' : 'completed', null)];
   }
 
   failed(job: StateKey, body: string, failure: JobFailure, isFinal: boolean): Operation[] {
     const { id, progress } = job;
     const record = this.#record(job, body, 'failed', failure.error);
-    if (isFinal) return [...this.#advance(id, body, { attempts: 0, ...failure }), record];
+    if (isFinal) return [...this.#advance(job, body, { attempts: 0, ...failure }), record];
     return [this.#delayUntil(this.#nowMs() + backoff(BACKOFF_MS, progress), id, { ...progress, ...failure }), record];
   }
 
-  #record({ id, progress }: StateKey, body: string, outcome: LastRun['outcome'], error: string | null): Operation {
+  #record(
+    { id, progress, revision }: StateKey,
+    body: string,
+    outcome: LastRun['outcome'],
+    error: string | null,
+  ): Operation {
     return this.#cronKeys.putLastRun({
-      at: new Date(parseDueMs(body)),
+      at: new Date(this.#admissionOf(revision)?.atMs ?? parseDueMs(body)),
       finishedAt: this.#store.clock.date(),
       outcome,
       error,
@@ -222,19 +313,41 @@ export class CronSchedule implements CompletionPolicy {
   }
 
   /**
-   * Returns the operations to commit after a run. If `id` is this worker's own schedule, they move it to its next
-   * future due time. Otherwise it is an abandoned schedule or a triggered run, and they delete it.
+   * Returns the operations to commit after a run. They move this worker's own schedule to its next due time, and delete
+   * an abandoned schedule or a triggered run.
+   *
+   * If the latest due time passed while the handler was executing, all times so far are skipped. If it passed earlier,
+   * as in an outage before a retry, the schedule stays overdue, so that the time is made up.
    */
-  #advance(id: string, body: string, progress: JobProgress): Operation[] {
-    const dueMs = id === this.id ? this.#nextTime(Math.max(parseDueMs(body), this.#nowMs())) : null;
-    return dueMs === null ? [op.delete(this.keys.body(id))] : this.#scheduleAt(dueMs, progress);
+  #advance({ id, revision }: StateKey, body: string, progress: JobProgress): Operation[] {
+    const admission = this.#admissionOf(revision);
+    const operations: Operation[] = [];
+    let afterMs = admission?.atMs ?? parseDueMs(body);
+    if (admission?.verdict === 'run') {
+      const { atMs, decidedAtMs, skipped, claimedMs } = admission;
+      const toMs = id === this.id ? latestTime(this.#nextTime, atMs, this.#nowMs()) : atMs;
+      const startMs = Math.max(atMs, decidedAtMs);
+      if (toMs > startMs) {
+        const ranges = [
+          ...skippedRanges({ schedule: id, reason: 'overlap', fromMs: startMs + 1, toMs }, claimedMs),
+          ...skippedRanges({ schedule: id, reason: 'missed', fromMs: atMs + 1, toMs: startMs }, claimedMs),
+        ];
+        operations.push(this.#cronKeys.putSkipped([...ranges, ...skipped]));
+        afterMs = toMs;
+      }
+    } else if (admission !== null && admission.skipped.length > 0) {
+      operations.push(this.#cronKeys.putSkipped(admission.skipped));
+    }
+    const dueMs = id === this.id ? this.#nextTime(afterMs) : null;
+    return [...operations, ...(dueMs === null ? [op.delete(this.keys.body(id))] : this.#scheduleAt(dueMs, progress))];
   }
 
   #scheduleAt(dueMs: number, progress: JobProgress): Operation[] {
-    return [
-      op.put(this.keys.body(this.id), JSON.stringify(new Date(dueMs))),
-      this.#delayUntil(dueMs, this.id, progress),
-    ];
+    return [this.#putBody(this.id, dueMs), this.#delayUntil(dueMs, this.id, progress)];
+  }
+
+  #putBody(id: string, dueMs: number): Operation {
+    return op.put(this.keys.body(id), JSON.stringify(new Date(dueMs)));
   }
 
   #delayUntil(atMs: number, id: string, progress: JobProgress): Operation {
@@ -250,40 +363,6 @@ export class CronSchedule implements CompletionPolicy {
   }
 }
 
-/** Returns the first due time of the schedule `id` after a given time, or null if there is none. */
-export function nextRunOf(id: string, afterMs: number): number | null {
-  return parseId(id)(afterMs);
-}
-
 function parseDueMs(body: string): number {
   return Date.parse(JSON.parse(body));
-}
-
-function isDue(nextTime: NextTime, atMs: number): boolean {
-  return nextTime(atMs - SECOND_MS) === atMs;
-}
-
-/**
- * Parses a schedule's id (pattern and time zone) into a function that returns its next due time. If this version cannot
- * parse the id, the schedule is never due.
- */
-function parseId(id: string): NextTime {
-  const schedule = parseScheduleId(id);
-  try {
-    return schedule === null ? () => null : parsePattern(schedule.pattern, schedule.timeZone);
-  } catch {
-    return () => null;
-  }
-}
-
-function parsePattern(pattern: string, timeZone: string): NextTime {
-  try {
-    const times = new Cron(pattern, { timezone: timeZone });
-    times.nextRun(new Date(0));
-    return (afterMs) => times.nextRun(new Date(afterMs))?.getTime() ?? null;
-  } catch (error) {
-    throw new InvalidArgumentError(
-      `invalid cron pattern '${pattern}' or time zone '${timeZone}': ${(error as Error).message}`,
-    );
-  }
 }

@@ -15,7 +15,7 @@ export interface CronOptions {
   readonly timeZone?: string;
   /**
    * Skips a run that cannot start within this many seconds of its scheduled time, for example because all instances
-   * were down. Default: no deadline. After an outage, one run is made up, however many were missed.
+   * were down. Default: no deadline. After an outage, only the latest due time is made up.
    */
   readonly startingDeadlineSeconds?: number;
   /**
@@ -70,9 +70,9 @@ export async function cron(
     completion: schedule,
     dedicatedTo: schedule.id,
     async handler(job) {
-      if (await inBackground(() => schedule.admit(job, lateMs))) await work(toRun(job));
+      if (await inBackground(() => schedule.admit(job, lateMs))) await work(toRun(job, schedule));
     },
-    onError: onError && ((error, job) => onError(error, job && toRun(job))),
+    onError: onError && ((error, job) => onError(error, job && toRun(job, schedule))),
     background: (signal) => schedule.keepScheduled(pending, signal),
   });
   // From here on the caller expects `crons`, `triggerCron` and `removeCron` to see this instance. The worker keeps
@@ -84,9 +84,9 @@ export async function cron(
   return worker;
 }
 
-function toRun(job: Job<string>): Run & { toJSON(): object } {
+function toRun(job: Job<string>, schedule: CronSchedule): Run & { toJSON(): object } {
   const { attempt, signal, holds, token } = job;
-  const at = new Date(job.value);
+  const at = schedule.timeOf(job);
   const done: Run['done'] = (...operations) => job.done(...operations);
   return { at, attempt, signal, holds, token, done, toJSON: () => ({ at, attempt, token }) };
 }
