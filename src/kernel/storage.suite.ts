@@ -18,7 +18,7 @@ export interface StorageUnderTest {
 type Make = () => Promise<StorageUnderTest>;
 
 /** The conformance suite for implementations of `Storage`. */
-export function storageSuite(name: string, make: Make): void {
+export function storageSuite(name: string, make: Make, modelRuns = 60): void {
   const check = (claim: string, body: (subject: StorageUnderTest) => Promise<void> | void): void => {
     test(`${name}: ${claim}`, async () => {
       const subject = await make();
@@ -176,7 +176,7 @@ export function storageSuite(name: string, make: Make): void {
   test(`${name}: any run of operations leaves what a plain model says`, async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(operation, { maxLength: 60 }), (operations) => runBeside(make, operations)),
-      { numRuns: 60 },
+      { numRuns: modelRuns },
     );
   });
 }

@@ -102,7 +102,9 @@ async function printsWhatItSays(example: string): Promise<void> {
     await writeFile(join(cwd, 'example.mts'), code);
     const { stdout, stderr } = await execute(process.execPath, ['example.mts'], { cwd });
     const said = example.match(/(?<=console\.log.*\/\/ ).*/g) ?? [];
-    assert.deepEqual([stdout.trim().replaceAll('\n', ', '), stderr], [said.join(', '), '']);
+    // node-cron warns if a busy machine makes it late for a second, and then runs the task in the next.
+    const complaints = stderr.replaceAll(/^.*\[NODE-CRON\].* missed execution at .*\n/gm, '');
+    assert.deepEqual([stdout.trim().replaceAll('\n', ', '), complaints], [said.join(', '), '']);
   } finally {
     await rm(cwd, { recursive: true });
   }

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { seedCount } from '../../../../test/seeds.ts';
 import type { KeyOrder } from '../../../kernel/data/sorted-map.ts';
 import { storageSuite } from '../../../kernel/storage.suite.ts';
 import { MAX_KEY } from '../../../kernel/storage.ts';
@@ -12,26 +13,33 @@ import { currentEnvironment } from './compaction.ts';
 import { LmdbEngine } from './engine.ts';
 import { type LmdbStorage, STORAGE_KEY_BYTES_MAX } from './storage.ts';
 
+/** Each run starts a writer thread, and another after each crash. */
+const MODEL_RUNS = seedCount(15, 60);
+
 for (const name of ['kv', '#255'])
-  storageSuite(`'${name}' in LMDB`, async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'coterie-lmdb-'));
-    let engine = LmdbEngine.open(directory);
-    let storage = engine.storage(name);
-    return {
-      storage,
-      flush: () => storage.flush(),
-      crash: async () => {
-        await engine.close();
-        engine = LmdbEngine.open(directory);
-        storage = engine.storage(name);
-        return storage;
-      },
-      close: async () => {
-        await engine.close();
-        await rm(directory, { recursive: true });
-      },
-    };
-  });
+  storageSuite(
+    `'${name}' in LMDB`,
+    async () => {
+      const directory = await mkdtemp(join(tmpdir(), 'coterie-lmdb-'));
+      let engine = LmdbEngine.open(directory);
+      let storage = engine.storage(name);
+      return {
+        storage,
+        flush: () => storage.flush(),
+        crash: async () => {
+          await engine.close();
+          engine = LmdbEngine.open(directory);
+          storage = engine.storage(name);
+          return storage;
+        },
+        close: async () => {
+          await engine.close();
+          await rm(directory, { recursive: true });
+        },
+      };
+    },
+    MODEL_RUNS,
+  );
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 const content = (storage: LmdbStorage): [string, number[]][] =>
