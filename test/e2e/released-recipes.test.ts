@@ -43,8 +43,10 @@ test('recipes beside a client of 0.2', async (t) => {
         { priority: 1, delayMs: 20 },
       ];
       const ids = await queue.addMany(kinds.map((kind, value) => ({ value, ...kind })));
-      for (const id of ids) assert.equal(await queue.result(id), undefined);
-      for (const id of ids) assert.deepEqual(await queue.get(id), { id, state: 'completed' });
+      // Only the deduplication record of a chosen id shows that a worker of 0.2 has completed a job.
+      const outcomes = await Promise.all(ids.map((id) => queue.result(id).catch(({ code }) => code)));
+      assert.deepEqual(outcomes, Array(5).fill('jobNotFound').with(1, undefined));
+      assert.deepEqual(await queue.get('named'), { id: 'named', state: 'completed' });
       const failing = await queue.add('fails', { priority: 3 });
       await assert.rejects(queue.result(failing), { code: 'jobFailed', message: /no luck/ });
       assert.partialDeepStrictEqual(await queue.get(failing), { state: 'failed', attempts: 2, priority: 3 });
@@ -70,7 +72,10 @@ test('recipes beside a client of 0.2', async (t) => {
     await using _newWorker = ours.work(handler(1, op.put), { ttlSeconds: 60 });
     const ids = [];
     for (let n = 0; n < 6; n += 1) {
-      ids.push(await theirs.add(`old ${n}`, { id: `old-${n}` }), await ours.add(`new ${n}`, { priority: n - 3 }));
+      ids.push(
+        await theirs.add(`old ${n}`, { id: `old-${n}` }),
+        await ours.add(`new ${n}`, { id: `new-${n}`, priority: n - 3 }),
+      );
     }
     await Promise.all(ids.map((id) => ours.result(id)));
     const versions = (await Array.fromAsync(store.range({ prefix: 'shared/' }))).map(({ version }) => version);

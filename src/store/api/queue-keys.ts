@@ -22,12 +22,15 @@ export function nameIn(kind: 'cron' | 'queue', key: string): string | null {
   }
 }
 
-/** The keys of one queue that both sides know. The client's `JobKeys` adds the others, and describes them all. */
+/** The keys of one queue that both sides know. The client's `JobKeys` adds the others. */
 export class QueueKeys {
   protected readonly prefix: string;
+  /** The prefix of the state keys that workers of 0.2 and 0.3 must not see. */
+  protected readonly newer: string;
 
   constructor(prefix: string) {
     this.prefix = prefix;
+    this.newer = `${prefix}x/`;
   }
 
   body(id: string): string {
@@ -47,17 +50,59 @@ export class QueueKeys {
     return `${this.prefix}control/paused`;
   }
 
-  /** Selects the state keys of one state, optionally only those of one worker or time. */
-  stateKeys(state: JobState, ownerOrTime?: string): { readonly prefix: string } {
-    return { prefix: `${this.prefix}${state}/${ownerOrTime === undefined ? '' : `${ownerOrTime}/`}` };
+  /** The version of `TOTALS/KIND/N` is the number of times that N jobs of that kind have ended together. */
+  get totals(): string {
+    return `${this.prefix}_totals/`;
+  }
+
+  /** Selects the state keys of one state that all releases know, optionally only those of one worker. A cron has no others. */
+  stateKeys(state: JobState, worker?: string): Prefix {
+    return { prefix: `${this.prefix}${state}/${worker === undefined ? '' : `${worker}/`}` };
+  }
+
+  /** Selects all state keys of one state, optionally only those of one worker. The ranges are in key order. */
+  stateRanges(state: JobState, worker?: string): Prefix[] {
+    const { prefix } = this.stateKeys(state, worker);
+    const blocked = state === 'waiting' ? [{ prefix: `${this.newer}blocked/` }] : [];
+    return [{ prefix }, ...blocked, { prefix: this.newer + prefix.slice(this.prefix.length) }];
+  }
+
+  /** Selects the waiting jobs that are not blocked by their group. */
+  get claimable(): Prefix[] {
+    return [{ prefix: `${this.prefix}waiting/` }, { prefix: `${this.newer}waiting/` }];
   }
 
   /** Splits a state key, `STATE/OWNER_OR_TIME/ID`. */
-  parse(key: string): { readonly state: JobState; readonly ownerOrTime: string; readonly id: string } {
-    const [state = '', ownerOrTime = ''] = key.slice(this.prefix.length).split('/', 2);
-    const id = key.slice(this.prefix.length + state.length + ownerOrTime.length + 2);
-    return { state: state as JobState, ownerOrTime, id };
+  parse(key: string): ParsedStateKey {
+    const start = (key.startsWith(this.newer) ? this.newer : this.prefix).length;
+    const stateEnd = key.indexOf('/', start);
+    const state = key.slice(start, stateEnd);
+    const end = key.indexOf('/', stateEnd + 1);
+    const isBlocked = state === 'blocked';
+    return {
+      state: isBlocked ? 'waiting' : (state as JobState),
+      isBlocked,
+      ownerOrTime: key.slice(stateEnd + 1, end < 0 ? key.length : end),
+      id: end < 0 ? '' : key.slice(end + 1),
+    };
   }
+}
+
+interface Prefix {
+  readonly prefix: string;
+}
+
+export interface ParsedStateKey {
+  readonly state: JobState;
+  /** Whether the job waits for its turn in its group. Its state is then `waiting`. */
+  readonly isBlocked: boolean;
+  /**
+   * For an active job, the name of its worker. For a delayed job, its due time. Otherwise, the time it entered its
+   * state, which for a waiting job may follow its priority or its group. See `timeMs`.
+   */
+  readonly ownerOrTime: string;
+  /** Empty if the key is malformed. */
+  readonly id: string;
 }
 
 /** Returns the index, among the sorted workers, of the one that is first in line for a job. It must match that of 0.2. */
@@ -73,7 +118,7 @@ export function preferredWorker(id: string, workerCount: number): number {
 
 /**
  * Returns a test for the state keys, as byte strings, in a range of one state that starts at `from`. The test fails only
- * for a job for which another worker is first in line.
+ * for a job for which another worker is first in line. Workers of 0.3 ask for it.
  */
 export function workerFilter(from: string, workerIndex: number, workerCount: number): (key: string) => boolean {
   const statePrefixLength = from.split('/', 3).join('/').length + 1; // `queue/NAME/STATE/`
@@ -86,7 +131,7 @@ export function workerFilter(from: string, workerIndex: number, workerCount: num
 /** Workers hash an id's characters, which equal its bytes only in ASCII. */
 const NOT_ASCII = /[\x80-\xff]/;
 
-/** Returns the `RANK_` with which a waiting job's position starts, or '' if the job has the default priority. */
+/** Returns the `RANK_` with which a waiting job's position starts, or '' if the position is only a time. */
 export function rankOf(position: string): string {
-  return position.slice(0, position.indexOf('_') + 1);
+  return position.slice(0, position.lastIndexOf('_') + 1);
 }

@@ -86,9 +86,10 @@ export type { ElectOptions, Held, HoldOptions, IfAvailable, Semaphore, Term } fr
 export type { Job } from './recipes/queue/held-job.ts';
 export type { WorkerEvents } from './recipes/queue/job-events.ts';
 export type { JobState } from './recipes/queue/job-keys.ts';
+export type { FailedJob } from './recipes/queue/job-record.ts';
 export type { ResultOptions } from './recipes/queue/job-results.ts';
 export type { JobDetails, JobStatus } from './recipes/queue/job-status.ts';
-export type { AddOptions, NewJob } from './recipes/queue/new-jobs.ts';
+export type { AddOptions, DuplicateOption, NewJob } from './recipes/queue/new-jobs.ts';
 export type { JobHandler, Queue, QueueOptions, WorkOptions } from './recipes/queue/queue.ts';
 export type { CloseOptions, Worker } from './recipes/queue/worker.ts';
 export type { RateLimit } from './recipes/rate-limiter/permits.ts';

@@ -55,6 +55,7 @@ export class Incarnation implements HostedCode {
       wait: (ms, signal) => this.#wait(ms, signal),
       after: (ms, call) => this.#setClockTimer(ms, call),
       keepProcess,
+      process: { host: node, pid: incarnation },
     };
     this.environment = {
       now,

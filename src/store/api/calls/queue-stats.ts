@@ -6,7 +6,7 @@ import { successor } from '../span.ts';
 import { timeMs } from './job-time.ts';
 
 export interface RangeResult {
-  readonly kvs: readonly { readonly key: Uint8Array }[];
+  readonly kvs: readonly { readonly key: Uint8Array; readonly version: number }[];
   readonly count: number;
   readonly more: boolean;
 }
@@ -22,7 +22,8 @@ export interface QueueStatus {
   readonly isPaused: boolean;
   /**
    * How long the oldest job in the `waiting` state has waited, in milliseconds, or null if no job is waiting. It covers
-   * the default priority and at least the 16 highest ones that have waiting jobs.
+   * the default priority and at least the 16 highest ones that have waiting jobs. Of the jobs that wait for their turn in
+   * a group, it covers one.
    */
   readonly oldestWaitingMs: number | null;
   /** When the newest job in the `failed` state failed, or null if there is none. */
@@ -33,6 +34,8 @@ export interface QueueStatus {
 
 const PAGE_KEYS = 64;
 const PRIORITY_PAGES_MAX = 16;
+/** More than workers write: one key for each kind and batch size. */
+const TOTAL_KEYS_MAX = 256;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -54,49 +57,90 @@ export async function* findNames(read: ReadRanges, kind: 'cron' | 'queue', start
   }
 }
 
+/** The number of jobs that have completed, and that have failed for good, since the queue was first used. */
+export interface QueueTotals {
+  readonly name: string;
+  readonly completed: number;
+  readonly failed: number;
+}
+
 /** Returns null if the keys below `queue/NAME/` are not those of a queue, or if there are none. */
 export async function readQueueStatus(
   read: ReadRanges,
   name: string,
   nowMs: () => number,
 ): Promise<QueueStatus | null> {
+  return (await readQueue(read, name, nowMs)).status;
+}
+
+/** Like `readQueueStatus`, with the totals. Those are null until a job has ended. */
+export async function readQueue(
+  read: ReadRanges,
+  name: string,
+  nowMs: () => number,
+): Promise<{ readonly status: QueueStatus | null; readonly totals: QueueTotals | null }> {
   const keys = new QueueKeys(namePrefix('queue', name));
-  const waitingPrefix = keys.stateKeys('waiting').prefix;
-  const waitingKeys = keysBelow(waitingPrefix);
   const first = { limit: 1, keysOnly: true, uncounted: true };
-  const [paused, workers, bodies, outcomes, firstWaiting, firstDefault, lastFailed, ...states] = await read([
+  const waitingPrefixes = keys.stateRanges('waiting').map(({ prefix }) => prefix);
+  const counted = JobState.flatMap((state) => keys.stateRanges(state).map(({ prefix }) => ({ state, prefix })));
+  const failedRanges = keys.stateRanges('failed');
+  const [paused, workers, bodies, outcomes, totalKeys, ...rest] = await read([
     RangeRequest.of({ key: encoder.encode(keys.paused), countOnly: true }),
     RangeRequest.of({ ...keysBelow(keys.worker()), countOnly: true }),
     RangeRequest.of({ ...keysBelow(keys.body('')), ...first }),
     RangeRequest.of({ ...keysBelow(keys.outcome('')), ...first }),
-    RangeRequest.of({ ...waitingKeys, ...first }),
-    RangeRequest.of({ key: encoder.encode(`${waitingPrefix}0`), end: waitingKeys.end, ...first }),
-    RangeRequest.of({ ...keysBelow(keys.stateKeys('failed').prefix), ...first, order: 'descend' }),
-    ...JobState.map((state) => RangeRequest.of({ ...keysBelow(keys.stateKeys(state).prefix), countOnly: true })),
+    RangeRequest.of({ ...keysBelow(keys.totals), ...first, limit: TOTAL_KEYS_MAX }),
+    ...waitingPrefixes.map((prefix) => RangeRequest.of({ ...keysBelow(prefix), ...first })),
+    // The position of a job that has the default priority, and has not been requeued, starts with a year.
+    ...keys.claimable.map(({ prefix }) =>
+      RangeRequest.of({ ...keysBelow(prefix), key: encoder.encode(`${prefix}1`), ...first }),
+    ),
+    ...failedRanges.map(({ prefix }) => RangeRequest.of({ ...keysBelow(prefix), ...first, order: 'descend' })),
+    ...counted.map(({ prefix }) => RangeRequest.of({ ...keysBelow(prefix), countOnly: true })),
   ]);
+  const totals = totalKeys?.kvs.length ? { name, ...sumTotals(keys, totalKeys) } : null;
   const isPaused = (paused?.count ?? 0) > 0;
   // Every job has a body, so keys that only look like state keys do not make a queue.
-  if (!isPaused && !workers?.count && !bodies?.kvs.length && !outcomes?.kvs.length) return null;
-  const [waiting = 0, delayed = 0, active = 0, failed = 0] = states.map(({ count }) => count);
-  const others = firstWaiting?.more ? await oldestOfEachPriority(read, keys, firstWaiting) : [];
-  const sinceMs = Math.min(...[firstWaiting, firstDefault, ...others].flatMap((page) => timesMs(keys, page)));
-  const [failedAtMs] = timesMs(keys, lastFailed);
-  return {
+  if (!isPaused && !workers?.count && !bodies?.kvs.length && !outcomes?.kvs.length) return { status: null, totals };
+  const heads = rest.splice(0, waitingPrefixes.length + keys.claimable.length);
+  const failedAtMs = Math.max(...rest.splice(0, failedRanges.length).flatMap((page) => timesMs(keys, page)));
+  const counts = { waiting: 0, delayed: 0, active: 0, failed: 0 };
+  for (const [index, { state }] of counted.entries()) counts[state] += rest[index]?.count ?? 0;
+  for (const { prefix } of keys.claimable) {
+    const head = heads[waitingPrefixes.indexOf(prefix)];
+    if (head?.more) heads.push(...(await oldestOfEachPriority(read, keys, prefix, head)));
+  }
+  const sinceMs = Math.min(...heads.flatMap((page) => timesMs(keys, page)));
+  const status = {
     name,
-    counts: { waiting, delayed, active, failed },
+    counts,
     isPaused,
     oldestWaitingMs: Number.isFinite(sinceMs) ? Math.max(0, nowMs() - sinceMs) : null,
-    lastFailedAt: failedAtMs === undefined ? null : new Date(failedAtMs),
+    lastFailedAt: Number.isFinite(failedAtMs) ? new Date(failedAtMs) : null,
     workers: workers?.count ?? 0,
   };
+  return { status, totals };
+}
+
+function sumTotals(keys: QueueKeys, { kvs }: RangeResult): Omit<QueueTotals, 'name'> {
+  const totals = { completed: 0, failed: 0 };
+  for (const { key, version } of kvs) {
+    const [kind, jobs] = decoder.decode(key).slice(keys.totals.length).split('/');
+    if (kind === 'completed' || kind === 'failed') totals[kind] += (Number(jobs) || 0) * version;
+  }
+  return totals;
 }
 
 /**
  * Waiting jobs sort by priority and then by time. Returns pages that hold the first job of each priority after the one
  * on the page `first`.
  */
-async function oldestOfEachPriority(read: ReadRanges, keys: QueueKeys, first: RangeResult): Promise<RangeResult[]> {
-  const { prefix } = keys.stateKeys('waiting');
+async function oldestOfEachPriority(
+  read: ReadRanges,
+  keys: QueueKeys,
+  prefix: string,
+  first: RangeResult,
+): Promise<RangeResult[]> {
   const { end } = keysBelow(prefix);
   const pages: RangeResult[] = [];
   for (let page: RangeResult | undefined = first; page?.more && pages.length < PRIORITY_PAGES_MAX; ) {

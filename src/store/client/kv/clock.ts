@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { keepProcess, monotonicNow, sleep, Timeout } from '../../../runtimes/host/time.ts';
 
 /**
@@ -20,6 +21,18 @@ export interface Clock {
   after(ms: number, call: () => void): () => void;
   /** Keeps the process alive until the returned function is called. A pending promise alone does not. */
   keepProcess(): () => void;
+  /** Takes the place of the real process in a simulation. @internal */
+  readonly process?: ProcessId;
+}
+
+interface ProcessId {
+  readonly host: string;
+  readonly pid: number;
+}
+
+/** Returns the process that uses this clock. */
+export function processOf(clock: Clock): ProcessId {
+  return clock.process ?? { host: hostname(), pid: process.pid };
 }
 
 export const localClock: Clock = {

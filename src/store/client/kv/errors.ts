@@ -66,6 +66,7 @@ export type CronErrorCode = 'cronNotFound' | 'cronNoInstance' | 'cronNotUpgraded
  * - `jobNotFound`: the queue has no record of the job, or the record has expired
  * - `resultNotStored`: the job completed, but its result is too large or is not JSON data
  * - `jobTimedOut` (signal only): the attempt took longer than `timeoutMs`
+ * - `jobReleased` (signal only): the handler called `job.release()` or `job.retryAfter()`
  * - `workerClosed` (signal only): the deadline of `worker.close()` passed
  */
 export type JobErrorCode =
@@ -74,6 +75,7 @@ export type JobErrorCode =
   | 'jobNotFound'
   | 'resultNotStored'
   | 'jobTimedOut'
+  | 'jobReleased'
   | 'workerClosed';
 
 /**

@@ -26,6 +26,10 @@ for (const partitions of [0, 3]) {
     if (partitions > 0) await enableSharding([served], partitions);
     await using store = connect(served.address, LONG_TIMEOUT);
     const mail = store.queue('mail', { attempts: 1 });
+    const good = await mail.addMany([1, 2, 3].map((value) => ({ value })));
+    const completing = mail.work(async () => {}, { concurrency: 2 });
+    await Promise.all(good.map((id) => mail.result(id)));
+    await completing.close();
     await mail.add('bad');
     const begun = Promise.withResolvers<void>();
     const worker = mail.work(() => Promise.reject(begun.resolve()), { onError() {} });
@@ -51,6 +55,8 @@ for (const partitions of [0, 3]) {
       values.get(`jobs{queue="mail",state="${state}"}`),
     );
     assert.deepEqual(depths, [4, 1, 0, 1]);
+    const totals = ['completed', 'failed'].map((kind) => values.get(`jobs_${kind}_total{queue="mail"}`));
+    assert.deepEqual(totals, [3, 1]);
     assert.equal(values.get('paused{queue="mail"}'), 1);
     assert.equal(Math.round((values.get('oldest_waiting_seconds{queue="mail"}') ?? 0) / 3_600), 10);
     assert.ok((values.get('last_failure_timestamp_seconds{queue="mail"}') ?? 0) > 1e9);
@@ -98,5 +104,5 @@ test('a scrape does not wait for a read that hangs', async () => {
     call: () => new Promise(() => {}),
   });
   const release = realEnvironment.keepProcess();
-  assert.deepEqual(await sampler.sample().finally(release), { queues: [], isComplete: false });
+  assert.deepEqual(await sampler.sample().finally(release), { queues: [], totals: [], isComplete: false });
 });

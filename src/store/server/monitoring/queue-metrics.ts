@@ -10,13 +10,22 @@ const NAME_LENGTH_MAX = 256;
  * @param showsNames  false while authentication is enabled. `/metrics` needs no credentials and a queue's name is part
  *   of its keys, so each metric then has one value for all queues.
  */
-export function queueMetrics({ queues, isComplete }: QueueSample, showsNames: boolean): Family[] {
+export function queueMetrics({ queues, totals, isComplete }: QueueSample, showsNames: boolean): Family[] {
   const groups = showsNames ? byLabel(queues) : [[{}, queues] as const];
   const each = (of: (queue: QueueStatus) => number, combine = sum, more: Labels = {}): Series[] =>
     groups
       .filter(([, members]) => members.length > 0 || isComplete)
       .map(([labels, members]) => [{ ...labels, ...more }, combine(members.map(of))]);
+  // A sum that lacks some queues would look like a reset of the counter.
+  const allTotals = isComplete ? [[{}, totals] as const] : [];
+  const total = (kind: 'completed' | 'failed'): Series[] =>
+    (showsNames ? byLabel(totals) : allTotals).map(([labels, members]) => [
+      labels,
+      sum(members.map((each) => each[kind])),
+    ]);
   return [
+    ['coterie_queue_jobs_completed_total', 'Number of jobs that have completed.', total('completed')],
+    ['coterie_queue_jobs_failed_total', 'Number of jobs that have failed after their last attempt.', total('failed')],
     [
       'coterie_queue_jobs',
       'Number of jobs by state: waiting, delayed, active, or failed after their last attempt.',
@@ -45,7 +54,9 @@ export function queueMetrics({ queues, isComplete }: QueueSample, showsNames: bo
 }
 
 /** Queues whose names are equal once they are shortened and escaped share a series, because duplicates are invalid. */
-function byLabel(queues: readonly QueueStatus[]): (readonly [Labels, readonly QueueStatus[]])[] {
+function byLabel<Queue extends { readonly name: string }>(
+  queues: readonly Queue[],
+): (readonly [Labels, readonly Queue[]])[] {
   const groups = Map.groupBy(queues, ({ name }) => printableLines(name.slice(0, NAME_LENGTH_MAX).toWellFormed()));
   return [...groups].map(([queue, members]) => [{ queue }, members]);
 }

@@ -2,13 +2,20 @@
  * Reads the state of the queues for `/metrics`. Anyone who can connect may scrape, so the work is bounded: it starts
  * only on a scrape, one collection runs at a time, and a collection makes a limited number of small reads.
  */
-import { findNames, type QueueStatus, type ReadRanges, readQueueStatus } from '../../api/calls/queue-stats.ts';
+import {
+  findNames,
+  type QueueStatus,
+  type QueueTotals,
+  type ReadRanges,
+  readQueue,
+} from '../../api/calls/queue-stats.ts';
 import { TxnRequest } from '../../api/kv_pb.ts';
 import { isRefused } from '../../api/refusal.ts';
 import type { Member } from '../api.ts';
 
 export interface QueueSample {
   readonly queues: readonly QueueStatus[];
+  readonly totals: readonly QueueTotals[];
   /** False if a read failed, a limit was reached, or the scrape could not wait for the collection. */
   readonly isComplete: boolean;
 }
@@ -25,7 +32,7 @@ const CHEAP_READS_MAX = 100;
 const REUSE_MS = 10_000;
 /** A scrape that cannot wait for a collection gets the previous one, unless that is older than this. */
 const AGE_MS_MAX = 120_000;
-const NOTHING: QueueSample = { queues: [], isComplete: false };
+const NOTHING: QueueSample = { queues: [], totals: [], isComplete: false };
 
 export class QueueSampler {
   readonly #member: Source;
@@ -47,7 +54,7 @@ export class QueueSampler {
       this.#collecting = null;
     });
     const timeout = Promise.withResolvers<QueueSample>();
-    const fallback = { queues: ageMs < AGE_MS_MAX ? sample.queues : [], isComplete: false };
+    const fallback = ageMs < AGE_MS_MAX ? { ...sample, isComplete: false } : NOTHING;
     const cancelTimer = environment.setTimer(SCRAPE_WAIT_MS, () => timeout.resolve(fallback));
     return Promise.race([this.#collecting, timeout.promise]).finally(cancelTimer);
   }
@@ -55,6 +62,7 @@ export class QueueSampler {
   async #collect(): Promise<QueueSample> {
     const member = this.#member;
     const queues: QueueStatus[] = [];
+    const totals: QueueTotals[] = [];
     let reads = 0;
     const read: ReadRanges = async (ranges) => {
       reads += 1;
@@ -66,20 +74,21 @@ export class QueueSampler {
       if (isRefused(response)) throw new Error(response.message);
       return response.responses.filter((each) => each.type === 'range');
     };
-    const isComplete = await this.#readQueues(read, queues).catch(() => false);
-    const sample = { queues, isComplete };
+    const isComplete = await this.#readQueues(read, queues, totals).catch(() => false);
+    const sample = { queues, totals, isComplete };
     this.#last = { sample, atMs: member.environment.realNow(), reads };
     return sample;
   }
 
-  /** Appends to `queues`, so that a failure keeps what was read. Returns false if there are too many queues. */
-  async #readQueues(read: ReadRanges, queues: QueueStatus[]): Promise<boolean> {
+  /** Appends to the lists, so that a failure keeps what was read. Returns false if there are too many queues. */
+  async #readQueues(read: ReadRanges, queues: QueueStatus[], totals: QueueTotals[]): Promise<boolean> {
     if (this.#member.hasLeader) await this.#member.catchUp(CATCH_UP_TIMEOUT_MS);
     for await (const names of findNames(read, 'queue')) {
-      for (const queue of await Promise.all(names.map((name) => readQueueStatus(read, name, Date.now)))) {
-        if (queue === null) continue;
+      for (const queue of await Promise.all(names.map((name) => readQueue(read, name, Date.now)))) {
+        if (queue.totals !== null && totals.length < QUEUES_MAX) totals.push(queue.totals);
+        if (queue.status === null) continue;
         if (queues.length === QUEUES_MAX) return false;
-        queues.push(queue);
+        queues.push(queue.status);
       }
     }
     return true;

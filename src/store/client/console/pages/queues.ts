@@ -12,6 +12,7 @@ import { reader } from '../../recipes/listing.ts';
 import { keyPrefix } from '../../recipes/names.ts';
 import { isBlank } from '../../recipes/queue/job-body.ts';
 import { JobKeys, JobState, type StateKey, timeMs } from '../../recipes/queue/job-keys.ts';
+import { parseWorkerName } from '../../recipes/queue/worker-name.ts';
 import type { Store } from '../../store.ts';
 import { actionButton } from '../actions.ts';
 import { type PageContext, requiredParameter } from '../context.ts';
@@ -67,8 +68,7 @@ export async function queuePage(context: PageContext): Promise<View> {
   const state = chooseState(query.get('state'), status);
   const keys = new JobKeys(keyPrefix('queue', name));
   const start = await resolveStart(context);
-  const prefix = toByteString(toBytes(keys.stateKeys(state).prefix, 'a prefix'));
-  const scan = await scanKeys(context, { prefix, start, foundMax: JOBS_PER_PAGE });
+  const scan = await scanJobs(context, keys.stateRanges(state), start);
   const jobs: Content[] = [];
   let [last, bytes] = [scan.last, 0];
   for (const [at, listed] of scan.found.entries()) {
@@ -101,6 +101,24 @@ ${!context.allowWrites && state === 'failed' && jobs.length > 0 && note('Retryin
   return { ...frame, main };
 }
 
+/** @param ranges  in key order */
+async function scanJobs(
+  context: PageContext,
+  ranges: readonly { readonly prefix: string }[],
+  start: string,
+): Promise<{ readonly found: readonly KeyValue[]; readonly last: KeyValue | null }> {
+  const found: KeyValue[] = [];
+  for (const range of ranges) {
+    const prefix = toByteString(toBytes(range.prefix, 'a prefix'));
+    const scan = await scanKeys(context, { prefix, start, foundMax: JOBS_PER_PAGE });
+    found.push(...scan.found);
+    if (scan.last === null && found.length <= JOBS_PER_PAGE) continue;
+    const page = found.slice(0, JOBS_PER_PAGE);
+    return { found: page, last: page.at(-1) ?? null };
+  }
+  return { found, last: null };
+}
+
 function readStatus(store: Store, name: string): Promise<QueueStatus | null> {
   return readQueueStatus(reader(store, {}), name, () => store.clock.date().getTime());
 }
@@ -124,16 +142,20 @@ function parseJob(keys: JobKeys, kv: KeyValue): StateKey | null {
 
 function describeJob(context: PageContext, name: string, job: StateKey, body: KeyValue): Html {
   const { id, state, ownerOrTime } = job;
-  const { attempts, error, stack, priority, reported } = job.progress;
+  const { attempts, error, stack, priority, reported, group } = job.progress;
+  const worker = parseWorkerName(ownerOrTime);
   const target = { name, id, state, after: context.query.has('digest') ? '' : (context.query.get('after') ?? '') };
   const buttons = (state === 'failed' ? (['retry', 'discard'] as const) : (['cancel'] as const)).map((action) =>
     actionButton(context, action, target),
   );
   const when = { waiting: 'since', delayed: 'due', failed: 'failed' };
   const facts = [
-    state === 'active' ? html`worker ${inline(ownerOrTime)}` : `${when[state]} ${formatTime(new Date(timeMs(job)))}`,
+    state === 'active'
+      ? html`worker ${inline(worker === null ? ownerOrTime : `${worker.pid} on ${worker.host}`)}`
+      : `${when[state]} ${formatTime(new Date(timeMs(job)))}`,
     attempts > 0 && html` · ${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}`,
     priority !== undefined && html` · priority ${priority}`,
+    group !== undefined && html` · group ${inline(group)}`,
   ];
   // The JSON text has no line breaks. What follows the first one is the queue's own.
   const lineEnd = body.value.indexOf(0x0a);

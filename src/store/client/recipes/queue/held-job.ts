@@ -1,29 +1,38 @@
+import { errorMessage } from '../../../../kernel/realms.ts';
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
-import { InvalidArgumentError, JobError, LeaseLostError, RefusedError } from '../../kv/errors.ts';
+import { InvalidArgumentError, JobError, LeaseLostError } from '../../kv/errors.ts';
 import { toJson } from '../../kv/json-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
-import type { Lease } from '../../kv/lease.ts';
 import { compare, op } from '../../kv/operations.ts';
 import type { Held } from '../lock/lock.ts';
-import { distinctMicros } from '../names.ts';
-import { retryTransient } from '../retry.ts';
-import type { CompletionBatches } from './completion-batches.ts';
+import { distinctMicros, sortableTimestamp } from '../names.ts';
+import { isTooLarge } from './batches.ts';
+import { leaveGroup } from './groups.ts';
+import type { Ending, Endings } from './job-endings.ts';
 import type { JobFailure } from './job-failure.ts';
 import { type JobKeys, type StateKey, waitingPosition } from './job-keys.ts';
 import { UnstorableResult } from './job-outcomes.ts';
+import { chargedAttempts, type FailedJob } from './job-record.ts';
+import { validDelay } from './new-jobs.ts';
+import { putBack } from './requeue.ts';
 
 /**
  * A job that this worker has claimed. No other worker can claim it while this worker's lease is alive. Its `signal`
- * aborts if the lease is lost, the job is cancelled or times out, or the deadline of `worker.close()` passes.
+ * aborts if the lease is lost, the job is cancelled, released or times out, or the deadline of `worker.close()` passes.
  */
 export interface Job<T, Result = unknown> extends Held {
   readonly id: string;
   readonly value: T;
   /** Number of this attempt, starting at 1. Attempts whose worker crashed count too. */
   readonly attempt: number;
+  /** The `group` with which the job was added. */
+  readonly group?: string | undefined;
+  /** Set for a job in a dead-letter queue. */
+  readonly deadLetterOf?: FailedJob | undefined;
   /**
    * Completes the job and applies `operations` in one atomic transaction. What the handler returns afterwards is ignored.
    * @throws LeaseLostError or JobError if this worker no longer holds the job; nothing is written
+   * @throws UnknownOutcomeError if the lease ended before a response arrived; the job runs again unless all was written
    */
   done(...operations: Operation[]): Promise<void>;
   /** Like `done`, and stores `result` for `queue.result()` in the same transaction. */
@@ -35,6 +44,8 @@ export interface Job<T, Result = unknown> extends Held {
   progress(value: unknown): Promise<void>;
   /** Returns the job to the end of the queue, and resets its attempts. */
   release(): Promise<void>;
+  /** Runs the job again after `delayMs`, without using up an attempt. It keeps its place in its group. */
+  retryAfter(delayMs: number): Promise<void>;
 }
 
 /**
@@ -46,28 +57,31 @@ export interface CompletionPolicy {
   readonly attempts: number;
   /** @param body  the job's value as stored, in JSON */
   done(job: StateKey, body: string, result: unknown): Operation[];
-  /** @param isFinal  whether the job must not be retried */
-  failed(job: StateKey, body: string, failure: JobFailure, isFinal: boolean): Operation[];
+  /**
+   * @param isFinal  whether the job must not be retried
+   * @param isMinimal  whether to leave out large writes, because the store has refused them
+   */
+  failed(job: StateKey, body: string, failure: JobFailure, isFinal: boolean, isMinimal: boolean): Operation[];
 }
 
 /** What the jobs that a worker claims under one lease share. */
 export interface JobContext {
   readonly store: KeyValueStore;
   readonly keys: JobKeys;
-  readonly lease: Lease;
   readonly completion: CompletionPolicy;
-  readonly batches: CompletionBatches;
+  readonly endings: Endings;
 }
 
 export interface ClaimedJob {
   /** The job's key under `active/`. */
   readonly stateKey: StateKey;
-  readonly body: string;
-  /** The state key that the claim replaced, or null if the claim's response was lost. */
-  readonly previous: StateKey | null;
+  /** Null if the job has no value, because someone has deleted it. */
+  readonly body: string | null;
 }
 
 const PROGRESS_BYTES_MAX = 16 * 1024;
+/** The length to which an error is cut if the store refuses the whole. */
+const SHORT_ERROR_LENGTH = 200;
 
 export class HeldJob<T> implements Job<T> {
   readonly id: string;
@@ -75,9 +89,11 @@ export class HeldJob<T> implements Job<T> {
   readonly signal: AbortSignal;
   readonly holds: Compare;
   readonly token: number;
+  readonly group: string | undefined;
+  readonly deadLetterOf: FailedJob | undefined;
+  readonly hasValue: boolean;
   readonly #context: JobContext;
   readonly #body: string;
-  readonly #previous: StateKey | null;
   readonly #lost: AbortController = new AbortController();
   /** Called with the reason when the worker should stop waiting for the handler. */
   #onInterrupt: ((reason: JobError) => void) | null = null;
@@ -96,11 +112,13 @@ export class HeldJob<T> implements Job<T> {
   /** The write of progress that has not been sent yet. */
   #nextReport: Promise<void> | null = null;
 
-  constructor(context: JobContext, { stateKey, body, previous }: ClaimedJob) {
+  constructor(context: JobContext, { stateKey, body }: ClaimedJob) {
     this.#context = context;
     this.#stateKey = stateKey;
-    this.#body = body;
-    this.#previous = previous;
+    this.#body = body ?? 'null';
+    this.hasValue = body !== null;
+    this.group = stateKey.progress.group;
+    this.deadLetterOf = stateKey.progress.deadLetterOf;
     this.id = stateKey.id;
     this.attempt = stateKey.progress.attempts;
     this.signal = this.#lost.signal;
@@ -117,9 +135,18 @@ export class HeldJob<T> implements Job<T> {
     return this.#stateKey.progress.timeoutMs;
   }
 
-  /** Whether the job was taken over from a dead worker. */
-  get wasStalled(): boolean {
-    return this.#previous?.state === 'active';
+  get worker(): string {
+    return this.#stateKey.ownerOrTime;
+  }
+
+  /** Number of attempts directly before this one whose worker died. */
+  get stalls(): number {
+    return this.#stateKey.progress.stalls ?? 0;
+  }
+
+  /** The number of this attempt among those that count against the limit. */
+  get chargedAttempt(): number {
+    return chargedAttempts(this.#stateKey.progress);
   }
 
   get isFinished(): boolean {
@@ -145,8 +172,8 @@ export class HeldJob<T> implements Job<T> {
   }
 
   toJSON(): object {
-    const { id, value, attempt, token } = this;
-    return { id, value, attempt, token };
+    const { id, value, attempt, token, group, deadLetterOf } = this;
+    return { id, value, attempt, token, group, deadLetterOf };
   }
 
   async done(...operations: Operation[]): Promise<void> {
@@ -171,10 +198,32 @@ export class HeldJob<T> implements Job<T> {
   }
 
   async release(): Promise<void> {
-    this.#requireUnfenced();
     const { store, keys } = this.#context;
-    const progress = { ...this.#stateKey.progress, attempts: 0 };
-    await this.#ending(async () => this.#end([keys.putWaiting(distinctMicros(store.clock), this.id, progress)]));
+    await this.#release(({ progress }) => {
+      const position = waitingPosition(distinctMicros(store.clock), progress.priority);
+      return keys.putIndexed('waiting', position, this.id, { ...progress, attempts: 0, uncharged: undefined });
+    });
+  }
+
+  async retryAfter(delayMs: number): Promise<void> {
+    if (delayMs === undefined)
+      throw new InvalidArgumentError('retryAfter() needs a delay in milliseconds: got undefined');
+    const { store, keys } = this.#context;
+    const delayMicros = 1_000 * validDelay(Number.isFinite(delayMs) ? Math.ceil(delayMs) : delayMs);
+    await this.#release(({ progress }) => {
+      const due = sortableTimestamp(distinctMicros(store.clock) + delayMicros);
+      return keys.putIndexed('delayed', due, this.id, { ...progress, attempts: this.attempt - 1 });
+    });
+  }
+
+  /** The signal aborts first, because another worker may start the job as soon as the write has committed. */
+  #release(requeue: (job: StateKey) => Operation[]): Promise<void> {
+    this.#requireUnfenced();
+    return this.#ending(async () => {
+      if (!this.#isFinished)
+        this.lose(new JobError('jobReleased', this.id, 'was returned to the queue by its handler'));
+      await this.#end(requeue(this.#finished()));
+    });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -186,37 +235,57 @@ export class HeldJob<T> implements Job<T> {
     return this.#complete(result, [], true);
   }
 
-  /** @param isSlotFree  whether the worker no longer waits for the handler, so that it may claim another job */
-  #complete(result: unknown, operations: readonly Operation[], isSlotFree: boolean): Promise<void> {
+  /** @param isBatched  whether the handler has returned, so that the worker may claim another job in the same write */
+  #complete(result: unknown, operations: readonly Operation[], isBatched: boolean): Promise<void> {
     this.#requireUnfenced();
     const { completion } = this.#context;
-    const complete = (stored: unknown): Promise<void> =>
-      this.#end([...operations, ...completion.done(this.#stateKey, this.#body, stored)], isSlotFree);
+    const complete = (job: StateKey, stored: unknown): Promise<void> =>
+      this.#end(completion.done(job, this.#body, stored), { operations, total: 'completed', isBatched });
     return this.#ending(async () => {
       try {
-        await complete(result);
+        await complete(this.#finished(), result);
       } catch (error) {
-        if (result === undefined || !(error instanceof RefusedError && error.code === 'requestTooLarge')) throw error;
-        await complete(new UnstorableResult(error.message));
+        if (!isTooLarge(error) || (result === undefined && this.#stateKey.progress.reported === undefined)) throw error;
+        const stored = result === undefined ? undefined : new UnstorableResult(errorMessage(error));
+        await complete(withoutProgress(this.#finished()), stored);
       }
       this.#completed = { result };
     });
   }
 
+  /** If the store refuses the writes as too large, it leaves out first the details and then the dead letter. */
   async failed(failure: JobFailure, isFinal: boolean): Promise<void> {
     const { completion } = this.#context;
-    await this.#ending(async () => this.#end(completion.failed(this.#stateKey, this.#body, failure, isFinal), true));
+    const fail = (job: StateKey, stored: JobFailure, isMinimal: boolean): Promise<void> => {
+      const writes = completion.failed(job, this.#body, stored, isFinal, isMinimal);
+      return this.#end(writes, { total: isFinal ? 'failed' : null, isBatched: true });
+    };
+    const short = { error: failure.error.slice(0, SHORT_ERROR_LENGTH), stack: undefined };
+    const retryShort = (isMinimal: boolean) => (error: unknown) =>
+      isTooLarge(error) ? fail(withoutProgress(this.#finished()), short, isMinimal) : Promise.reject(error);
+    await this.#ending(async () =>
+      fail(this.#finished(), failure, false).catch(retryShort(false)).catch(retryShort(true)),
+    );
   }
 
-  /** Undoes the claim: the job keeps its place in the queue, and this attempt does not count. */
+  /** Undoes the claim: the job is first in the queue again, and this attempt does not count. */
   async handBack(): Promise<void> {
     const { store, keys } = this.#context;
-    const progress = { ...this.#stateKey.progress, attempts: this.attempt - 1 };
-    const position =
-      this.#previous?.state === 'waiting'
-        ? this.#previous.ownerOrTime
-        : waitingPosition(distinctMicros(store.clock), progress.priority);
-    await this.#ending(async () => this.#end([keys.put('waiting', position, this.id, progress)]));
+    const progress = { ...this.#finished().progress, attempts: this.attempt - 1 };
+    await this.#ending(async () => this.#end(putBack(store, keys, this.id, progress)));
+  }
+
+  /** Deletes what is left of a job that has no value. */
+  async drop(): Promise<void> {
+    const { keys } = this.#context;
+    await this.#ending(async () => this.#end([op.delete(keys.index(this.id)), ...leaveGroup(keys, this.#stateKey)]));
+  }
+
+  /** Returns the job's state at the end of an attempt that its worker has survived. */
+  #finished(): StateKey {
+    const finishedAtMs = this.#context.store.clock.date().getTime();
+    const progress = { ...this.#stateKey.progress, finishedAtMs, worker: this.worker, stalls: undefined };
+    return { ...this.#stateKey, progress };
   }
 
   /** Resolves when the writes that the handler has started have succeeded or failed. */
@@ -229,11 +298,15 @@ export class HeldJob<T> implements Job<T> {
     this.#lost.abort(reason);
   }
 
-  /** Records that the job was cancelled, and aborts its signal. */
-  cancel(): void {
-    if (this.isCancelled) return;
-    this.#fence = new JobError('jobCancelled', this.id, 'was cancelled');
+  /** Called when a read finds the claim gone and the worker alive. A write that ends the job finds out by itself. */
+  onClaimGone(): void {
+    if (this.#pendingEnds === 0 && !this.#isFinished) this.#cancel();
+  }
+
+  #cancel(): JobError {
+    if (this.#fence?.code !== 'jobCancelled') this.#fence = new JobError('jobCancelled', this.id, 'was cancelled');
     this.lose(this.#fence);
+    return this.#fence;
   }
 
   /** Calls the handler. Rejects as soon as the job is interrupted, because the handler may ignore its signal. */
@@ -300,35 +373,33 @@ export class HeldJob<T> implements Job<T> {
     if (this.#isFinished || this.signal.aborted) return;
     const { store, keys } = this.#context;
     const { ownerOrTime: worker, progress } = this.#stateKey;
-    // A dead worker must leave the key alone, or it would make the claim of the worker that takes over fail.
+    // A dead worker must leave the key alone, or it would make the write that requeues the job fail.
     const compares = [this.holds, compare.version(keys.worker(worker)).greaterThan(0)];
     await store.commit({ compares, success: [keys.put('active', worker, this.id, progress)] }).catch(() => {});
   }
 
-  /** @param isBatched  whether the writes may share a transaction with those of other jobs, and with new claims */
-  async #end(operations: readonly Operation[], isBatched: boolean = false): Promise<void> {
+  async #end(
+    writes: readonly Operation[],
+    options: Partial<Pick<Ending, 'operations' | 'total'>> & { readonly isBatched?: boolean } = {},
+  ): Promise<void> {
     if (this.#isFinished)
       throw new InvalidArgumentError(
-        `job '${this.id}' was already completed or released: call done() or release() only once`,
+        `job '${this.id}' was already completed or released: call done(), release() or retryAfter() only once`,
       );
-    const { store, keys, lease, batches } = this.#context;
-    const success = [...operations, op.delete(this.holds.key)];
-    await retryTransient(store.clock, lease.signal, async (earlierAttempts) => {
-      if (isBatched && earlierAttempts === 0 && (await batches.commit(this.holds, success))) return;
-      const worker = this.#stateKey.ownerOrTime;
-      const failure = [op.count(keys.worker(worker)), op.count(keys.cancellation(worker, this))];
-      const result = await store.commit({ compares: [this.holds], success, failure });
-      if (result.succeeded) return;
-      const [isAlive, isCancelled] = result.results.map((each) => each.type === 'get' && each.count > 0);
-      if (isCancelled) this.cancel();
-      if (this.isCancelled) throw this.#fence;
-      // The job's `active/` key is gone, but this worker's own key still exists, and only a cancellation can take a job
-      // from a live worker. So an earlier try of this transaction must have committed, and only its response was lost.
-      if (earlierAttempts > 0 && isAlive) return;
-      const error = new LeaseLostError(lease.id, `this worker no longer holds job '${this.id}'`);
-      this.lose(error);
+    const { endings } = this.#context;
+    const { operations = [], total = null, isBatched = false } = options;
+    const { id, holds } = this;
+    const ending = { id, holds, operations, total, writes: op.txn({ success: [...writes, op.delete(holds.key)] }) };
+    try {
+      this.#isFinished = await (isBatched ? endings.commitInBatch(ending) : endings.commit(ending));
+    } catch (error) {
+      if (error instanceof LeaseLostError) this.lose(error);
       throw error;
-    });
-    this.#isFinished = true;
+    }
+    if (!this.#isFinished) throw this.#cancel();
   }
+}
+
+function withoutProgress(job: StateKey): StateKey {
+  return { ...job, progress: { ...job.progress, reported: undefined } };
 }

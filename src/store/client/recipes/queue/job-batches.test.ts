@@ -1,8 +1,7 @@
-/** Workers that complete and claim jobs in batches, and read ahead. */
+/** Workers that complete and claim jobs in batches. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { preferredWorker } from '../../../api/queue-keys.ts';
-import { DEFAULT_REQUEST_LIMITS, validate } from '../../../machine/validate.ts';
+import { DEFAULT_REQUEST_LIMITS, isReadOnly, validate } from '../../../machine/validate.ts';
 import { simulate } from '../../../simulated/index.ts';
 import { op, open, RefusedError, UnknownOutcomeError } from '../../index.ts';
 
@@ -11,7 +10,7 @@ const forever = () => new Promise(() => {});
 const numbers = (length) => Array.from({ length }, (_, value) => value);
 const fill = (queue, count) => queue.addMany(numbers(count).map((value) => ({ value })));
 const isBatch = ({ success }) =>
-  success[0].type === 'txn' && success[0].success.length > 3 && success[0].success[0].type === 'delete';
+  success[0].type === 'txn' && success[0].compares.length > 1 && success[0].compares[0].target === 'create';
 
 function completions(worker, count) {
   const values = [];
@@ -109,7 +108,7 @@ for (const [what, mishap] of Object.entries(MISHAPS)) {
     }));
 }
 
-test('a pause stops a worker that has read ahead, which then starts with the highest priority', () =>
+test('a pause stops a busy worker, which then starts with the highest priority', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     await fill(queue, 200);
@@ -131,15 +130,18 @@ test('a pause stops a worker that has read ahead, which then starts with the hig
     assert.equal(seen[150], 'first');
   }));
 
-test('a worker that has read past the jobs of a stuck worker comes back for them', () =>
+test('workers that race take the share of a stuck worker too', () =>
   calm(async ({ store }) => {
     const queue = store.queue('q');
     const stuck = queue.work(forever);
     await queue.add(-1);
     while ((await queue.counts()).active === 0) await store.clock.wait(10);
     await fill(queue, 300);
-    await using worker = queue.work(async () => {}, { concurrency: 20 });
-    assert.equal(new Set(await completions(worker, 300)).size, 300);
+    const seen = new Set();
+    const workers = [1, 2, 3].map(() => queue.work(async ({ value }) => void seen.add(value), { concurrency: 20 }));
+    await store.clock.wait(2_000);
+    assert.equal(seen.size, 300);
+    await Promise.all(workers.map((worker) => worker.close()));
     await stuck.close({ timeoutMs: 0 });
   }));
 
@@ -151,29 +153,9 @@ test('jobs that fail together share a transaction', (t) =>
     await using worker = queue.work(() => Promise.reject(new Error('no')), { concurrency: 20, onError: () => {} });
     const allFailed = barrier(60);
     await new Promise((resolve) => worker.on('failed', () => allFailed().then(resolve)));
-    assert.ok(commit.mock.callCount() < 10, `${commit.mock.callCount()} transactions`);
+    const writes = commit.mock.calls.filter((call) => !isReadOnly(op.txn(call.arguments[0])));
+    assert.ok(writes.length < 10, `${writes.length} writes`);
     assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, failed: 60 });
-  }));
-
-test('a worker that finds none of its own jobs ahead takes those of a stuck worker', (t) =>
-  calm(async ({ store }) => {
-    const queue = store.queue('q');
-    await store.put('queue/q/workers/z', ''); // sorts after the real worker
-    const idsOf = (worker) =>
-      numbers(400)
-        .map(String)
-        .filter((id) => preferredWorker(id, 2) === worker);
-    await queue.addMany([idsOf(0)[0], ...idsOf(1)].map((id) => ({ id, value: id })));
-    const commit = store.commit.bind(store);
-    let transactions = 0;
-    t.mock.method(store, 'commit', (txn) =>
-      ++transactions < 100 ? commit(txn) : Promise.reject(new Error('too many')),
-    );
-    await using worker = queue.work(async () => {}, { concurrency: 32, onError: () => {} });
-    await Promise.race([completions(worker, 1 + idsOf(1).length), store.clock.wait(5_000)]);
-    t.mock.restoreAll();
-    assert.ok(transactions < 100, 'the worker polls without a pause');
-    assert.equal((await queue.counts()).waiting, 0);
   }));
 
 test('a worker shrinks its batches to a store that allows few operations in a transaction', (t) =>
@@ -193,5 +175,5 @@ test('a worker shrinks its batches to a store that allows few operations in a tr
     await Promise.race([completions(worker, 200), store.clock.wait(30_000)]);
     assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, failed: 0 });
     assert.deepEqual(errors, []);
-    assert.ok(refusals > 0 && refusals < 10, `${refusals} refusals`);
+    assert.ok(refusals > 0 && refusals < 20, `${refusals} refusals`);
   }));

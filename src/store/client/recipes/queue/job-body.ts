@@ -2,8 +2,8 @@
  * The stored form of a job's value, and where its first state key is.
  *
  * State keys sort by time, so finding a job by id needs the time at which it was queued. A generated id begins with that
- * time. For other jobs, the time and the priority follow the JSON text as whitespace, which every JSON parser skips. An
- * index key would cost a write per job, and workers of 0.2 would never delete it.
+ * time. For other jobs, the time and the priority follow the JSON text as whitespace, which every JSON parser skips. Only
+ * a job that moves on gets an index key, which saves most jobs a write.
  */
 import type { KeyValue } from '../../kv/key-value.ts';
 import { microsInId } from './job-ids.ts';
@@ -25,6 +25,11 @@ export function firstPosition(id: string, body: KeyValue): FirstPosition | null 
   const micros = time === undefined ? microsInId(id) : fromWhitespace(time);
   const priority = shiftedPriority === undefined ? 0 : fromWhitespace(shiftedPriority) - PRIORITY_MAX;
   return Number.isInteger(micros) && micros >= 0 ? { micros, priority } : null;
+}
+
+/** Returns the JSON text of a body, without its position. */
+export function jsonIn(body: string): string {
+  return body.trimEnd();
 }
 
 /** Whether the body only keeps the id of a completed job, for deduplication. */

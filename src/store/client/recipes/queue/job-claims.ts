@@ -1,68 +1,111 @@
-/** Builds the operation with which a worker claims jobs. It can be part of any transaction. */
-import type { Compare, Operation } from '../../../api/kv_pb.ts';
+/** Reads the head of a queue, and builds the operation that claims jobs from it. */
+import type { Operation } from '../../../api/kv_pb.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
-import { keysRead, type OperationResult } from '../../kv/results.ts';
-import type { Reservation } from '../rate-limiter/permits.ts';
+import { keysRead, type TxnResult } from '../../kv/results.ts';
+import type { Permits, Reservation } from '../rate-limiter/permits.ts';
+import { firstKeys } from './batches.ts';
 import type { ClaimedJob } from './held-job.ts';
-import type { JobKeys, JobProgress, StateKey } from './job-keys.ts';
+import { isBlank } from './job-body.ts';
+import { isUnchanged, type JobKeys, type StateKey } from './job-keys.ts';
+import { dueMs } from './requeue.ts';
+
+/** What a worker needs to know for one claim. It is dropped afterwards. */
+export interface QueueHead {
+  readonly isPaused: boolean;
+  /** The first waiting jobs, in order. */
+  readonly waiting: readonly KeyValue[];
+  /** Whether more jobs are waiting. */
+  readonly hasMore: boolean;
+  /** The wall-clock time at which the first delayed job is due, or Infinity. */
+  readonly dueMs: number;
+  readonly hasGroupRequests: boolean;
+  /** The keys of the live workers, if they were asked for. */
+  readonly workers: readonly KeyValue[];
+}
+
+export interface HeadOptions {
+  readonly limit: number;
+  readonly withWorkers: boolean;
+  /** Learns from the same read which permits are in use. */
+  readonly permits: Permits | undefined;
+}
+
+export async function readHead(store: KeyValueStore, keys: JobKeys, options: HeadOptions): Promise<QueueHead> {
+  const { limit, withWorkers, permits } = options;
+  const success = [
+    op.get(keys.paused),
+    firstKeys({ prefix: keys.groupRequests() }, 1, { keysOnly: true }),
+    ...keys.stateRanges('delayed').map((range) => firstKeys(range, 1, { keysOnly: true })),
+    ...keys.claimable.map((range) => firstKeys(range, limit)),
+    ...(withWorkers ? [op.get({ prefix: keys.worker() })] : []),
+    ...(permits === undefined ? [] : [permits.query]),
+  ];
+  const { results } = await store.commit({ success });
+  const [paused = [], requests = [], delayed = [], newerDelayed = [], waiting = [], newer = [], workers = []] =
+    results.map(keysRead);
+  permits?.observe(keysRead(results.at(-1)));
+  const position = ({ keyText }: KeyValue): string => keys.parse(keyText).ownerOrTime;
+  const both =
+    newer.length === 0 ? waiting : [...waiting, ...newer].sort((a, b) => (position(a) < position(b) ? -1 : 1));
+  return {
+    isPaused: paused.length > 0,
+    waiting: both.slice(0, limit),
+    hasMore: both.length >= limit,
+    dueMs: Math.min(...[...delayed, ...newerDelayed].map((kv) => dueMs(keys, kv))),
+    hasGroupRequests: requests.length > 0,
+    workers: withWorkers ? workers : [],
+  };
+}
 
 export interface Claim {
   readonly worker: string;
+  /** The mod revision of the worker's key. Rewriting the key makes a late copy of the claim fail. */
+  readonly registeredRevision: number;
   readonly jobs: readonly StateKey[];
-  /** If one of these fails, no job is claimed. */
-  readonly conditions: readonly Compare[];
-  /** Whether a single lost race fails the whole claim. That is cheaper, and must be so under a rate limit. */
-  readonly isAllOrNone: boolean;
+  readonly startedAtMs: number;
   /** One permit for each job, or null if the queue has no rate limit. */
   readonly permits: Reservation | null;
 }
 
-/** Moves each job to `active/` if its state key is unchanged. An active job can be claimed only if its worker's key is gone. */
-export function claimOperation(keys: JobKeys, { worker, jobs, conditions, isAllOrNone, permits }: Claim): Operation {
-  const compares = permits === null ? [...conditions] : [...conditions, permits.compare];
-  const success: Operation[] = [];
+/** Moves all the jobs to `active/` and reads their values. If a condition fails, it reads the worker's key instead. */
+export function claimOperation(keys: JobKeys, claim: Claim): Operation {
+  const { worker, registeredRevision, jobs, permits } = claim;
+  const compares = [
+    compare.modRevision(keys.worker(worker)).equals(registeredRevision),
+    compare.version(keys.paused).equals(0),
+    ...(permits === null ? [] : [permits.compare]),
+    ...jobs.map(isUnchanged),
+  ];
+  const success: Operation[] = [...(permits?.operations ?? [])];
   for (const job of jobs) {
-    const isClaimable = [isUnchanged(job)];
-    if (job.state === 'active') isClaimable.push(compare.version(keys.worker(job.ownerOrTime)).equals(0));
-    const move = [op.delete(job.key), keys.put('active', worker, job.id, nextAttempt(job.progress))];
-    if (isAllOrNone) {
-      compares.push(...isClaimable);
-      success.push(...move);
-    } else {
-      success.push(op.txn({ compares: isClaimable, success: move }));
-    }
+    const put = keys.put('active', worker, job.id, nextAttempt(job, claim));
+    success.push(op.txn({ success: [op.delete(job.key), put] }));
   }
-  success.push(...(permits?.operations ?? []));
   // The reads come last, because a read between writes costs more. A server of 0.2 reads all the earlier writes for it.
   for (const { id } of jobs) success.push(op.get(keys.body(id)));
-  return op.txn({ compares, success });
+  return op.txn({ compares, success, failure: [op.get(keys.worker(worker))] });
 }
 
-/** Returns the jobs that the claim won, or null if it failed as a whole. */
-export function claimedJobs(
-  keys: JobKeys,
-  { worker, jobs, isAllOrNone }: Claim,
-  result: OperationResult | undefined,
-  revision: number,
-): ClaimedJob[] | null {
-  if (result?.type !== 'txn' || !result.succeeded) return null;
-  const claimed: ClaimedJob[] = [];
-  for (const [index, previous] of jobs.entries()) {
-    const moved = isAllOrNone ? result : result.results[index];
-    if (moved?.type !== 'txn' || !moved.succeeded) continue;
-    const { id } = previous;
-    const key = keys.stateKey('active', worker, id);
-    const progress = nextAttempt(previous.progress);
-    const body = keysRead(result.results.at(index - jobs.length))[0]?.valueText ?? '';
-    claimed.push({ stateKey: { key, state: 'active', ownerOrTime: worker, id, progress, revision }, body, previous });
-  }
-  return claimed;
+/** @param result  of a claim that succeeded at `revision` */
+export function claimedJobs(keys: JobKeys, claim: Claim, result: TxnResult, revision: number): ClaimedJob[] {
+  const { worker, jobs } = claim;
+  return jobs.map((job, index) => {
+    const { id } = job;
+    const progress = nextAttempt(job, claim);
+    const key = keys.stateKey('active', worker, id, progress);
+    const stateKey: StateKey = { key, state: 'active', isBlocked: false, ownerOrTime: worker, id, progress, revision };
+    return { stateKey, body: valueIn(keysRead(result.results.at(index - jobs.length))[0]) };
+  });
 }
 
-export function isUnchanged({ key, revision }: StateKey): Compare {
-  return compare.modRevision(key).equals(revision);
+/** Returns null if the job has no value, because someone has deleted it. */
+export function valueIn(body: KeyValue | undefined): string | null {
+  return body === undefined || isBlank(body) ? null : body.valueText;
 }
 
-function nextAttempt(progress: JobProgress): JobProgress {
-  return { ...progress, attempts: progress.attempts + 1, reported: undefined };
+function nextAttempt({ progress }: StateKey, { startedAtMs }: Claim): StateKey['progress'] {
+  const attempts = progress.attempts + 1;
+  return { ...progress, attempts, startedAtMs, finishedAtMs: undefined, worker: undefined, reported: undefined };
 }

@@ -107,7 +107,7 @@ export function jobControlCases(current: () => Store): void {
     await using _worker = queue.work(async ({ value }) => returned[value]);
     for (const id of odd) await assert.rejects(queue.result(id), { code: 'resultNotStored' });
     assert.equal(await queue.result(nothing), undefined);
-    assert.deepEqual(await queue.get(nothing), { id: nothing, state: 'completed' });
+    assert.deepEqual(await queue.get(nothing), { id: nothing, state: 'completed', attempts: 1 });
   });
 
   it('a timeout fails the attempt of a handler that hangs, and a NonRetryableError ends the retries', async () => {

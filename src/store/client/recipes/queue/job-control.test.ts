@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from '../../../simulated/index.ts';
-import { open, UnknownOutcomeError } from '../../index.ts';
+import { NonRetryableError, open, UnknownOutcomeError } from '../../index.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 
 const calm = (program) => simulate({ seed: 1, faults: [] }, program);
@@ -139,19 +139,25 @@ test('result() survives a watch that has fallen behind compaction', async (t) =>
   assert.equal(await queue.result(id), 'done');
 });
 
-test('get reads no waiting or delayed job but its own', async (t) => {
-  await using store = await open(':memory:');
-  const queue = store.queue('q');
-  const ids = await queue.addMany(
-    [{}, { id: 'x' }, { priority: -3 }, { delayMs: 1e9 }].map((each) => ({ value: 1, ...each })),
-  );
-  const range = t.mock.method(store, 'range');
-  for (const id of ids) assert.equal((await queue.get(id)).value, 1);
-  assert.deepEqual(
-    range.mock.calls.filter((call) => 'prefix' in call.arguments[0]),
-    [],
-  );
-});
+test('a call by id reads no waiting, delayed or failed job but its own', (t) =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q', { attempts: 2, backoffMs: 1e6 });
+    const handler = async (job) => {
+      if (job.value === 'released') return queue.pause().then(() => job.release());
+      throw job.value === 'failed' ? new NonRetryableError('no') : new Error('no');
+    };
+    const moved = await queue.addMany(['failed', 'retried', 'released'].map((value) => ({ value })));
+    const worker = queue.work(handler, QUIET);
+    await store.clock.wait(1_000);
+    await worker.close();
+    const kinds = [{}, { id: 'x' }, { priority: -3 }, { delayMs: 1e9 }, { group: 'g' }];
+    const ids = [...moved, ...(await queue.addMany(kinds.map((each) => ({ value: 1, ...each }))))];
+    const range = t.mock.method(store, 'range');
+    await assert.rejects(queue.result(moved[0]), { code: 'jobFailed' });
+    assert.equal(await queue.retry(moved[0]), 1);
+    for (const id of ids) assert.equal(await queue.cancel(id), true);
+    assert.equal(range.mock.callCount(), 0);
+  }));
 
 test('a handler that blocks past its timeout fails, and a listener that throws is a warning', async (t) => {
   const warnings = collectWarnings(t);
@@ -175,7 +181,7 @@ test('invalid options and ids are refused', async () => {
     () => store.queue('q', { keepResultsMs: 0 }).result('id'),
     () => queue.add(1, { priority: 0.5 }),
     () => queue.addMany([1]),
-    () => queue.get(7),
+    () => queue.get({}),
     () => worker.on('error', () => {}),
     () => worker.close({ timeoutMs: -1 }),
   ])

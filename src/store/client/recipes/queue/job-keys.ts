@@ -1,142 +1,139 @@
-import { anything, count, finite, oneOf, optional, record, scalar, text } from '../../../../kernel/data/schema.ts';
-import { loadStored } from '../../../../kernel/data/stored.ts';
-import type { PutRequest } from '../../../api/kv_pb.ts';
-import { type JobState, QueueKeys } from '../../../api/queue-keys.ts';
+import type { Compare, Operation, PutRequest, TxnRequest } from '../../../api/kv_pb.ts';
+import { type JobState, type ParsedStateKey, QueueKeys } from '../../../api/queue-keys.ts';
+import { type Bytes, toText } from '../../kv/bytes.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
-import { op } from '../../kv/operations.ts';
+import { compare, op } from '../../kv/operations.ts';
 import { sortableTimestamp } from '../names.ts';
+import { describeFailure } from './job-failure.ts';
+import { chargedAttempts, type JobProgress, progressFormat } from './job-record.ts';
 
 export { timeMs } from '../../../api/calls/job-time.ts';
 export { JobState } from '../../../api/queue-keys.ts';
+export type { JobProgress } from './job-record.ts';
 
-/** A job's retry state and options, stored as the value of its state key. Workers of 0.2 copy the fields they do not know. */
-export interface JobProgress {
-  /** Number of attempts started since the job was added or manually retried. */
-  readonly attempts: number;
-  /** The message of the last error. */
-  readonly error?: string;
-  /** The stack trace of the last error. */
-  readonly stack?: string | undefined;
-  /** Set if the caller chose the job's id. Such an id is kept for deduplication after the job completes. */
-  readonly named?: true;
-  /** Absent for the default priority, 0. */
-  readonly priority?: number | undefined;
-  readonly timeoutMs?: number | undefined;
-  /** The producer's `keepResultsMs`, if it has one. */
-  readonly keepResultsMs?: number | undefined;
-  /** The last value that the handler passed to `job.progress()`. */
-  readonly reported?: unknown;
-}
-
-/** The stored JSON form of `JobProgress`. */
-const progressV1 = record<JobProgress>({
-  attempts: ['attempts', count],
-  // The message of the error that a handler threw. Any type is accepted, because a handler can set `message` to a
-  // non-string.
-  error: ['error', scalar('any value', () => true)],
-  stack: ['stack', optional(text)],
-  named: ['named', optional(oneOf(true))],
-  priority: ['priority', optional(finite)],
-  timeoutMs: ['timeoutMs', optional(count)],
-  keepResultsMs: ['keepResultsMs', optional(count)],
-  reported: ['progress', anything],
-});
-
-/**
- * A parsed state key, `STATE/OWNER_OR_TIME/ID`. Each unfinished job has exactly one. A worker claims a job by
- * atomically replacing its state key with one under `active/`.
- */
-export interface StateKey {
-  readonly key: string;
-  readonly state: JobState;
-  /**
-   * For an active job, the name of its worker. For a delayed job, its due time. Otherwise, the time it entered its
-   * state, which for a waiting job may follow its priority. See `timeMs`.
-   */
-  readonly ownerOrTime: string;
-  readonly id: string;
+/** A parsed state key, `STATE/OWNER_OR_TIME/ID`. Each unfinished job has exactly one. */
+export interface StateKey extends ParsedStateKey {
+  readonly key: Bytes;
   readonly progress: JobProgress;
-  /** The state key's mod revision, which is when the job entered this state. */
+  /** The state key's mod revision. For a job that this worker holds, the revision of the claim. */
   readonly revision: number;
 }
 
-/**
- * The key layout of a queue, below its prefix:
- *
- *     active/WORKER/ID     state keys: each unfinished job has exactly one of these four
- *     delayed/TIME/ID
- *     failed/TIME/ID
- *     waiting/TIME/ID      or waiting/RANK_TIME/ID for a job with a priority; see `waitingPosition`
- *     body/ID              the job's value; after completion, a blank deduplication record or absent
- *     cancels/WORKER/…     tells a worker that a job it runs was cancelled; attached to the worker's lease
- *     completed/ID         the outcome of a job that has left the queue; it expires
- *     config/permits/…     the permits of the rate limit that workers have used
- *     control/paused       exists while the queue is paused
- *     workers/WORKER       attached to the worker's lease; holds the id of the job it is dedicated to, if any
- *
- * Workers of 0.2 take every unknown key from `delayed/` to `workers/` for a job, so new keys must sort outside that range.
- */
+/** The keys of a queue or a cron. docs/internals/queue.md describes them. */
 export class JobKeys extends QueueKeys {
+  /** False for a cron, which has no groups, no totals and no calls by id. */
+  readonly isQueue: boolean = this.prefix.startsWith('queue/');
+
   /** Returns the key that cancels the attempt with this fencing token, or the prefix of all such keys of a worker. */
   cancellation(worker: string, attempt?: { readonly id: string; readonly token: number }): string {
     return `${this.prefix}cancels/${worker}/${attempt === undefined ? '' : `${attempt.token}/${attempt.id}`}`;
+  }
+
+  receipt(worker: string, number: number): string {
+    return `${this.prefix}_receipts/${worker}/${number}`;
+  }
+
+  index(id: string): string {
+    return `${this.prefix}_index/${id}`;
   }
 
   get rateLimit(): string {
     return `${this.prefix}config/permits/`;
   }
 
-  stateKey(state: JobState, ownerOrTime: string, id: string): string {
-    return `${this.prefix}${state}/${ownerOrTime}/${id}`;
+  /** Jobs with a group or a dead-letter queue have keys that workers of 0.2 and 0.3 do not read. */
+  stateKey(state: JobState, ownerOrTime: string, id: string, progress?: JobProgress): string {
+    const isNewer = progress?.group !== undefined || progress?.deadLetter !== undefined;
+    return `${isNewer ? this.newer : this.prefix}${state}/${ownerOrTime}/${id}`;
   }
 
   put(state: JobState, ownerOrTime: string, id: string, progress: JobProgress): PutRequest {
-    return op.put(this.stateKey(state, ownerOrTime, id), JSON.stringify(progressV1.save(progress)));
+    return op.put(this.stateKey(state, ownerOrTime, id, progress), progressFormat.write(progress));
   }
 
-  /** Puts a job among the waiting jobs of its priority, as if it had been added at `micros`. */
-  putWaiting(micros: number, id: string, progress: JobProgress): PutRequest {
-    return this.put('waiting', waitingPosition(micros, progress.priority), id, progress);
+  /** Like `put`, and records the key in the index. For every position but a job's first one and an active one. */
+  putIndexed(state: JobState, time: string, id: string, progress: JobProgress): Operation[] {
+    return this.withIndex(id, this.put(state, time, id, progress));
   }
 
-  /** Selects the waiting jobs whose priority is higher than `priority`. */
-  waitingAbove(priority: number): { readonly from: string; readonly to: string } {
-    const { prefix } = this.stateKeys('waiting');
-    return { from: prefix, to: prefix + (priority === 0 ? '0' : rankOf(priority)) };
+  /** The index holds the state key without the queue's prefix, so that the queue's keys can be copied. */
+  withIndex(id: string, put: PutRequest): Operation[] {
+    return this.isQueue ? [put, op.put(this.index(id), put.key.subarray(this.prefix.length))] : [put];
   }
 
-  /** Selects the waiting jobs that come after this state key. */
-  waitingAfter(key: string): { readonly from: string; readonly to: string } {
-    return { from: `${key}\0`, to: `${this.prefix}waiting0` };
+  /** Returns the state key that the value of an index key names. */
+  indexed({ value }: KeyValue): string {
+    return this.prefix + toText(value);
   }
 
-  /** Returns the id in a state key. It is cheaper than `parse`. */
-  idIn(key: string): string {
-    return key.slice(key.indexOf('/', key.indexOf('/', this.prefix.length) + 1) + 1);
-  }
-
-  /** The range that an idle worker watches. It covers `control/`, `delayed/`, `failed/`, `waiting/` and `workers/`. */
+  /** The range that an idle worker watches. It covers the pause, and the waiting, delayed and blocked jobs. */
   get watchedRange(): { readonly from: string; readonly to: string } {
-    return { from: this.paused, to: `${this.prefix}workers0` };
+    return { from: this.paused, to: `${this.newer}waiting0` };
   }
 
-  /** The range that shows how jobs end. It covers `active/`, `body/`, `completed/` and `failed/`. */
+  /** The range that every worker watches. It covers the workers, and `groupsChecked`. */
+  get workersRange(): { readonly from: string; readonly to: string } {
+    return { from: this.worker(), to: this.newer };
+  }
+
+  /** The range that shows how jobs end. It covers the bodies, the outcomes, and the active and failed jobs. */
   get resultRange(): { readonly from: string; readonly to: string } {
-    return { from: this.stateKeys('active').prefix, to: `${this.prefix}failed0` };
+    return { from: `${this.prefix}active/`, to: `${this.newer}failed0` };
   }
 
-  /** Returns the first part of a key below the prefix, and the job's id if it is a body, an outcome or a state key. */
+  /** The prefix of all blocked jobs, or of those of one group. */
+  blocked(group?: string): string {
+    return `${this.newer}blocked/${group === undefined ? '' : `${encodeURIComponent(group)}:`}`;
+  }
+
+  /** The prefix of all requests to check a group, or of those for one group. */
+  groupRequests(group?: string): string {
+    return `${this.newer}groups/${group === undefined ? '' : `${encodeURIComponent(group)}/`}`;
+  }
+
+  /** The prefix of the keys of the jobs that a group has admitted. */
+  slots(group: string): string {
+    return `${this.prefix}_slots/${encodeURIComponent(group)}/`;
+  }
+
+  /** Missing if a group may have a free slot although no check was requested. */
+  get groupsChecked(): string {
+    return `${this.prefix}x-checked`;
+  }
+
+  /** Returns the kind of a key, such as `body` or `active`, and the job's id if it is a body, an outcome or a state key. */
   identify(key: string): { readonly kind: string; readonly id: string } {
-    const [kind = '', ...rest] = key.slice(this.prefix.length).split('/');
+    const [kind = '', ...rest] = key.slice((key.startsWith(this.newer) ? this.newer : this.prefix).length).split('/');
     return { kind, id: rest.slice(kind === 'body' || kind === 'completed' ? 0 : 1).join('/') };
   }
 
+  /** @throws StoredFormatError or SyntaxError, if the key's value is damaged */
   read(kv: KeyValue): StateKey {
-    const key = kv.keyText;
-    const { state, ownerOrTime, id } = this.parse(key);
-    const progress = loadStored(progressV1, `job state key ${JSON.stringify(key)}`, kv.json());
-    return { key, state, ownerOrTime, id, progress, revision: kv.modRevision };
+    return this.#withProgress(kv, progressFormat.read(kv));
   }
+
+  /** Like `read`, but replaces a damaged value with the error, so that the job can still be run and removed. */
+  readLeniently(kv: KeyValue): StateKey {
+    try {
+      return this.read(kv);
+    } catch (error) {
+      return this.#withProgress(kv, { attempts: 0, error: describeFailure(error).error });
+    }
+  }
+
+  #withProgress(kv: KeyValue, progress: JobProgress): StateKey {
+    const { state, isBlocked, ownerOrTime, id } = this.parse(kv.keyText);
+    return { key: kv.key, state, isBlocked, ownerOrTime, id, progress, revision: kv.modRevision };
+  }
+}
+
+export function isUnchanged({ key, revision }: StateKey): Compare {
+  return compare.modRevision(key).equals(revision);
+}
+
+/** Deletes a job's state key and applies `writes`, unless the key has changed or a condition fails. */
+export function move(job: StateKey, writes: readonly Operation[], ...conditions: Compare[]): TxnRequest {
+  return op.txn({ compares: [isUnchanged(job), ...conditions], success: [op.delete(job.key), ...writes] });
 }
 
 export const PRIORITY_MAX = 9_999_999;
@@ -146,18 +143,22 @@ export const PRIORITY_MAX = 9_999_999;
  * priority 5, plain `TIME` for priority 0, and `~0000005_TIME` for priority -5.
  */
 export function waitingPosition(micros: number, priority: number = 0): string {
-  return rankOf(priority) + sortableTimestamp(micros);
+  return `${priority === 0 ? '' : `${rank(priority)}_`}${sortableTimestamp(micros)}`;
 }
 
-export function rankOf(priority: number = 0): string {
-  if (priority === 0) return '';
+/** Like `waitingPosition`, but ahead of all jobs of the same priority that have not run or been delayed. */
+export function frontPosition(timestamp: string, priority: number = 0): string {
+  return `${priority === 0 ? '0' : `${rank(priority)}!`}_${timestamp}`;
+}
+
+function rank(priority: number): string {
   const digits = String(priority > 0 ? PRIORITY_MAX + 1 - priority : -priority).padStart(7, '0');
-  return `${priority > 0 ? '!' : '~'}${digits}_`;
+  return `${priority > 0 ? '!' : '~'}${digits}`;
 }
 
-const BACKOFF_MS_MAX = 3_600_000;
+export const BACKOFF_MS_MAX = 3_600_000;
 
-/** Returns the delay before the next attempt: exponential backoff from `firstMs`, capped at one hour. */
-export function backoff(firstMs: number, { attempts }: JobProgress): number {
-  return Math.min(firstMs * 2 ** (attempts - 1), BACKOFF_MS_MAX);
+/** Returns the delay before the next attempt: exponential backoff from `firstMs`. */
+export function backoff(firstMs: number, progress: JobProgress, maxMs: number = BACKOFF_MS_MAX): number {
+  return firstMs === 0 ? 0 : Math.min(firstMs * 2 ** (chargedAttempts(progress) - 1), maxMs);
 }

@@ -1,38 +1,18 @@
 /** The records that jobs leave when they are removed from a queue. Each is written in the transaction that removes the job. */
-import { anything, count, oneOf, optional, record, text } from '../../../../kernel/data/schema.ts';
-import { loadStored } from '../../../../kernel/data/stored.ts';
 import type { Operation } from '../../../api/kv_pb.ts';
 import { toJson } from '../../kv/json-value.ts';
-import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
 import { describeFailure } from './job-failure.ts';
-import { DEFAULT_KEEP_MS, wasGeneratedFor } from './job-ids.ts';
 import type { JobKeys, StateKey } from './job-keys.ts';
+import { type JobOutcome, outcomeFormat } from './job-record.ts';
 
-export interface JobOutcome {
-  /** A `discarded` job had failed. */
-  readonly state: 'completed' | 'cancelled' | 'discarded';
-  readonly attempts: number;
-  readonly result?: unknown;
-  /** Why the result of a completed job is not stored, or the last error of a discarded job. */
-  readonly error?: string | undefined;
-  /** The last value that the handler passed to `job.progress()`. */
-  readonly reported?: unknown;
-}
-
-const outcomeV1 = record<JobOutcome>({
-  state: ['state', oneOf('completed', 'cancelled', 'discarded')],
-  attempts: ['attempts', count],
-  result: ['result', anything],
-  error: ['error', optional(text)],
-  reported: ['progress', anything],
-});
-
+/** How long the outcome of a job is kept by default. */
+export const DEFAULT_KEEP_MS = 3_600_000;
 const DEDUPLICATION_MS = 3_600_000;
 export const RESULT_BYTES_MAX: number = 1024 * 1024;
 
 /** The deduplication record of a job that also left an outcome. It tells an expired result from no result. */
-export const BODY_WITH_OUTCOME = ' ';
+const BODY_WITH_OUTCOME = ' ';
 
 /** Stands in for a result that the store has refused. */
 export class UnstorableResult {
@@ -45,42 +25,40 @@ export class UnstorableResult {
 
 export class JobOutcomes {
   readonly #keys: JobKeys;
-  readonly #keepResultsMs: number | undefined;
+  readonly #keepResultsMs: number;
 
-  /** @param keepResultsMs  applies to jobs whose producer set none */
-  constructor(keys: JobKeys, keepResultsMs: number | undefined) {
+  /** @param keepResultsMs  can extend the time for jobs whose producer has the default */
+  constructor(keys: JobKeys, keepResultsMs: number) {
     this.#keys = keys;
     this.#keepResultsMs = keepResultsMs;
   }
 
-  /** Returns the writes that complete a job. By default, a job without a result or progress leaves no outcome. */
+  /** Returns the writes that complete a job. */
   complete(job: StateKey, result: unknown): Operation[] {
-    const { named, reported, keepResultsMs = this.#keepResultsMs } = job.progress;
-    const body = this.#keys.body(job.id);
-    const hasData = result !== undefined || reported !== undefined;
-    const isKept = keepResultsMs === undefined || this.#expectsDefault(job) ? hasData : keepResultsMs > 0;
-    const outcome = isKept ? [this.put(job, { state: 'completed', ...storable(result) })] : [];
-    if (!named) return [op.delete(body), ...outcome];
-    if (isKept) return [op.put(body, BODY_WITH_OUTCOME, { ttlMs: DEDUPLICATION_MS }), ...outcome];
+    const keys = this.#keys;
+    const isKept = this.#keepMs(job) > 0;
+    const body = job.progress.named
+      ? op.put(keys.body(job.id), isKept ? BODY_WITH_OUTCOME : '', { ttlMs: DEDUPLICATION_MS })
+      : op.delete(keys.body(job.id));
     // An earlier job with this id may have left an outcome.
-    return [op.put(body, '', { ttlMs: DEDUPLICATION_MS }), op.delete(this.#keys.outcome(job.id))];
+    const outcome = isKept
+      ? this.put(job, { state: 'completed', ...storable(result) })
+      : op.delete(keys.outcome(job.id));
+    return [body, outcome, op.delete(keys.index(job.id))];
   }
 
-  put(job: StateKey, ending: Omit<JobOutcome, 'attempts' | 'reported'>): Operation {
-    const { attempts, reported, keepResultsMs = this.#keepResultsMs } = job.progress;
-    const ttlMs = Math.max(keepResultsMs || DEFAULT_KEEP_MS, this.#expectsDefault(job) ? DEFAULT_KEEP_MS : 0);
-    const stored = JSON.stringify(outcomeV1.save({ ...ending, attempts, reported }));
-    return op.put(this.#keys.outcome(job.id), stored, { ttlMs });
+  put(job: StateKey, { state, result, error }: Pick<JobOutcome, 'state' | 'result' | 'error'>): Operation {
+    const { attempts, reported, group, addedMicros, startedAtMs, finishedAtMs } = job.progress;
+    const worker = job.state === 'active' ? job.ownerOrTime : job.progress.worker;
+    const outcome = { state, attempts, result, error, reported, group, addedMicros, startedAtMs, finishedAtMs, worker };
+    const ttlMs = this.#keepMs(job) || DEFAULT_KEEP_MS;
+    return op.put(this.#keys.outcome(job.id), outcomeFormat.write(outcome), { ttlMs });
   }
 
-  /** Whether readers will take a missing outcome for a completion without a result. See job-ids.ts. */
-  #expectsDefault({ id }: StateKey): boolean {
-    return wasGeneratedFor(this.#keys, id);
+  /** Producers of 0.3 rely on the default for a job that has no time of its own. */
+  #keepMs({ progress: { keepResultsMs = DEFAULT_KEEP_MS } }: StateKey): number {
+    return keepResultsMs === DEFAULT_KEEP_MS ? Math.max(keepResultsMs, this.#keepResultsMs) : keepResultsMs;
   }
-}
-
-export function readOutcome(kv: KeyValue): JobOutcome {
-  return loadStored(outcomeV1, `job outcome ${JSON.stringify(kv.keyText)}`, kv.json());
 }
 
 /** A handler may return anything, so a result that cannot be stored does not fail its job. */

@@ -14,11 +14,11 @@ import { op } from '../../kv/operations.ts';
 import { inBackground } from '../../kv/traces.ts';
 import { untilAborted } from '../../kv/until-aborted.ts';
 import { retryTransient } from '../retry.ts';
-import { type FoundJob, findJob, requireJobId } from './find-job.ts';
+import { findJob } from './find-job.ts';
 import { isBlank } from './job-body.ts';
 import { callListener } from './job-events.ts';
 import type { JobKeys, StateKey } from './job-keys.ts';
-import { type JobOutcome, readOutcome } from './job-outcomes.ts';
+import { type JobOutcome, outcomeFormat } from './job-record.ts';
 
 export interface ResultOptions extends CallOptions {
   /** Called with the job's current progress, if it has any, and with each later one that is stored. Default: none. */
@@ -28,7 +28,7 @@ export interface ResultOptions extends CallOptions {
 type JobEvent =
   | { readonly type: 'state'; readonly revision: number; readonly stateKey: StateKey }
   | { readonly type: 'outcome'; readonly revision: number; readonly kv: KeyValue }
-  | { readonly type: 'removed'; readonly revision: number };
+  | { readonly type: 'removed'; readonly revision: number; readonly isCompleted: boolean };
 
 /** The events of one job that one call has not handled yet. */
 interface Subscription {
@@ -43,44 +43,30 @@ interface SharedWatch {
   readonly started: PromiseWithResolvers<void>;
 }
 
-/** What a call has learned about its job. */
-interface Observer {
-  /** When the job was last known to be in the queue, on the monotonic clock. */
-  queuedAtMs: number;
-  /** How long the job's outcome is kept. */
-  keepMs: number;
-  report(progress: unknown): void;
-}
+type ProgressListener = (progress: unknown) => void;
 
 export class JobResults {
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
-  readonly #keepMs: number;
   #watch: SharedWatch | null = null;
 
-  constructor(store: KeyValueStore, keys: JobKeys, keepMs: number) {
+  constructor(store: KeyValueStore, keys: JobKeys) {
     this.#store = store;
     this.#keys = keys;
-    this.#keepMs = keepMs;
   }
 
   async wait(id: string, { signal, onProgress }: ResultOptions): Promise<unknown> {
-    requireJobId(id);
     let lastReported: string | undefined;
-    const observer: Observer = {
-      queuedAtMs: Number.NEGATIVE_INFINITY,
-      keepMs: this.#keepMs,
-      report(progress) {
-        if (onProgress === undefined || progress === undefined || JSON.stringify(progress) === lastReported) return;
-        lastReported = JSON.stringify(progress);
-        callListener(`onProgress of job "${id}"`, () => onProgress(progress));
-      },
+    const report: ProgressListener = (progress) => {
+      if (onProgress === undefined || progress === undefined || JSON.stringify(progress) === lastReported) return;
+      lastReported = JSON.stringify(progress);
+      callListener(`onProgress of job "${id}"`, () => onProgress(progress));
     };
     for (;;) {
       signal?.throwIfAborted();
       try {
-        const outcome = await this.#subscribed(id, signal, observer);
-        observer.report(outcome?.reported);
+        const outcome = await this.#subscribed(id, signal, report);
+        report(outcome?.reported);
         return resultOf(id, outcome);
       } catch (error) {
         if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
@@ -88,7 +74,7 @@ export class JobResults {
     }
   }
 
-  async #subscribed(id: string, signal: AbortSignal | undefined, observer: Observer): Promise<JobOutcome | null> {
+  async #subscribed(id: string, signal: AbortSignal | undefined, report: ProgressListener): Promise<JobOutcome | null> {
     if (this.#watch === null || this.#watch.ended.signal.aborted) this.#watch = this.#startWatch();
     const { subscriptions, ended, started } = this.#watch;
     const subscription: Subscription = { events: [], wake: () => {} };
@@ -97,7 +83,7 @@ export class JobResults {
     const stop = AbortSignal.any(signal === undefined ? [ended.signal] : [ended.signal, signal]);
     try {
       await untilAborted(started.promise, stop);
-      return await this.#follow(id, subscription, observer, stop);
+      return await this.#follow(id, subscription, report, stop);
     } finally {
       ofJob.delete(subscription);
       if (ofJob.size === 0) subscriptions.delete(id);
@@ -105,49 +91,37 @@ export class JobResults {
     }
   }
 
-  /** Resolves with the job's outcome, or with null if it completed and left none. */
+  /** Resolves with the job's outcome, or with null if only its deduplication record shows that it has completed. */
   async #follow(
     id: string,
     subscription: Subscription,
-    observer: Observer,
+    report: ProgressListener,
     signal: AbortSignal,
   ): Promise<JobOutcome | null> {
     const { clock } = this.#store;
-    const read = (): Promise<FoundJob> =>
-      retryTransient(clock, signal, () => findJob(this.#store, this.#keys, id, { signal }, ['failed']));
-    const readAtMs = clock.now();
-    const first = await read();
+    const first = await retryTransient(clock, signal, () =>
+      findJob(this.#store, this.#keys, id, { signal }, ['failed']),
+    );
     if (first.type === 'removed') return first.outcome;
-    if (first.type === 'missing') {
-      // An outcome would not have expired yet, so the job has completed without one.
-      if (!first.hasExpired && clock.now() - observer.queuedAtMs < observer.keepMs) return null;
-      throw notFound(id);
-    }
-    observer.queuedAtMs = readAtMs;
-    if (first.type === 'queued') observe(first.stateKey, observer);
-    const { events } = subscription;
-    let hasStarted = first.type === 'queued' && first.stateKey.state === 'active';
-    let isRemoved = false;
-    let hasExpired = false;
+    if (first.type === 'missing') throw notFound(id);
+    if (first.type === 'queued') observe(first.stateKey, report);
     for (;;) {
-      for (const event of events.splice(0).filter(({ revision }) => revision > first.revision)) {
-        if (event.type === 'outcome') return readOutcome(event.kv);
-        if (event.type === 'state') observe(event.stateKey, observer);
-        else isRemoved = true;
-        hasStarted ||= event.type === 'state';
-      }
-      if (hasExpired) throw notFound(id);
-      if (isRemoved) {
-        // An outcome is written together with the removal, but its event may come second.
-        const last = await read();
-        if (last.type === 'removed' && last.outcome !== null) return last.outcome;
-        // A job that no worker has claimed cannot have completed: someone has deleted its keys.
-        if (!hasStarted && events.length === 0) throw notFound(id);
-        if (last.type === 'removed' && hasStarted) return null;
-        hasExpired = last.type === 'missing' && last.hasExpired;
-        if (events.length === 0 && !hasExpired) return null;
-      } else {
+      const event = subscription.events.shift();
+      if (event === undefined) {
         await untilAborted(new Promise<void>((resolve) => Object.assign(subscription, { wake: resolve })), signal);
+      } else if (event.revision <= first.revision) {
+        // The read has seen this change.
+      } else if (event.type === 'state') {
+        observe(event.stateKey, report);
+      } else if (event.type === 'outcome') {
+        return outcomeFormat.read(event.kv);
+      } else {
+        // An outcome is written together with the removal, but its event may come second.
+        const at = { revision: event.revision, signal };
+        const outcome = await retryTransient(clock, signal, () => this.#store.get(this.#keys.outcome(id), at));
+        if (outcome?.modRevision === event.revision) return outcomeFormat.read(outcome);
+        if (event.isCompleted) return null;
+        throw notFound(id);
       }
     }
   }
@@ -180,17 +154,19 @@ export class JobResults {
   }
 
   #toEvent(kind: string, { kv, revision }: Change): JobEvent | null {
-    if (kind === 'body') return kv === null || isBlank(kv) ? { type: 'removed', revision } : null;
+    if (kind === 'body')
+      return kv === null || isBlank(kv) ? { type: 'removed', revision, isCompleted: kv !== null } : null;
     if (kv === null) return null;
     if (kind === 'completed') return { type: 'outcome', revision, kv };
-    return kind === 'active' || kind === 'failed' ? { type: 'state', revision, stateKey: this.#keys.read(kv) } : null;
+    return kind === 'active' || kind === 'failed'
+      ? { type: 'state', revision, stateKey: this.#keys.readLeniently(kv) }
+      : null;
   }
 }
 
 /** @throws JobError if the job has failed */
-function observe({ id, state, progress }: StateKey, observer: Observer): void {
-  observer.keepMs = progress.keepResultsMs ?? observer.keepMs;
-  observer.report(progress.reported);
+function observe({ id, state, progress }: StateKey, report: ProgressListener): void {
+  report(progress.reported);
   if (state === 'failed') throw failed(id, progress);
 }
 
@@ -208,5 +184,5 @@ function failed(id: string, { attempts, error }: Pick<JobOutcome, 'attempts' | '
 
 function notFound(id: string): JobError {
   const advice = 'check the id and the queue, or raise keepResultsMs';
-  return new JobError('jobNotFound', id, `does not exist, or its result has expired: ${advice}`);
+  return new JobError('jobNotFound', id, `does not exist, or its outcome has expired or was not stored: ${advice}`);
 }

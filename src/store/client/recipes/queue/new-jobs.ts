@@ -9,14 +9,16 @@ import { compare, op, positive, type Txn, wholeNumber } from '../../kv/operation
 import { intendedOption, type OptionNames, unknownNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { warnOnce } from '../../kv/warnings.ts';
 import { distinctMicros, sortableTimestamp } from '../names.ts';
+import { appendToGroup } from './groups.ts';
 import { toBody } from './job-body.ts';
-import { generateId } from './job-ids.ts';
-import { type JobKeys, PRIORITY_MAX } from './job-keys.ts';
+import { generateId, toId } from './job-ids.ts';
+import { type JobKeys, PRIORITY_MAX, waitingPosition } from './job-keys.ts';
+import type { FailedJob, JobProgress } from './job-record.ts';
 
 export interface AddOptions {
   /**
-   * Idempotency key. Nothing is added if a job with this id exists or completed within the last hour. Default: a new
-   * unique id.
+   * Idempotency key. Nothing is added if a job with this id exists or completed within the last hour. A number is
+   * converted to a string. Default: a new unique id.
    */
   readonly id?: string;
   /** Delay in milliseconds before the job can start. Default: 0. */
@@ -25,6 +27,11 @@ export interface AddOptions {
   readonly priority?: number;
   /** Time limit for each attempt, in milliseconds. Default: the `timeoutMs` of the worker's queue. */
   readonly timeoutMs?: number;
+  /**
+   * The jobs of a group start in the order in which they were added, and each waits until the one before it has
+   * completed, been cancelled or failed for good. See `groupConcurrency`. It cannot be combined with `priority`.
+   */
+  readonly group?: string;
 }
 
 /** A job for `Queue.addMany`. */
@@ -32,57 +39,56 @@ export interface NewJob<T> extends AddOptions {
   readonly value: T;
 }
 
-export interface Addition {
-  readonly id: string;
-  readonly txn: Txn;
-  /** An upper estimate of the transaction's size. */
-  readonly bytes: number;
+export interface DuplicateOption {
+  /** Called with the id of each job that was not added, because a job with that id exists or has completed recently. */
+  readonly onDuplicate?: (id: string) => unknown;
 }
 
-const JOB_OPTIONS: OptionNames<AddOptions> = { id: true, delayMs: true, priority: true, timeoutMs: true };
-const ADD_OPTIONS: OptionNames<AddOptions & CallOptions> = { ...JOB_OPTIONS, signal: true };
+export interface Addition {
+  readonly id: string;
+  /** Call this just before sending, because a job of a group gets its position then. It succeeds if the id is new. */
+  txn(): Txn;
+}
+
+const JOB_OPTIONS: OptionNames<AddOptions> = { id: true, delayMs: true, priority: true, timeoutMs: true, group: true };
+const ADD_OPTIONS: OptionNames<AddOptions & DuplicateOption & CallOptions> = {
+  ...JOB_OPTIONS,
+  onDuplicate: true,
+  signal: true,
+};
 const NEW_JOB_FIELDS: OptionNames<NewJob<unknown>> = { value: true, ...JOB_OPTIONS };
 
 const DELAY_MS_MAX = 100 * 365 * 86_400_000;
-/** These stay below etcd's default limits of 128 operations and 1.5 MiB per request. */
-const BATCH_JOBS_MAX = 100;
-const BATCH_BYTES_MAX = 1024 * 1024;
-const OVERHEAD_BYTES = 256;
+/** A larger value has its size in the state key, so that workers can bound the response to a claim. */
+const SMALL_BODY_BYTES_MAX = 4 * 1024;
+
+/** The queue options that a job carries. */
+type CarriedOptions = Pick<JobProgress, 'keepResultsMs' | 'deadLetter'>;
 
 export class NewJobs {
   readonly #clock: Clock;
   readonly #keys: JobKeys;
-  readonly #keepResultsMs: number | undefined;
+  readonly #carried: CarriedOptions;
 
-  constructor(clock: Clock, keys: JobKeys, keepResultsMs: number | undefined) {
+  constructor(clock: Clock, keys: JobKeys, { keepResultsMs, deadLetter }: CarriedOptions) {
     this.#clock = clock;
     this.#keys = keys;
-    this.#keepResultsMs = keepResultsMs;
+    this.#carried = { keepResultsMs, deadLetter };
   }
 
   one(value: unknown, options: AddOptions): Addition {
     warnOfAddMistakes(value, options);
-    return this.#build(value, options);
+    return this.#build(toJson(value, "a job's value"), options);
   }
 
-  /** Returns each job's id, and the operations of each transaction. Of several jobs with one id, the first is added. */
-  many(jobs: readonly NewJob<unknown>[]): { readonly ids: string[]; readonly batches: Operation[][] } {
+  many(jobs: readonly NewJob<unknown>[]): Addition[] {
     if (!Array.isArray(jobs))
       throw new InvalidArgumentError(`addMany() takes an array such as [{ value }]: got ${describe(jobs)}`);
-    const additions = Array.from(jobs, (job, index) => this.#buildAt(job, index));
-    const seen = new Set<string>();
-    const batches: Operation[][] = [];
-    let batchBytes = 0;
-    for (const { id, txn, bytes } of additions) {
-      if (seen.has(id)) continue;
-      seen.add(id);
-      const batch = batches.at(-1);
-      const fits = batch !== undefined && batch.length < BATCH_JOBS_MAX && batchBytes + bytes <= BATCH_BYTES_MAX;
-      if (fits) batch.push(op.txn(txn));
-      else batches.push([op.txn(txn)]);
-      batchBytes = fits ? batchBytes + bytes : bytes;
-    }
-    return { ids: additions.map(({ id }) => id), batches };
+    return Array.from(jobs, (job, index) => this.#buildAt(job, index));
+  }
+
+  deadLetter(json: string, of: FailedJob): Txn {
+    return this.#build(json, {}, of).txn();
   }
 
   #buildAt(job: NewJob<unknown>, index: number): Addition {
@@ -90,43 +96,57 @@ export class NewJobs {
       throw new InvalidArgumentError(`jobs[${index}] must be an object such as { value, id }: got ${describe(job)}`);
     warnOfUnknownOptions('addMany', job, NEW_JOB_FIELDS);
     try {
-      return this.#build(job.value, job);
+      return this.#build(toJson(job.value, "a job's value"), job);
     } catch (cause) {
       if (!(cause instanceof InvalidArgumentError)) throw cause;
       throw new InvalidArgumentError(`jobs[${index}]: ${cause.message}`, { cause });
     }
   }
 
-  #build(value: unknown, { id: chosenId, delayMs = 0, priority = 0, timeoutMs }: AddOptions): Addition {
-    const json = toJson(value, "a job's value");
+  #build(json: string, options: AddOptions, deadLetterOf?: FailedJob): Addition {
+    const { id: chosenId = null, delayMs = 0, priority = 0, timeoutMs } = options;
     if (chosenId === '') throw new InvalidArgumentError("a job's id must not be empty: omit id to generate one");
-    if (wholeNumber(delayMs, 'delayMs') > DELAY_MS_MAX) {
-      throw new InvalidArgumentError(`delayMs must be at most ${DELAY_MS_MAX} (100 years): got ${delayMs}`);
-    }
     if (!Number.isInteger(priority) || Math.abs(priority) > PRIORITY_MAX) {
       const expected = `an integer from -${PRIORITY_MAX} to ${PRIORITY_MAX}, and higher numbers start first`;
       throw new InvalidArgumentError(`priority must be ${expected}: got ${describe(priority)}`);
     }
+    const group = options.group === undefined ? undefined : toId(options.group, 'group');
+    if (group !== undefined && priority !== 0) {
+      const reason = 'because the jobs of a group run in the order in which they were added';
+      throw new InvalidArgumentError(`a job with a group must have no priority, ${reason}: got ${priority}`);
+    }
     const keys = this.#keys;
-    const keepResultsMs = this.#keepResultsMs;
     const addedMicros = distinctMicros(this.#clock);
-    const micros = addedMicros + delayMs * 1_000;
-    const id = chosenId ?? generateId(this.#clock, addedMicros, keepResultsMs === undefined ? keys : null);
-    const progress = {
+    const micros = addedMicros + validDelay(delayMs) * 1_000;
+    const id = chosenId === null ? generateId(this.#clock, addedMicros) : toId(chosenId);
+    const body = op.put(keys.body(id), toBody(id, json, { micros, priority }));
+    const progress: JobProgress = {
       attempts: 0,
-      ...(chosenId !== undefined && { named: true as const }),
+      ...(chosenId !== null && { named: true as const }),
       ...(priority !== 0 && { priority }),
       ...(timeoutMs !== undefined && { timeoutMs: positive(timeoutMs, 'timeoutMs') }),
-      ...(keepResultsMs !== undefined && { keepResultsMs }),
+      ...this.#carried,
+      addedMicros,
+      group,
+      deadLetterOf,
+      bodyBytes: body.value.length > SMALL_BODY_BYTES_MAX ? body.value.length : undefined,
+      dueMicros: group !== undefined && delayMs > 0 ? micros : undefined,
     };
-    const body = op.put(keys.body(id), toBody(id, json, { micros, priority }));
-    const stateKey =
-      delayMs === 0
-        ? keys.putWaiting(micros, id, progress)
-        : keys.put('delayed', sortableTimestamp(micros), id, progress);
-    const txn = { compares: [compare.version(body.key).equals(0)], success: [body, stateKey] };
-    return { id, txn, bytes: body.value.length + 3 * body.key.length + OVERHEAD_BYTES };
+    const enqueue = (): Operation[] => {
+      if (group !== undefined) return appendToGroup(keys, group, id, progress, distinctMicros(this.#clock));
+      const put =
+        delayMs === 0
+          ? keys.put('waiting', waitingPosition(micros, priority), id, progress)
+          : keys.put('delayed', sortableTimestamp(micros), id, progress);
+      return progress.deadLetter === undefined ? [put] : keys.withIndex(id, put);
+    };
+    return { id, txn: () => ({ compares: [compare.version(body.key).equals(0)], success: [body, ...enqueue()] }) };
   }
+}
+
+export function validDelay(delayMs: number, what: string = 'delayMs'): number {
+  if (wholeNumber(delayMs, what) <= DELAY_MS_MAX) return delayMs;
+  throw new InvalidArgumentError(`${what} must be at most ${DELAY_MS_MAX} (100 years): got ${delayMs}`);
 }
 
 /**
@@ -142,7 +162,7 @@ function warnOfAddMistakes(value: unknown, options: AddOptions): void {
   const ignored = fields.length === 0 ? '' : `, and ignores ${fields.map((name) => `"${name}"`).join(', ')}`;
   const message =
     `add(value, options) takes no job name: it stores the first argument as the job's value${ignored}. ` +
-    'Write add({ name, data }); the options are id (a string that deduplicates jobs), delayMs, priority, timeoutMs and signal';
+    'Write add({ name, data }); the options are id (a string that deduplicates jobs), group, delayMs, priority, timeoutMs and signal';
   warnOnce('unknownOption', `add with a name ${fields[0]}`, message);
 }
 

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
+import { until } from '../../../../../test/e2e/until.ts';
 import { type Job, op, type Queue, RefusedError, type Store } from '../../index.ts';
 import type { LockFixture } from '../lock/lock.suite.ts';
+import { groupAndRetryCases } from './groups-and-retries.suite.ts';
 import { jobControlCases } from './job-control.suite.ts';
 
 /** Queues pass this suite on every kind of store. */
@@ -24,11 +27,12 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
     /** Resolves when the counts are these; the others are 0. */
     async function holds(queue: Queue<unknown>, counts: Partial<Awaited<ReturnType<Queue<unknown>['counts']>>>) {
       const expected = { waiting: 0, delayed: 0, active: 0, failed: 0, ...counts };
-      for (;;) {
-        const found = await queue.counts();
-        if (JSON.stringify(found) === JSON.stringify(expected)) return;
-        await store.clock.wait(10);
-      }
+      let found = {};
+      const isExpected = async () => {
+        found = await queue.counts();
+        return isDeepStrictEqual(found, expected) || undefined;
+      };
+      await until(isExpected, () => `the counts are ${JSON.stringify(found)}`);
     }
 
     it('jobs are done in the order in which they were added, each with its result in one write', async () => {
@@ -44,7 +48,8 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
       await holds(queue, {});
       assert.deepEqual(seen, [...ids.keys()]);
       assert.equal(await store.count({ prefix: 'results/' }), 10);
-      assert.equal(await store.count({ prefix: 'queue/order/' }), 1, 'only the worker is left');
+      const left = await Array.fromAsync(store.range({ prefix: 'queue/order/' }), (kv) => kv.keyText.split('/')[2]);
+      assert.deepEqual(new Set(left), new Set(['_receipts', '_totals', 'completed', 'workers']));
     });
 
     it('leases, locks, jobs and runs of a cron have a plain JSON form, as a log takes them', async () => {
@@ -218,6 +223,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
     });
 
     jobControlCases(() => store);
+    groupAndRetryCases(() => store);
 
     it('says what is wrong with a value, a name or a number', async () => {
       assert.throws(() => store.queue(''), { code: 'invalidArgument' });

@@ -6,8 +6,8 @@ import { simulate } from '../../../simulated/index.ts';
 import { compare, op } from '../../index.ts';
 import { Permits } from '../rate-limiter/permits.ts';
 import { retryTransient } from '../retry.ts';
-import { CompletionBatches } from './completion-batches.ts';
 import { HeldJob } from './held-job.ts';
+import { JobOutcomes } from './job-outcomes.ts';
 
 const SEEDS = seedCount(2, 10);
 /** The search for a planted bug ends at the first seed that catches it. */
@@ -162,9 +162,9 @@ test(`each job of a backlog completes once, in ${BACKLOG_SEEDS} seeds`, async ()
 });
 
 test('simulation catches a batch that drops the result of a job', async (t) => {
-  const { commit } = CompletionBatches.prototype;
-  t.mock.method(CompletionBatches.prototype, 'commit', function (condition, writes) {
-    return commit.call(this, condition, writes.slice(-1));
+  const { complete } = JobOutcomes.prototype;
+  t.mock.method(JobOutcomes.prototype, 'complete', function (job, result) {
+    return complete.call(this, job, result).slice(0, 1);
   });
   assert.match(await firstViolation(drainBacklog), /completed exactly once/);
 });

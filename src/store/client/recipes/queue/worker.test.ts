@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import { simulate } from '../../../simulated/index.ts';
-import { op, open } from '../../index.ts';
+import { op, open, RefusedError } from '../../index.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 
 async function firstFailed(store, queue) {
@@ -76,13 +76,30 @@ test('an error after job.done() and an onError that throws are reported, and the
   assert.equal(await store.count({ prefix: 'done/' }), 2);
 });
 
-test('an error that stops the worker is reported', async () => {
+test('a missing permission stops the worker, and is reported', async (t) => {
   await using store = await open(':memory:');
-  await store.put('queue/q/waiting/2026-01-01T00:00:00.000000Z/damaged', '{"attempts":"many"}');
+  t.mock.method(store, 'commit', () => Promise.reject(new RefusedError('permissionDenied', 'denied')));
   const reported = [];
   await using worker = store.queue('q').work(assert.fail, { onError: (...given) => void reported.push(given) });
   await once(worker.signal, 'abort');
   assert.deepEqual(reported, [[worker.signal.reason, undefined]]);
+});
+
+test('damaged keys hold up no other job', async () => {
+  await using store = await open(':memory:');
+  const time = '2020-01-01T00:00:00.000000Z';
+  const damaged = [`waiting/${time}/gone`, `waiting/${time}/kept`, 'waiting/!', 'delayed/!/gone too', 'active/!'];
+  await store.commit({ success: damaged.map((key) => op.put(`queue/q/${key}`, '{"attempts":"many"}')) });
+  await store.put('queue/q/body/kept', '"kept"');
+  const queue = store.queue('q');
+  const id = await queue.add('healthy');
+  const [ran, reported] = [[], []];
+  const onError = ({ code }) => void reported.push(code);
+  const worker = queue.work(async ({ value }) => void ran.push(value), { onError });
+  await queue.result(id);
+  await worker.close();
+  assert.deepEqual(ran, ['kept', 'healthy']);
+  assert.deepEqual(reported, Array(3).fill('jobNotFound'));
 });
 
 test('each job has its own signal, which stays open after job.done()', async () => {

@@ -1,15 +1,15 @@
 import { onAbort } from '../../../api/calls/abort.ts';
-import { ClosedError, JobError, LeaseLostError, NonRetryableError, RefusedError } from '../../kv/errors.ts';
+import { ClosedError, JobError, NonRetryableError, UnavailableError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { wholeNumber } from '../../kv/operations.ts';
 import { inBackground, inNewTrace } from '../../kv/traces.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
-import { isTransient } from '../retry.ts';
 import type { CompletionPolicy, HeldJob, Job } from './held-job.ts';
 import { callListener, JobEvents, type WorkerEvents, warnOfFailure } from './job-events.ts';
 import { describeFailure } from './job-failure.ts';
 import type { JobKeys } from './job-keys.ts';
 import type { QueueLimiter } from './queue-limiter.ts';
+import { isFatal, isLeaseGone, isOutcomeUnknown } from './worker-errors.ts';
 import { WorkerSession } from './worker-session.ts';
 
 export interface CloseOptions {
@@ -26,8 +26,8 @@ export interface CloseOptions {
 /** Processes the jobs of a queue, or the runs of a cron, until it is closed. */
 export interface Worker<T = unknown, Result = unknown> extends AsyncDisposable {
   /**
-   * Aborts when the worker stops taking jobs: after `close()`, or after a fatal error, which is then the signal's
-   * reason.
+   * Aborts when the worker stops taking jobs: after `close()`, or because the store was closed or denied a permission.
+   * That error is then the signal's reason.
    */
   readonly signal: AbortSignal;
   /** Stops taking jobs, and resolves when the running ones have finished. */
@@ -52,6 +52,7 @@ export interface WorkerConfig<T> {
   readonly concurrency: number;
   readonly ttlSeconds: number;
   readonly completion: CompletionPolicy;
+  readonly groupConcurrency?: number;
   /** Time limit for the attempts of jobs that have none of their own. */
   readonly timeoutMs?: number | undefined;
   readonly limiter?: QueueLimiter | undefined;
@@ -59,12 +60,14 @@ export interface WorkerConfig<T> {
    * The id of the one job that this worker is meant to run, such as its own cron schedule. By default it takes any job.
    */
   readonly dedicatedTo?: string;
-  /** A task that runs alongside the worker until the signal aborts. If it rejects, the worker stops. */
+  /** A task that runs alongside the worker until the signal aborts. If it rejects, it is started again. */
   readonly background?: (signal: AbortSignal) => Promise<void>;
 }
 
 const CLOSE_OPTIONS: OptionNames<CloseOptions> = { timeoutMs: true, signal: true };
 const RETRY_DELAY_MS = 100;
+/** An error that the worker survives is reported again after this time. */
+const REPORT_INTERVAL_MS = 60_000;
 /** How long `close()` waits after its deadline for the store to take the jobs back. */
 const HAND_BACK_MS = 1_000;
 
@@ -81,6 +84,8 @@ export class QueueWorker<T> implements Worker<T> {
   #whenIdle: PromiseWithResolvers<void> | null = null;
   readonly #events: JobEvents<T>;
   readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
+  /** When each error that the worker survived was last reported, by its message. */
+  readonly #reportedAtMs: Map<string, number> = new Map();
   #isPastDeadline = false;
   #session: WorkerSession<T> | null = null;
 
@@ -102,6 +107,7 @@ export class QueueWorker<T> implements Worker<T> {
     const { timeoutMs, signal } = options ?? {};
     wholeNumber(timeoutMs, 'timeoutMs');
     this.#stopping.abort();
+    this.#session?.wake();
     const abandon = (): void => inBackground(() => this.#abandonJobs());
     const stopTimer = timeoutMs === undefined ? undefined : this.#store.clock.after(timeoutMs, abandon);
     const stopListening = signal && onAbort(signal, abandon);
@@ -126,18 +132,40 @@ export class QueueWorker<T> implements Worker<T> {
   }
 
   async #run(): Promise<void> {
-    const { clock } = this.#store;
     const { signal } = this.#stopping;
-    const background = this.#config.background?.(signal).catch((error: unknown) => this.#fail(error));
-    while (!signal.aborted) {
-      await this.#workUnderLease().catch(async (error: unknown) => {
-        if (!(isLeaseGone(error) || isTransient(error))) this.#fail(error);
-        await clock.wait(RETRY_DELAY_MS, signal).catch(() => {});
-      });
-    }
+    const background = this.#runBackground(signal);
+    while (!signal.aborted) await this.#workUnderLease().catch((error: unknown) => this.#pauseAfter(error));
     this.#stopped.abort();
     await background;
     await this.#idle();
+  }
+
+  async #runBackground(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        return await this.#config.background?.(signal);
+      } catch (error) {
+        await this.#pauseAfter(error);
+      }
+    }
+  }
+
+  async #pauseAfter(error: unknown): Promise<void> {
+    if (!this.#stopping.signal.aborted) this.#onStoreError(error);
+    await this.#store.clock.wait(RETRY_DELAY_MS, this.#stopping.signal).catch(() => {});
+  }
+
+  /** Stops the worker or reports the error. An outage is not reported: the store's client is there to ride it out. */
+  #onStoreError(error: unknown): void {
+    if (isFatal(error)) return this.#fail(error);
+    if (error instanceof UnavailableError || isOutcomeUnknown(error) || isLeaseGone(error)) return;
+    const nowMs = this.#store.clock.now();
+    for (const [message, atMs] of this.#reportedAtMs)
+      if (nowMs - atMs > REPORT_INTERVAL_MS) this.#reportedAtMs.delete(message);
+    const message = describeFailure(error).error;
+    if (this.#reportedAtMs.has(message)) return;
+    this.#reportedAtMs.set(message, nowMs);
+    this.#report(error, undefined);
   }
 
   /** Interrupts the running jobs. If the store does not take them back in time, the end of the lease returns them. */
@@ -156,50 +184,54 @@ export class QueueWorker<T> implements Worker<T> {
   #fail(error: unknown): void {
     if (this.#stopping.signal.aborted) return;
     this.#stopping.abort();
-    if (!isClosedByCaller(error)) this.#report(error, undefined);
     this.#stopped.abort(error);
+    void this.#session?.endLease();
+    if (!isClosedByCaller(error)) this.#report(error, undefined);
   }
 
-  /** Waits until no job is running. It loops because a job that finishes can claim the next one. */
   async #idle(): Promise<void> {
-    while (this.#running.size > 0) {
-      this.#whenIdle ??= Promise.withResolvers();
-      await this.#whenIdle.promise;
-      this.#whenIdle = null;
-    }
+    if (this.#running.size === 0) return;
+    this.#whenIdle = Promise.withResolvers();
+    await this.#whenIdle.promise;
   }
 
   async #workUnderLease(): Promise<void> {
-    const { ttlSeconds, concurrency, completion, limiter = null, dedicatedTo = '' } = this.#config;
-    const stopping = this.#stopping.signal;
-    const lease = await this.#store.lease(ttlSeconds, { signal: stopping });
-    try {
-      const session: WorkerSession<T> = new WorkerSession(this.#store, this.#keys, lease, {
-        completion,
-        concurrency,
-        limiter,
-        dedicatedTo,
-        freeSlots: () => concurrency - this.#running.size,
-        isRunning: (id) => this.#running.has(id),
-        start: (job, needsPermit) => this.#process(job, session, needsPermit),
-      });
-      this.#session = session;
-      await session.run(AbortSignal.any([stopping, lease.signal]));
-    } finally {
-      // After close(), keep the lease until the running jobs finish. After an error, revoke it at once, which aborts
-      // them.
-      if (stopping.aborted && !this.signal.aborted) await this.#idle();
-      await lease.close();
-    }
+    const {
+      ttlSeconds,
+      concurrency,
+      completion,
+      groupConcurrency = 1,
+      limiter = null,
+      dedicatedTo = '',
+    } = this.#config;
+    const closing = this.#stopping.signal;
+    const lease = await this.#store.lease(ttlSeconds, { signal: closing });
+    const session: WorkerSession<T> = new WorkerSession(this.#store, this.#keys, lease, {
+      completion,
+      concurrency,
+      groupConcurrency,
+      limiter,
+      dedicatedTo,
+      closing,
+      running: this.#running,
+      start: (job, needsPermit) => void this.#process(job, session, needsPermit),
+      onError: (error) => this.#onStoreError(error),
+    });
+    this.#session = session;
+    await session.run().finally(() => lease.close());
   }
 
   async #process(job: HeldJob<T>, session: WorkerSession<T>, needsPermit: boolean): Promise<void> {
     const { attempts } = this.#config.completion;
     this.#running.set(job.id, job);
-    if (job.wasStalled) this.#events.emit('stalled', job);
+    if (job.stalls > 0) this.#events.emit('stalled', job);
     try {
-      if (job.attempt > attempts)
-        throw new Error(`the job's worker died during attempt ${attempts}, which was the last one allowed`);
+      if (!job.hasValue) {
+        await job.drop();
+        throw new JobError('jobNotFound', job.id, 'was removed from the queue, because its value has been deleted');
+      }
+      if (job.stalls > 0 && job.chargedAttempt > attempts)
+        throw new Error(`the job's worker died during attempt ${job.attempt - 1}, which was the last one allowed`);
       if (this.#isPastDeadline || (needsPermit && !(await this.#acquirePermit(job)))) job.interrupt(workerClosed(job));
       const result = await this.#runHandler(job);
       if (job.hasWritten) await job.settled();
@@ -209,7 +241,8 @@ export class QueueWorker<T> implements Worker<T> {
       await this.#handleError(job, job.fence ?? error, session);
     } finally {
       if (job.completed !== null) this.#events.emit('completed', job, job.completed.result);
-      this.#running.delete(job.id);
+      // The loop frees the slot itself if it has stored the outcome, and may have claimed the job again.
+      if (this.#running.get(job.id) === job) this.#running.delete(job.id);
       this.#session?.wake();
       if (this.#running.size === 0) this.#whenIdle?.resolve();
     }
@@ -234,41 +267,46 @@ export class QueueWorker<T> implements Worker<T> {
   }
 
   async #handleError(job: HeldJob<T>, error: unknown, session: WorkerSession<T>): Promise<void> {
-    if (job.isCancelled) return;
+    if (job.isCancelled || (job.isFinished && isAbortOf(job.signal, error))) return;
     const isHandedBack = job.fence?.code === 'workerClosed';
     if (!isHandedBack && !isClosedByCaller(error)) this.#report(error, job);
     if (job.isFinished) return;
     try {
       if (isHandedBack) return await job.handBack();
-      const isFinal = job.attempt >= this.#config.completion.attempts || isNonRetryable(error);
+      const isFinal = job.chargedAttempt >= this.#config.completion.attempts || isNonRetryable(error);
       await job.failed(describeFailure(error), isFinal);
       this.#events.emit('failed', job, error, { willRetry: !isFinal });
     } catch (unrecorded) {
-      if (job.isCancelled || unrecorded instanceof LeaseLostError || unrecorded instanceof ClosedError) return;
+      if (job.isCancelled || unrecorded instanceof ClosedError) return;
       // The job's next state could not be stored. Revoke the lease, or the job would stay active for as long as the
       // lease is renewed.
-      this.#report(unrecorded, job);
+      this.#onStoreError(unrecorded);
       await session.endLease();
     }
   }
 
   /** Reports an error to `onError`, or as a process warning. */
-  #report(error: unknown, job: Job<T> | undefined): void {
+  #report(error: unknown, job: HeldJob<T> | undefined): void {
     const { onError, label, completion } = this.#config;
     if (onError !== undefined) {
       callListener(`onError of ${label}`, () => onError(error, job));
     } else if (job === undefined) {
-      warnOfFailure('workerFailed', `the worker of ${label} has stopped`, error);
+      const state = this.signal.aborted ? 'has stopped' : 'keeps trying after an error';
+      warnOfFailure('workerFailed', `the worker of ${label} ${state}`, error);
     } else {
-      const attempt = `attempt ${Math.min(job.attempt, completion.attempts)} of ${completion.attempts}`;
+      const attempt = `attempt ${Math.min(job.chargedAttempt, completion.attempts)} of ${completion.attempts}`;
       warnOfFailure('jobFailed', `job "${job.id}" of ${label} failed at ${attempt}`, error);
     }
   }
 }
 
-/** The store can reject a request with `leaseNotFound` before the client has noticed that its lease expired. */
-function isLeaseGone(error: unknown): boolean {
-  return error instanceof LeaseLostError || (error instanceof RefusedError && error.code === 'leaseNotFound');
+/** Whether a handler threw only because its signal had aborted. */
+function isAbortOf({ aborted, reason }: AbortSignal, error: unknown): boolean {
+  try {
+    return aborted && (error === reason || (error instanceof Error && error.cause === reason));
+  } catch {
+    return false; // a revoked Proxy
+  }
 }
 
 function workerClosed({ id }: Job<unknown>): JobError {

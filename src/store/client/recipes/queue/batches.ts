@@ -1,0 +1,77 @@
+/** Bounds requests in number of operations and in bytes, and splits those that the store refuses. */
+import type { Operation, RangeRequest } from '../../../api/kv_pb.ts';
+import type { CallOptions } from '../../kv/call-options.ts';
+import { RefusedError } from '../../kv/errors.ts';
+import type { KeyValueStore } from '../../kv/key-value-store.ts';
+import { op, type ReadShape } from '../../kv/operations.ts';
+import type { OperationResult } from '../../kv/results.ts';
+import type { Selection } from '../../kv/selection.ts';
+import { LIMITS } from './limits.ts';
+
+/** An upper estimate of the encoded size of an operation or a compare, without its key and value. */
+const OVERHEAD_BYTES = 24;
+
+/** Reads the first keys of a range, without the cost of counting the rest. */
+export function firstKeys(range: Selection, limit: number, shape: ReadShape = {}): RangeRequest {
+  return { ...op.get(range, { ...shape, limit }), uncounted: true };
+}
+
+export function bytesOf(operation: Operation): number {
+  if (operation.type === 'put') return OVERHEAD_BYTES + operation.key.length + operation.value.length;
+  if (operation.type !== 'txn') return OVERHEAD_BYTES + operation.key.length + operation.end.length;
+  let bytes = OVERHEAD_BYTES;
+  for (const { key, end } of operation.compares) bytes += OVERHEAD_BYTES + key.length + end.length;
+  for (const nested of operation.success) bytes += bytesOf(nested);
+  for (const nested of operation.failure) bytes += bytesOf(nested);
+  return bytes;
+}
+
+/** Returns how many of the first items fit into one batch. The first item always does. */
+export function countFitting<Item>(
+  items: readonly Item[],
+  countMax: number,
+  sizeOf: (item: Item) => number,
+  bytesMax: number = LIMITS.batchBytes,
+): number {
+  let count = 0;
+  let bytes = 0;
+  for (const item of items) {
+    bytes += sizeOf(item);
+    if (count >= countMax || (count > 0 && bytes > bytesMax)) break;
+    count += 1;
+  }
+  return count;
+}
+
+/** Whether the store may accept a smaller transaction. */
+export function isTooLarge(error: unknown): boolean {
+  return error instanceof RefusedError && (error.code === 'requestTooLarge' || error.code === 'tooManyOperations');
+}
+
+/**
+ * Commits independent operations in order, in as few transactions as the store accepts, and resolves with their results.
+ * An operation that is too large by itself fails the call, but only after all the others have been committed.
+ */
+export async function commitEach(
+  store: KeyValueStore,
+  operations: readonly Operation[],
+  options: CallOptions = {},
+): Promise<OperationResult[]> {
+  const results: OperationResult[] = [];
+  let countMax = operations.length;
+  let refusal: unknown = null;
+  for (let rest = operations; rest.length > 0; ) {
+    const count = countFitting(rest, countMax, bytesOf, 2 * LIMITS.batchBytes);
+    try {
+      results.push(...(await store.commit({ success: rest.slice(0, count) }, options)).results);
+    } catch (error) {
+      if (!isTooLarge(error)) throw error;
+      countMax = Math.ceil(count / 2);
+      if (count > 1) continue;
+      refusal = error;
+    }
+    rest = rest.slice(count);
+  }
+  if (refusal !== null) throw refusal;
+  return results;
+}

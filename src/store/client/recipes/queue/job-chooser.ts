@@ -1,0 +1,139 @@
+/** Decides which of the first waiting jobs a worker tries to claim. Only the claim's transaction decides who gets them. */
+import { toByteString } from '../../../api/byte-string.ts';
+import { preferredWorker } from '../../../api/queue-keys.ts';
+import { toKey } from '../../kv/bytes.ts';
+import type { Clock } from '../../kv/clock.ts';
+import type { HeadOptions, QueueHead } from './job-claims.ts';
+import type { JobKeys, StateKey } from './job-keys.ts';
+import { chargedAttempts, type JobProgress } from './job-record.ts';
+import { LIMITS } from './limits.ts';
+import { STALLS_BEFORE_ISOLATION } from './requeue.ts';
+
+/** After a lost race, a worker keeps to its share for this long. Then it takes what a busy worker has left. */
+const SHARE_MS = 100;
+/** Maximum number of waiting jobs that a worker reads to find those that it may take. */
+const SEARCH_KEYS_MAX = 256;
+/** How long a worker waits for its other jobs to end, before it starts a job that should run alone. */
+const DRAIN_MS_MAX = 30_000;
+/** How long a worker passes over a job whose claim was refused. */
+const SKIP_MS = 60_000;
+
+export interface ChooserOptions {
+  readonly worker: string;
+  readonly attempts: number;
+  /**
+   * The id of the one job that this worker is meant to run, such as its own cron schedule, or '' if it takes any job. A
+   * dedicated worker takes a different job only if no live worker is dedicated to that job or takes any job.
+   */
+  readonly dedicatedTo: string;
+  readonly running: ReadonlyMap<
+    string,
+    { readonly stalls: number; readonly signal: AbortSignal; readonly isFinished: boolean }
+  >;
+}
+
+export class JobChooser {
+  readonly #clock: Clock;
+  readonly #keys: JobKeys;
+  readonly #options: ChooserOptions;
+  #sharesUntilMs = Number.NEGATIVE_INFINITY;
+  /** The number of workers that the last read found. It only sizes the next read. */
+  #workerCount = 2;
+  /** Null unless the first job must run alone, and other jobs are still running. */
+  #drainsUntilMs: number | null = null;
+  /** The state keys whose claim was refused, with the time at which to try again. */
+  readonly #skipped: Map<string, number> = new Map();
+
+  constructor(clock: Clock, keys: JobKeys, options: ChooserOptions) {
+    this.#clock = clock;
+    this.#keys = keys;
+    this.#options = options;
+  }
+
+  /** Returns what to read for a claim of up to `count` jobs. */
+  needs(count: number): Pick<HeadOptions, 'limit' | 'withWorkers'> {
+    const { dedicatedTo, running } = this.#options;
+    if (dedicatedTo !== '') return { limit: SEARCH_KEYS_MAX, withWorkers: true };
+    const isSharing = this.#clock.now() < this.#sharesUntilMs;
+    // A job can be back in the queue while its handler is still running.
+    let passedOver = this.#skipped.size;
+    for (const { signal, isFinished } of running.values()) if (isFinished || signal.aborted) passedOver += 1;
+    const wanted = Math.max(1, isSharing ? Math.min(count * this.#workerCount, SEARCH_KEYS_MAX) : count);
+    return { limit: wanted + passedOver, withWorkers: isSharing };
+  }
+
+  /** The monotonic time at which `choose` may take a job that it has just passed over. */
+  get nextChanceMs(): number {
+    const times = [this.#sharesUntilMs, this.#drainsUntilMs ?? Number.NEGATIVE_INFINITY, ...this.#skipped.values()];
+    return Math.min(...times.filter(Number.isFinite));
+  }
+
+  onLostRace(): void {
+    this.#sharesUntilMs = this.#clock.now() + SHARE_MS;
+  }
+
+  onRefused(jobs: readonly StateKey[]): void {
+    for (const { key } of jobs) this.#skipped.set(toByteString(toKey(key)), this.#clock.now() + SKIP_MS);
+  }
+
+  /** @param ending  the ids of the running jobs that end in the transaction of the claim */
+  choose({ waiting, workers }: QueueHead, count: number, ending: readonly string[]): StateKey[] {
+    const keys = this.#keys;
+    const { running } = this.#options;
+    const nowMs = this.#clock.now();
+    const drainsUntilMs = this.#drainsUntilMs ?? nowMs + DRAIN_MS_MAX;
+    this.#drainsUntilMs = null;
+    if (nowMs >= this.#sharesUntilMs) this.#sharesUntilMs = Number.NEGATIVE_INFINITY;
+    for (const [key, untilMs] of this.#skipped) if (untilMs <= nowMs) this.#skipped.delete(key);
+    for (const [id, { stalls }] of running) if (stalls >= STALLS_BEFORE_ISOLATION && !ending.includes(id)) return [];
+
+    const isAllowed = this.#allowed(workers);
+    const isInShare = this.#share(workers);
+    const chosen: StateKey[] = [];
+    let priorityMin: number | null = null;
+    let bytes = 0;
+    for (const kv of waiting) {
+      if (chosen.length >= count) break;
+      const { id } = keys.parse(kv.keyText);
+      if (running.has(id) || !isAllowed(id) || (this.#skipped.size > 0 && this.#skipped.has(toByteString(kv.key))))
+        continue;
+      if (!isInShare(id)) {
+        priorityMin ??= keys.readLeniently(kv).progress.priority ?? 0;
+        continue;
+      }
+      const job = keys.readLeniently(kv);
+      if (priorityMin !== null && (job.progress.priority ?? 0) < priorityMin) break;
+      if (this.#mustRunAlone(job.progress)) {
+        if (chosen.length > 0) break;
+        if (running.size === ending.length || nowMs >= drainsUntilMs) return [job];
+        this.#drainsUntilMs = drainsUntilMs;
+        break;
+      }
+      // The value counts too, because it is in the response.
+      bytes += 4 * kv.key.length + kv.value.length + (job.progress.bodyBytes ?? 0);
+      if (chosen.length > 0 && bytes > LIMITS.batchBytes) break;
+      chosen.push(job);
+    }
+    return chosen;
+  }
+
+  /** A job without attempts left only fails, and does not run. */
+  #mustRunAlone(progress: JobProgress): boolean {
+    return (progress.stalls ?? 0) >= STALLS_BEFORE_ISOLATION && chargedAttempts(progress) < this.#options.attempts;
+  }
+
+  #allowed(workers: QueueHead['workers']): (id: string) => boolean {
+    const { dedicatedTo } = this.#options;
+    if (dedicatedTo === '') return () => true;
+    return (id) => id === dedicatedTo || !workers.some(({ valueText }) => valueText === id || valueText === '');
+  }
+
+  /** Returns a test for the jobs whose id hashes to this worker. Workers that keep to their shares do not race. */
+  #share(workers: QueueHead['workers']): (id: string) => boolean {
+    const ownKey = this.#keys.worker(this.#options.worker);
+    const index = workers.findIndex(({ keyText }) => keyText === ownKey);
+    if (index < 0 || this.#options.dedicatedTo !== '' || !Number.isFinite(this.#sharesUntilMs)) return () => true;
+    this.#workerCount = workers.length;
+    return (id) => preferredWorker(id, workers.length) === index;
+  }
+}

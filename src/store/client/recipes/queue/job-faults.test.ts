@@ -1,0 +1,155 @@
+/** Queues on a full store, with crashing handlers, lost responses and clocks that differ. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { needsSpace } from '../../../machine/validate.ts';
+import { simulate } from '../../../simulated/index.ts';
+import { op, open, RefusedError, UnknownOutcomeError } from '../../index.ts';
+
+const calm = (program) => simulate({ seed: 1, faults: [] }, program);
+const forever = () => new Promise(() => {});
+const numbers = (length) => Array.from({ length }, (_, value) => value);
+const EMPTY = { waiting: 0, delayed: 0, active: 0, failed: 0 };
+
+/** Refuses the transactions that a full store refuses, until the mock is restored. */
+function fillStore(t, store) {
+  const commit = store.commit.bind(store);
+  return t.mock.method(store, 'commit', (txn, options) =>
+    needsSpace(op.txn(txn)) ? Promise.reject(new RefusedError('noSpace', 'full')) : commit(txn, options),
+  );
+}
+
+test('on a full store jobs can be removed, running jobs go on, and the worker says why it waits', (t) =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q', { attempts: 1 });
+    const [seen, errors, jobs] = [[], [], new Map()];
+    const handler = async (job) => {
+      seen.push(job.value);
+      jobs.set(job.value, job);
+      if (job.value === 'fails') throw new Error('no');
+      await store.clock.wait(5_000, job.signal);
+    };
+    await using worker = queue.work(handler, {
+      concurrency: 2,
+      onError: (error, job) => job ?? errors.push(error.code),
+    });
+    const add = (value, group) => queue.add(value, { id: value, group }).then(() => store.clock.wait(200));
+    for (const job of [['fails'], ['runs'], ['first', 'g'], ['second', 'g'], ['backlog']]) await add(...job);
+    const full = fillStore(t, store);
+    assert.deepEqual([await queue.cancel('first'), await queue.cancel('backlog')], [true, true]);
+    assert.equal(await queue.discard('fails'), 1);
+    for (const id of ['first', 'backlog', 'fails']) assert.equal(await queue.get(id), null);
+    await store.clock.wait(20_000);
+    assert.deepEqual([jobs.get('first').signal.reason?.code, jobs.get('runs').signal.aborted], ['jobCancelled', false]);
+    assert.deepEqual([errors, worker.signal.aborted], [['noSpace'], false]);
+    full.mock.restore();
+    await Promise.all(['runs', 'second'].map((id) => queue.result(id)));
+    assert.deepEqual(seen, ['fails', 'runs', 'first', 'second']);
+  }));
+
+test('a job that has left no keys is not called completed', async () => {
+  await using first = await open(':memory:');
+  await using second = await open(':memory:');
+  const id = await first.queue('q').add(1);
+  assert.equal(await second.queue('q').get(id), null);
+  await assert.rejects(second.queue('q').result(id), { code: 'jobNotFound' });
+});
+
+for (const [what, isSent] of [
+  ['is committed', true],
+  ['is lost', false],
+]) {
+  test(`done() cannot tell what happened if its write ${what} and the lease then ends`, (t) =>
+    calm(async ({ store }) => {
+      const queue = store.queue('q');
+      await queue.add(1);
+      const { promise, resolve } = Promise.withResolvers();
+      const commit = store.commit.bind(store);
+      const handler = async (job) => {
+        if (job.attempt > 1) return;
+        const loseResponse = async (txn) => {
+          if (isSent) await commit(txn);
+          await commit({
+            success: [op.delete({ prefix: 'queue/q/_receipts/' }), op.delete({ prefix: 'queue/q/workers/' })],
+          });
+          await store.clock.wait(3_000);
+          throw new UnknownOutcomeError('lost');
+        };
+        t.mock.method(store, 'commit', loseResponse, { times: 1 });
+        resolve(await job.done(op.put('shipped', '')).catch(({ code }) => code));
+      };
+      await using _worker = queue.work(handler, { onError: () => {} });
+      assert.equal(await promise, 'unknownOutcome');
+      assert.equal((await store.get('shipped')) !== null, isSent);
+    }));
+}
+
+for (const attempts of [1, 5]) {
+  test(`only the job that kills its workers fails, and becomes a dead letter, with ${attempts} attempts`, () =>
+    calm(async ({ store, connect }) => {
+      const options = { attempts, deadLetter: 'dead' };
+      const queue = store.queue('q', options);
+      await queue.addMany(['poison', ...numbers(7)].map((value) => ({ value })));
+      const ran = [];
+      let crashes = 0;
+      for (let life = 0; life < 8; life += 1) {
+        const own = connect(`worker-${life}`);
+        let isDead = false;
+        const handler = async ({ value }) => {
+          if (value === 'poison') {
+            [isDead, crashes] = [true, crashes + 1];
+            await own.close();
+          }
+          if (isDead) return forever();
+          ran.push(value);
+        };
+        own.queue('q', options).work(handler, { concurrency: 8, ttlSeconds: 2, onError: () => {} });
+        await store.clock.wait(5_000);
+        await own.close();
+      }
+      assert.deepEqual(ran.sort(), numbers(7));
+      assert.equal(crashes, Math.max(attempts, 3));
+      assert.deepEqual(await queue.counts(), { ...EMPTY, failed: 1 });
+      assert.deepEqual(await Array.fromAsync(store.queue('dead').list('waiting'), ({ value }) => value), ['poison']);
+    }));
+}
+
+test('a group keeps the order of the commits when each producer has an earlier clock than the last', (t) =>
+  calm(async ({ store, connect }) => {
+    const producers = numbers(8).map((index) => {
+      const own = connect(`producer-${index}`);
+      t.mock.method(own.clock, 'date', () => new Date(store.clock.date().getTime() - index * 60_000));
+      return own.queue('q');
+    });
+    for (const value of numbers(24)) await producers[value % 8].add(value, { group: 'g' });
+    const seen = [];
+    await using _worker = store.queue('q').work(async ({ value }) => void seen.push(value), { concurrency: 4 });
+    await store.clock.wait(10_000);
+    assert.deepEqual(seen, numbers(24));
+  }));
+
+test('many due retries with large progress do not stop a worker', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q', { backoffMs: 10_000 });
+    await queue.addMany(numbers(110).map((value) => ({ value, priority: 1 })));
+    const fail = (job) => job.progress('x'.repeat(16_000)).then(() => Promise.reject(new Error('no')));
+    const failing = queue.work(fail, { concurrency: 110, onError: () => {} });
+    await store.clock.wait(5_000);
+    await failing.close();
+    await store.clock.wait(10_000);
+    await using _worker = queue.work(async () => {}, { concurrency: 8, onError: assert.fail });
+    await store.clock.wait(5_000);
+    assert.deepEqual(await queue.counts(), EMPTY);
+  }));
+
+test('the backoff has a maximum, and jitter spreads the retries', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q', { attempts: 4, backoffMs: 10_000, backoffMsMax: 15_000, backoffJitter: 0.5 });
+    await queue.addMany(numbers(20).map((value) => ({ value })));
+    const starts = numbers(20).map(() => []);
+    const handler = ({ value }) => Promise.reject(starts[value].push(store.clock.now()));
+    await using _worker = queue.work(handler, { concurrency: 20, onError: () => {} });
+    await store.clock.wait(45_000);
+    const delays = starts.map((times) => times[3] - times[2]);
+    assert.ok(Math.min(...delays) >= 7_400 && Math.max(...delays) <= 15_500, String(delays));
+    assert.ok(Math.max(...delays) - Math.min(...delays) > 3_000, String(delays));
+  }));
