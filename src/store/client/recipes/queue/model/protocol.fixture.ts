@@ -1,0 +1,194 @@
+/**
+ * The transactions of the queue's protocol (docs/internals/queue.md), for the model checker. Each is built from a read
+ * of the store, and commits later.
+ *
+ * The keys are those of the real queue without positions and group names, for a queue whose jobs are all in one group,
+ * or all in none. A state key holds the job's name, which tells apart the jobs that had the same id. Not modelled: delays
+ * and retries, priorities, lanes, rate limits, batches of several jobs, a full store, and workers of older releases.
+ */
+import {
+  type Compare,
+  keysBelow,
+  type ModelStore,
+  oldestFirst,
+  put,
+  remove,
+  type Txn,
+  unchanged,
+  type Write,
+} from './store.fixture.ts';
+
+/** A deliberate mistake, which the checker must catch. */
+export type Mistake =
+  | 'a claim does not compare the waiting key'
+  | 'no fence after an unknown claim'
+  | 'no read of the active jobs after a fence'
+  | 'no new fence after a late one'
+  | 'a job that ended during the read of the active jobs counts as not running'
+  | 'a completion compares nothing'
+  | 'a completion compares the key but not the token'
+  | 'success is inferred from the absence of the claim'
+  | 'failure is inferred from the absence of the claim'
+  | 'a missing receipt is trusted after the lease has ended'
+  | 'completed is inferred from the absence of the job'
+  | 'a cancellation does not compare the state key'
+  | 'the jobs of a live worker are requeued'
+  | 'a requeue does not compare the claim'
+  | 'a requeue frees the slot'
+  | 'requests are deleted without their compare'
+  | 'a slot is left free without comparing the blocked jobs'
+  | 'an admission does not compare the chosen jobs'
+  | 'the end of a job writes a request only if there is none'
+  | 'the newest job is admitted';
+
+export interface Protocol {
+  /** The group's concurrency. Default: the jobs have no group. */
+  readonly groupLimit?: number;
+  readonly mistake?: Mistake;
+}
+
+/** A claim, as its worker knows it. */
+export interface Claim {
+  readonly key: string;
+  readonly job: string;
+  readonly token: number;
+}
+
+export const idIn = (key: string): string => key.slice(key.lastIndexOf('/') + 1);
+export const jobAt = (store: ModelStore, key: string): string => store.keys[key]?.value ?? '';
+export const admittedKeys = (store: ModelStore): string[] => [
+  ...keysBelow(store, 'waiting/'),
+  ...keysBelow(store, 'active/'),
+];
+export const stateKeys = (store: ModelStore): string[] => [...keysBelow(store, 'blocked/'), ...admittedKeys(store)];
+export const receiptKey = (worker: string, job: string): string => `receipts/${worker}/${job}`;
+
+/** A producer cannot read, so this does not depend on the store. */
+export function add({ groupLimit }: Protocol, id: string, job: string): Txn {
+  const request = { ...put(`requests/${id}`), unlessAny: 'requests/' };
+  const enqueue = groupLimit === undefined ? [put(`waiting/${id}`, job)] : [put(`blocked/${id}`, job), request];
+  return {
+    compares: [{ type: 'unchanged', key: `body/${id}`, revision: 0 }],
+    writes: [put(`body/${id}`, job), remove(`completed/${id}`), ...enqueue],
+  };
+}
+
+export function cancel(protocol: Protocol, store: ModelStore, key: string): Txn {
+  const id = idIn(key);
+  return {
+    compares: protocol.mistake === 'a cancellation does not compare the state key' ? [] : [unchanged(store, key)],
+    writes: [
+      remove(key),
+      remove(`body/${id}`),
+      put(`completed/${id}`, 'cancelled'),
+      put(`history/cancelled/${jobAt(store, key)}`),
+      ...(key.startsWith('blocked/') ? [] : freeSlot(protocol, id)),
+    ],
+  };
+}
+
+export function register(worker: string): Txn {
+  return { compares: [], writes: [{ ...put(`workers/${worker}`), lease: worker }] };
+}
+
+export function claim({ mistake }: Protocol, store: ModelStore, key: string, worker: string, registered: number): Txn {
+  const fence: Compare = { type: 'unchanged', key: `workers/${worker}`, revision: registered };
+  return {
+    compares: mistake === 'a claim does not compare the waiting key' ? [fence] : [fence, unchanged(store, key)],
+    writes: [remove(key), put(`active/${worker}/${idIn(key)}`, jobAt(store, key))],
+  };
+}
+
+/** The transaction of `job.done(write)`. The handler's write is the key `history/written/JOB`. */
+export function complete(protocol: Protocol, worker: string, { key, job, token }: Claim): Txn {
+  const { mistake } = protocol;
+  const id = idIn(key);
+  const holds: Compare =
+    mistake === 'a completion compares the key but not the token'
+      ? { type: 'exists', key }
+      : { type: 'unchanged', key, revision: token };
+  return {
+    compares: mistake === 'a completion compares nothing' ? [] : [holds],
+    writes: [
+      put(`history/written/${job}`, worker),
+      remove(key),
+      put(`body/${id}`),
+      put(`completed/${id}`, 'completed'),
+      { ...put(receiptKey(worker, job)), lease: worker },
+      ...freeSlot(protocol, id),
+    ],
+  };
+}
+
+/** What `done()` reports after a completion that did not commit, from the reads of its failure branch. */
+export function explainRefusal(
+  { mistake }: Protocol,
+  store: ModelStore,
+  worker: string,
+  job: string,
+  isRepeated: boolean,
+): 'succeeded' | 'nothing written' | 'unknown' {
+  if (!isRepeated || mistake === 'failure is inferred from the absence of the claim') return 'nothing written';
+  if (receiptKey(worker, job) in store.keys) return 'succeeded';
+  if (`workers/${worker}` in store.keys) {
+    return mistake === 'success is inferred from the absence of the claim' ? 'succeeded' : 'nothing written';
+  }
+  return mistake === 'a missing receipt is trusted after the lease has ended' ? 'nothing written' : 'unknown';
+}
+
+/** Whether `queue.get(id)` says `completed`. */
+export function looksCompleted({ mistake }: Protocol, store: ModelStore, id: string): boolean {
+  const [body, outcome] = [store.keys[`body/${id}`], store.keys[`completed/${id}`]];
+  if (outcome !== undefined) return outcome.value === 'completed';
+  return body === undefined ? mistake === 'completed is inferred from the absence of the job' : body.value === '';
+}
+
+export function stalledKeys({ mistake }: Protocol, store: ModelStore, worker: string): string[] {
+  return keysBelow(store, 'active/').filter((key) => {
+    const owner = key.split('/')[1];
+    return mistake === 'the jobs of a live worker are requeued'
+      ? owner !== worker
+      : !(`workers/${owner}` in store.keys);
+  });
+}
+
+export function requeue(protocol: Protocol, store: ModelStore, key: string): Txn {
+  const { mistake } = protocol;
+  const id = idIn(key);
+  return {
+    compares: mistake === 'a requeue does not compare the claim' ? [] : [unchanged(store, key)],
+    writes: [
+      remove(key),
+      put(`waiting/${id}`, jobAt(store, key)),
+      ...(mistake === 'a requeue frees the slot' ? freeSlot(protocol, id) : []),
+    ],
+  };
+}
+
+/** Answers the group's check requests: admits its oldest jobs, and deletes the requests. */
+export function admit({ groupLimit = 0, mistake }: Protocol, store: ModelStore): Txn {
+  const freeSlots = Math.max(0, groupLimit - keysBelow(store, 'slots/').length);
+  const blocked = oldestFirst(store, 'blocked/');
+  if (mistake === 'the newest job is admitted') blocked.reverse();
+  const chosen = blocked.slice(0, freeSlots);
+  const notNewer = (prefix: string): Compare => ({ type: 'notNewer', prefix, revision: store.revision });
+  const compares = [notNewer('slots/')];
+  if (mistake !== 'requests are deleted without their compare') compares.push(notNewer('requests/'));
+  if (mistake !== 'an admission does not compare the chosen jobs')
+    compares.push(...chosen.map((key) => unchanged(store, key)));
+  if (chosen.length < freeSlots && mistake !== 'a slot is left free without comparing the blocked jobs') {
+    compares.push(notNewer('blocked/'));
+  }
+  const moves = chosen.flatMap((key) => [
+    remove(key),
+    put(`waiting/${idIn(key)}`, jobAt(store, key)),
+    put(`slots/${idIn(key)}`),
+  ]);
+  return { compares, writes: [...moves, remove('requests/')] };
+}
+
+function freeSlot({ groupLimit, mistake }: Protocol, id: string): Write[] {
+  if (groupLimit === undefined) return [];
+  const isConditional = mistake === 'the end of a job writes a request only if there is none';
+  return [remove(`slots/${id}`), { ...put(`requests/${id}`), ...(isConditional && { unlessAny: 'requests/' }) }];
+}
