@@ -1,12 +1,21 @@
 import type { Queue, QueueOptions } from '../../store/client/recipes/queue/queue.ts';
 import type { Store } from '../../store/client/store.ts';
 import type { Arguments } from '../arguments.ts';
+import { UsageError } from '../command.ts';
 import type { Terminal } from '../terminal.ts';
 import { DAY_MS, type DurationRule, SECOND_MS } from '../values/duration.ts';
 import { withStore } from './store-access.ts';
 
 /** The rule for a timeout or a deadline. A bare number is in seconds. */
 export const TIMEOUT: DurationRule = { bareMs: SECOND_MS, minMs: 1, maxMs: 24 * DAY_MS };
+
+/** Returns the queue option for `--dead-letter`. */
+export function parseDeadLetter(given: Arguments): QueueOptions {
+  const deadLetter = given.text('dead-letter');
+  if (deadLetter === undefined) return {};
+  if (deadLetter !== '' && deadLetter !== given.at(0)) return { deadLetter };
+  throw new UsageError(`--dead-letter must be the name of another queue: got '${deadLetter}'`);
+}
 
 /** Connects to the store, and runs `use` on the queue that the first argument names. */
 export function withQueue<R>(

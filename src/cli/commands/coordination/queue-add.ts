@@ -2,17 +2,18 @@ import { printable } from '../../../kernel/printable.ts';
 import { PRIORITY_MAX } from '../../../store/client/recipes/queue/job-keys.ts';
 import type { AddOptions, NewJob } from '../../../store/client/recipes/queue/new-jobs.ts';
 import type { Queue } from '../../../store/client/recipes/queue/queue.ts';
+import type { Store } from '../../../store/client/store.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, UsageError } from '../../command.ts';
-import { TIMEOUT, withQueue } from '../../flags/queue-access.ts';
+import { parseDeadLetter, TIMEOUT, withQueue } from '../../flags/queue-access.ts';
 import { ENDPOINT_FLAGS } from '../../flags/store-access.ts';
 import { parseJobValue } from '../../input/job-value.ts';
-import { printResult } from '../../output/json.ts';
+import { printResult, printWarning } from '../../output/json.ts';
 import { reportOutages } from '../../output/outages.ts';
 import type { Terminal } from '../../terminal.ts';
 import { SECOND_MS } from '../../values/duration.ts';
 
-const JOB_FIELDS: readonly string[] = ['value', 'id', 'delayMs', 'priority', 'timeoutMs'];
+const JOB_FIELDS: readonly string[] = ['value', 'id', 'delayMs', 'priority', 'timeoutMs', 'group'];
 
 export const add: Command = {
   name: 'queue add',
@@ -23,6 +24,8 @@ export const add: Command = {
     delay: { value: 'TIME', help: 'Delay the job by this time, such as 90s or 1h30m' },
     priority: { value: 'N', help: 'Jobs with a higher priority start first; may be negative (default: 0)' },
     timeout: { value: 'TIME', help: 'Fail an attempt that takes longer than this' },
+    group: { value: 'NAME', help: 'Run the jobs of this group one at a time, in the order in which they were added' },
+    'dead-letter': { value: 'QUEUE', help: "If the job fails for good, add the job's value to this other queue" },
     wait: { help: 'Wait until the job has ended, and print its result instead of its ID' },
     'with-options': { help: `Each line of stdin is an object with the fields ${JOB_FIELDS.join(', ')}` },
     ...ENDPOINT_FLAGS,
@@ -30,7 +33,8 @@ export const add: Command = {
   notes: `
 VALUE is JSON, so a string needs its own double quotes. If VALUE is -, adds one job for each line of stdin.
 Prints the ID of each job. With --wait, prints each result as JSON, and exits with 1 at the first job that
-failed or was cancelled.
+failed or was cancelled. A job whose ID is a duplicate is not added: its ID is still printed, with a warning
+on stderr, and with --json it has "isDuplicate": true.
 
 Example:
 
@@ -38,14 +42,25 @@ Example:
 `,
   async run(given, terminal) {
     const jobs = await parseJobs(given, terminal);
-    await withQueue(given, terminal, async (queue, store) => {
-      const ids = await queue.addMany(jobs);
-      using _ = reportOutages(store, given, terminal);
-      for (const id of ids) {
-        if (given.has('wait')) await printJobResult(given, terminal, queue, id);
-        else await printResult(given, terminal, { id }, `${printable(id)}\n`);
+    const addAll = async (queue: Queue<unknown>, store: Store): Promise<void> => {
+      const duplicates: string[] = [];
+      const ids = await queue.addMany(jobs, { onDuplicate: (id) => duplicates.push(id) });
+      for (const id of duplicates) {
+        printWarning(
+          given,
+          terminal,
+          `job '${printable(id)}' was not added: a job with this ID exists or completed recently`,
+        );
       }
-    });
+      const duplicateIndexes = lastIndexesOf(duplicates, ids);
+      using _ = reportOutages(store, given, terminal);
+      for (const [index, id] of ids.entries()) {
+        const job = { id, ...(duplicateIndexes.has(index) && { isDuplicate: true }) };
+        if (given.has('wait')) await printJobResult(given, terminal, queue, job);
+        else await printResult(given, terminal, job, `${printable(id)}\n`);
+      }
+    };
+    await withQueue(given, terminal, addAll, parseDeadLetter(given));
     return EXIT.ok;
   },
 };
@@ -67,7 +82,7 @@ Example:
   run: (given, terminal) =>
     withQueue(given, terminal, async (queue, store) => {
       using _ = reportOutages(store, given, terminal);
-      return await printJobResult(given, terminal, queue, given.at(1));
+      return await printJobResult(given, terminal, queue, { id: given.at(1) });
     }),
 };
 
@@ -75,10 +90,16 @@ async function printJobResult(
   given: Arguments,
   terminal: Terminal,
   queue: Queue<unknown>,
-  id: string,
+  job: { readonly id: string },
 ): Promise<number> {
-  const result = (await queue.result(id)) ?? null;
-  return printResult(given, terminal, { id, result }, `${printable(JSON.stringify(result))}\n`);
+  const result = (await queue.result(job.id)) ?? null;
+  return printResult(given, terminal, { ...job, result }, `${printable(JSON.stringify(result))}\n`);
+}
+
+/** Returns the positions of the duplicates. Of several jobs with one id, only the first can have been added. */
+function lastIndexesOf(duplicates: readonly string[], ids: readonly string[]): Set<number> {
+  const indexesById = Map.groupBy(ids.keys(), (index) => ids[index]);
+  return new Set(duplicates.flatMap((id) => indexesById.get(id)?.pop() ?? []));
 }
 
 async function parseJobs(given: Arguments, terminal: Terminal): Promise<NewJob<unknown>[]> {
@@ -108,14 +129,22 @@ function asJob(line: unknown, what: string): NewJob<unknown> {
 
 function parseAddOptions(given: Arguments): AddOptions {
   const id = given.text('id');
+  const group = given.text('group');
   const priority = given.text('priority');
   const timeoutMs = given.duration('timeout', TIMEOUT);
   if (priority !== undefined && !(/^-?\d+$/.test(priority) && Math.abs(Number(priority)) <= PRIORITY_MAX)) {
     throw new UsageError(`--priority must be an integer from -${PRIORITY_MAX} to ${PRIORITY_MAX}: got '${priority}'`);
   }
+  if (group === '') throw new UsageError('--group must not be empty');
+  if (group !== undefined && Number(priority ?? 0) !== 0) {
+    throw new UsageError(
+      '--priority cannot be combined with --group, whose jobs run in the order in which they were added',
+    );
+  }
   return {
     delayMs: given.duration('delay', { bareMs: SECOND_MS, minMs: 0, maxMs: 3_000_000_000 * SECOND_MS }) ?? 0,
     ...(id !== undefined && { id }),
+    ...(group !== undefined && { group }),
     ...(priority !== undefined && { priority: Number(priority) }),
     ...(timeoutMs !== undefined && { timeoutMs }),
   };

@@ -4,9 +4,11 @@ import type { Job } from '../../../store/client/recipes/queue/held-job.ts';
 import { describeFailure } from '../../../store/client/recipes/queue/job-failure.ts';
 import { RESULT_BYTES_MAX } from '../../../store/client/recipes/queue/job-outcomes.ts';
 import type { QueueOptions } from '../../../store/client/recipes/queue/queue.ts';
+import { isFatal } from '../../../store/client/recipes/queue/worker-errors.ts';
+import { isTransient } from '../../../store/client/recipes/retry.ts';
 import { type Arguments, wholeNumber } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
-import { TIMEOUT, withQueue } from '../../flags/queue-access.ts';
+import { parseDeadLetter, TIMEOUT, withQueue } from '../../flags/queue-access.ts';
 import { ENDPOINT_FLAGS } from '../../flags/store-access.ts';
 import { parseTtlSeconds } from '../../flags/ttl.ts';
 import { parseJobValue } from '../../input/job-value.ts';
@@ -22,6 +24,17 @@ export const work: Command = {
   flags: {
     concurrency: { value: 'N', help: 'Number of jobs to run at once (default: 1)' },
     attempts: { value: 'N', help: 'Mark a job as failed after N failed attempts (default: 5)' },
+    backoff: { value: 'TIME', help: 'Delay before the first retry; it doubles after each failure (default: 1s)' },
+    'backoff-max': { value: 'TIME', help: 'Maximum delay between attempts (default: 1h)' },
+    'backoff-jitter': {
+      value: 'SHARE',
+      help: 'Shorten each delay by a random share up to this, from 0 to 1 (default: 0)',
+    },
+    'dead-letter': { value: 'QUEUE', help: 'Add the value of each job that fails for good to this other queue' },
+    'group-concurrency': {
+      value: 'N',
+      help: 'Number of jobs of one group to run at once, counting all workers (default: 1)',
+    },
     'no-retry-code': { value: 'N', help: 'Mark a job as failed at once if the command exits with this code' },
     timeout: { value: 'TIME', help: 'Fail an attempt that takes longer than this, unless the job has its own timeout' },
     'rate-limit': { value: 'N/TIME', help: 'Start at most N jobs per TIME, counting all workers, such as 100/1m' },
@@ -38,9 +51,9 @@ export const work: Command = {
   },
   notes: `
 Any number of workers can serve a queue, and each job goes to one of them. The command receives the job's
-value as JSON on stdin, and the job ID in $COTERIE_JOB_ID. If the command exits with a non-zero code, the job
-is retried with exponential backoff until --attempts is reached. Use 'queue list' and 'queue retry' for failed
-jobs. Ctrl-C waits for running commands to finish.
+value as JSON on stdin, the job ID in $COTERIE_JOB_ID, and its group, if any, in $COTERIE_JOB_GROUP. If the
+command exits with a non-zero code, the job is retried with exponential backoff until --attempts is reached.
+Use 'queue list' and 'queue retry' for failed jobs. Ctrl-C waits for running commands to finish.
 
 A command and all processes that it started get SIGTERM, and SIGKILL five seconds later, if its job times out
 or is cancelled, if the worker loses its lease, or when --shutdown-timeout has passed. In the last two cases
@@ -56,9 +69,10 @@ Example:
     const options = {
       concurrency: given.number('concurrency', { min: 1, max: 1_000 }) ?? 1,
       ttlSeconds: parseTtlSeconds(given),
-      // Print only the errors of individual jobs. Any other error stops the worker, and is rethrown below.
+      // A fatal error stops the worker and is rethrown below, and `reportOutages` covers the transient ones.
       onError: (error: unknown, job: Job<unknown> | undefined): void => {
         if (job !== undefined) terminal.warn(`coterie: job '${job.id}': ${describeFailure(error).error}`);
+        else if (!isFatal(error) && !isTransient(error)) terminal.warn(`coterie: ${describeFailure(error).error}`);
       },
     };
     await withQueue(
@@ -88,7 +102,7 @@ Example:
 
 /** Returns the job's result. */
 async function runJob(given: Arguments, job: Job<unknown>, noRetryCode: number | undefined): Promise<unknown> {
-  const { id, value, attempt, signal } = job;
+  const { id, value, attempt, group = '', signal } = job;
   const output: Buffer[] = [];
   let outputBytes = 0;
   const onOutput = (chunk: Buffer): void => {
@@ -96,7 +110,7 @@ async function runJob(given: Arguments, job: Job<unknown>, noRetryCode: number |
     if (outputBytes <= RESULT_BYTES_MAX) output.push(chunk);
   };
   const code = await runChild(given.rest, {
-    env: { COTERIE_JOB_ID: id, COTERIE_JOB_ATTEMPT: String(attempt) },
+    env: { COTERIE_JOB_ID: id, COTERIE_JOB_ATTEMPT: String(attempt), COTERIE_JOB_GROUP: group },
     signal,
     input: JSON.stringify(value),
     onOutput: given.has('result') ? onOutput : undefined,
@@ -122,7 +136,19 @@ function parseQueueOptions(given: Arguments): QueueOptions {
   const attempts = given.number('attempts', { min: 1, max: 1_000_000 });
   const timeoutMs = given.duration('timeout', TIMEOUT);
   const rate = given.text('rate-limit');
+  const backoffMs = given.duration('backoff', { ...TIMEOUT, minMs: 0 });
+  const backoffMsMax = given.duration('backoff-max', { ...TIMEOUT, minMs: 0 });
+  const jitter = given.text('backoff-jitter');
+  const groupConcurrency = given.number('group-concurrency', { min: 1, max: 1_000_000 });
+  if (jitter !== undefined && !(/^\d*\.?\d+$/.test(jitter) && Number(jitter) <= 1)) {
+    throw new UsageError(`--backoff-jitter must be a number from 0 to 1, such as 0.5: got '${jitter}'`);
+  }
   return {
+    ...parseDeadLetter(given),
+    ...(backoffMs !== undefined && { backoffMs }),
+    ...(backoffMsMax !== undefined && { backoffMsMax }),
+    ...(jitter !== undefined && { backoffJitter: Number(jitter) }),
+    ...(groupConcurrency !== undefined && { groupConcurrency }),
     ...(attempts !== undefined && { attempts }),
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(rate !== undefined && { rateLimit: parseRateLimit(rate) }),

@@ -34,7 +34,7 @@ async function setUp(t: TestContext) {
       return ended;
     };
   };
-  return { served, store, printed, refused, work };
+  return { served, store, run, printed, refused, work };
 }
 
 test('jobs are added from stdin, shown, cancelled and paused', async (t) => {
@@ -46,7 +46,10 @@ test('jobs are added from stdin, shown, cancelled and paused', async (t) => {
   await refused('queue work mail --rate-limit 5 -- true', 2, /N\/TIME/);
   assert.match(await printed('queue add mail -', '1\n\n"two"\r\n'), /^\w+\n\w+\n$/);
   assert.equal(await printed('queue add mail - --with-options --priority -5', '{"value":[3],"id":"c"}'), 'c\n');
-  assert.match(await printed('queue get mail c'), /^id +c\nstate +waiting\nattempts +0\npriority +-5\nvalue +\[3\]\n$/);
+  assert.match(
+    await printed('queue get mail c'),
+    /^id +c\nstate +waiting\nattempts +0\npriority +-5\nvalue +\[3\]\nadded +\S+Z\n$/,
+  );
   await printed('queue pause mail');
   assert.match(await printed('queue list'), /\nmail +3 +0 +0 +0 +0 +\d+s +yes\n$/);
   await printed('queue resume mail');
@@ -74,6 +77,26 @@ test('a worker stores results, fails without a retry, and gives up a job at its 
   assert.equal((await stop()).code, 0);
   await using _next = store.queue('q').work(async () => 'second try');
   assert.equal(await printed('queue result q slow'), '"second try"\n');
+});
+
+test('groups, duplicates and dead letters, and discard without an id', async (t) => {
+  const { store, run, printed, refused, work } = await setUp(t);
+  await refused('queue add q 1 --group g --priority 1', 2, /--priority cannot be combined with --group/);
+  await refused('queue add q 1 --dead-letter q', 2, /another queue/);
+  await refused('queue work q --backoff-jitter 2 -- true', 2, /from 0 to 1/);
+  const lines = '{"value":1,"id":"a"}\n{"value":2,"id":"a"}';
+  const added = await run('queue add q - --with-options --group g --dead-letter dead --json', lines);
+  assert.deepEqual([added.code, added.stdout], [0, '{"id":"a"}\n{"id":"a","isDuplicate":true}\n']);
+  assert.match(added.stderr, /job 'a' was not added/);
+  await printed('queue add q 3 --id b --group g');
+  const backoff = '--attempts 2 --backoff 1h --backoff-max 1ms --backoff-jitter 0.5';
+  const stop = work(`q ${backoff} --group-concurrency 2 --dead-letter other`, '[ "$COTERIE_JOB_GROUP" != g ]');
+  for (const id of ['a', 'b']) await refused(`queue result q ${id}`, 1, /exited with code 1/);
+  await stop();
+  for (const name of ['dead', 'other']) assert.equal((await store.queue(name).counts()).waiting, 1);
+  assert.match(await printed('queue get q a'), /\ngroup +g\nadded .*\nstarted .*\nfinished .*\nhost .*\npid +\d+\n/);
+  assert.match(await printed('queue list q --long'), /^a\tfailed\t2\tg\t(\S+Z\t){3}\S+\t\d+\t1\t/m);
+  assert.equal(await printed('queue discard q'), '2\n');
 });
 
 test('crons are listed, triggered and removed', async (t) => {

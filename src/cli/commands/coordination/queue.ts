@@ -22,12 +22,15 @@ const list: Command = {
   more: 'QUEUE',
   flags: {
     state: { value: 'STATE', help: `List only jobs in this state: ${JobState.join(', ')}` },
+    long: { help: "Also print each job's group, times, host and pid" },
     prefix: { value: 'TEXT', help: 'Without QUEUE, list only queues whose name starts with TEXT' },
     ...ENDPOINT_FLAGS,
   },
   notes: `
 Without QUEUE, prints one line per queue, with its number of jobs in each state. With QUEUE, prints one line
-per job: ID, state, number of attempts, value, and the last error, if any.
+per job: ID, state, number of attempts, value, and the last error, if any. With --long, six fields precede
+the value: the group, when the job was added, and the start, end, host and pid of its latest attempt. A
+missing field is -. --json always includes them.
 
 Example:
 
@@ -47,6 +50,7 @@ Example:
             printable(id),
             state,
             attempts,
+            ...(given.has('long') ? Object.values(historyOf(job)).map((field) => printable(String(field ?? '-'))) : []),
             JSON.stringify(value),
             ...(error === null ? [] : [JSON.stringify(error)]),
           ];
@@ -181,7 +185,11 @@ Example:
 
   $0 queue discard mail
 `,
-  run: (given, terminal) => endFailures(given, terminal, 'discarded', (queue) => queue.discard(given.text('id'))),
+  run: (given, terminal) =>
+    endFailures(given, terminal, 'discarded', (queue) => {
+      const id = given.text('id');
+      return id === undefined ? queue.discard() : queue.discard(id);
+    }),
 };
 
 export const queue: readonly Command[] = [add, list, counts, get, result, cancel, pause, resume, retry, discard, work];
@@ -198,6 +206,7 @@ async function endFailures(
 
 async function listQueues(given: Arguments, terminal: Terminal): Promise<number> {
   if (given.has('state')) throw new UsageError('--state selects jobs, so it needs a QUEUE');
+  if (given.has('long')) throw new UsageError('--long describes jobs, so it needs a QUEUE');
   const queues = await withStore(given, terminal, (store) => store.queues({ prefix: given.text('prefix') ?? '' }));
   const header = ['NAME', ...JobState.map((state) => state.toUpperCase()), 'WORKERS', 'OLDEST WAITING', 'PAUSED'];
   await printListing(given, terminal, queues, { header, toRow, whenEmpty: 'no queues' });
@@ -209,17 +218,13 @@ function toRow({ name, counts, workers, oldestWaitingMs, isPaused }: QueueStatus
   return [name, ...JobState.map((state) => counts[state]), workers, oldest, isPaused ? 'yes' : 'no'];
 }
 
-function describeJob({
-  id,
-  state,
-  attempts,
-  priority,
-  value,
-  progress,
-  result,
-  error,
-  stack,
-}: JobDetails<unknown>): string {
+function historyOf({ group, addedAt, startedAt, finishedAt, host, pid }: JobDetails<unknown>) {
+  const [added, started, finished] = [addedAt, startedAt, finishedAt].map((time) => time?.toISOString());
+  return { group, added, started, finished, host, pid };
+}
+
+function describeJob(job: JobDetails<unknown>): string {
+  const { id, state, attempts, priority, value, progress, result, error, stack, deadLetterOf } = job;
   const json = (field: unknown): string | undefined => JSON.stringify(field);
   const fields = {
     id,
@@ -230,6 +235,8 @@ function describeJob({
     progress: json(progress),
     result: json(result),
     error,
+    'dead letter of': json(deadLetterOf),
+    ...historyOf(job),
   };
   const rows = Object.entries(fields).flatMap(([name, field]) => (field == null ? [] : [[name, field]]));
   return columns(rows) + (stack === undefined ? '' : `\n${printableLines(stack)}\n`);
