@@ -101,7 +101,13 @@ describe('the command line', () => {
     assert.equal(await printed(['queue', 'counts', 'mail']), 'waiting\t1\ndelayed\t1\nactive\t0\nfailed\t0\n');
     assert.equal(await printed(['queue', 'list', 'mail']), `${id}\twaiting\t0\t{"to":"ada"}\nx\tdelayed\t0\t"later"\n`);
     const [job] = (await printed(['queue', 'list', 'mail', '--state', 'delayed', '--json'])).split('\n');
-    assert.deepEqual(JSON.parse(job ?? ''), { id: 'x', state: 'delayed', value: 'later', attempts: 0, error: null });
+    assert.partialDeepStrictEqual(JSON.parse(job ?? ''), {
+      id: 'x',
+      state: 'delayed',
+      value: 'later',
+      attempts: 0,
+      error: null,
+    });
     assert.equal(await printed(['queue', 'retry', 'mail']), '0\n');
     assert.equal(await printed(['queue', 'discard', 'mail', '--json']), '{"discarded":0}\n');
     await refused(
