@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LeaseLostError } from '../../../src/store/client/index.ts';
+import { HeldJob } from '../../../src/store/client/recipes/queue/held-job.ts';
+import { Endings } from '../../../src/store/client/recipes/queue/job-endings.ts';
+import { QueuePolicy } from '../../../src/store/client/recipes/queue/queue-policy.ts';
+import type { Plan } from './plan.ts';
+import { planOf, simulateQueue } from './run.ts';
+
+/** Runs the first `count` seeds after those of the short test whose plan has the wanted features. */
+async function simulateSeeds(count: number, isWanted: (plan: Plan) => boolean = () => true): Promise<void> {
+  for (let seed = 4, left = count; left > 0; seed += 1) {
+    if (!isWanted(planOf(seed))) continue;
+    await simulateQueue(seed);
+    left -= 1;
+  }
+}
+
+/** The search for a planted bug ends at the first seed that catches it. */
+const SEARCH_SEEDS = 30;
+
+test('a queue keeps every property under faults, in 20 more seeds', () => simulateSeeds(20));
+
+test('simulation catches a worker that completes a job that it should hand back', async (t) => {
+  const { interrupt } = HeldJob.prototype;
+  t.mock.method(HeldJob.prototype, 'interrupt', function (reason) {
+    if (reason.code === 'workerClosed') this.done().catch(() => {});
+    else interrupt.call(this, reason);
+  });
+  const search = simulateSeeds(SEARCH_SEEDS, (plan) => plan.closesWorkers && plan.handlerMs > 100);
+  await assert.rejects(search, /completed after nothing|taken from a live worker|done\(\) wrote at/);
+});
+
+test('simulation catches a done() that reports leaseLost for a write with an unknown outcome', async (t) => {
+  const { commit } = Endings.prototype;
+  t.mock.method(Endings.prototype, 'commit', function (ending) {
+    return commit.call(this, ending).catch((error) => {
+      throw error.code === 'unknownOutcome' ? new LeaseLostError(0n, 'planted') : error;
+    });
+  });
+  const losesReplies = ({ requestFaults, requestFaultShare, ttlSeconds }: Plan): boolean =>
+    requestFaults.includes('lostReply') && requestFaultShare > 0.1 && ttlSeconds === 2;
+  await assert.rejects(simulateSeeds(SEARCH_SEEDS, losesReplies), /rejected with leaseLost, but wrote/);
+});
+
+test('simulation catches a failed job that keeps its slot in its group', async (t) => {
+  const { failed } = QueuePolicy.prototype;
+  t.mock.method(QueuePolicy.prototype, 'failed', function (...given) {
+    return failed.apply(this, given).filter(({ type }) => type !== 'delete');
+  });
+  const failsInGroups = ({ groups, actions, options }: Plan): boolean =>
+    groups.length > 0 && actions.includes('throwFinal') && options.groupConcurrency === 1;
+  await assert.rejects(simulateSeeds(SEARCH_SEEDS, failsInGroups), /stuck: job/);
+});
