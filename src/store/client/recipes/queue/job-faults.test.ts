@@ -153,3 +153,16 @@ test('the backoff has a maximum, and jitter spreads the retries', () =>
     assert.ok(Math.min(...delays) >= 7_400 && Math.max(...delays) <= 15_500, String(delays));
     assert.ok(Math.max(...delays) - Math.min(...delays) > 3_000, String(delays));
   }));
+
+test('list() does not show a job in the state of an earlier job with the same id', () =>
+  calm(async ({ store }) => {
+    const queue = store.queue('q');
+    await queue.addMany(['a', 'b'].map((id) => ({ value: `old ${id}`, id })));
+    const listed = [];
+    for await (const { value } of queue.list('waiting')) {
+      listed.push(value);
+      await queue.cancel('b');
+      await queue.add('new b', { id: 'b', delayMs: 60_000 });
+    }
+    assert.deepEqual(listed, ['old a']);
+  }));

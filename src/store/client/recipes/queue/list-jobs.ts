@@ -21,7 +21,8 @@ export async function* listJobs<T>(
   for await (const kv of merge(scans, positionOf)) {
     const stateKey = keys.readLeniently(kv);
     const body = await store.get(keys.body(stateKey.id), options);
-    if (body === null || isBlank(body)) continue; // the job completed after its state key was listed
+    // The job may have ended since its state key was listed, and a new job may have its id.
+    if (body === null || isBlank(body) || body.createRevision > kv.modRevision) continue;
     yield toStatus(stateKey, body);
   }
 }
