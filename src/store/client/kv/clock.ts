@@ -21,18 +21,8 @@ export interface Clock {
   after(ms: number, call: () => void): () => void;
   /** Keeps the process alive until the returned function is called. A pending promise alone does not. */
   keepProcess(): () => void;
-  /** Takes the place of the real process in a simulation. @internal */
-  readonly process?: ProcessId;
-}
-
-interface ProcessId {
-  readonly host: string;
-  readonly pid: number;
-}
-
-/** Returns the process that uses this clock. */
-export function processOf(clock: Clock): ProcessId {
-  return clock.process ?? { host: hostname(), pid: process.pid };
+  /** The process in which the client runs. @internal */
+  readonly process: { readonly host: string; readonly pid: number };
 }
 
 export const localClock: Clock = {
@@ -45,4 +35,5 @@ export const localClock: Clock = {
     return () => timeout.cancel();
   },
   keepProcess,
+  process: { host: hostname(), pid: process.pid },
 };

@@ -101,10 +101,10 @@ export function groupAndRetryCases(current: () => Store): void {
   });
 
   it('numbers are ids in every call, objects in none, and a producer learns of duplicates', async () => {
-    const queue = current().queue<string>('numeric', { attempts: 1 });
+    const queue = current().queue<unknown>('numeric', { attempts: 1 });
     const duplicates: string[] = [];
     const onDuplicate = (id: string) => duplicates.push(id);
-    assert.equal(await queue.add('a', { id: 7, onDuplicate }), '7');
+    assert.equal(await queue.add(1, { id: 7, onDuplicate }), '7');
     await queue.add('b', { id: '7', onDuplicate });
     const jobs = [7, 0, '0'].map((id) => ({ value: 'c', id }));
     assert.deepEqual(await queue.addMany(jobs, { onDuplicate }), ['7', '0', '0']);
@@ -117,7 +117,7 @@ export function groupAndRetryCases(current: () => Store): void {
     assert.equal(await queue.retry(7), 1);
     for (const call of ['get', 'cancel', 'result', 'retry', 'discard'])
       await assert.rejects(queue[call]({}), { code: 'invalidArgument' });
-    await assert.rejects(queue.add('x', { id: {} }), { code: 'invalidArgument' });
+    await assert.rejects(queue.add(1, { id: {} }), { code: 'invalidArgument' });
   });
 
   it('addMany adds nothing if the store refuses one job as too large', async () => {

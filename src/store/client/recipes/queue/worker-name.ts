@@ -1,8 +1,8 @@
 /** A worker's name is `LEASE.PID@HOST`, so its active jobs show where they run, also after it has died. */
-import { type Clock, processOf } from '../../kv/clock.ts';
+import type { Clock } from '../../kv/clock.ts';
 
 export function workerName(clock: Clock, lease: bigint): string {
-  const { host, pid } = processOf(clock);
+  const { host, pid } = clock.process;
   return `${lease.toString(16)}.${pid}@${host.replaceAll(/[^\w.-]/g, '_')}`;
 }
 
