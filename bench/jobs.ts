@@ -18,6 +18,8 @@ interface Workload {
   readonly jobs: number;
   /** Null to measure adding the jobs. */
   readonly drain: { readonly workers: number; readonly concurrency: number } | null;
+  /** Number of concurrent calls that add jobs. Default: 1. */
+  readonly producers?: number;
 }
 
 interface Sample {
@@ -32,6 +34,7 @@ const WORKLOADS: readonly Workload[] = [
   { name: 'drain, 1 worker with concurrency 100', jobs: 20_000, drain: { workers: 1, concurrency: 100 } },
   { name: 'work, one job at a time', jobs: 2_000, drain: { workers: 1, concurrency: 1 } },
   { name: 'add, one job at a time', jobs: 2_000, drain: null },
+  { name: 'add, 100 jobs at once', jobs: 20_000, drain: null, producers: 100 },
 ];
 const QUICK_SHARE = 1 / 10;
 
@@ -88,7 +91,7 @@ async function measure(system: QueueSystem, workload: Workload): Promise<Sample>
       await queue.add(-1); // opens the connection
     else await queue.addMany(values);
     const before = totals(system);
-    if (workload.drain === null) for (const value of values) await queue.add(value);
+    if (workload.drain === null) await add(queue, values, workload.producers ?? 1);
     else await drain(queue, jobs, workload.drain.workers, workload.drain.concurrency);
     const after = totals(system);
     return {
@@ -100,6 +103,14 @@ async function measure(system: QueueSystem, workload: Workload): Promise<Sample>
   } finally {
     await queue.close();
   }
+}
+
+async function add(queue: BenchQueue, values: readonly number[], producers: number): Promise<void> {
+  const rest = values.values();
+  const produce = async (): Promise<void> => {
+    for (const value of rest) await queue.add(value);
+  };
+  await Promise.all(Array.from({ length: producers }, produce));
 }
 
 /** Resolves when the completions of all jobs are stored. */

@@ -9,8 +9,10 @@ import { chargedAttempts, type JobProgress } from './job-record.ts';
 import { LIMITS } from './limits.ts';
 import { STALLS_BEFORE_ISOLATION } from './requeue.ts';
 
-/** After a lost race, a worker keeps to its share for this long. Then it takes what a busy worker has left. */
-const SHARE_MS = 100;
+/** After a lost race, a worker keeps to its share for some round trips, within these bounds. Then it takes what a busy worker has left. */
+const SHARE_MS_MIN = 100;
+const SHARE_ROUND_TRIPS = 10;
+const SHARE_MS_MAX = 2_000;
 /** Maximum number of waiting jobs that a worker reads to find those that it may take. */
 const SEARCH_KEYS_MAX = 256;
 /** How long a worker waits for its other jobs to end, before it starts a job that should run alone. */
@@ -68,8 +70,9 @@ export class JobChooser {
     return Math.min(...times.filter(Number.isFinite));
   }
 
-  onLostRace(): void {
-    this.#sharesUntilMs = this.#clock.now() + SHARE_MS;
+  onLostRace(roundTripMs: number): void {
+    const durationMs = Math.max(SHARE_MS_MIN, SHARE_ROUND_TRIPS * roundTripMs);
+    this.#sharesUntilMs = this.#clock.now() + Math.min(durationMs, SHARE_MS_MAX);
   }
 
   onRefused(jobs: readonly StateKey[]): void {

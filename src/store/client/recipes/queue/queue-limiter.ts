@@ -4,10 +4,12 @@
  * job takes a new permit first.
  */
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
+import { untilAborted } from '../../kv/until-aborted.ts';
 import { Permits, type RateLimit } from '../rate-limiter/permits.ts';
-import { retryTransient } from '../retry.ts';
+import { isTransient } from '../retry.ts';
 import type { JobKeys } from './job-keys.ts';
 
+const RETRY_DELAY_MS = 100;
 const LATE_MS_MIN = 250;
 const LATE_SHARE = 1 / 10;
 const REREAD_MS_MIN = 1_000;
@@ -20,6 +22,9 @@ export class QueueLimiter {
   /** How often to read the permits while none is free. The store can free one sooner than this worker can know. */
   readonly rereadMs: number;
   readonly #store: KeyValueStore;
+  /** The claimed jobs that need a new permit, oldest first. */
+  readonly #waiters: Set<PromiseWithResolvers<void>> = new Set();
+  #granting: Promise<void> | null = null;
 
   constructor(store: KeyValueStore, keys: JobKeys, rate: RateLimit) {
     this.#store = store;
@@ -28,24 +33,51 @@ export class QueueLimiter {
     this.rereadMs = Math.max(REREAD_MS_MIN, rate.windowMs * REREAD_SHARE);
   }
 
-  /** Waits for a permit that arrives in time. The tolerance doubles with each late one, in case the store is always slow. */
+  /** Waits for a permit that arrives in time. Concurrent calls share their requests, so that they do not race. */
   async acquire(signal: AbortSignal): Promise<void> {
+    const granted = Promise.withResolvers<void>();
+    this.#waiters.add(granted);
+    this.#granting ??= this.#grant();
+    await untilAborted(granted.promise, signal).finally(() => this.#waiters.delete(granted));
+  }
+
+  /** The tolerance doubles with each late response, in case the store is always slow. */
+  async #grant(): Promise<void> {
     const { clock } = this.#store;
     let { lateMs } = this;
-    for (;;) {
-      await retryTransient(clock, signal, () => this.permits.read(signal));
-      const permit = this.permits.reserve(1);
-      if (permit === null) {
-        await clock.wait(Math.min(this.permits.retryAfterMs, this.rereadMs), signal);
-        continue;
+    while (this.#waiters.size > 0) {
+      try {
+        await this.permits.read();
+        const permits = this.permits.reserve(this.#waiters.size);
+        if (permits === null) {
+          await this.#pause(Math.min(this.permits.retryAfterMs, this.rereadMs));
+          continue;
+        }
+        const sentAtMs = clock.now();
+        const { succeeded, revision } = await this.#store.commit({
+          compares: [permits.compare],
+          success: permits.operations,
+        });
+        if (!succeeded) continue;
+        permits.committed(revision);
+        if (clock.now() - sentAtMs > lateMs) lateMs *= 2;
+        else for (const waiter of this.#takeWaiters(permits.count)) waiter.resolve();
+      } catch (error) {
+        if (isTransient(error)) await this.#pause(RETRY_DELAY_MS);
+        else for (const waiter of this.#takeWaiters(this.#waiters.size)) waiter.reject(error);
       }
-      const sentAtMs = clock.now();
-      const txn = { compares: [permit.compare], success: permit.operations };
-      const { succeeded, revision } = await retryTransient(clock, signal, () => this.#store.commit(txn, { signal }));
-      if (!succeeded) continue;
-      permit.committed(revision);
-      if (clock.now() - sentAtMs <= lateMs) return;
-      lateMs *= 2;
     }
+    this.#granting = null;
+  }
+
+  #takeWaiters(count: number): PromiseWithResolvers<void>[] {
+    const first = [...this.#waiters].slice(0, count);
+    for (const waiter of first) this.#waiters.delete(waiter);
+    return first;
+  }
+
+  /** Unlike `clock.wait`, it does not keep the process alive after the worker has closed. */
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#store.clock.after(ms, resolve));
   }
 }

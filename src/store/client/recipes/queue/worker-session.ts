@@ -300,7 +300,7 @@ export class WorkerSession<T> {
       claim.permits?.committed(revision);
       for (const job of claimedJobs(this.#keys, claim, result, revision)) this.#start(job, sentAtMs);
     } else if (keysRead(result.results[0])[0]?.modRevision === claim.registeredRevision) {
-      this.#chooser.onLostRace();
+      this.#chooser.onLostRace(this.#store.clock.now() - sentAtMs);
     } else {
       this.#fence(); // the worker's key is gone, or a late copy of an earlier request has rewritten it
     }
