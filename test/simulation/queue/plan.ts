@@ -41,6 +41,7 @@ export interface Plan {
   readonly callGapMs: number;
   /** Whether a client without request faults keeps cancelling jobs and adding them again. */
   readonly replacesJobs: boolean;
+  readonly replacedStates: readonly ('active' | 'waiting')[];
   readonly actions: readonly Action[];
   readonly handlerMs: number;
   /** Share of the jobs whose handler crashes its machine in every attempt. */
@@ -89,5 +90,6 @@ export function drawPlan(random: Random): Plan {
     handlerMs: random.pick([0, 50, 600]),
     crashShare: random.pick([0, 0, 0.04]),
     largeShare: random.pick([0, 0, 0, 0.1]),
+    replacedStates: random.pick([['active'], ['waiting'], ['active', 'waiting']]),
   };
 }

@@ -34,7 +34,7 @@ export class JobSource {
   /** Returns the id of an active or waiting job. No id comes twice, because a cancellation would free a stuck job. */
   unfinishedId(): string | undefined {
     const { random, history } = this.#scenario;
-    const state = random.pick(['active', 'waiting']);
+    const state = random.pick(this.#scenario.plan.replacedStates);
     const jobs = [...history.jobs.values()].filter(
       ({ id, steps }) => steps.at(-1)?.state === state && !this.#targeted.has(id),
     );
@@ -112,7 +112,7 @@ export class Producer {
       case 'cancel':
         return this.#cancel(id);
       case 'replace':
-        return this.#replace(this.#source.unfinishedId() ?? id);
+        return this.#replace(this.#source.unfinishedId());
       case 'retry':
       case 'discard':
         return this.#resolveFailed(kind, random.chance(0.7) ? id : undefined);
@@ -184,8 +184,10 @@ export class Producer {
     );
   }
 
-  async #replace(id: string): Promise<void> {
-    await this.#cancel(id);
+  /** Without an id it sometimes adds a job. The queue stays short, so that workers reach a replacement soon. */
+  async #replace(id: string | undefined): Promise<void> {
+    if (id !== undefined) await this.#cancel(id);
+    else if (this.#scenario.random.chance(0.85)) return;
     await this.#add('add', [this.#source.job(id)]);
   }
 

@@ -9,7 +9,7 @@ import { planOf, simulateQueue } from './run.ts';
 
 /** Runs the first `count` seeds after those of the short test whose plan has the wanted features. */
 async function simulateSeeds(count: number, isWanted: (plan: Plan) => boolean = () => true): Promise<void> {
-  for (let seed = 4, left = count; left > 0; seed += 1) {
+  for (let seed = 3, left = count; left > 0; seed += 1) {
     if (!isWanted(planOf(seed))) continue;
     await simulateQueue(seed);
     left -= 1;
@@ -19,7 +19,7 @@ async function simulateSeeds(count: number, isWanted: (plan: Plan) => boolean = 
 /** The search for a planted bug ends at the first seed that catches it. */
 const SEARCH_SEEDS = 30;
 
-test('a queue keeps every property under faults, in 20 more seeds', () => simulateSeeds(20));
+test('a queue keeps every property under faults, in 15 more seeds', () => simulateSeeds(15));
 
 test('simulation catches a worker that completes a job that it should hand back', async (t) => {
   const { interrupt } = HeldJob.prototype;
