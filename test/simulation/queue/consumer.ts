@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { startFault } from '../../../src/runtimes/sim/faults.ts';
 import { type Job, NonRetryableError, op, type Store, type Worker } from '../../../src/store/client/index.ts';
 import { describeJob, QUEUE, type State, type StoredJob, WRITES } from './history.ts';
-import type { Action } from './plan.ts';
+import { type Action, stuckMs } from './plan.ts';
 import { type Attempt, codeOf, padding, type Result, type Scenario, type Value } from './scenario.ts';
 
 const PROGRESS_BYTES = 16_000;
@@ -45,7 +45,7 @@ export class Consumer {
       const timeoutMs = random.pick([0, 200, undefined]);
       const onLate = (): void => fail(new Error(`close({ timeoutMs: ${timeoutMs} }) did not keep its deadline`));
       const isTimed = timeoutMs !== undefined && !plan.hasMachineFaults;
-      const stopTimer = clock.after(isTimed ? timeoutMs + 1_100 : 120_000, onLate);
+      const stopTimer = clock.after(isTimed ? timeoutMs + 1_100 : 3 * stuckMs(plan), onLate);
       await worker.close(timeoutMs === undefined ? {} : { timeoutMs });
       stopTimer();
     }

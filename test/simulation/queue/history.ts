@@ -63,6 +63,12 @@ export class History {
     return [...this.jobs.values()].findLast((job) => job.id === id && stateAt(job, revision) !== undefined);
   }
 
+  /** Describes every job that has had this id. */
+  describe(id: string | undefined): string {
+    const jobs = [...this.jobs.values()].filter((job) => job.id === id);
+    return jobs.map(describeJob).join('\n');
+  }
+
   /** Applies the changes of one transaction, and checks that each job still has a body and exactly one state key. */
   apply(revision: number, changes: readonly Change[]): void {
     const touched = new Set<string>();

@@ -93,3 +93,11 @@ export function drawPlan(random: Random): Plan {
     replacedStates: random.pick([['active'], ['waiting'], ['active', 'waiting']]),
   };
 }
+
+/**
+ * Returns how long a queue without faults may make no progress. Large values that were sent on a throttled link block it
+ * for minutes after the fault has ended.
+ */
+export function stuckMs({ hasMachineFaults, largeShare }: Plan): number {
+  return hasMachineFaults && largeShare > 0 ? 600_000 : 40_000;
+}

@@ -296,8 +296,7 @@ export class Producer {
     const to = faults.revision;
     checks.push(() => {
       for (let revision = to; revision >= from; revision -= 1) if (isTrueAt(revision)) return;
-      const jobs = [...history.jobs.values()].filter((job) => job.id === id).map(describeJob);
-      assert.fail([`untrue from revision ${from} to ${to}: ${claim}`, ...jobs].join('\n'));
+      assert.fail(`untrue from revision ${from} to ${to}: ${claim}\n${history.describe(id)}`);
     });
   }
 }

@@ -12,7 +12,7 @@ import { retryTransient } from '../../../src/store/client/recipes/retry.ts';
 import { simulate } from '../../../src/store/simulated/index.ts';
 import { Consumer } from './consumer.ts';
 import { DEAD_LETTERS, describeJob, History, isUnfinished, QUEUE } from './history.ts';
-import { drawPlan, type Plan } from './plan.ts';
+import { drawPlan, type Plan, stuckMs } from './plan.ts';
 import { JobSource, Producer } from './producer.ts';
 import { checkProperties } from './properties.ts';
 import { REQUEST_DELAY_MS_MAX, RequestFaults } from './request-faults.ts';
@@ -20,8 +20,6 @@ import type { Scenario, Value } from './scenario.ts';
 
 const FAULTS_MS = 8_000;
 const REPLACE_GAP_MS = 40;
-/** Without faults, the queue is stuck if no job changes its state for this long. */
-const STUCK_MS = 40_000;
 
 export function planOf(seed: number): Plan {
   return drawPlan(new Random(`queue/${seed}`));
@@ -32,7 +30,7 @@ export async function simulateQueue(seed: number): Promise<void> {
   const random = new Random(`queue/${seed}`);
   const plan = drawPlan(random);
   using faults = new RequestFaults(random, plan.requestFaults, plan.requestFaultShare);
-  const options = { seed, members: plan.members, faultsUntilMs: FAULTS_MS, withinMs: 1_200_000 };
+  const options = { seed, members: plan.members, faultsUntilMs: FAULTS_MS, withinMs: 1_800_000 };
   const limits = { ...LIMITS };
   Object.assign(LIMITS, plan.limits);
   try {
@@ -103,14 +101,14 @@ async function run(scenario: Scenario, calm: AbortController): Promise<void> {
     const countSteps = (): number => [...history.jobs.values()].reduce((sum, { steps }) => sum + steps.length, 0);
     await catchUp();
     for (let idleMs = 0; describeRest().length > 0; ) {
-      assert.ok(idleMs < STUCK_MS, `stuck: ${describeRest().join('\n')}`);
+      assert.ok(idleMs < stuckMs(plan), `stuck: ${describeRest().join('\n')}`);
       const before = countSteps();
       await store.clock.wait(500);
       idleMs = countSteps() === before ? idleMs + 500 : 0;
     }
   };
   await settle(() => unfinished().map(describeJob));
-  await settle(() => producers.flatMap(({ waiting }) => [...waiting].map(({ id }) => `result(${id})`)));
+  await settle(() => producers.flatMap(({ waiting }) => [...waiting].map(({ id }) => `result(${id}) for ${history.describe(id)}`)));
   await queue.addMany(plan.workers.flatMap((slots) => Array.from({ length: slots }, () => source.probe())));
   await settle(() => (unfinished().length === 0 ? [] : [`only [${[...probed]}] of the workers take jobs`]));
   await catchUp();
