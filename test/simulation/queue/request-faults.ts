@@ -56,7 +56,7 @@ export class RequestFaults implements Disposable {
       if (fault === 'slowReply') return send(signal).finally(delay);
       if (fault === 'lostReply') await send(signal);
       await delay();
-      if (fault === 'lateRequest') delay().then(() => send(undefined).catch(() => {}));
+      if (fault === 'lateRequest') void delay().then(() => send(undefined).catch(() => {}));
       const wasNotExecuted = isIdempotent(request) || (fault === 'lostRequest' && random.chance(0.5));
       throw wasNotExecuted ? new UnavailableError(`not executed: ${fault}`) : new UnknownOutcomeError(fault);
     };

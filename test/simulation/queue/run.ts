@@ -108,7 +108,9 @@ async function run(scenario: Scenario, calm: AbortController): Promise<void> {
     }
   };
   await settle(() => unfinished().map(describeJob));
-  await settle(() => producers.flatMap(({ waiting }) => [...waiting].map(({ id }) => `result(${id}) for ${history.describe(id)}`)));
+  await settle(() =>
+    producers.flatMap(({ waiting }) => [...waiting].map(({ id }) => `result(${id}) for ${history.describe(id)}`)),
+  );
   await queue.addMany(plan.workers.flatMap((slots) => Array.from({ length: slots }, () => source.probe())));
   await settle(() => (unfinished().length === 0 ? [] : [`only [${[...probed]}] of the workers take jobs`]));
   await catchUp();
