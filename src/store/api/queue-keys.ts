@@ -118,7 +118,7 @@ export function preferredWorker(id: string, workerCount: number): number {
 
 /**
  * Returns a test for the state keys, as byte strings, in a range of one state that starts at `from`. The test fails only
- * for a job for which another worker is first in line. Workers of 0.3 ask for it.
+ * for a job for which another worker is first in line.
  */
 export function workerFilter(from: string, workerIndex: number, workerCount: number): (key: string) => boolean {
   const statePrefixLength = from.split('/', 3).join('/').length + 1; // `queue/NAME/STATE/`

@@ -1,9 +1,10 @@
 /** Decides which of the first waiting jobs a worker tries to claim. Only the claim's transaction decides who gets them. */
 import { toByteString } from '../../../api/byte-string.ts';
-import { preferredWorker } from '../../../api/queue-keys.ts';
+import { workerFilter } from '../../../api/queue-keys.ts';
 import { toKey } from '../../kv/bytes.ts';
 import type { Clock } from '../../kv/clock.ts';
-import type { HeadOptions, QueueHead } from './job-claims.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
+import type { HeadOptions, QueueHead, Share } from './job-claims.ts';
 import type { JobKeys, StateKey } from './job-keys.ts';
 import { chargedAttempts, type JobProgress } from './job-record.ts';
 import { LIMITS } from './limits.ts';
@@ -39,8 +40,9 @@ export class JobChooser {
   readonly #keys: JobKeys;
   readonly #options: ChooserOptions;
   #sharesUntilMs = Number.NEGATIVE_INFINITY;
-  /** The number of workers that the last read found. It only sizes the next read. */
-  #workerCount = 2;
+  /** The share as of the last read of the workers, and whether the store left out the other jobs. */
+  #share: Share | null = null;
+  #isFilteredByStore = true;
   /** Null unless the first job must run alone, and other jobs are still running. */
   #drainsUntilMs: number | null = null;
   /** The state keys whose claim was refused, with the time at which to try again. */
@@ -53,15 +55,17 @@ export class JobChooser {
   }
 
   /** Returns what to read for a claim of up to `count` jobs. */
-  needs(count: number): Pick<HeadOptions, 'limit' | 'withWorkers'> {
+  needs(count: number): Omit<HeadOptions, 'permits'> {
     const { dedicatedTo, running } = this.#options;
-    if (dedicatedTo !== '') return { limit: SEARCH_KEYS_MAX, withWorkers: true };
+    if (dedicatedTo !== '') return { limit: SEARCH_KEYS_MAX, share: null, withWorkers: true };
     const isSharing = this.#clock.now() < this.#sharesUntilMs;
     // A job can be back in the queue while its handler is still running.
     let passedOver = this.#skipped.size;
     for (const { signal, isFinished } of running.values()) if (isFinished || signal.aborted) passedOver += 1;
-    const wanted = Math.max(1, isSharing ? Math.min(count * this.#workerCount, SEARCH_KEYS_MAX) : count);
-    return { limit: wanted + passedOver, withWorkers: isSharing };
+    const share = isSharing ? this.#share : null;
+    const wanted =
+      share === null || this.#isFilteredByStore ? count : Math.min(count * share.workerCount, SEARCH_KEYS_MAX);
+    return { limit: Math.max(1, wanted) + passedOver, share, withWorkers: isSharing };
   }
 
   /** The monotonic time at which `choose` may take a job that it has just passed over. */
@@ -71,6 +75,7 @@ export class JobChooser {
   }
 
   onLostRace(roundTripMs: number): void {
+    if (this.#options.dedicatedTo !== '') return;
     const durationMs = Math.max(SHARE_MS_MIN, SHARE_ROUND_TRIPS * roundTripMs);
     this.#sharesUntilMs = this.#clock.now() + Math.min(durationMs, SHARE_MS_MAX);
   }
@@ -80,32 +85,26 @@ export class JobChooser {
   }
 
   /** @param ending  the ids of the running jobs that end in the transaction of the claim */
-  choose({ waiting, workers }: QueueHead, count: number, ending: readonly string[]): StateKey[] {
+  choose(head: QueueHead, count: number, ending: readonly string[]): StateKey[] {
     const keys = this.#keys;
     const { running } = this.#options;
     const nowMs = this.#clock.now();
     const drainsUntilMs = this.#drainsUntilMs ?? nowMs + DRAIN_MS_MAX;
     this.#drainsUntilMs = null;
-    if (nowMs >= this.#sharesUntilMs) this.#sharesUntilMs = Number.NEGATIVE_INFINITY;
+    // A read for a share may lack jobs, so the share ends only with a read of the whole head.
+    if (head.workers.length === 0) this.#sharesUntilMs = Number.NEGATIVE_INFINITY;
     for (const [key, untilMs] of this.#skipped) if (untilMs <= nowMs) this.#skipped.delete(key);
     for (const [id, { stalls }] of running) if (stalls >= STALLS_BEFORE_ISOLATION && !ending.includes(id)) return [];
 
-    const isAllowed = this.#allowed(workers);
-    const isInShare = this.#share(workers);
+    const isAllowed = this.#allowed(head.workers);
     const chosen: StateKey[] = [];
-    let priorityMin: number | null = null;
     let bytes = 0;
-    for (const kv of waiting) {
+    for (const kv of this.#inShare(head)) {
       if (chosen.length >= count) break;
       const { id } = keys.parse(kv.keyText);
       if (running.has(id) || !isAllowed(id) || (this.#skipped.size > 0 && this.#skipped.has(toByteString(kv.key))))
         continue;
-      if (!isInShare(id)) {
-        priorityMin ??= keys.readLeniently(kv).progress.priority ?? 0;
-        continue;
-      }
       const job = keys.readLeniently(kv);
-      if (priorityMin !== null && (job.progress.priority ?? 0) < priorityMin) break;
       if (this.#mustRunAlone(job.progress)) {
         if (chosen.length > 0) break;
         if (running.size === ending.length || nowMs >= drainsUntilMs) return [job];
@@ -131,12 +130,24 @@ export class JobChooser {
     return (id) => id === dedicatedTo || !workers.some(({ valueText }) => valueText === id || valueText === '');
   }
 
-  /** Returns a test for the jobs whose id hashes to this worker. Workers that keep to their shares do not race. */
-  #share(workers: QueueHead['workers']): (id: string) => boolean {
-    const ownKey = this.#keys.worker(this.#options.worker);
-    const index = workers.findIndex(({ keyText }) => keyText === ownKey);
-    if (index < 0 || this.#options.dedicatedTo !== '' || !Number.isFinite(this.#sharesUntilMs)) return () => true;
-    this.#workerCount = workers.length;
-    return (id) => preferredWorker(id, workers.length) === index;
+  /** Drops the jobs of other workers' shares, and those that must wait for such a job with a higher priority. */
+  #inShare({ waiting, first, workers }: QueueHead): readonly KeyValue[] {
+    const keys = this.#keys;
+    const ownKey = keys.worker(this.#options.worker);
+    const workerIndex = workers.findIndex(({ keyText }) => keyText === ownKey);
+    if (workerIndex < 0 || !Number.isFinite(this.#sharesUntilMs)) return waiting;
+    const filters = keys.claimable.map(({ prefix }) => ({
+      prefix,
+      isOwn: workerFilter(prefix, workerIndex, workers.length),
+    }));
+    const own = waiting.filter(({ key }) => {
+      const text = toByteString(key);
+      return filters.some(({ prefix, isOwn }) => text.startsWith(prefix) && isOwn(text));
+    });
+    if (this.#share !== null && waiting.length > 0) this.#isFilteredByStore = own.length === waiting.length;
+    this.#share = { workerIndex, workerCount: workers.length };
+    const priorityOf = (kv: KeyValue): number => keys.readLeniently(kv).progress.priority ?? 0;
+    const highest = Math.max(...first.map(priorityOf));
+    return own.slice(0, own.findLastIndex((kv) => priorityOf(kv) >= highest) + 1);
   }
 }

@@ -14,8 +14,10 @@ import { dueMs } from './requeue.ts';
 /** What a worker needs to know for one claim. It is dropped afterwards. */
 export interface QueueHead {
   readonly isPaused: boolean;
-  /** The first waiting jobs, in order. */
+  /** The first waiting jobs, in order. The store may have left out those of other workers' shares. */
   readonly waiting: readonly KeyValue[];
+  /** Includes the first waiting job of any share. */
+  readonly first: readonly KeyValue[];
   /** Whether more jobs are waiting. */
   readonly hasMore: boolean;
   /** The wall-clock time at which the first delayed job is due, or Infinity. */
@@ -25,37 +27,55 @@ export interface QueueHead {
   readonly workers: readonly KeyValue[];
 }
 
+/** The jobs whose id hashes to one of the workers. */
+export interface Share {
+  readonly workerIndex: number;
+  readonly workerCount: number;
+}
+
 export interface HeadOptions {
   readonly limit: number;
+  /** Lets Coterie leave out the other jobs; etcd returns them. It needs `withWorkers`. */
+  readonly share: Share | null;
   readonly withWorkers: boolean;
   /** Learns from the same read which permits are in use. */
   readonly permits: Permits | undefined;
 }
 
 export async function readHead(store: KeyValueStore, keys: JobKeys, options: HeadOptions): Promise<QueueHead> {
-  const { limit, withWorkers, permits } = options;
+  const { limit, share, withWorkers, permits } = options;
   const success = [
     op.get(keys.paused),
     firstKeys({ prefix: keys.groupRequests() }, 1, { keysOnly: true }),
     ...keys.stateRanges('delayed').map((range) => firstKeys(range, 1, { keysOnly: true })),
-    ...keys.claimable.map((range) => firstKeys(range, limit)),
+    ...keys.claimable.map((range) => ({ ...firstKeys(range, limit), ...share })),
     ...(withWorkers ? [op.get({ prefix: keys.worker() })] : []),
+    ...(share === null ? [] : keys.claimable.map((range) => firstKeys(range, 1))),
     ...(permits === undefined ? [] : [permits.query]),
   ];
-  const { results } = await store.commit({ success });
-  const [paused = [], requests = [], delayed = [], newerDelayed = [], waiting = [], newer = [], workers = []] =
-    results.map(keysRead);
-  permits?.observe(keysRead(results.at(-1)));
+  const pages = (await store.commit({ success })).results.map(keysRead);
+  permits?.observe(pages.pop() ?? []);
+  const [
+    paused = [],
+    requests = [],
+    delayed = [],
+    newerDelayed = [],
+    waiting = [],
+    newer = [],
+    workers = [],
+    ...first
+  ] = pages;
   const position = ({ keyText }: KeyValue): string => keys.parse(keyText).ownerOrTime;
   const both =
     newer.length === 0 ? waiting : [...waiting, ...newer].sort((a, b) => (position(a) < position(b) ? -1 : 1));
   return {
     isPaused: paused.length > 0,
     waiting: both.slice(0, limit),
+    first: share === null ? both.slice(0, 1) : first.flat(),
     hasMore: both.length >= limit,
     dueMs: Math.min(...[...delayed, ...newerDelayed].map((kv) => dueMs(keys, kv))),
     hasGroupRequests: requests.length > 0,
-    workers: withWorkers ? workers : [],
+    workers,
   };
 }
 

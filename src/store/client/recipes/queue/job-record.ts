@@ -141,9 +141,18 @@ export const outcomeFormat: Format<JobOutcome> = format(
   record<JobHistory>(HISTORY),
 );
 
-function format<Older, Newer>(what: string, older: Schema<Older>, newer: Schema<Newer>): Format<Older & Newer> {
+function format<Older extends object, Newer>(
+  what: string,
+  older: Schema<Older>,
+  newer: Schema<Newer>,
+): Format<Older & Newer> {
   const start = '{"attempts":';
   const lenient = open(newer);
+  // Hot path: the key is named only for an error.
+  const load = <T>(schema: Schema<T>, kv: KeyValue, stored: unknown): T =>
+    schema.check(stored, 'refuse') === null
+      ? schema.load(stored)
+      : loadStored(schema, `${what} ${JSON.stringify(kv.keyText)}`, stored);
   return {
     write(value) {
       const [known, added] = [JSON.stringify(older.save(value)), JSON.stringify(newer.save(value))];
@@ -151,11 +160,10 @@ function format<Older, Newer>(what: string, older: Schema<Older>, newer: Schema<
     },
     read(kv) {
       const json = kv.valueText;
-      const source = `${what} ${JSON.stringify(kv.keyText)}`;
       const end = json.startsWith(`${start}{`) ? json.indexOf(',\n') : -1;
-      const known = loadStored(older, source, JSON.parse(end < 0 ? json : `{${json.slice(end + 1)}`));
-      const added = loadStored(lenient, source, end < 0 ? {} : JSON.parse(json.slice(start.length, end)));
-      return { ...known, ...added };
+      const known = load(older, kv, JSON.parse(end < 0 ? json : `{${json.slice(end + 1)}`));
+      const added = load(lenient, kv, end < 0 ? {} : JSON.parse(json.slice(start.length, end)));
+      return Object.assign(known, added);
     },
   };
 }

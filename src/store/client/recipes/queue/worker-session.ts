@@ -251,7 +251,7 @@ export class WorkerSession<T> {
     return Math.min(
       Math.max(clock.now() + head.dueMs - clock.date().getTime(), this.#readyAtMs.due),
       head.hasGroupRequests ? this.#readyAtMs.admit : NEVER,
-      head.waiting.length === 0 ? NEVER : Math.min(claimMs, this.#chooser.nextChanceMs),
+      head.first.length === 0 ? NEVER : Math.min(claimMs, this.#chooser.nextChanceMs),
     );
   }
 
