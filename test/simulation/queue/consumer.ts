@@ -19,6 +19,7 @@ export class Consumer {
   readonly #machine: string;
   readonly #life: number;
   readonly #onProbe: (machine: string) => Promise<void>;
+  #tick: Promise<void> | null = null;
 
   constructor(scenario: Scenario, store: Store, machine: string, onProbe: (machine: string) => Promise<void>) {
     this.#scenario = scenario;
@@ -76,7 +77,12 @@ export class Consumer {
     job.signal.addEventListener('abort', onAbort);
     if (kind === 'probe') await this.#onProbe(this.#machine);
     if (random.chance(0.3)) void job.progress(padding(this.#scenario, PROGRESS_BYTES));
-    if (plan.handlerMs > 0 && random.chance(0.8)) await clock.wait(random.between(0, plan.handlerMs));
+    if (plan.endsTogether) {
+      this.#tick ??= clock.wait(plan.handlerMs).then(() => {
+        this.#tick = null;
+      });
+      await this.#tick;
+    } else if (plan.handlerMs > 0 && random.chance(0.8)) await clock.wait(random.between(0, plan.handlerMs));
     if (kind === 'crash') {
       const { simulation } = cluster;
       startFault(simulation, { type: 'crash', nodes: [this.#machine], atMs: simulation.nowMs, forMs: 300 });

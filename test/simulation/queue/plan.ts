@@ -44,6 +44,8 @@ export interface Plan {
   readonly replacedStates: readonly ('active' | 'waiting')[];
   readonly actions: readonly Action[];
   readonly handlerMs: number;
+  /** Whether the running handlers of a worker end at the same moment, so that it works in batches. */
+  readonly endsTogether: boolean;
   /** Share of the jobs whose handler crashes its machine in every attempt. */
   readonly crashShare: number;
   /** Share of the values, results and progress reports that are close to their size limit. */
@@ -91,6 +93,7 @@ export function drawPlan(random: Random): Plan {
     crashShare: random.pick([0, 0, 0.04]),
     largeShare: random.pick([0, 0, 0, 0.1]),
     replacedStates: random.pick([['active'], ['waiting'], ['active', 'waiting']]),
+    endsTogether: random.chance(0.4),
   };
 }
 
