@@ -5,7 +5,6 @@ import { describeFailure } from '../../../store/client/recipes/queue/job-failure
 import { RESULT_BYTES_MAX } from '../../../store/client/recipes/queue/job-outcomes.ts';
 import type { QueueOptions } from '../../../store/client/recipes/queue/queue.ts';
 import { isFatal } from '../../../store/client/recipes/queue/worker-errors.ts';
-import { isTransient } from '../../../store/client/recipes/retry.ts';
 import { type Arguments, wholeNumber } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { parseDeadLetter, TIMEOUT, withQueue } from '../../flags/queue-access.ts';
@@ -69,10 +68,10 @@ Example:
     const options = {
       concurrency: given.number('concurrency', { min: 1, max: 1_000 }) ?? 1,
       ttlSeconds: parseTtlSeconds(given),
-      // A fatal error stops the worker and is rethrown below, and `reportOutages` covers the transient ones.
+      // A fatal error stops the worker and is rethrown below, and `reportOutages` covers outages.
       onError: (error: unknown, job: Job<unknown> | undefined): void => {
         if (job !== undefined) terminal.warn(`coterie: job '${job.id}': ${describeFailure(error).error}`);
-        else if (!isFatal(error) && !isTransient(error)) terminal.warn(`coterie: ${describeFailure(error).error}`);
+        else if (!isFatal(error)) terminal.warn(`coterie: ${describeFailure(error).error}`);
       },
     };
     await withQueue(

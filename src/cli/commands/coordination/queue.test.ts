@@ -99,6 +99,18 @@ test('groups, duplicates and dead letters, and discard without an id', async (t)
   assert.equal(await printed('queue discard q'), '2\n');
 });
 
+test('queue work says why it waits on a full store', async () => {
+  await using served = await serveMember({ quotaBytes: 10_000 });
+  await using store = connect(served.address, LONG_TIMEOUT);
+  await store.queue('q').add('x'.repeat(10_001));
+  await assert.rejects(store.put('k', 'v'), { code: 'noSpace' });
+  const warned = Promise.withResolvers<string>();
+  const terminal = { warn: warned.resolve, interrupted: async () => void (await warned.promise) };
+  const { code } = await runRecorded(['queue', 'work', 'q', '--endpoints', served.address, '--', 'true'], terminal);
+  assert.match(await warned.promise, /space exceeded/);
+  assert.equal(code, 0);
+});
+
 test('crons are listed, triggered and removed', async (t) => {
   const { store, printed, refused } = await setUp(t);
   const failed = Promise.withResolvers<unknown>();
