@@ -22,6 +22,8 @@ import { LIMITS } from './limits.ts';
 const LAST_LANE = 4;
 /** Maximum number of jobs that one group admits in one transaction. */
 const ADMISSIONS_MAX = 8;
+/** Maximum number of jobs of one transaction among which etcd's sort by revision, which is not stable, may choose. */
+const TIES_MAX = 128;
 const CHECKED = 'checked';
 
 /** Returns the writes that put a job at the end of its group. They need no read, so any transaction can have them. */
@@ -76,10 +78,11 @@ export class Groups {
     const keys = this.#keys;
     const { groups, last } = await this.#nextGroups((group) => keys.groupRequests(group), this.#last);
     this.#last = last;
-    await this.repair();
     const reads = groups.map((group) => op.txn({ success: this.#reads(group) }));
     const { revision } = await this.#store.commit({ success: [op.count(keys.paused)] });
     const results = await commitEach(this.#store, reads);
+    // After the reads, so that `groupsChecked` exists before any job is admitted: only then does its deletion wake a worker.
+    await this.repair();
     const admissions = groups.map((group, index) => this.#admission(group, results[index], revision));
     await commitEach(this.#store, admissions);
   }
@@ -122,10 +125,12 @@ export class Groups {
 
   #reads(group: string): Operation[] {
     const limit = Math.min(this.#concurrency, ADMISSIONS_MAX);
-    const lanes = Array.from({ length: LAST_LANE + 1 }, (_, lane) =>
-      firstKeys({ prefix: lanePrefix(this.#keys, group, lane) }, limit, lane === LAST_LANE ? { sortBy: 'create' } : {}),
-    );
-    return [op.count({ prefix: this.#keys.slots(group) }), ...lanes];
+    const rangeOf = (lane: number) => ({ prefix: lanePrefix(this.#keys, group, lane) });
+    return [
+      op.count({ prefix: this.#keys.slots(group) }),
+      ...Array.from({ length: LAST_LANE }, (_, lane) => firstKeys(rangeOf(lane), limit)),
+      firstKeys(rangeOf(LAST_LANE), limit + TIES_MAX, { sortBy: 'create' }),
+    ];
   }
 
   /** @param revision  not later than the revision of `read` */

@@ -4,6 +4,8 @@ import { test } from 'node:test';
 import { needsSpace } from '../../../machine/validate.ts';
 import { simulate } from '../../../simulated/index.ts';
 import { op, open, RefusedError, UnknownOutcomeError } from '../../index.ts';
+import { toText } from '../../kv/bytes.ts';
+import { bytesOf } from './batches.ts';
 
 const calm = (program) => simulate({ seed: 1, faults: [] }, program);
 const forever = () => new Promise(() => {});
@@ -165,4 +167,50 @@ test('list() does not show a job in the state of an earlier job with the same id
       await queue.add('new b', { id: 'b', delayMs: 60_000 });
     }
     assert.deepEqual(listed, ['old a']);
+  }));
+
+test('the job of a dead worker is requeued although its progress nearly fills a request', (t) =>
+  calm(async ({ store, connect }) => {
+    const queue = store.queue('q');
+    const id = await queue.add(1);
+    const dying = connect('dying');
+    dying.queue('q').work((job) => job.progress('x'.repeat(8_000)).then(forever), { ttlSeconds: 2 });
+    await store.clock.wait(1_000);
+    await dying.close();
+    const commit = store.commit.bind(store);
+    t.mock.method(store, 'commit', (txn, options) =>
+      bytesOf(op.txn(txn)) > 8_192
+        ? Promise.reject(new RefusedError('requestTooLarge', 'large'))
+        : commit(txn, options),
+    );
+    await using _worker = queue.work(async () => {}, { onError: () => {} });
+    await store.clock.wait(10_000);
+    assert.equal((await queue.get(id)).state, 'completed');
+  }));
+
+test('a group goes on after a cancellation on a full store, if its jobs were added during its first check', (t) =>
+  calm(async ({ store, connect }) => {
+    const queue = connect('producer').queue('q');
+    await queue.cancel(await queue.add('cancelled', { group: 'g' }));
+    const commit = store.commit.bind(store);
+    const jobs = ['first', 'second'].map((id) => ({ value: id, id, group: 'g' }));
+    let hasFoundRequest = false;
+    // The jobs arrive when the worker has found the group's request, just before it reads the group.
+    t.mock.method(store, 'commit', async (txn, options) => {
+      const [{ type, key = '' }] = txn.success;
+      if (hasFoundRequest && type === 'txn') await queue.addMany(jobs.splice(0));
+      hasFoundRequest ||= key !== '' && toText(key) === 'queue/q/x/groups/';
+      return commit(txn, options);
+    });
+    const seen = [];
+    await using _worker = store.queue('q').work(async ({ id, signal }) => {
+      seen.push(id);
+      if (id === 'first') await store.clock.wait(60_000, signal);
+    });
+    await store.clock.wait(2_000);
+    const canceller = connect('canceller');
+    fillStore(t, canceller);
+    await canceller.queue('q').cancel('first');
+    await store.clock.wait(10_000);
+    assert.deepEqual(seen, ['first', 'second']);
   }));

@@ -63,7 +63,8 @@ export async function requeueStalledJobs(store: KeyValueStore, keys: JobKeys): P
 
 function afterStall({ progress, ownerOrTime: worker }: StateKey, wasAlone: boolean): JobProgress {
   const { stalls = 0, uncharged = 0 } = progress;
-  const stalled = { ...progress, worker, stalls: stalls + 1 };
+  // The reported progress may have nearly filled a request, and the move is larger. The next claim would drop it anyway.
+  const stalled = { ...progress, worker, stalls: stalls + 1, reported: undefined };
   if (!wasAlone) return stalls < UNCHARGED_STALLS_MAX ? { ...stalled, uncharged: uncharged + 1 } : stalled;
   // A job that also crashes in isolation has caused its earlier crashes too.
   return stalls >= STALLS_BEFORE_ISOLATION ? { ...stalled, uncharged: undefined } : stalled;
