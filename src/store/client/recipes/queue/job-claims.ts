@@ -11,6 +11,12 @@ import { isBlank } from './job-body.ts';
 import { isUnchanged, type JobKeys, type StateKey } from './job-keys.ts';
 import { dueMs } from './requeue.ts';
 
+/**
+ * A cron's worker claims its schedule straight from `delayed/`, this long before it is due. Otherwise an instance of
+ * 0.2 with another pattern would claim it first, and delete it.
+ */
+const CRON_LEAD_MS = 25;
+
 /** What a worker needs to know for one claim. It is dropped afterwards. */
 export interface QueueHead {
   readonly isPaused: boolean;
@@ -18,6 +24,8 @@ export interface QueueHead {
   readonly waiting: readonly KeyValue[];
   /** Includes the first waiting job of any share. */
   readonly first: readonly KeyValue[];
+  /** The monotonic time at which all of `waiting` is due. It is in the future only for a cron. */
+  readonly startAtMs: number;
   /** Whether more jobs are waiting. */
   readonly hasMore: boolean;
   /** The wall-clock time at which the first delayed job is due, or Infinity. */
@@ -47,7 +55,9 @@ export async function readHead(store: KeyValueStore, keys: JobKeys, options: Hea
   const success = [
     op.get(keys.paused),
     firstKeys({ prefix: keys.groupRequests() }, 1, { keysOnly: true }),
-    ...keys.stateRanges('delayed').map((range) => firstKeys(range, 1, { keysOnly: true })),
+    ...keys
+      .stateRanges('delayed')
+      .map((range) => firstKeys(range, keys.isQueue ? 1 : limit, { keysOnly: keys.isQueue })),
     ...keys.claimable.map((range) => ({ ...firstKeys(range, limit), ...share })),
     ...(withWorkers ? [op.get({ prefix: keys.worker() })] : []),
     ...(share === null ? [] : keys.claimable.map((range) => firstKeys(range, 1))),
@@ -68,12 +78,16 @@ export async function readHead(store: KeyValueStore, keys: JobKeys, options: Hea
   const position = ({ keyText }: KeyValue): string => keys.parse(keyText).ownerOrTime;
   const both =
     newer.length === 0 ? waiting : [...waiting, ...newer].sort((a, b) => (position(a) < position(b) ? -1 : 1));
+  const leadMs = keys.isQueue ? 0 : CRON_LEAD_MS;
+  const nowMs = store.clock.date().getTime();
+  const due = keys.isQueue ? [] : delayed.filter((kv) => dueMs(keys, kv) <= nowMs + leadMs);
   return {
     isPaused: paused.length > 0,
-    waiting: both.slice(0, limit),
+    waiting: [...due, ...both.slice(0, limit)],
     first: share === null ? both.slice(0, 1) : first.flat(),
+    startAtMs: store.clock.now() + Math.max(nowMs, ...due.map((kv) => dueMs(keys, kv))) - nowMs,
     hasMore: both.length >= limit,
-    dueMs: Math.min(...[...delayed, ...newerDelayed].map((kv) => dueMs(keys, kv))),
+    dueMs: Math.min(...[...delayed.slice(due.length), ...newerDelayed].map((kv) => dueMs(keys, kv))) - leadMs,
     hasGroupRequests: requests.length > 0,
     workers,
   };

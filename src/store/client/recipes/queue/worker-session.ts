@@ -231,7 +231,7 @@ export class WorkerSession<T> {
         permits: this.#options.limiter?.permits,
       });
     const head = await read();
-    const isDue = head.dueMs <= this.#store.clock.date().getTime();
+    const isDue = this.#keys.isQueue && head.dueMs <= this.#store.clock.date().getTime();
     if (head.isPaused || !(isDue || head.hasGroupRequests)) return head;
     if (head.hasGroupRequests) await this.#attempt('admit', 0, () => this.#groups.admit());
     for (let page = 0; isDue && page < DUE_PAGES_MAX; page += 1) {
@@ -280,6 +280,8 @@ export class WorkerSession<T> {
     if (batch !== null && nestedResult(result.results[0]).succeeded) {
       for (const id of ending) this.#options.running.delete(id);
     }
+    const earlyMs = head === null ? 0 : head.startAtMs - this.#store.clock.now();
+    if (earlyMs > 0) await this.#store.clock.wait(earlyMs);
     if (claim !== null) this.#onClaimed(claim, nestedResult(result.results.at(-1)), result.revision, sentAtMs);
     return true;
   }
