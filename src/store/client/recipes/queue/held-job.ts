@@ -92,6 +92,8 @@ export class HeldJob<T> implements Job<T> {
   readonly group: string | undefined;
   readonly deadLetterOf: FailedJob | undefined;
   readonly hasValue: boolean;
+  /** On the monotonic clock. */
+  readonly claimedAtMs: number;
   readonly #context: JobContext;
   readonly #body: string;
   readonly #lost: AbortController = new AbortController();
@@ -116,6 +118,7 @@ export class HeldJob<T> implements Job<T> {
     this.#context = context;
     this.#stateKey = stateKey;
     this.#body = body ?? 'null';
+    this.claimedAtMs = context.store.clock.now();
     this.hasValue = body !== null;
     this.group = stateKey.progress.group;
     this.deadLetterOf = stateKey.progress.deadLetterOf;

@@ -4,6 +4,7 @@ import { workerFilter } from '../../../api/queue-keys.ts';
 import { toKey } from '../../kv/bytes.ts';
 import type { Clock } from '../../kv/clock.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
+import type { HeldJob } from './held-job.ts';
 import type { HeadOptions, QueueHead, Share } from './job-claims.ts';
 import type { JobKeys, StateKey } from './job-keys.ts';
 import { chargedAttempts, type JobProgress } from './job-record.ts';
@@ -16,8 +17,11 @@ const SHARE_ROUND_TRIPS = 10;
 const SHARE_MS_MAX = 2_000;
 /** Maximum number of waiting jobs that a worker reads to find those that it may take. */
 const SEARCH_KEYS_MAX = 256;
-/** How long a worker waits for its other jobs to end, before it starts a job that should run alone. */
-const DRAIN_MS_MAX = 30_000;
+/**
+ * How long a worker waits for its other jobs to end before it starts a job that should run alone, and how long that job
+ * then keeps others out. The second doubles with each further stall, so that a slow crash is isolated too.
+ */
+const ISOLATION_MS = 30_000;
 /** How long a worker passes over a job whose claim was refused. */
 const SKIP_MS = 60_000;
 
@@ -29,10 +33,7 @@ export interface ChooserOptions {
    * dedicated worker takes a different job only if no live worker is dedicated to that job or takes any job.
    */
   readonly dedicatedTo: string;
-  readonly running: ReadonlyMap<
-    string,
-    { readonly stalls: number; readonly signal: AbortSignal; readonly isFinished: boolean }
-  >;
+  readonly running: ReadonlyMap<string, Pick<HeldJob<unknown>, 'stalls' | 'signal' | 'isFinished' | 'claimedAtMs'>>;
 }
 
 export class JobChooser {
@@ -43,7 +44,7 @@ export class JobChooser {
   /** The share as of the last read of the workers, and whether the store left out the other jobs. */
   #share: Share | null = null;
   #isFilteredByStore = true;
-  /** Null unless the first job must run alone, and other jobs are still running. */
+  /** Null unless the first job has to wait for the running jobs, because it or one of them must run alone. */
   #drainsUntilMs: number | null = null;
   /** The state keys whose claim was refused, with the time at which to try again. */
   readonly #skipped: Map<string, number> = new Map();
@@ -89,12 +90,12 @@ export class JobChooser {
     const keys = this.#keys;
     const { running } = this.#options;
     const nowMs = this.#clock.now();
-    const drainsUntilMs = this.#drainsUntilMs ?? nowMs + DRAIN_MS_MAX;
+    const drainsUntilMs = this.#drainsUntilMs ?? nowMs + ISOLATION_MS;
     this.#drainsUntilMs = null;
     // A read for a share may lack jobs, so the share ends only with a read of the whole head.
     if (head.workers.length === 0) this.#sharesUntilMs = Number.NEGATIVE_INFINITY;
     for (const [key, untilMs] of this.#skipped) if (untilMs <= nowMs) this.#skipped.delete(key);
-    for (const [id, { stalls }] of running) if (stalls >= STALLS_BEFORE_ISOLATION && !ending.includes(id)) return [];
+    const isolatedUntilMs = this.#isolatedUntilMs(ending);
 
     const isAllowed = this.#allowed(head.workers);
     const chosen: StateKey[] = [];
@@ -107,8 +108,13 @@ export class JobChooser {
       const job = keys.readLeniently(kv);
       if (this.#mustRunAlone(job.progress)) {
         if (chosen.length > 0) break;
-        if (running.size === ending.length || nowMs >= drainsUntilMs) return [job];
-        this.#drainsUntilMs = drainsUntilMs;
+        this.#drainsUntilMs = Math.max(drainsUntilMs, isolatedUntilMs);
+        if (running.size > ending.length && nowMs < this.#drainsUntilMs) break;
+        this.#drainsUntilMs = null;
+        return [job];
+      }
+      if (nowMs < isolatedUntilMs) {
+        this.#drainsUntilMs = isolatedUntilMs;
         break;
       }
       // The value counts too, because it is in the response.
@@ -117,6 +123,15 @@ export class JobChooser {
       chosen.push(job);
     }
     return chosen;
+  }
+
+  #isolatedUntilMs(ending: readonly string[]): number {
+    let untilMs = Number.NEGATIVE_INFINITY;
+    for (const [id, { stalls, claimedAtMs }] of this.#options.running) {
+      if (stalls < STALLS_BEFORE_ISOLATION || ending.includes(id)) continue;
+      untilMs = Math.max(untilMs, claimedAtMs + ISOLATION_MS * 2 ** (stalls - STALLS_BEFORE_ISOLATION));
+    }
+    return untilMs;
   }
 
   /** A job without attempts left only fails, and does not run. */

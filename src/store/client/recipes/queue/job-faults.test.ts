@@ -115,6 +115,28 @@ for (const attempts of [1, 5]) {
     }));
 }
 
+test('long jobs whose worker died twice hold up the queue only for a bounded time', () =>
+  calm(async ({ store, connect }) => {
+    const queue = store.queue('q');
+    await queue.addMany([{ value: 'long' }, { value: 'long' }]);
+    const handler = async ({ value }) => (value === 'long' ? forever() : 'done');
+    const work = (own) => own.queue('q').work(handler, { concurrency: 3, ttlSeconds: 2, onError: () => {} });
+    for (const name of ['first', 'second']) {
+      const own = connect(name);
+      work(own);
+      await store.clock.wait(5_000);
+      await own.close();
+    }
+    await store.clock.wait(5_000);
+    const id = await queue.add('short');
+    const worker = work(store);
+    await store.clock.wait(20_000);
+    assert.deepEqual(await queue.counts(), { ...EMPTY, waiting: 2, active: 1 });
+    await store.clock.wait(45_000);
+    assert.equal((await queue.get(id)).result, 'done');
+    await worker.close({ timeoutMs: 0 });
+  }));
+
 test('a group keeps the order of the commits when each producer has an earlier clock than the last', (t) =>
   calm(async ({ store, connect }) => {
     const producers = numbers(8).map((index) => {

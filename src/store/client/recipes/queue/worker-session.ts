@@ -1,12 +1,10 @@
 /** A worker's loop, for the lifetime of one lease. docs/internals/queue.md explains it. */
 import { assert } from '../../../../kernel/assert.ts';
-import type { Change } from '../../kv/change.ts';
 import { LeaseLostError, RefusedError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import type { Lease } from '../../kv/lease.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { keysRead, type OperationResult, type TxnResult } from '../../kv/results.ts';
-import type { Selection } from '../../kv/selection.ts';
 import { isTransient } from '../retry.ts';
 import { isTooLarge } from './batches.ts';
 import { Groups } from './groups.ts';
@@ -20,6 +18,7 @@ import type { QueueLimiter } from './queue-limiter.ts';
 import { requeueDueJobs, requeueStalledJobs } from './requeue.ts';
 import { isFatal, isLeaseGone, isOutcomeUnknown } from './worker-errors.ts';
 import { workerName } from './worker-name.ts';
+import { WorkerWatches } from './worker-watches.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
 /** How long a task waits after an error that may pass at any moment, and after any other. */
@@ -30,8 +29,6 @@ const CHECK_INTERVAL_MS = 1_000;
 const DUE_PAGES_MAX = 10;
 /** Maximum sleep. Due times are wall-clock times, so they are read again in case the clock was adjusted. */
 const SLEEP_MS_MAX = 3_600_000;
-/** The kinds of keys whose changes can give an idle worker a job. */
-const WAKING_KINDS: ReadonlySet<string> = new Set(['waiting', 'delayed', 'groups']);
 
 export interface WorkerSessionOptions<T> {
   readonly limiter: QueueLimiter | null;
@@ -56,6 +53,8 @@ export interface WorkerSessionOptions<T> {
 /** The parts of a step. Each backs off by itself after an error, so that it does not hold up the others. */
 type Task = 'check' | 'stalled' | 'repair' | 'due' | 'admit' | 'claim';
 
+const TASK_AFTER = { workerDied: 'stalled', groupsUnchecked: 'repair', jobCancelled: 'check' } as const;
+
 export class WorkerSession<T> {
   readonly #store: KeyValueStore;
   readonly #keys: JobKeys;
@@ -65,6 +64,7 @@ export class WorkerSession<T> {
   readonly #endings: Endings;
   readonly #groups: Groups;
   readonly #chooser: JobChooser;
+  readonly #watches: WorkerWatches;
   readonly #jobContext: JobContext;
   /** The monotonic time from which each task may run. */
   readonly #readyAtMs: Record<Task, number>;
@@ -72,8 +72,6 @@ export class WorkerSession<T> {
   #registeredRevision: number | null = null;
   /** Halves when the store refuses a batch, and grows by one when it accepts one. */
   #batchJobs: number = LIMITS.batchJobs;
-  /** Ends the watch on the queue. Null while there is a backlog, so that a busy worker gets no events. */
-  #queueWatch: AbortController | null = null;
   #wakeUp: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(store: KeyValueStore, keys: JobKeys, lease: Lease, options: WorkerSessionOptions<T>) {
@@ -90,6 +88,9 @@ export class WorkerSession<T> {
     this.#jobContext = { store, keys, completion, endings: this.#endings };
     const now = store.clock.now();
     this.#readyAtMs = { check: now, stalled: NEVER, repair: NEVER, due: now, admit: now, claim: now };
+    this.#watches = new WorkerWatches(store, keys, worker, (reason) =>
+      reason === 'queueChanged' ? this.wake() : this.#schedule(TASK_AFTER[reason]),
+    );
   }
 
   /** Revokes the lease, so that all jobs taken under it become available again. */
@@ -109,16 +110,13 @@ export class WorkerSession<T> {
       for (const job of this.#ownJobs()) job.lose(signal.reason);
       this.wake();
     });
-    const ended = new AbortController();
-    this.#watchWorkers(ended.signal);
     try {
       while (!signal.aborted && !(closing.aborted && running.size === 0 && this.#holdsNoUnknownJob())) {
         this.#wakeUp = Promise.withResolvers();
         await this.#sleepUntil(await this.#step());
       }
     } finally {
-      ended.abort();
-      this.#queueWatch?.abort();
+      this.#watches.close();
       this.#endings.stopBatching();
     }
   }
@@ -260,7 +258,7 @@ export class WorkerSession<T> {
     const batch = this.#endings.takeBatch(this.#batchJobs);
     const ending = batch?.ids ?? [];
     const claim = head && this.#prepareClaim(head, ending);
-    if (head !== null) this.#watchQueue(claim === null || !head.hasMore);
+    if (head !== null) this.#watches.watchQueue(claim === null || !head.hasMore);
     if (batch === null && claim === null) return false;
     const sentAtMs = this.#store.clock.now();
     const success = [
@@ -331,48 +329,6 @@ export class WorkerSession<T> {
     assert(!running.has(claimed.stateKey.id), `job ${claimed.stateKey.id} was claimed while its handler is running`);
     const needsPermit = limiter !== null && this.#store.clock.now() - sentAtMs > limiter.lateMs;
     start(new HeldJob<T>(this.#jobContext, claimed), needsPermit);
-  }
-
-  #watchWorkers(signal: AbortSignal): void {
-    const keys = this.#keys;
-    void this.#follow(keys.workersRange, signal, (change) => {
-      if (change === null || change.type === 'delete') this.#schedule('stalled');
-      if (keys.isQueue && (change === null || change.keyText === keys.groupsChecked)) this.#schedule('repair');
-      this.wake();
-    });
-    if (!keys.isQueue) return;
-    void this.#follow({ prefix: keys.cancellation(this.#name) }, signal, (change) => {
-      if (change?.type !== 'put') return;
-      this.#schedule('check');
-      this.#store.delete(change.key).catch(() => {}); // otherwise the notice ends with the lease
-    });
-  }
-
-  #watchQueue(isWanted: boolean): void {
-    if (isWanted === (this.#queueWatch !== null)) return;
-    this.#queueWatch?.abort();
-    this.#queueWatch = isWanted ? new AbortController() : null;
-    if (this.#queueWatch === null) return;
-    const keys = this.#keys;
-    void this.#follow(keys.watchedRange, this.#queueWatch.signal, (change) => {
-      const isNewJob = change?.type === 'put' && WAKING_KINDS.has(keys.identify(change.keyText).kind);
-      if (change === null || isNewJob || change.keyText === keys.paused) this.wake();
-    });
-  }
-
-  /** Calls `onChange` with each change, and with null whenever it may have missed some. */
-  async #follow(range: Selection, signal: AbortSignal, onChange: (change: Change | null) => void): Promise<void> {
-    const store = this.#store;
-    while (!signal.aborted) {
-      try {
-        const { revision } = await store.commit({ success: [op.count(this.#keys.paused)] }, { signal });
-        onChange(null);
-        for await (const change of store.watch(range, { revision: revision + 1, signal })) onChange(change);
-      } catch {
-        if (!signal.aborted) onChange(null); // the loop's own requests meet an error that lasts
-      }
-      await store.clock.wait(RETRY_DELAY_MS.lasting, signal).catch(() => {});
-    }
   }
 }
 
