@@ -66,7 +66,7 @@ export function drawPlan(random: Random): Plan {
     options: {
       attempts: random.pick([1, 2, 3]),
       backoffMs: random.pick([0, 50, 500]),
-      backoffMsMax: 1_000,
+      backoffMaxMs: 1_000,
       backoffJitter: random.pick([0, 0.5]),
       groupConcurrency: random.pick([1, 1, 2, 3]),
       ...(random.chance(0.5) && { deadLetter: DEAD_LETTERS }),

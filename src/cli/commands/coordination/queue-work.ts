@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { NonRetryableError } from '../../../store/client/kv/errors.ts';
+import { JobError, NonRetryableError } from '../../../store/client/kv/errors.ts';
 import type { Job } from '../../../store/client/recipes/queue/held-job.ts';
 import { describeFailure } from '../../../store/client/recipes/queue/job-failure.ts';
 import { RESULT_BYTES_MAX } from '../../../store/client/recipes/queue/job-outcomes.ts';
@@ -70,7 +70,8 @@ Example:
       ttlSeconds: parseTtlSeconds(given),
       // A fatal error stops the worker and is rethrown below, and `reportOutages` covers outages.
       onError: (error: unknown, job: Job<unknown> | undefined): void => {
-        if (job !== undefined) terminal.warn(`coterie: job '${job.id}': ${describeFailure(error).error}`);
+        const subject = error instanceof JobError ? '' : `job '${job?.id}': `; // such an error names its job
+        if (job !== undefined) terminal.warn(`coterie: ${subject}${describeFailure(error).error}`);
         else if (!isFatal(error)) terminal.warn(`coterie: ${describeFailure(error).error}`);
       },
     };
@@ -136,7 +137,7 @@ function parseQueueOptions(given: Arguments): QueueOptions {
   const timeoutMs = given.duration('timeout', TIMEOUT);
   const rate = given.text('rate-limit');
   const backoffMs = given.duration('backoff', { ...TIMEOUT, minMs: 0 });
-  const backoffMsMax = given.duration('backoff-max', { ...TIMEOUT, minMs: 0 });
+  const backoffMaxMs = given.duration('backoff-max', { ...TIMEOUT, minMs: 0 });
   const jitter = given.text('backoff-jitter');
   const groupConcurrency = given.number('group-concurrency', { min: 1, max: 1_000_000 });
   if (jitter !== undefined && !(/^\d*\.?\d+$/.test(jitter) && Number(jitter) <= 1)) {
@@ -145,7 +146,7 @@ function parseQueueOptions(given: Arguments): QueueOptions {
   return {
     ...parseDeadLetter(given),
     ...(backoffMs !== undefined && { backoffMs }),
-    ...(backoffMsMax !== undefined && { backoffMsMax }),
+    ...(backoffMaxMs !== undefined && { backoffMaxMs }),
     ...(jitter !== undefined && { backoffJitter: Number(jitter) }),
     ...(groupConcurrency !== undefined && { groupConcurrency }),
     ...(attempts !== undefined && { attempts }),

@@ -20,7 +20,6 @@ const MISTAKES = [
   [(store) => closed(store.lease(5, { keepalive: false })), /did you mean "keepAlive"/],
   [(store) => store.lock('l', { ttl: 5 }, work), /did you mean "ttlSeconds"/],
   [(store) => store.lock('l', work, { ttlSeconds: 5 }), /lock\(name, options, work\)/],
-  [(store) => store.queue('q').add('welcome', { id: 7 }), /takes no job name/],
   [(store) => store.queue('q', { backoff: 5 }), /did you mean "backoffMs"/],
   [(store) => store.queue('q').add('v', { delay: 5 }), /^add\(\).*"delay": did you mean "delayMs"/],
   [(store) => store.queue('q').add('mail', { to: 'ada', subject: 'hi' }), /takes no job name.*"to", "subject"/],

@@ -22,6 +22,8 @@ const SYNONYMS: ReadonlyMap<string, readonly string[]> = new Map([
   ['jobid', ['id']],
   ['limiter', ['rateLimit']],
   ['removeoncomplete', ['keepResultsMs']],
+  ['maxbackoffms', ['backoffMaxMs']],
+  ['jitter', ['backoffJitter']],
   ['retries', ['attempts']],
   ['maxattempts', ['attempts']],
   ['reverse', ['order']],

@@ -84,6 +84,7 @@ export async function queuePage(context: PageContext): Promise<View> {
       break;
     }
   }
+  const isInOrder = scan.found.every(({ keyText }) => keyText.startsWith(keys.stateKeys(state).prefix));
   const tabs = JobState.map(
     (each) =>
       html`<a href="${url('queue', { name, state: each })}"${each === state && html` aria-current="true"`}>${each} ${counts[each]}</a>`,
@@ -94,7 +95,7 @@ export async function queuePage(context: PageContext): Promise<View> {
     'oldest waiting job': oldestWaitingMs === null ? 'none' : formatDuration(oldestWaitingMs, 0),
   })}
 <div class="chips">${tabs}<span class="actions">${actionButton(context, isPaused ? 'resume' : 'pause', { name, state })}</span></div>
-<h2>${state === 'waiting' ? 'Waiting jobs, in the order they will run' : `${state.charAt(0).toUpperCase()}${state.slice(1)} jobs`}</h2>
+<h2>${state === 'waiting' && isInOrder ? 'Waiting jobs, in the order they will run' : `${state.charAt(0).toUpperCase()}${state.slice(1)} jobs`}</h2>
 ${jobs.length === 0 ? html`<p class="empty">No ${state} jobs${start !== '' && ' on this page'}.</p>` : jobs}
 ${pager(start === '' ? null : url('queue', { name, state }), last && url('queue', { name, state, ...keyParameters('after', last.key) }))}
 ${!context.allowWrites && state === 'failed' && jobs.length > 0 && note('Retrying a job needs a console with writes enabled.')}`;
@@ -142,7 +143,7 @@ function parseJob(keys: JobKeys, kv: KeyValue): StateKey | null {
 
 function describeJob(context: PageContext, name: string, job: StateKey, body: KeyValue): Html {
   const { id, state, ownerOrTime } = job;
-  const { attempts, error, stack, priority, reported, group } = job.progress;
+  const { attempts, error, stack, priority, reported, group, deadLetterOf } = job.progress;
   const worker = parseWorkerName(ownerOrTime);
   const target = { name, id, state, after: context.query.has('digest') ? '' : (context.query.get('after') ?? '') };
   const buttons = (state === 'failed' ? (['retry', 'discard'] as const) : (['cancel'] as const)).map((action) =>
@@ -156,6 +157,8 @@ function describeJob(context: PageContext, name: string, job: StateKey, body: Ke
     attempts > 0 && html` · ${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}`,
     priority !== undefined && html` · priority ${priority}`,
     group !== undefined && html` · group ${inline(group)}`,
+    job.isBlocked && ' · waits for its group',
+    deadLetterOf !== undefined && html` · dead letter of ${inline(deadLetterOf.id)} in ${inline(deadLetterOf.queue)}`,
   ];
   // The JSON text has no line breaks. What follows the first one is the queue's own.
   const lineEnd = body.value.indexOf(0x0a);

@@ -12,7 +12,7 @@ import type { Ending, Endings } from './job-endings.ts';
 import type { JobFailure } from './job-failure.ts';
 import { type JobKeys, type StateKey, waitingPosition } from './job-keys.ts';
 import { UnstorableResult } from './job-outcomes.ts';
-import { chargedAttempts, type FailedJob } from './job-record.ts';
+import { chargedAttempts, type FailedJob, hasCrashedForGood } from './job-record.ts';
 import { validDelay } from './new-jobs.ts';
 import { putBack } from './requeue.ts';
 
@@ -145,6 +145,11 @@ export class HeldJob<T> implements Job<T> {
   /** Number of attempts directly before this one whose worker died. */
   get stalls(): number {
     return this.#stateKey.progress.stalls ?? 0;
+  }
+
+  get hasCrashedForGood(): boolean {
+    const beforeClaim = { ...this.#stateKey.progress, attempts: this.attempt - 1 };
+    return hasCrashedForGood(beforeClaim, this.#context.completion.attempts);
   }
 
   /** The number of this attempt among those that count against the limit. */
@@ -284,8 +289,12 @@ export class HeldJob<T> implements Job<T> {
     await this.#ending(async () => this.#end([op.delete(keys.index(this.id)), ...leaveGroup(keys, this.#stateKey)]));
   }
 
-  /** Returns the job's state at the end of an attempt that its worker has survived. */
+  /** Returns the job's state at the end of its latest attempt. */
   #finished(): StateKey {
+    if (this.hasCrashedForGood) {
+      const progress = { ...this.#stateKey.progress, attempts: this.attempt - 1, stalls: undefined };
+      return { ...this.#stateKey, progress };
+    }
     const finishedAtMs = this.#context.store.clock.date().getTime();
     const progress = { ...this.#stateKey.progress, finishedAtMs, worker: this.worker, stalls: undefined };
     return { ...this.#stateKey, progress };

@@ -7,7 +7,7 @@ import type { KeyValue } from '../../kv/key-value.ts';
 import type { HeldJob } from './held-job.ts';
 import type { HeadOptions, QueueHead, Share } from './job-claims.ts';
 import type { JobKeys, StateKey } from './job-keys.ts';
-import { chargedAttempts, type JobProgress } from './job-record.ts';
+import { hasCrashedForGood, type JobProgress } from './job-record.ts';
 import { LIMITS } from './limits.ts';
 import { STALLS_BEFORE_ISOLATION } from './requeue.ts';
 
@@ -136,7 +136,7 @@ export class JobChooser {
 
   /** A job without attempts left only fails, and does not run. */
   #mustRunAlone(progress: JobProgress): boolean {
-    return (progress.stalls ?? 0) >= STALLS_BEFORE_ISOLATION && chargedAttempts(progress) < this.#options.attempts;
+    return (progress.stalls ?? 0) >= STALLS_BEFORE_ISOLATION && !hasCrashedForGood(progress, this.#options.attempts);
   }
 
   #allowed(workers: QueueHead['workers']): (id: string) => boolean {

@@ -9,6 +9,7 @@ import { firstKeys } from './batches.ts';
 import type { ClaimedJob } from './held-job.ts';
 import { isBlank } from './job-body.ts';
 import { isUnchanged, type JobKeys, type StateKey } from './job-keys.ts';
+import { hasCrashedForGood } from './job-record.ts';
 import { dueMs } from './requeue.ts';
 
 /**
@@ -99,6 +100,7 @@ export interface Claim {
   readonly registeredRevision: number;
   readonly jobs: readonly StateKey[];
   readonly startedAtMs: number;
+  readonly attemptsMax: number;
   /** One permit for each job, or null if the queue has no rate limit. */
   readonly permits: Reservation | null;
 }
@@ -139,7 +141,8 @@ export function valueIn(body: KeyValue | undefined): string | null {
   return body === undefined || isBlank(body) ? null : body.valueText;
 }
 
-function nextAttempt({ progress }: StateKey, { startedAtMs }: Claim): StateKey['progress'] {
+function nextAttempt({ progress }: StateKey, { startedAtMs, attemptsMax }: Claim): StateKey['progress'] {
   const attempts = progress.attempts + 1;
+  if (hasCrashedForGood(progress, attemptsMax)) return { ...progress, attempts };
   return { ...progress, attempts, startedAtMs, finishedAtMs: undefined, worker: undefined, reported: undefined };
 }

@@ -111,6 +111,8 @@ for (const attempts of [1, 5]) {
       assert.deepEqual(ran.sort(), numbers(7));
       assert.equal(crashes, Math.max(attempts, 3));
       assert.deepEqual(await queue.counts(), { ...EMPTY, failed: 1 });
+      const [failed] = await Array.fromAsync(queue.list('failed'));
+      assert.deepEqual([failed.attempts, failed.host, failed.stack], [crashes, `worker-${crashes - 1}`, undefined]);
       assert.deepEqual(await Array.fromAsync(store.queue('dead').list('waiting'), ({ value }) => value), ['poison']);
     }));
 }
@@ -167,7 +169,7 @@ test('many due retries with large progress do not stop a worker', () =>
 
 test('the backoff has a maximum, and jitter spreads the retries', () =>
   calm(async ({ store }) => {
-    const queue = store.queue('q', { attempts: 4, backoffMs: 10_000, backoffMsMax: 15_000, backoffJitter: 0.5 });
+    const queue = store.queue('q', { attempts: 4, backoffMs: 10_000, backoffMaxMs: 15_000, backoffJitter: 0.5 });
     await queue.addMany(numbers(20).map((value) => ({ value })));
     const starts = numbers(20).map(() => []);
     const handler = ({ value }) => Promise.reject(starts[value].push(store.clock.now()));

@@ -168,6 +168,11 @@ function format<Older extends object, Newer>(
   };
 }
 
+/** Whether a job's worker died during its last attempt. Such a job is claimed only to store its failure. */
+export function hasCrashedForGood(waiting: JobProgress, attemptsMax: number): boolean {
+  return (waiting.stalls ?? 0) > 0 && chargedAttempts(waiting) >= attemptsMax;
+}
+
 /** Returns the number of attempts that count against the limit. */
 export function chargedAttempts({ attempts, uncharged = 0 }: JobProgress): number {
   return attempts - uncharged;

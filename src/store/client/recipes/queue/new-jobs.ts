@@ -162,12 +162,11 @@ function warnOfAddMistakes(value: unknown, options: AddOptions): void {
   const ignored = fields.length === 0 ? '' : `, and ignores ${fields.map((name) => `"${name}"`).join(', ')}`;
   const message =
     `add(value, options) takes no job name: it stores the first argument as the job's value${ignored}. ` +
-    'Write add({ name, data }); the options are id (a string that deduplicates jobs), group, delayMs, priority, timeoutMs and signal';
+    'Write add({ name, data }); the options are id (which deduplicates jobs), group, delayMs, priority, timeoutMs, onDuplicate and signal';
   warnOnce('unknownOption', `add with a name ${fields[0]}`, message);
 }
 
 function isLikeJobData(options: AddOptions): boolean {
   if (typeof options !== 'object' || Array.isArray(options)) return true;
-  if (options.id !== undefined && typeof options.id !== 'string') return true;
   return unknownNames(options, ADD_OPTIONS).some((name) => intendedOption(name, ADD_OPTIONS) === null);
 }

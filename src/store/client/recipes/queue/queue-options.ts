@@ -18,11 +18,11 @@ export interface QueueOptions {
   readonly attempts?: number;
   /**
    * Initial delay of the exponential backoff between attempts, in milliseconds. It doubles after each failure, up to
-   * `backoffMsMax`. Default: 1000.
+   * `backoffMaxMs`. Default: 1000.
    */
   readonly backoffMs?: number;
   /** Maximum delay between attempts, in milliseconds. Default: one hour. */
-  readonly backoffMsMax?: number;
+  readonly backoffMaxMs?: number;
   /**
    * Shortens each delay by a random share of at most this, from 0 to 1, so that jobs which fail together are not retried
    * together. Default: 0.
@@ -74,7 +74,7 @@ export interface QueueSettings extends Required<Omit<QueueOptions, 'timeoutMs' |
 const QUEUE_OPTIONS: OptionNames<QueueOptions> = {
   attempts: true,
   backoffMs: true,
-  backoffMsMax: true,
+  backoffMaxMs: true,
   backoffJitter: true,
   timeoutMs: true,
   rateLimit: true,
@@ -85,7 +85,7 @@ const QUEUE_OPTIONS: OptionNames<QueueOptions> = {
 
 export function toSettings(name: string, options: QueueOptions): QueueSettings {
   warnOfUnknownOptions('queue', options, QUEUE_OPTIONS);
-  const { attempts = 5, backoffMs = 1_000, backoffMsMax = BACKOFF_MS_MAX, backoffJitter = 0 } = options;
+  const { attempts = 5, backoffMs = 1_000, backoffMaxMs = BACKOFF_MS_MAX, backoffJitter = 0 } = options;
   const { timeoutMs, rateLimit, keepResultsMs = DEFAULT_KEEP_MS, groupConcurrency = 1, deadLetter } = options;
   if (wholeNumber(keepResultsMs, 'keepResultsMs') > 0) validTtl(keepResultsMs, 'keepResultsMs');
   if (typeof backoffJitter !== 'number' || !(backoffJitter >= 0 && backoffJitter <= 1))
@@ -97,7 +97,7 @@ export function toSettings(name: string, options: QueueOptions): QueueSettings {
     name,
     attempts: positive(attempts, 'attempts'),
     backoffMs: wholeNumber(backoffMs, 'backoffMs'),
-    backoffMsMax: validDelay(backoffMsMax, 'backoffMsMax'),
+    backoffMaxMs: validDelay(backoffMaxMs, 'backoffMaxMs'),
     backoffJitter,
     timeoutMs: timeoutMs === undefined ? undefined : positive(timeoutMs, 'timeoutMs'),
     rateLimit: rateLimit === undefined ? undefined : validRateLimit('rateLimit', rateLimit),

@@ -36,9 +36,9 @@ export class QueuePolicy implements CompletionPolicy {
     const micros = distinctMicros(this.#clock);
     const progress = { ...job.progress, ...failure };
     if (!isFinal) {
-      const { backoffMs, backoffMsMax, backoffJitter } = this.#settings;
+      const { backoffMs, backoffMaxMs, backoffJitter } = this.#settings;
       const share = backoffJitter === 0 ? 1 : 1 - backoffJitter * this.#clock.random();
-      const delayMs = Math.round(backoff(backoffMs, progress, backoffMsMax) * share);
+      const delayMs = Math.round(backoff(backoffMs, progress, backoffMaxMs) * share);
       return keys.putIndexed('delayed', sortableTimestamp(micros + delayMs * 1_000), job.id, progress);
     }
     const { deadLetter = this.#settings.deadLetter } = progress;

@@ -288,11 +288,12 @@ export class WorkerSession<T> {
     const registeredRevision = this.#registeredRevision;
     if (head.isPaused || registeredRevision === null) return null;
     const chosen = this.#chooser.choose(head, this.#freeSlots(ending.length), ending);
-    const { limiter } = this.#options;
+    const { limiter, completion } = this.#options;
     const permits = limiter?.permits.reserve(chosen.length) ?? null;
     if (chosen.length === 0 || (limiter !== null && permits === null)) return null;
     const startedAtMs = this.#store.clock.date().getTime();
-    return { worker: this.#name, registeredRevision, jobs: chosen.slice(0, permits?.count), startedAtMs, permits };
+    const jobs = chosen.slice(0, permits?.count);
+    return { worker: this.#name, registeredRevision, jobs, startedAtMs, attemptsMax: completion.attempts, permits };
   }
 
   #onClaimed(claim: Claim, result: TxnResult, revision: number, sentAtMs: number): void {

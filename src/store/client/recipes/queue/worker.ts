@@ -222,7 +222,6 @@ export class QueueWorker<T> implements Worker<T> {
   }
 
   async #process(job: HeldJob<T>, session: WorkerSession<T>, needsPermit: boolean): Promise<void> {
-    const { attempts } = this.#config.completion;
     this.#running.set(job.id, job);
     if (job.stalls > 0) this.#events.emit('stalled', job);
     try {
@@ -230,8 +229,7 @@ export class QueueWorker<T> implements Worker<T> {
         await job.drop();
         throw new JobError('jobNotFound', job.id, 'was removed from the queue, because its value has been deleted');
       }
-      if (job.stalls > 0 && job.chargedAttempt > attempts)
-        throw new Error(`the job's worker died during attempt ${job.attempt - 1}, which was the last one allowed`);
+      if (job.hasCrashedForGood) throw new Error("the job's worker died during its last attempt");
       if (this.#isPastDeadline || (needsPermit && !(await this.#acquirePermit(job)))) job.interrupt(workerClosed(job));
       const result = await this.#runHandler(job);
       if (job.hasWritten) await job.settled();
@@ -274,7 +272,8 @@ export class QueueWorker<T> implements Worker<T> {
     try {
       if (isHandedBack) return await job.handBack();
       const isFinal = job.chargedAttempt >= this.#config.completion.attempts || isNonRetryable(error);
-      await job.failed(describeFailure(error), isFinal);
+      const failure = describeFailure(error);
+      await job.failed(job.hasCrashedForGood ? { ...failure, stack: undefined } : failure, isFinal);
       this.#events.emit('failed', job, error, { willRetry: !isFinal });
     } catch (unrecorded) {
       if (job.isCancelled || unrecorded instanceof ClosedError) return;
