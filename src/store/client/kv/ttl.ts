@@ -104,7 +104,7 @@ export class SharedLeases {
     signal: AbortSignal | undefined,
     send: (request: Operation) => Promise<Response>,
   ): Promise<Response> {
-    const ttls = new Set(ttlsIn(request));
+    const ttls = addTtls(new Set(), request);
     for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
       signal?.throwIfAborted();
       const assignment = await untilAborted(this.#assign(ttls), signal);
@@ -120,7 +120,7 @@ export class SharedLeases {
         }
         throw error;
       }
-      await untilAborted(this.#renewIfShort(assignment, new Set(ttlsApplied(request, response))), signal);
+      await untilAborted(this.#renewIfShort(assignment, addTtls(new Set(), request, response)), signal);
       return response;
     }
     throw new UnavailableError(`not executed, the lease for ttlMs ended before the write ${ATTEMPTS_MAX} times: retry`);
@@ -221,16 +221,16 @@ function isExpiring(request: Operation): request is ExpiringPut {
   return 'ttlMs' in request;
 }
 
-function ttlsIn(request: Operation): number[] {
-  if (request.type === 'txn') return [...request.success, ...request.failure].flatMap(ttlsIn);
-  return isExpiring(request) ? [request.ttlMs] : [];
-}
-
-/** Returns the TTLs of the puts in the branches that ran. */
-function ttlsApplied(request: Operation, response: OperationResponse | undefined): number[] {
-  if (request.type !== 'txn' || response?.type !== 'txn') return ttlsIn(request);
+/** Adds the TTLs of a request's puts. With a response, it adds only those in the branches that ran. */
+function addTtls(ttls: Set<number>, request: Operation, response?: OperationResponse): Set<number> {
+  if (request.type !== 'txn') return isExpiring(request) ? ttls.add(request.ttlMs) : ttls;
+  if (response?.type !== 'txn') {
+    for (const operation of [...request.success, ...request.failure]) addTtls(ttls, operation);
+    return ttls;
+  }
   const branch = response.succeeded ? request.success : request.failure;
-  return branch.flatMap((operation, index) => ttlsApplied(operation, response.responses[index]));
+  for (const [index, operation] of branch.entries()) addTtls(ttls, operation, response.responses[index]);
+  return ttls;
 }
 
 function withLeases(request: Operation, assignment: Assignment): Operation {

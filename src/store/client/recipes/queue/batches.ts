@@ -10,6 +10,7 @@ import { LIMITS } from './limits.ts';
 
 /** An upper estimate of the encoded size of an operation or a compare, without its key and value. */
 const OVERHEAD_BYTES = 24;
+const CHUNK_OPERATIONS_MAX = 12;
 
 /** Reads the first keys of a range, without the cost of counting the rest. */
 export function firstKeys(range: Selection, limit: number, shape: ReadShape = {}): RangeRequest {
@@ -41,6 +42,15 @@ export function countFitting<Item>(
     count += 1;
   }
   return count;
+}
+
+/** Nests a long list of operations in several lists, because the store limits the length of each. */
+export function inChunks(operations: readonly Operation[]): readonly Operation[] {
+  if (operations.length <= CHUNK_OPERATIONS_MAX) return operations;
+  const chunks: Operation[] = [];
+  for (let at = 0; at < operations.length; at += CHUNK_OPERATIONS_MAX)
+    chunks.push(op.txn({ success: operations.slice(at, at + CHUNK_OPERATIONS_MAX) }));
+  return chunks;
 }
 
 /** Whether the store may accept a smaller transaction. */

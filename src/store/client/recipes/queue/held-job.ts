@@ -401,7 +401,7 @@ export class HeldJob<T> implements Job<T> {
     const { endings } = this.#context;
     const { operations = [], total = null, isBatched = false } = options;
     const { id, holds } = this;
-    const ending = { id, holds, operations, total, writes: op.txn({ success: [...writes, op.delete(holds.key)] }) };
+    const ending = { id, holds, operations, total, writes: [...writes, op.delete(holds.key)] };
     try {
       this.#isFinished = await (isBatched ? endings.commitInBatch(ending) : endings.commit(ending));
     } catch (error) {

@@ -5,7 +5,7 @@ import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { keysRead, type TxnResult } from '../../kv/results.ts';
 import type { Permits, Reservation } from '../rate-limiter/permits.ts';
-import { firstKeys } from './batches.ts';
+import { firstKeys, inChunks } from './batches.ts';
 import type { ClaimedJob } from './held-job.ts';
 import { isBlank } from './job-body.ts';
 import { isUnchanged, type JobKeys, type StateKey } from './job-keys.ts';
@@ -117,22 +117,27 @@ export function claimOperation(keys: JobKeys, claim: Claim): Operation {
   const success: Operation[] = [...(permits?.operations ?? [])];
   for (const job of jobs) {
     const put = keys.put('active', worker, job.id, nextAttempt(job, claim));
-    success.push(op.txn({ success: [op.delete(job.key), put] }));
+    success.push(op.delete(job.key), put);
   }
   // The reads come last, because a read between writes costs more. A server of 0.2 reads all the earlier writes for it.
-  for (const { id } of jobs) success.push(op.get(keys.body(id)));
-  return op.txn({ compares, success, failure: [op.get(keys.worker(worker))] });
+  const reads = jobs.map(({ id }) => op.get(keys.body(id)));
+  return op.txn({
+    compares,
+    success: [...inChunks(success), ...inChunks(reads)],
+    failure: [op.get(keys.worker(worker))],
+  });
 }
 
 /** @param result  of a claim that succeeded at `revision` */
 export function claimedJobs(keys: JobKeys, claim: Claim, result: TxnResult, revision: number): ClaimedJob[] {
   const { worker, jobs } = claim;
+  const results = result.results.flatMap((each) => (each.type === 'txn' ? each.results : [each]));
   return jobs.map((job, index) => {
     const { id } = job;
     const progress = nextAttempt(job, claim);
     const key = keys.stateKey('active', worker, id, progress);
     const stateKey: StateKey = { key, state: 'active', isBlocked: false, ownerOrTime: worker, id, progress, revision };
-    return { stateKey, body: valueIn(keysRead(result.results.at(index - jobs.length))[0]) };
+    return { stateKey, body: valueIn(keysRead(results.at(index - jobs.length))[0]) };
   });
 }
 

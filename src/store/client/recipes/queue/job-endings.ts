@@ -15,7 +15,7 @@ import type { Lease } from '../../kv/lease.ts';
 import { op } from '../../kv/operations.ts';
 import { keysRead, type TxnResult } from '../../kv/results.ts';
 import { isTransient } from '../retry.ts';
-import { bytesOf, countFitting } from './batches.ts';
+import { bytesOf, countFitting, inChunks } from './batches.ts';
 import type { JobKeys } from './job-keys.ts';
 import { isOutcomeUnknown } from './worker-errors.ts';
 
@@ -25,7 +25,7 @@ export interface Ending {
   readonly id: string;
   /** The condition that the worker holds the job. */
   readonly holds: Compare;
-  readonly writes: Operation;
+  readonly writes: readonly Operation[];
   /** The writes that the handler passed to `done()`. */
   readonly operations: readonly Operation[];
   /** The total that counts this ending, if any. */
@@ -92,7 +92,7 @@ export class Endings {
   /** Returns null if no ending waits. If the batch does not commit, each ending is committed alone, and so fails alone. */
   takeBatch(countMax: number): EndingBatch | null {
     if (this.#pending === null || this.#pending.length === 0) return null;
-    const count = countFitting(this.#pending, countMax, ({ ending }) => bytesOf(ending.writes));
+    const count = countFitting(this.#pending, countMax, ({ ending }) => bytesOf(op.txn({ success: ending.writes })));
     const batch = this.#pending.splice(0, count);
     const { txn, settle } = this.#prepare(batch.map(({ ending }) => ending));
     const resolveEach = (outcome: (ending: Ending) => boolean | Promise<boolean>): void => {
@@ -128,12 +128,12 @@ export class Endings {
       const { length } = endings.filter((ending) => ending.total === total);
       if (length > 0) own.push(op.put(`${keys.totals}${total}/${length}`, ''));
     }
-    for (const { writes } of endings) own.push(writes);
+    for (const { writes } of endings) own.push(...writes);
     const operations = endings.flatMap((ending) => ending.operations);
     const txn = op.txn({
       compares: endings.map(({ holds }) => holds),
       // With two nested lists, the store's limit on operations leaves the most for the handler.
-      success: operations.length === 0 ? own : [op.txn({ success: operations }), op.txn({ success: own })],
+      success: operations.length === 0 ? inChunks(own) : [op.txn({ success: operations }), op.txn({ success: own })],
       failure: [op.get(receipt), op.get(keys.worker(worker))],
     });
     const settle = (first: Promise<TxnResult>): Promise<boolean> =>

@@ -1,7 +1,7 @@
 interface Limits {
   /**
    * Maximum number of outcomes, and of claims, in a worker's transaction. etcd allows 128 operations along any path of
-   * nested lists, and a claim has two in one list.
+   * nested lists, and each job has a compare.
    */
   batchJobs: number;
   /** Well below etcd's default limit of 1.5 MiB per request. A larger job is a batch of its own. */
@@ -11,4 +11,4 @@ interface Limits {
 }
 
 /** The sizes of a queue's requests. Simulations change them for each seed. */
-export const LIMITS: Limits = { batchJobs: 60, batchBytes: 512 * 1024, pageKeys: 100 };
+export const LIMITS: Limits = { batchJobs: 100, batchBytes: 512 * 1024, pageKeys: 100 };
