@@ -32,7 +32,7 @@ test('queues beside a client of 0.3', async (t) => {
       const [isActive, isDead] = [Promise.withResolvers(), Promise.withResolvers()];
       const fail = () => Promise.reject(new Error('no luck'));
       const failing = dying.queue(name, { attempts: 1 }).work(fail, QUIET);
-      await assert.rejects(theirs.result(await theirs.add('failed', { id: 'failed' })));
+      await assert.rejects(theirs.result(await theirs.add('failed', { id: 'failed' })), /no luck/);
       await failing.close();
       await theirs.addMany(['completed', 'retried', 'active'].map((id) => ({ value: id, id })));
       theirs.work(async (job) => {

@@ -128,7 +128,13 @@ export async function verifyJobs(store: Store): Promise<void> {
 
   const run = Promise.withResolvers<Date>();
   await using _cron = await store.cron(CRON.name, CRON.pattern, async ({ at }) => run.resolve(at));
-  assert.deepEqual(await run.promise, new Date(CRON.dueAt));
+  // The latest missed time runs. The stored due time is the first of those that are skipped.
+  assert.match((await run.promise).toISOString(), /^\d{4}-01-01T00:00:00.000Z$/);
+  const skipped = await until(
+    async () => (await store.crons()).find(({ name }) => name === CRON.name)?.skipped?.at(-1),
+    () => 'no skipped times were recorded',
+  );
+  assert.deepEqual([skipped.from, skipped.reason], [new Date(CRON.dueAt), 'missed']);
 }
 
 /** Revokes the lease, which must still own its keys. */
