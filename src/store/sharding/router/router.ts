@@ -49,7 +49,11 @@ export type RouterOutput =
   | (CallOutcome & { readonly blocker?: Blocker })
   | { readonly type: 'blocked'; readonly id: number; readonly blocker: Blocker };
 
+/** Sent by the node itself when a disaster recovery starts, because a new group may lose the rows that it has loaded. */
+export type RestartTransfers = { readonly type: 'restartTransfers' };
+
 export type RouterMessage =
+  | RestartTransfers
   | Route
   | Cancel
   | Coordinating
@@ -188,6 +192,8 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
         return void this.stop(message.id);
       case 'core':
         return this.onCore(message);
+      case 'restartTransfers':
+        return this.restartTransfers();
       case 'needNumbers':
         return this.fetch(message);
       case 'coordinating':
@@ -265,6 +271,14 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     this.settleRetiredCalls();
     for (const group of this.links.links.keys()) if (isRetired(map, group)) this.links.links.delete(group);
     this.resume([...this.paused.keys()]);
+  }
+
+  private restartTransfers(): void {
+    for (const [name, task] of transferTasks(this.map)) {
+      if (!this.named.has(name)) continue;
+      this.stop(name);
+      this.start(name, task, Number.POSITIVE_INFINITY);
+    }
   }
 
   /** Completes the calls to groups that a merge has deleted. */
