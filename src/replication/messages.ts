@@ -300,6 +300,8 @@ export type Room = {
   readonly isShort: boolean;
   /** Maximum number of unflushed bytes. A larger flush might not fit on the disk. */
   readonly flushBytesMax: number;
+  /** The size of the disk, and how much more data it can take before space is low. Replicas ignore it. */
+  readonly disk?: { readonly freeBytes: number; readonly totalBytes: number };
 };
 
 /** Another component on the replica's node found this row of the replica's storage damaged. */

@@ -19,7 +19,7 @@ const REASONS: Readonly<Record<Move['why'], string>> = {
   drain: 'a node is draining',
   replicas: 'its replica count has changed',
   diversity: 'its replicas share a failure domain',
-  balance: 'the load is unbalanced',
+  balance: 'the load or the free disk space is unbalanced',
   operator: 'an operator requested it',
 };
 

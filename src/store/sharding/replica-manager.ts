@@ -12,7 +12,7 @@ import { isReply } from './formats/replies.ts';
 import { queryV6 } from './formats/requests.ts';
 import { CORE, effectiveSettings, isRetired, NO_MAP, replicaName, type StoreMap } from './map.ts';
 import { type CoreUpdate, encodeEnvelope } from './messages.ts';
-import type { ClusterFormat, ReplicaStatus, Tombstone } from './placement/messages.ts';
+import type { ClusterFormat, DiskUsage, ReplicaStatus, Tombstone } from './placement/messages.ts';
 import type { ManagerCommand } from './placement/replica-agent.ts';
 import { type TransferEvent, transferEvents } from './placement/transfer-events.ts';
 import type { QuarantineChange } from './quarantine.ts';
@@ -66,6 +66,7 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
   readonly statuses: Map<GroupId, ReplicaStatus> = new Map();
   readonly unpolled: Set<GroupId> = new Set();
   capacity: Room | null = null;
+  disk: DiskUsage | null = null;
   isStopping = false;
   isReportDue = false;
   /**
@@ -217,7 +218,8 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
    * Divides the node's budget for unflushed data among its replicas. The replicas are notified only when the budget per
    * replica has halved or doubled, or when `isShort` (low disk space) has changed.
    */
-  private onCapacity({ isShort, flushBytesMax }: Room): void {
+  private onCapacity({ isShort, flushBytesMax, disk }: Room): void {
+    this.disk = disk ?? null;
     const share = flushBytesMax / Math.max(1, 2 * this.statuses.size);
     const previous = this.capacity;
     if (previous?.isShort === isShort && share >= previous.flushBytesMax / 2 && share <= 2 * previous.flushBytesMax)
@@ -251,8 +253,10 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
     const statuses = [...this.statuses.values()].filter(
       ({ group, lead }) => lead !== null || map.groups.get(group)?.move,
     );
-    const isClosed = this.isStopping || this.quarantined.length > 0 || this.capacity?.isShort === true;
-    const query = encodeEnvelope(queryV6, { type: 'report', node, domain, isClosed, version: map.version, statuses });
+    const isLowOnSpace = this.capacity?.isShort === true;
+    const isClosed = this.isStopping || this.quarantined.length > 0 || isLowOnSpace;
+    const state = { node, domain, isClosed, isLowOnSpace, ...(this.disk !== null && { disk: this.disk }) };
+    const query = encodeEnvelope(queryV6, { type: 'report', ...state, version: map.version, statuses });
     this.send(address(leader, replicaName(CORE)), { type: 'consult', client: this.self, id: 0, question: query });
     if (statuses.some(({ group }) => map.groups.get(group)?.move)) this.setTimer('report', this.timing.retryMs / 2);
   }

@@ -110,8 +110,8 @@ test('this version stores and sends the field names that 0.2 did', async () => {
       }),
     );
   const current = pathsIn(await capture(join(import.meta.dirname, '../../../..')));
-  // 0.2 ignores the field of the query. It has the field of the Paxos message, but its sample does not.
-  const accepted = new Set(['question listsParticipants', 'paxos released.round', 'paxos released.node']);
+  // 0.2 ignores the fields of the queries. It has the field of the Paxos message, but its sample does not.
+  const accepted = new Set(['question listsParticipants', 'question isLowOnSpace', 'paxos released.round', 'paxos released.node']);
   assert.deepEqual([...current.difference(pathsIn(GOLDEN)).difference(accepted)], []);
 });
 

@@ -27,7 +27,7 @@ import type { ChangesPage, CommandResult, OrderedEvent, QueryReplies, SequencerR
 import type { AdminReply } from '../placement/admin-requests.ts';
 import type { GroupView, Instruction, NodeView, Overview } from '../placement/messages.ts';
 import { mergeV7, moveV6, nodesV6, settingsV6, shardV6, splitV6 } from './map.ts';
-import { inheritedStateV6, leasesV6, MAP_CHANGES_V6, pageV6, USAGE_FIELDS_V6 } from './requests.ts';
+import { inheritedStateV6, leasesV6, MAP_CHANGES_V6, pageV6, SPACE_FIELDS_V8, USAGE_FIELDS_V6 } from './requests.ts';
 import { EXPIRED_LEASE_FIELDS_V7, spanV6, voteV6 } from './transactions.ts';
 
 /** The fields of each response are those of its protobuf message, and are not checked here. */
@@ -98,6 +98,7 @@ const nodeViewV6 = record<NodeView>({
   core: ['core', oneOf('leader', 'voter', 'learner')],
   isDraining: ['isDraining', flag],
   isClosed: ['isClosed', flag],
+  ...SPACE_FIELDS_V8,
 });
 const groupViewV6 = record<GroupView>({
   ...USAGE_FIELDS_V6,

@@ -34,7 +34,7 @@ import type {
   MapChange,
   Query,
 } from '../messages.ts';
-import type { AdminRequest, GroupUsage, MovePlan, ReplicaStatus } from '../placement/messages.ts';
+import type { AdminRequest, DiskUsage, GroupUsage, MovePlan, NodeView, ReplicaStatus } from '../placement/messages.ts';
 import type { Settings } from '../placement/settings.ts';
 import type { StampedCommand } from '../shard/state.ts';
 import { moveReasonV6, nodesV6, settingsV6, shardV6 } from './map.ts';
@@ -228,6 +228,11 @@ export const USAGE_FIELDS_V6: Fields<Omit<GroupUsage, 'splitPoint'>> = {
   isFilled: ['isFilled', flag],
 };
 
+export const SPACE_FIELDS_V8: Fields<Pick<NodeView, 'isLowOnSpace' | 'disk'>> = {
+  isLowOnSpace: ['isLowOnSpace', optional(flag)],
+  disk: ['disk', optional(record<DiskUsage>({ freeBytes: ['freeBytes', number], totalBytes: ['totalBytes', number] }))],
+};
+
 const leadV6 = record<NonNullable<ReplicaStatus['lead']>>({
   ...USAGE_FIELDS_V6,
   splitPoint: [
@@ -247,6 +252,7 @@ export const queryV6: Schema<Query> = union<Query>({
     node: ['node', text],
     domain: ['domain', text],
     isClosed: ['isClosed', flag],
+    ...SPACE_FIELDS_V8,
     version: ['version', count],
     statuses: ['statuses', list(statusV6)],
   },

@@ -1,6 +1,7 @@
 /** Placement messages between operators, the placer, replica managers and replicas. */
 import type { NodeId } from '../../../kernel/address.ts';
 import type { Ballot } from '../../../replication/ballot.ts';
+import type { Room } from '../../../replication/messages.ts';
 import type { GroupId, Shard } from '../../api/shard.ts';
 import type { Merge, Move, Split } from '../map.ts';
 import type { Settings } from './settings.ts';
@@ -36,6 +37,8 @@ export interface Overview {
   readonly obstacles: readonly string[];
 }
 
+export type DiskUsage = NonNullable<Room['disk']>;
+
 export interface NodeView {
   readonly node: NodeId;
   /** Failure domain, such as a rack or a zone. Default: the node's name. */
@@ -45,6 +48,10 @@ export interface NodeView {
   readonly isDraining: boolean;
   /** The node accepts no new replicas, because it is low on disk space or about to stop. */
   readonly isClosed: boolean;
+  /** Absent for a node of version 0.3, and until the node has reported. */
+  readonly isLowOnSpace?: boolean;
+  /** Absent like `isLowOnSpace`, and for a node without a disk. */
+  readonly disk?: DiskUsage;
 }
 
 export interface GroupView {
@@ -97,7 +104,7 @@ export interface ReplicaStatus {
 }
 
 /** Sent by a replica manager to the core's leader, which replies with instructions for the node's replicas. */
-export interface NodeReport extends Pick<NodeView, 'node' | 'domain' | 'isClosed'> {
+export interface NodeReport extends Pick<NodeView, 'node' | 'domain' | 'isClosed' | 'isLowOnSpace' | 'disk'> {
   readonly type: 'report';
   /**
    * Version of the shard map that the replica manager has applied. From now on it ignores older maps, so a stale map
