@@ -57,6 +57,13 @@ export class MemoryStorage extends StagingArea implements Storage {
     if (this.pins?.size === 0) this.pins = null;
   }
 
+  /** Size of the keys and values that the next `beginFlush` would write. @internal */
+  dirtyBytes(): number {
+    let bytes = 0;
+    for (const [key, value] of this.layers?.at(-1)?.entries() ?? []) bytes += key.length + (value?.length ?? 0);
+    return bytes;
+  }
+
   /** Starts a flush of everything written so far. Later writes are not part of it. */
   beginFlush(): void {
     this.written();

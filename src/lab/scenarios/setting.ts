@@ -90,7 +90,13 @@ const LINK = {
   queueBytesMax: optional(number()),
 };
 const LINKS = list(object({ ...LINK, from: optional(text), to: optional(text) }));
-const DISK = { sync: optional(DELAY), flush: optional(DELAY), survival: optional(SHARE), tornWrites: optional(SHARE) };
+const DISK = {
+  sync: optional(DELAY),
+  flush: optional(DELAY),
+  bytesPerSecond: optional(AT_LEAST_ONE),
+  survival: optional(SHARE),
+  tornWrites: optional(SHARE),
+};
 
 const OF_NODES = { nodes: texts };
 const OF_LINKS = { links };

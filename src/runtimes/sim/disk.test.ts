@@ -15,7 +15,7 @@ type Order =
   | { readonly type: 'record'; readonly value: number }
   | { readonly type: 'early'; readonly value: number }
   | { readonly type: 'checkpoint'; readonly values: readonly number[] }
-  | { readonly type: 'write'; readonly key: string }
+  | { readonly type: 'write'; readonly key: string; readonly bytes?: number }
   | { readonly type: 'flush' }
   | { readonly type: 'flushed' }
   | { readonly type: 'spin' };
@@ -50,7 +50,7 @@ class Scribe extends Process<Order, never, number, string> {
         this.output('checkpointed');
         return;
       case 'write':
-        this.storage.set(order.key, new Uint8Array([1]));
+        this.storage.set(order.key, new Uint8Array(order.bytes ?? 1).fill(1));
         return;
       case 'flush':
         this.flush({ type: 'flushed' });
@@ -262,4 +262,63 @@ test('a node may be added while others run, and a run that has nothing left to d
   assert.ok(desk.sim.isUp('b'));
   assert.throws(() => desk.sim.add('b', definition), /already/);
   assert.throws(() => desk.sim.crash('c'), /unknown node 'c'; expected one of: a, b/);
+});
+
+/** A disk that writes 1 kB per millisecond, with a latency of 10 ms for a sync and 50 ms for a flush. */
+function limitedDesk(bytesPerSecond = 1_000_000): Desk {
+  const [sync, flush] = [10, 50].map((ms) => ({ minMs: ms, meanMs: ms, maxMs: ms }));
+  assert(sync !== undefined && flush !== undefined);
+  return new Desk({ disk: { sync, flush, bytesPerSecond } });
+}
+
+/** Writes about this many bytes to the log: a small number takes one byte. */
+const logBytes = (bytes: number): Order => ({ type: 'checkpoint', values: new Array(bytes).fill(0) });
+
+test('with limited throughput, a sync takes the time to write its own records, plus its latency', () => {
+  const desk = limitedDesk();
+  desk.tell(logBytes(200_000), logBytes(30_000));
+  desk.runTo(1_000);
+  assert.deepEqual(desk.saidAtMs.map(Math.round), [210, 250]);
+});
+
+test('with limited throughput, a flush writes only the rows that changed since the previous flush', () => {
+  const desk = limitedDesk();
+  desk.tell({ type: 'write', key: 'a', bytes: 500_000 }, { type: 'flush' });
+  desk.tell({ type: 'write', key: 'b', bytes: 100_000 }, { type: 'flush' });
+  desk.runTo(1_000);
+  // The process learns of a flush up to 5 ms late.
+  assert.deepEqual(
+    desk.saidAtMs.map((atMs) => Math.floor(atMs / 10) * 10),
+    [550, 700],
+  );
+});
+
+test('a sync and a flush share the throughput, and the sync does not wait for the whole flush', () => {
+  const desk = limitedDesk();
+  desk.tell({ type: 'write', key: 'a', bytes: 1_000_000 }, { type: 'flush' }, logBytes(100_000));
+  desk.runTo(2_000);
+  assert.deepEqual(desk.said, ['checkpointed', 'flushed']);
+  assert.deepEqual(
+    desk.saidAtMs.map((atMs) => Math.floor(atMs / 10) * 10),
+    [240, 1_150],
+  );
+});
+
+test('the end of a disk fault does not shorten a write, and a crash cancels the write', () => {
+  const desk = limitedDesk();
+  desk.tell(logBytes(200_000));
+  desk.sim.at(20, desk.sim.slowDisk('a', 2));
+  desk.runTo(300);
+  desk.tell(logBytes(500_000));
+  desk.runTo(400);
+  desk.sim.crash('a', { survivors: 0, torn: false });
+  desk.sim.restart('a');
+  desk.tell(record(1));
+  desk.runTo(2_000);
+  assert.deepEqual(desk.saidAtMs.map(Math.round), [210, 410]);
+});
+
+test('a disk throughput that is not positive is refused', () => {
+  for (const rate of [0, -1, Number.NaN])
+    assert.throws(() => limitedDesk(rate), /disk.bytesPerSecond must be positive/);
 });

@@ -1,4 +1,5 @@
 import { clone, cloneAsSent } from '../../kernel/data/clone.ts';
+import { encode } from '../../kernel/data/encode.ts';
 import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import { drawUs } from './delay.ts';
 import type { Engine } from './engine.ts';
@@ -6,15 +7,23 @@ import type { Delay } from './options.ts';
 import { type Wreckage, WriteAheadLog } from './write-ahead-log.ts';
 
 const FLUSH_NOTIFY_DELAY_US_MAX = 5_000;
+/** With limited throughput, a sync and a flush take turns to write this much, so that neither starves the other. */
+const CHUNK_BYTES = 64 * 1024;
+
+/** A sync or a flush. It first writes its bytes, and then waits for its latency. */
+interface Operation {
+  /** Bytes not yet written. Always 0 if the disk's throughput is unlimited. */
+  bytesLeft: number;
+}
 
 /** A storage flush in progress. */
-interface Flush {
+interface Flush extends Operation {
   readonly process: string;
   readonly done: () => void;
 }
 
 /** A sync of the write-ahead log in progress. */
-interface Sync {
+interface Sync extends Operation {
   readonly upTo: number;
   readonly done: (upTo: number) => void;
 }
@@ -23,6 +32,8 @@ interface Sync {
 export class Disk {
   readonly #node: string;
   readonly #engine: Engine;
+  /** Time to write one byte. 0 if the throughput is unlimited. */
+  readonly #usPerByte: number;
   readonly #log = new WriteAheadLog();
   readonly storages: Map<string, MemoryStorage> = new Map();
   readonly #slowdowns = new Map<object, number>();
@@ -32,10 +43,19 @@ export class Disk {
   #flushes: Flush[] = [];
   #sync: Sync | null = null;
   #stalledUntil = 0;
+  /** Size of the log records that no sync has covered yet. Counted only if the throughput is limited. */
+  #unsyncedBytes = 0;
+  /** The operations that have a chunk queued on the device. */
+  readonly #writing = new Set<Operation>();
+  /** True time, in microseconds, at which the device has written all queued chunks. */
+  #busyUntil = 0;
 
   constructor(node: string, engine: Engine) {
     this.#node = node;
     this.#engine = engine;
+    const { bytesPerSecond = Number.POSITIVE_INFINITY } = engine.disk;
+    if (!(bytesPerSecond > 0)) throw new RangeError(`disk.bytesPerSecond must be positive (got ${bytesPerSecond})`);
+    this.#usPerByte = 1e6 / bytesPerSecond;
   }
 
   get hasUnsynced(): boolean {
@@ -68,7 +88,8 @@ export class Disk {
 
   /** Starts a sync of all entries written so far. A crash cancels it. The previous sync must have completed. */
   sync(done: (upTo: number) => void): void {
-    this.#sync = { upTo: this.#log.last, done };
+    this.#sync = { upTo: this.#log.last, done, bytesLeft: this.#unsyncedBytes };
+    this.#unsyncedBytes = 0;
     this.#engine.statistics.syncs += 1;
     this.#runSync();
   }
@@ -76,8 +97,10 @@ export class Disk {
   /** Snapshots the storage now and queues its flush. Flushes complete one at a time, in order. */
   flush(process: string, done: () => void): void {
     this.#record('beginFlush', process);
-    this.storage(process).beginFlush();
-    this.#flushes.push({ process, done });
+    const storage = this.storage(process);
+    const bytesLeft = this.#usPerByte > 0 ? storage.dirtyBytes() : 0;
+    storage.beginFlush();
+    this.#flushes.push({ process, done, bytesLeft });
     if (this.#flushes.length === 1) this.#runFlush();
   }
 
@@ -93,6 +116,9 @@ export class Disk {
     this.#sync = null;
     this.#log.crash({ survivors: surviving, torn });
     this.#flushes = [];
+    this.#unsyncedBytes = 0;
+    this.#writing.clear();
+    this.#busyUntil = 0;
     for (const storage of this.storages.values()) storage.crash();
   }
 
@@ -165,6 +191,7 @@ export class Disk {
   #runSync(): void {
     const sync = this.#sync;
     if (sync === null || this.#isBlocked) return;
+    if (sync.bytesLeft > 0) return this.#writeChunk(sync, () => this.#runSync());
     this.#engine.at(this.#drawFinishTime(this.#engine.disk.sync), () => {
       if (this.#sync !== sync) return;
       this.#sync = null;
@@ -176,6 +203,7 @@ export class Disk {
   #runFlush(): void {
     const [flush] = this.#flushes;
     if (flush === undefined || this.#isBlocked) return;
+    if (flush.bytesLeft > 0) return this.#writeChunk(flush, () => this.#runFlush());
     this.#engine.at(this.#drawFinishTime(this.#engine.disk.flush), () => {
       if (this.#flushes[0] !== flush) return;
       this.#flushes.shift();
@@ -186,6 +214,20 @@ export class Disk {
       // the process does not know that yet.
       this.#engine.at(this.#engine.nowUs + this.#engine.random.disk.integer(FLUSH_NOTIFY_DELAY_US_MAX), flush.done);
       this.#runFlush();
+    });
+  }
+
+  /** Queues the operation's next chunk, unless one is queued already. A crash cancels the call of `onWritten`. */
+  #writeChunk(operation: Operation, onWritten: () => void): void {
+    if (this.#writing.has(operation)) return;
+    this.#writing.add(operation);
+    const bytes = Math.min(operation.bytesLeft, CHUNK_BYTES);
+    const startsAt = Math.max(this.#engine.nowUs, this.#stalledUntil, this.#busyUntil);
+    this.#busyUntil = startsAt + Math.ceil(bytes * this.#usPerByte);
+    this.#engine.at(this.#busyUntil, () => {
+      if (!this.#writing.delete(operation)) return;
+      operation.bytesLeft -= bytes;
+      onWritten();
     });
   }
 
@@ -207,10 +249,11 @@ export class Disk {
   }
 
   /**
-   * Copies a log record so that the process cannot change it after writing it. Copying is slow, so it is done only with
-   * the `paranoid` option.
+   * Counts a log record's bytes, and copies the record so that the process cannot change it after writing it. Both are
+   * slow, so they are done only with limited throughput and with the `paranoid` option, respectively.
    */
   #write(record: unknown): unknown {
+    if (this.#usPerByte > 0) this.#unsyncedBytes += encode(record).length;
     return this.#engine.paranoid ? cloneAsSent(record) : record;
   }
 

@@ -67,12 +67,14 @@ export interface Mishap {
   readonly type: 'lost' | 'duplicated' | 'corrupted';
 }
 
-/** The latency and crash behaviour of every node's disk. */
+/** The latency, throughput and crash behaviour of every node's disk. */
 export interface DiskOptions {
   /** Latency of a sync of the write-ahead log. Default: 0.1 to 5 ms, with a mean of 0.5 ms. */
   readonly sync: Delay;
   /** Latency of a storage flush. Default: 1 to 100 ms, with a mean of 10 ms. */
   readonly flush: Delay;
+  /** Write throughput, which syncs and flushes share. Their latency comes on top. Default: unlimited. */
+  readonly bytesPerSecond?: number;
   /**
    * Probability that a crash keeps a random prefix of the unsynced records, instead of losing them all. Default: 0.5.
    */
@@ -117,7 +119,7 @@ export interface SimulationOptions {
   readonly clients?: ReadonlyMap<NodeId, NodeDefinition>;
   /** Latency, loss and bandwidth of the network. Default: `DEFAULT_LINK` for every link. */
   readonly network?: NetworkOptions;
-  /** Disk latency and crash behaviour. Default: `DEFAULT_DISK`. */
+  /** Disk latency, throughput and crash behaviour. Default: `DEFAULT_DISK`. */
   readonly disk?: Partial<DiskOptions>;
   /** Clock skew and drift. Default: `DEFAULT_CLOCKS`, so all clocks show true time. */
   readonly clocks?: Partial<ClockOptions>;
