@@ -7,6 +7,7 @@ interface CoreRecord {
   readonly split: Split | null;
   readonly merge: Merge | null;
   readonly references?: readonly number[];
+  readonly canceled?: readonly Address[];
 }
 
 /** The consistent core keeps the map, and drives splits and merges, one at a time. */
@@ -19,6 +20,8 @@ export class Core extends Process<Message, never, CoreRecord> {
    * store, the lease group keeps these references.
    */
   references: readonly number[] = [0, 1];
+  /** The new groups of canceled splits and merges. They may have opened, but no map ever leads to them. */
+  canceled: readonly Address[] = [];
   /** State of each source of the merge that has handed off its keys. Lost in a crash. */
   sources: Map<Address, SourceState> = new Map();
 
@@ -35,6 +38,7 @@ export class Core extends Process<Message, never, CoreRecord> {
     if (message.type === 'map?') this.send(from, { type: 'map', map: this.map });
     if (message.type === 'split') this.begin(message);
     if (message.type === 'resend') this.urge();
+    if (message.type === 'cancel') this.cancel();
     if (message.type === 'opened' && message.split.epoch === this.split?.epoch) this.end(message.split);
     if (message.type === 'merge') this.beginMerge(message);
     if (message.type === 'handedOff' && message.merge.epoch === this.merge?.epoch) this.onHandedOff(from, message);
@@ -61,7 +65,29 @@ export class Core extends Process<Message, never, CoreRecord> {
       for (const source of this.merge.from) this.send(source, { type: 'handOff', merge: this.merge });
   }
 
-  private end({ partition, to, epoch }: Split): void {
+  /** Rule 24: until the map has changed, nobody can have written to the new group. */
+  protected cancel(): void {
+    const { split, merge, map } = this;
+    if (split !== null) this.takeBack([ownerOf(split.partition, map)], split, map);
+    if (merge !== null) this.takeBack(merge.from, merge, map);
+  }
+
+  protected takeBack(sources: readonly Address[], transfer: Split | Merge, { owners }: ShardMap): void {
+    const epoch = this.epochAfterCancel(transfer);
+    const changed = Object.fromEntries([...sources, transfer.to].map((group) => [group, epoch]));
+    const map = { owners, epochs: { ...this.map.epochs, ...changed } };
+    this.note({ map, split: null, merge: null, canceled: [...this.canceled, transfer.to] });
+    this.sources.clear();
+    for (const source of sources)
+      this.send(source, { type: 'release', epoch, partitions: partitionsOf([source], map) });
+  }
+
+  /** Rule 24: a source may or may not have handed off its keys, and its new epoch must be above both. */
+  protected epochAfterCancel({ epoch }: Split | Merge): number {
+    return epoch + 1;
+  }
+
+  protected end({ partition, to, epoch }: Split): void {
     const epochs = { ...this.map.epochs, [ownerOf(partition, this.map)]: epoch, [to]: epoch };
     this.note({ map: { owners: this.map.owners.with(partition, to), epochs }, split: null, merge: null });
   }
@@ -69,7 +95,7 @@ export class Core extends Process<Message, never, CoreRecord> {
   private beginMerge({ from, to }: Of<'merge'>): void {
     const { map } = this;
     if (!this.mayCreate(to) || !from.every((source) => map.owners.includes(source))) return;
-    const partitions = [...map.owners.keys()].filter((partition) => from.includes(ownerOf(partition, map)));
+    const partitions = partitionsOf(from, map);
     this.note({ map, split: null, merge: { from, to, partitions, epoch: nextEpoch(map) } });
     this.urge();
   }
@@ -115,6 +141,10 @@ export class Core extends Process<Message, never, CoreRecord> {
 
 function nextEpoch({ epochs }: ShardMap): number {
   return Math.max(...Object.values(epochs)) + 1;
+}
+
+function partitionsOf(groups: readonly Address[], map: ShardMap): number[] {
+  return [...map.owners.keys()].filter((partition) => groups.includes(ownerOf(partition, map)));
 }
 
 export function ownerOf(partition: number, { owners }: ShardMap): Address {

@@ -258,7 +258,7 @@ export class Group extends Replicated<Entry> {
 
 const ORDERS: readonly Message['type'][] = [
   ...(['write', 'prepare', 'inquire', 'commit', 'drop', 'horizon', 'attach', 'move'] as const),
-  ...(['copy', 'cede', 'open', 'handOff', 'openMerged', 'retire'] as const),
+  ...(['copy', 'cede', 'open', 'handOff', 'openMerged', 'retire', 'release'] as const),
 ];
 
 function isOrder(message: Message): message is Order {

@@ -78,6 +78,8 @@ export type Order =
   | { readonly type: 'handOff'; readonly merge: Merge } // merge 1
   | { readonly type: 'openMerged'; readonly merge: Merge; readonly sources: readonly SourceState[] } // merge 2
   | { readonly type: 'retire' } // merge 3
+  /** Gives a source its partitions back, in a new epoch, after its split or merge was canceled. */
+  | { readonly type: 'release'; readonly epoch: number; readonly partitions: readonly number[] }
   /** Attaches a key to the one lease. `isReferenced`: the lease group has recorded a reference to this group. */
   | { readonly type: 'attach'; readonly key: string; readonly isReferenced: boolean }
   | { readonly type: 'move'; readonly from: string; readonly to: string } // adds a member
@@ -118,6 +120,7 @@ export type Message =
   | { readonly type: 'merge'; readonly from: readonly Address[]; readonly to: Address }
   | { readonly type: 'handedOff'; readonly merge: Merge; readonly state: SourceState }
   | { readonly type: 'merged'; readonly merge: Merge }
+  | { readonly type: 'cancel' } // gives up the split or merge in progress
   | { readonly type: 'elect' } // another member completes phase 1
   | { readonly type: 'disaster' } // the majority is lost for good, and a stale replica continues
   | { readonly type: 'resend' } // a message may be lost

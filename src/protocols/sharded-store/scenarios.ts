@@ -146,6 +146,24 @@ export const mergeAndRecovery: Scenario = {
   fetchesMax: 1,
 };
 
+const cancel = at('core', { type: 'cancel' });
+const IN_DOUBT = { left: [logged(1, { type: 'prepare', attempt: ORPHAN })] };
+
+export const canceledSplit: Scenario = {
+  callers: [[put('a')]],
+  events: [split, cancel],
+  attemptsMax: 2,
+  fetchesMax: 1,
+};
+/** A transaction is in doubt in left, so the merge can hand off the keys, but never finish. */
+export const canceledMerge: Scenario = {
+  callers: [[put('c')]],
+  logs: IN_DOUBT,
+  events: [merge('left', 'right'), cancel],
+  attemptsMax: 2,
+  fetchesMax: 1,
+};
+
 export const lostSequencer: Scenario = { ...newSequencer, events: [at('sequencer', { type: 'disaster' })] };
 export const lostRefusal: Scenario = { ...recovery, events: [doubt, at('right', { type: 'disaster' })] };
 

@@ -96,6 +96,8 @@ export class Shard {
         return this.openMerged(order);
       case 'retire':
         return this.retire();
+      case 'release':
+        return this.release(order);
       case 'attach':
         return this.attach(order);
       case 'move':
@@ -213,6 +215,7 @@ export class Shard {
 
   /** Takes step 2 of a split, in the source: nothing begins on these keys any more; what is prepared finishes here. */
   private cede({ split }: Of<'cede'>): void {
+    if (this.isLate(split.epoch)) return;
     this.epoch = Math.max(this.epoch, split.epoch);
     this.partitions = this.partitions.filter((partition) => partition !== split.partition);
   }
@@ -230,8 +233,21 @@ export class Shard {
 
   /** Step 1 of a merge, in each source. As in a split, prepared transactions still finish here. */
   protected handOff({ merge }: Of<'handOff'>): void {
+    if (this.isLate(merge.epoch)) return;
     this.epoch = Math.max(this.epoch, merge.epoch);
     this.partitions = [];
+  }
+
+  /** Rule 24: the handoff of a canceled split or merge may arrive after the release. */
+  protected isLate(epoch: number): boolean {
+    return epoch < this.epoch;
+  }
+
+  /** The source still has all its rows, votes and deduplication records, so it only needs to serve again. */
+  private release({ epoch, partitions }: Of<'release'>): void {
+    if (epoch <= this.epoch) return;
+    this.epoch = epoch;
+    this.partitions = partitions;
   }
 
   /** Step 2 of a merge, in the new group. */

@@ -8,6 +8,7 @@ import { branch, isOlder, type Receipt, type Row, readSet, versionOf } from './t
 
 /** An observer finds this in all groups and clients together. */
 interface History {
+  /** Without the new groups of canceled splits and merges. */
   readonly shards: readonly Shard[];
   readonly rows: readonly Row[];
   readonly receipts: readonly Receipt[];
@@ -95,9 +96,26 @@ function nothingIsLost({ shards, rows }: History): string | null {
 }
 
 function oneOwner(world: World): string | null {
-  const owned = world.all(Group).flatMap(([, { shard }]) => shard.partitions);
+  const owned = reachableShards(world).flatMap(({ partitions }) => partitions);
   const twice = owned.find((partition, at) => owned.indexOf(partition) !== at);
   return twice === undefined ? null : `partition ${twice} is in two groups`;
+}
+
+/** Between splits and merges, a group that is in the map's epoch serves the partitions that the map gives it. */
+function mapIsServed(world: World): string | null {
+  for (const [, { map, split, merge }] of world.all(Core)) {
+    if (split !== null || merge !== null) continue;
+    for (const { group, epoch, partitions } of reachableShards(world)) {
+      const lost = map.owners.findIndex((owner, partition) => owner === group && !partitions.includes(partition));
+      if (lost !== -1 && epoch === map.epochs[group]) return `${group} owns partition ${lost}, and does not serve it`;
+    }
+  }
+  return null;
+}
+
+function reachableShards(world: World): Shard[] {
+  const canceled = world.all(Core).flatMap(([, core]) => core.canceled);
+  return world.all(Group).flatMap(([, { shard }]) => (canceled.includes(shard.group) ? [] : [shard]));
 }
 
 /** Revoking the lease now would reach every key that is attached to it. */
@@ -163,7 +181,7 @@ function ofHistory(judge: (history: History) => string | null): Invariant {
       rows.push(...shard.rows);
       receipts.push(...shard.receipts);
     }
-    return judge({ shards, rows, receipts, answers });
+    return judge({ shards: reachableShards(world), rows, receipts, answers });
   };
 }
 
@@ -179,6 +197,7 @@ export const spec: Spec = {
     leaseIsReferenced,
     noDeadlock,
     seniority,
+    mapIsServed,
   },
   goals: { allIsAnswered },
 };
@@ -190,6 +209,14 @@ export function allIsAnswered(world: World): boolean {
 
 export const aGroupHasSplit: Goal = (world) =>
   world.all(Core).some(([, { map }]) => Object.values(map.epochs).some((epoch) => epoch > 1));
+
+/** A source serves again although it has a prepared transaction, which had kept the new group from opening. */
+export const aHandoffIsUndone: Goal = (world) =>
+  world
+    .all(Group)
+    .some(
+      ([, { shard, ceding, handingOff }]) => (ceding?.split.epoch ?? handingOff?.merge.epoch ?? Infinity) < shard.epoch,
+    );
 
 export const aGroupHasMoved: Goal = (world) => world.all(Group).some(([, { shard }]) => !shard.members.includes('n1'));
 

@@ -9,7 +9,7 @@ import { Group } from './group.ts';
 import type { Entry, Message, Partitioning } from './messages.ts';
 import { Sequencer } from './sequencer.ts';
 import { Shard } from './shard.ts';
-import { aGroupHasMoved, aGroupHasSplit, aGroupIsRetired, spec } from './spec.ts';
+import { aGroupHasMoved, aGroupHasSplit, aGroupIsRetired, aHandoffIsUndone, spec } from './spec.ts';
 
 /** A mistake puts a class of its own in the place of one of these. */
 export interface Classes {
@@ -63,7 +63,7 @@ export function system(scenario: Scenario, classes: Classes = {}): System {
     ...spec.goals,
     ...(has('split') && { aGroupHasSplit }),
     ...(has('move') && { aGroupHasMoved }),
-    ...(has('merge') && { aGroupIsRetired }),
+    ...(has('merge') && (has('cancel') ? { aHandoffIsUndone } : { aGroupIsRetired })),
   };
   return {
     nodes: nodesOf(scenario, { Client, Core, Group, Sequencer, Shard, ...classes }),

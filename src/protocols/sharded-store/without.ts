@@ -1,4 +1,5 @@
 import type { Variants } from '../entry.ts';
+import { cancellation } from './rules/cancellation.ts';
 import { disasters } from './rules/disasters.ts';
 import { finishing } from './rules/finishing.ts';
 import { locks } from './rules/locks.ts';
@@ -8,7 +9,16 @@ import { reads } from './rules/reads.ts';
 import { splits } from './rules/splits.ts';
 import { type Mutants, system } from './system.ts';
 
-export const MUTANTS: Mutants = { ...numbers, ...locks, ...finishing, ...reads, ...splits, ...merges, ...disasters };
+export const MUTANTS: Mutants = {
+  ...numbers,
+  ...locks,
+  ...finishing,
+  ...reads,
+  ...splits,
+  ...merges,
+  ...disasters,
+  ...cancellation,
+};
 
 /** `sharded-store/without/epochs` is the protocol with that mistake. */
 export const variants: Variants = new Map(
