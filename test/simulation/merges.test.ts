@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { MergeTask } from '../../src/store/sharding/merge/merge.ts';
+import { ReadPagesTask } from '../../src/store/sharding/split/copy.ts';
 import { TransferTask } from '../../src/store/sharding/split/transfer.ts';
 import { storeTrial } from '../../src/store/verification/scenarios/system.ts';
 import { scenarioOf } from './shipped.ts';
@@ -14,12 +15,13 @@ const FREQUENT_MERGES = {
   durationMs: 3_000,
 };
 
-const { onRows, onInheritedStates, onHandedOff } = TransferTask.prototype;
+const { onRows } = ReadPagesTask.prototype;
+const { onInheritedStates, onHandedOff } = TransferTask.prototype;
 
 /** Each bug affects merges only. The narrow races are in `store/sharding/merge/merge.test.ts`. */
 const BUGS: Readonly<Record<string, (mock: TestContext['mock']) => unknown>> = {
   'copies the rows of one source only': (mock) =>
-    mock.method(TransferTask.prototype, 'onRows', function (context, pages) {
+    mock.method(ReadPagesTask.prototype, 'onRows', function (context, pages) {
       return onRows.call(this, context, pages.slice(0, 1));
     }),
   'opens the new group without the writes that followed the last copy pass': (mock) =>

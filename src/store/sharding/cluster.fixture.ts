@@ -115,6 +115,11 @@ export class SimulatedCluster {
     return this.#lastId;
   }
 
+  /** Calls back when a router's job has ended, in any way. */
+  onOutcome(id: number, callback: (outcome: CallOutcome) => void): void {
+    this.#callbacks.set(id, callback);
+  }
+
   /** Waits until a job has ended, in any way. */
   outcome(id: number): CallOutcome {
     this.until(() => this.#outcomes.has(id));

@@ -44,7 +44,7 @@ export interface ShardingLimits {
 
   /**
    * Maximum number of copy passes in a split before the source hands off its keys. Each pass copies what was written
-   * during the previous one.
+   * during the previous one. A split or merge that can slow its writers may take four times as many.
    */
   readonly splitPassesMax: number;
   /** Pause between two pages of the purge that follows a split. */
@@ -84,6 +84,11 @@ export const DEFAULT_SHARDING_LIMITS: ShardingLimits = {
 /** Options of the state machines and routers of a sharded store. Omitted limits come from `DEFAULT_SHARDING_LIMITS`. */
 export interface ShardingOptions {
   readonly limits?: Partial<ShardingLimits> | undefined;
+}
+
+/** A page is limited in rows as well as in bytes, so each row takes up this many of its bytes in addition to its own. */
+export function rowCostBytes({ historyPageBytesMax, pageRowsMax }: ShardingLimits): number {
+  return Math.ceil(historyPageBytesMax / pageRowsMax);
 }
 
 export function resolveShardingLimits({ limits }: ShardingOptions): ShardingLimits {

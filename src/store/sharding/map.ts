@@ -24,6 +24,8 @@ export const BOUND_BYTES_MAX = 1_024;
 export interface Split {
   readonly kept: Shard;
   readonly heirs: readonly Shard[];
+  /** Set since `CANCEL_FORMAT`: the source keeps the copied rows until the map has changed. */
+  readonly isCancelable?: boolean;
 }
 
 /** A merge in progress: a new group takes over the keys of two adjacent shards, whose groups are then deleted. */
@@ -33,10 +35,18 @@ export interface Merge {
   readonly merged: Shard;
   /** False if an operator requested the merge. */
   readonly isAutomatic: boolean;
+  /** Set since `CANCEL_FORMAT`, once only the deletion of the sources remains. The new group may then split or merge. */
+  readonly isWidened?: boolean;
 }
 
 /** First cluster format with merges. Until the cluster has it, no merge command is logged and no merge field is stored. */
 export const MERGE_FORMAT = 7;
+
+/** First cluster format in which a split or merge can be canceled; see `split/release.ts`. */
+export const CANCEL_FORMAT = 8;
+
+/** First cluster format in which writes wait for a copy that falls behind; see `shard/write-throttle.ts`. */
+export const THROTTLE_FORMAT = 8;
 
 /** A change of a group's voters that is in progress. */
 export interface Move {
@@ -77,6 +87,12 @@ export interface StoreMap {
   readonly mergeable?: readonly string[];
   /** Number of revisions written by the groups that merges have deleted. */
   readonly retiredRevisions?: number;
+  /** Shards whose groups have yet to learn that their split has finished, or that their split or merge was canceled. */
+  readonly releases?: readonly Shard[];
+  /** Highest group id that was in use at the last cancellation, which may have deleted that group. */
+  readonly usedGroups?: GroupId;
+  /** For the sources of transfers that an operator canceled: the replicated time until which the placer starts no other. */
+  readonly cooldowns?: ReadonlyMap<GroupId, number>;
 }
 
 export const NO_MAP: StoreMap = { version: 0, shards: [], groups: new Map(), splits: [], settings: null, draining: [] };
@@ -85,21 +101,24 @@ export function effectiveSettings({ settings }: StoreMap): Settings {
   return settings ?? DEFAULT_SETTINGS;
 }
 
-/**
- * Returns the highest group id ever used, or the core's if there are no groups. It is always in the map, because only a
- * merge deletes groups, and it creates one with a higher id. Ids are therefore never reused.
- */
-export function lastGroup({ groups }: StoreMap): GroupId {
-  return groups.keys().reduce((last, group) => Math.max(last, group), CORE);
+/** Returns the highest group id ever used, or the core's if there are no groups. Ids are never reused. */
+export function lastGroup({ groups, usedGroups = CORE }: StoreMap): GroupId {
+  return groups.keys().reduce((last, group) => Math.max(last, group), usedGroups);
 }
 
-/** Whether a merge has deleted the group. False for a group that is newer than the map. */
+/** Whether a merge or a cancellation has deleted the group. False for a group that is newer than the map. */
 export function isRetired(map: StoreMap, group: GroupId): boolean {
-  return group !== CORE && !map.groups.has(group) && group < lastGroup(map);
+  return group !== CORE && !map.groups.has(group) && group <= lastGroup(map);
 }
 
-export function groupsInMerge({ left, right, merged }: Merge): GroupId[] {
-  return [left.group, right.group, merged.group];
+/** Returns the groups that a merge still occupies. */
+export function groupsInMerge({ left, right, merged, isWidened }: Merge): GroupId[] {
+  return isWidened ? [left.group, right.group] : [left.group, right.group, merged.group];
+}
+
+/** Whether the map gives the keys of the merge's sources to its new group, or to that group's successors. */
+export function hasHandedOff({ shards }: StoreMap, { left }: Merge): boolean {
+  return shards.every(({ group }) => group !== left.group);
 }
 
 /** A group takes part in one split or merge at a time. */

@@ -180,6 +180,8 @@ export type GroupCommand =
    */
   | { readonly type: 'drop'; readonly id: string; readonly startRevision: number; readonly keepMs?: number }
   | SplitCommand
+  /** Ends a source's part in a split or merge, since format 8; see `split/release.ts`. */
+  | { readonly type: 'release'; readonly shard: Shard }
   | { readonly type: 'load'; readonly from: string; readonly to: string; readonly rows: Page }
   | { readonly type: 'open'; readonly shard: Shard; readonly inherited: InheritedState }
   /** Delays the group's compaction; see `CompactionHold`. */
@@ -207,6 +209,16 @@ export interface MapUpdate {
   readonly pinned?: string;
 }
 
+/** Cancels the split or merge whose new group is `group`, unless the map already gives keys to that group. Since format 8. */
+export interface CancelTransfer {
+  readonly type: 'cancelTransfer';
+  readonly group: GroupId;
+  /** Starts the same split or merge again, with another new group on these nodes. */
+  readonly restartOn?: readonly NodeId[];
+  /** See `StoreMap.cooldowns`. */
+  readonly cooldownUntilMs?: number;
+}
+
 export type MapChange =
   | MapUpdate
   /**
@@ -225,8 +237,11 @@ export type MapChange =
       readonly at: string;
       readonly replicas: readonly NodeId[];
       readonly isAutomatic?: boolean;
+      readonly isCancelable?: boolean;
     }
   | { readonly type: 'splitDone'; readonly kept: Shard }
+  | CancelTransfer
+  | { readonly type: 'released'; readonly shard: Shard }
   /** The steps of a merge; see `merge/merge.ts`. `group` is the new group. */
   | {
       readonly type: 'merge';
@@ -235,7 +250,7 @@ export type MapChange =
       readonly replicas: readonly NodeId[];
       readonly isAutomatic: boolean;
     }
-  | { readonly type: 'mergeServing'; readonly group: GroupId }
+  | { readonly type: 'mergeServing' | 'mergeWidened'; readonly group: GroupId }
   | { readonly type: 'mergeDone'; readonly group: GroupId; readonly revisions: number };
 
 export type CoreCommand =
@@ -386,8 +401,15 @@ export type GroupQuery =
   | { readonly type: 'retirable' }
   | { readonly type: 'watermark'; readonly epoch: number };
 
+/** Asks a group's leader for permission to send a write of this size, since format 8; see `shard/write-throttle.ts`. */
+export interface CreditQuery {
+  readonly type: 'credit';
+  readonly epoch: number;
+  readonly bytes: number;
+}
+
 /** `numbers` asks the sequencer for `count` revisions, or for a read revision if `count` is 0. */
-export type Query = GroupQuery | PlacementQuery | { readonly type: 'numbers'; readonly count: number };
+export type Query = GroupQuery | CreditQuery | PlacementQuery | { readonly type: 'numbers'; readonly count: number };
 
 /** `outdated`: the router's map has another epoch for the shard. `compacted`: the requested history was discarded. */
 export type ReadFailure = 'outdated' | 'compacted';
@@ -436,6 +458,8 @@ export interface QueryReplies {
   /** Number of revisions that the group has written. */
   readonly retirable: number;
   readonly watermark: number | 'outdated';
+  /** Size of the further writes that the router may send without asking. */
+  readonly credit: number | 'outdated';
   /** The sequencer's reply, or null if it has used up its reserved block of revisions and the query must be retried. */
   readonly numbers: SequencerReply | null;
   readonly report: readonly Instruction[];

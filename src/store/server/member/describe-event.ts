@@ -10,6 +10,15 @@ import type { MemberOptions } from './options.ts';
 
 type CoreEvent = Exclude<ReplicaOutput, { readonly type: 'trimmed' }>;
 
+const TRANSFER_VERBS: Readonly<Record<TransferEvent['type'], string>> = {
+  splitStarted: 'started',
+  splitFinished: 'finished',
+  splitCanceled: 'canceled',
+  mergeStarted: 'started',
+  mergeFinished: 'finished',
+  mergeCanceled: 'canceled',
+};
+
 /** Logs an event of the core replica, unless it would be noise. */
 export function logCoreEvent(
   event: CoreEvent,
@@ -26,7 +35,7 @@ export function logCoreEvent(
 /** Logs the start or end of a split or merge. The line names groups but no keys, which may be confidential. */
 export function logTransferEvent(event: TransferEvent, { onLog }: MemberOptions): void {
   const fields = { level: 'info', event: event.type } as const;
-  const verb = event.type === 'splitStarted' || event.type === 'mergeStarted' ? 'started' : 'finished';
+  const verb = TRANSFER_VERBS[event.type];
   if ('merge' in event) {
     const { left, right, merged, isAutomatic } = event.merge;
     const line = `${verb} merging groups ${left.group} and ${right.group} into group ${merged.group}`;

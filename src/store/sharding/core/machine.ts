@@ -257,10 +257,11 @@ export class CoreMachine extends StoreMachine<CommandResult | QueryReplies[keyof
 
 /**
  * Whether a change of the shard map must wait. A restore needs fixed shard bounds. A disaster recovery also needs fixed
- * placements, but lets the splits and merges that have begun finish.
+ * placements, but lets the splits and merges that have begun finish. None of them may be canceled: the core may have lost
+ * the map that ended it, and its new group may have accepted writes since.
  */
 function isPostponed({ type }: AdminReply, { restore, recovery }: CoreState): boolean {
-  if (recovery !== undefined && type === 'amend') return true;
+  if (recovery !== undefined && (type === 'amend' || type === 'cancelTransfer')) return true;
   return (recovery !== undefined || restore !== undefined) && ['split', 'merge'].includes(type);
 }
 

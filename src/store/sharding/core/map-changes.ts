@@ -3,8 +3,16 @@ import { assert } from '../../../kernel/assert.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import { LEASES, type Shard } from '../../api/shard.ts';
-import { CORE, isSplittingOrMerging, lastGroup, type Split, type StoreMap, uniqueInMapOrder } from '../map.ts';
-import type { MapChange, MapUpdate } from '../messages.ts';
+import {
+  CORE,
+  hasHandedOff,
+  isSplittingOrMerging,
+  lastGroup,
+  type Split,
+  type StoreMap,
+  uniqueInMapOrder,
+} from '../map.ts';
+import type { CancelTransfer, MapChange, MapUpdate } from '../messages.ts';
 
 /** Returns the changed map. Returns the same map if the change does not apply, as with a late duplicate. */
 export function applyMapChange(map: StoreMap, change: MapChange): StoreMap {
@@ -26,16 +34,22 @@ function changedFields(map: StoreMap, change: MapChange): Partial<StoreMap> | nu
       const { shard, at, replicas } = change;
       if (!isFree(map, shard) || shard.partition !== null || at <= shard.from || at >= shard.to) return null;
       const rightShard = { ...shard, group: lastGroup(map) + 1, epoch: 1, from: at };
-      const fields = beginSplit(map, { kept: { ...shard, epoch: shard.epoch + 1, to: at }, heirs: [rightShard] }, [
-        replicas,
-      ]);
+      const split = { kept: { ...shard, epoch: shard.epoch + 1, to: at }, heirs: [rightShard] };
+      const fields = beginSplit(map, change.isCancelable ? { ...split, isCancelable: true } : split, [replicas]);
       return change.isAutomatic ? { ...fields, mergeable: [...(map.mergeable ?? []), at] } : fields;
     }
     case 'splitDone': {
       const split = map.splits.find(({ kept }) => equal(kept, change.kept));
       if (split === undefined) return null;
       const shards = uniqueInMapOrder([...map.shards, split.kept, ...split.heirs]).filter(({ from, to }) => from < to);
-      return { shards, splits: map.splits.filter((other) => other !== split) };
+      const fields = { shards, splits: map.splits.filter((other) => other !== split) };
+      return split.isCancelable ? { ...fields, releases: withReleases(map, [split.kept]) } : fields;
+    }
+    case 'cancelTransfer':
+      return cancelTransfer(map, change);
+    case 'released': {
+      const releases = map.releases?.filter((shard) => !equal(shard, change.shard)) ?? [];
+      return releases.length < (map.releases?.length ?? 0) ? { releases } : null;
     }
     case 'merge':
       return beginMerge(map, change);
@@ -43,6 +57,11 @@ function changedFields(map: StoreMap, change: MapChange): Partial<StoreMap> | nu
       const merge = map.merges?.find(({ merged }) => merged.group === change.group);
       const index = map.shards.findIndex(({ group }) => group === merge?.left.group);
       return merge === undefined || index === -1 ? null : { shards: map.shards.toSpliced(index, 2, merge.merged) };
+    }
+    case 'mergeWidened': {
+      const merge = map.merges?.find(({ merged }) => merged.group === change.group);
+      if (map.merges === undefined || merge === undefined || merge.isWidened || !hasHandedOff(map, merge)) return null;
+      return { merges: map.merges.map((other) => (other === merge ? { ...merge, isWidened: true } : other)) };
     }
     case 'mergeDone':
       return endMerge(map, change);
@@ -74,12 +93,61 @@ function beginMerge(
 function endMerge(map: StoreMap, { group, revisions }: MapChange & { type: 'mergeDone' }): Partial<StoreMap> | null {
   const { merges = [], retiredRevisions = 0 } = map;
   const merge = merges.find(({ merged }) => merged.group === group);
-  if (merge === undefined || map.shards.every((shard) => shard.group !== group)) return null;
+  if (merge === undefined || !hasHandedOff(map, merge)) return null;
   return {
     groups: new Map([...map.groups].filter(([id]) => id !== merge.left.group && id !== merge.right.group)),
     merges: merges.filter((other) => other !== merge),
     retiredRevisions: retiredRevisions + revisions,
   };
+}
+
+function cancelTransfer(map: StoreMap, change: CancelTransfer): Partial<StoreMap> | null {
+  const { group, restartOn: replicas } = change;
+  const split = map.splits.find(({ heirs, isCancelable }) => isCancelable && heirs[0]?.group === group);
+  if (split !== undefined) {
+    const at = split.kept.to;
+    const splits = map.splits.filter((other) => other !== split);
+    const after = takeBack({ ...map, splits, mergeable: mergeableExcept(map, at) }, [split.kept], change);
+    const shard = after.shards.find((one) => one.group === split.kept.group);
+    if (replicas === undefined || shard === undefined) return after;
+    return { ...after, ...changedFields(after, { type: 'split', shard, at, replicas, isCancelable: true }) };
+  }
+  const { merges = [], mergeable = [] } = map;
+  const merge = merges.find(({ merged }) => merged.group === group);
+  if (merge === undefined || hasHandedOff(map, merge)) return null;
+  const after = takeBack(
+    {
+      ...map,
+      merges: merges.filter((other) => other !== merge),
+      mergeable: merge.isAutomatic ? [...mergeable, merge.right.from] : mergeable,
+    },
+    [merge.left, merge.right],
+    change,
+  );
+  const [left, right] = after.shards.filter((one) => one.group === merge.left.group || one.group === merge.right.group);
+  if (replicas === undefined || left === undefined || right === undefined) return after;
+  return { ...after, ...beginMerge(after, { type: 'merge', left, right, replicas, isAutomatic: false }) };
+}
+
+/** Deletes the new group of a split or merge, and gives the sources an epoch above that of their handoff. */
+function takeBack(map: StoreMap, sources: readonly Shard[], { group, cooldownUntilMs }: CancelTransfer): StoreMap {
+  const isSource = (shard: Shard) => sources.some((source) => source.group === shard.group);
+  const shards = map.shards.map((shard) => (isSource(shard) ? { ...shard, epoch: shard.epoch + 2 } : shard));
+  const cooldowns = new Map([...(map.cooldowns ?? [])].filter(([id]) => map.groups.has(id)));
+  if (cooldownUntilMs !== undefined) for (const source of sources) cooldowns.set(source.group, cooldownUntilMs);
+  return {
+    ...map,
+    shards,
+    groups: new Map([...map.groups].filter(([id]) => id !== group)),
+    usedGroups: lastGroup(map),
+    releases: withReleases(map, shards.filter(isSource)),
+    cooldowns,
+  };
+}
+
+/** A release replaces any earlier one of its group. */
+function withReleases({ releases = [] }: StoreMap, shards: readonly Shard[]): Shard[] {
+  return uniqueInMapOrder([...releases, ...shards]);
 }
 
 function mergeableExcept({ mergeable = [] }: StoreMap, boundary: string): string[] {

@@ -111,8 +111,19 @@ test('this version stores and sends the field names that 0.2 did', async () => {
     );
   const current = pathsIn(await capture(join(import.meta.dirname, '../../../..')));
   // 0.2 ignores the fields of the queries. It has the field of the Paxos message, but its sample does not.
-  const accepted = new Set(['question listsParticipants', 'question isLowOnSpace', 'paxos released.round', 'paxos released.node']);
-  assert.deepEqual([...current.difference(pathsIn(GOLDEN)).difference(accepted)], []);
+  const accepted = new Set([
+    'question listsParticipants',
+    'question isLowOnSpace',
+    'paxos released.round',
+    'paxos released.node',
+  ]);
+  // These appear only if a replica happens to catch up, or an election finds votes.
+  const isIncidental = (path) => /^paxos (votes\.|values\.membership)/.test(path);
+  const added = [...current.difference(pathsIn(GOLDEN)).difference(accepted)];
+  assert.deepEqual(
+    added.filter((path) => !isIncidental(path)),
+    [],
+  );
 });
 
 test('a malformed command or reply from a peer is dropped', () => {

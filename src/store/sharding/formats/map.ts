@@ -1,4 +1,4 @@
-/** The shard map and its parts, as stored and sent since format 6. Format 7 adds the optional fields for merges. */
+/** The shard map and its parts, as stored and sent since format 6. Formats 7 and 8 add the optional fields. */
 import {
   count,
   flag,
@@ -29,13 +29,18 @@ export const shardV6: Schema<Shard> = record<Shard>({
   ],
 });
 
-export const splitV6: Schema<Split> = record<Split>({ kept: ['kept', shardV6], heirs: ['heirs', list(shardV6)] });
+export const splitV6: Schema<Split> = record<Split>({
+  kept: ['kept', shardV6],
+  heirs: ['heirs', list(shardV6)],
+  isCancelable: ['isCancelable', optional(flag)],
+});
 
 export const mergeV7: Schema<Merge> = record<Merge>({
   left: ['left', shardV6],
   right: ['right', shardV6],
   merged: ['merged', shardV6],
   isAutomatic: ['isAutomatic', flag],
+  isWidened: ['isWidened', optional(flag)],
 });
 
 export const moveReasonV6: Schema<Move['why']> = oneOf('heal', 'drain', 'replicas', 'diversity', 'balance', 'operator');
@@ -76,4 +81,7 @@ export const storeMapV6: Schema<StoreMap> = record<StoreMap>({
   merges: ['merges', optional(list(mergeV7))],
   mergeable: ['mergeable', optional(list(text))],
   retiredRevisions: ['retiredRevisions', optional(count)],
+  releases: ['releases', optional(list(shardV6))],
+  usedGroups: ['usedGroups', optional(count)],
+  cooldowns: ['cooldowns', optional(readonlyMap(count, number))],
 });

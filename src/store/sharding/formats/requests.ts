@@ -9,6 +9,7 @@ import {
   map,
   nullable,
   number,
+  oneOf,
   optional,
   or,
   readonlyMap,
@@ -28,6 +29,7 @@ import type {
   ChangesQuery,
   CompactionHold,
   CoreCommand,
+  CreditQuery,
   GroupCommand,
   GroupQuery,
   InheritedState,
@@ -95,6 +97,7 @@ const GROUP_COMMANDS: Variants<GroupCommand> = {
   hold: KEPT,
   cede: KEPT,
   purge: KEPT,
+  release: { shard: ['shard', shardV6] },
   load: { from: ['from', text], to: ['to', text], rows: ['rows', pageV6] },
   open: { shard: ['shard', shardV6], inherited: ['bequest', inheritedStateV6] },
   reprieve: { epoch: ['epoch', number], hold: ['reprieve', compactionHoldV6] },
@@ -128,8 +131,15 @@ export const MAP_CHANGES_V6: Variants<MapChange> = {
     at: ['at', text],
     replicas: ['replicas', nodesV6],
     isAutomatic: ['isAutomatic', optional(flag)],
+    isCancelable: ['isCancelable', optional(flag)],
   },
   splitDone: KEPT,
+  cancelTransfer: {
+    group: ['group', count],
+    restartOn: ['restartOn', optional(nodesV6)],
+    cooldownUntilMs: ['cooldownUntilMs', optional(number)],
+  },
+  released: { shard: ['shard', shardV6] },
   merge: {
     left: ['left', shardV6],
     right: ['right', shardV6],
@@ -137,6 +147,7 @@ export const MAP_CHANGES_V6: Variants<MapChange> = {
     isAutomatic: ['isAutomatic', flag],
   },
   mergeServing: { group: ['group', count] },
+  mergeWidened: { group: ['group', count] },
   mergeDone: { group: ['group', count], revisions: ['revisions', count] },
 };
 
@@ -194,6 +205,10 @@ const GROUP_QUERIES: Variants<GroupQuery> = {
 
 export const groupQueryV6: Schema<GroupQuery> = union<GroupQuery>(GROUP_QUERIES);
 
+const CREDIT_QUERY_V8: Variants<CreditQuery> = { credit: { epoch: ['epoch', number], bytes: ['bytes', count] } };
+
+export const creditQueryV8: Schema<CreditQuery> = union<CreditQuery>(CREDIT_QUERY_V8);
+
 const setting = optional(number);
 const someSettingsV6 = record<Partial<Settings>>({
   partitions: ['partitions', setting],
@@ -240,6 +255,9 @@ const leadV6 = record<NonNullable<ReplicaStatus['lead']>>({
     nullable(record<NonNullable<GroupUsage['splitPoint']>>({ epoch: ['epoch', count], at: ['at', text] })),
   ],
   round: ['round', count],
+  phase: ['phase', optional(oneOf('held', 'ceded'))],
+  preparedWith: ['preparedWith', optional(list(count))],
+  committedWith: ['committedWith', optional(list(count))],
 });
 const statusV6 = union<ReplicaStatus>({
   status: { group: ['group', count], lead: ['lead', nullable(leadV6)], stored: ['stored', nullable(planV6)] },
@@ -247,6 +265,7 @@ const statusV6 = union<ReplicaStatus>({
 
 export const queryV6: Schema<Query> = union<Query>({
   ...GROUP_QUERIES,
+  ...CREDIT_QUERY_V8,
   numbers: { count: ['count', count] },
   report: {
     node: ['node', text],

@@ -1,6 +1,6 @@
 /**
  * Format of the storage row in which the core and each shard group save their sharding state (everything but users'
- * keys). Format 7 adds optional fields.
+ * keys). Formats 7 and 8 add optional fields.
  */
 import {
   bigint,
@@ -44,6 +44,12 @@ const splitStateV6 = record<SavedSplitState>({
   phase: ['phase', oneOf('loading', 'settled', 'held', 'ceded', 'purging')],
   cursor: ['cursor', text],
   purgeAtMs: ['purgeAtMs', number],
+  purgeBound: [
+    'purgeBound',
+    optional(
+      record<NonNullable<SplitState['purgeBound']>>({ epoch: ['epoch', number], revision: ['revision', number] }),
+    ),
+  ],
 });
 
 const coreStateV6 = record<CoreMachine['state']>({
@@ -182,4 +188,6 @@ function restoreSplitState(splitState: SplitState, saved: SavedSplitState): void
   splitState.phase = saved.phase;
   splitState.cursor = saved.cursor;
   splitState.purgeAtMs = saved.purgeAtMs;
+  if (saved.purgeBound === undefined) delete splitState.purgeBound;
+  else splitState.purgeBound = saved.purgeBound;
 }

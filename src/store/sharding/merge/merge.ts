@@ -1,9 +1,10 @@
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import { LEASES, type Shard } from '../../api/shard.ts';
-import { CORE, type Merge } from '../map.ts';
+import { CANCEL_FORMAT, CORE, hasHandedOff, type Merge } from '../map.ts';
 import type { CommandResult } from '../messages.ts';
 import { type Continuation, sendCommand, sendQuery, type TaskContext } from '../router/task.ts';
-import { type TransferSource, TransferTask } from '../split/transfer.ts';
+import type { TransferSource } from '../split/copy.ts';
+import { TransferTask } from '../split/transfer.ts';
 
 /**
  * Merges two adjacent shards into a new group, and deletes their groups. Copying both keeps two properties on which the
@@ -17,8 +18,9 @@ import { type TransferSource, TransferTask } from '../split/transfer.ts';
  * 5. `mergeDone`: the core removes the sources from the map, and the replica managers delete their replicas. From then
  *    on routers reply on behalf of the sources (`retired.ts`).
  *
- * The new group cannot split or merge again until step 5. After a crash, the next driver starts at step 1, or at step 3
- * if its map shows that the new group is serving.
+ * The merge can be canceled until step 2. After step 3, `mergeWidened` lets the new group split or merge again, because
+ * step 4 may wait for a group that is down. Before format 8 that needs step 5. After a crash, the next driver starts at
+ * the first step that its map does not show as done.
  */
 export class MergeTask extends TransferTask {
   readonly merge: Merge;
@@ -33,15 +35,17 @@ export class MergeTask extends TransferTask {
   }
 
   override begin(context: TaskContext): Continuation<unknown> {
-    const isServing = context.map.shards.some(({ group }) => group === this.merge.merged.group);
-    return isServing ? this.onServing() : super.begin(context);
+    if (this.merge.isWidened) return this.awaitVotes();
+    return hasHandedOff(context.map, this.merge) ? this.onServing(context) : super.begin(context);
   }
 
   onOpen(): Continuation<unknown> {
     return this.after(sendCommand(CORE, { type: 'mergeServing', group: this.merge.merged.group }), 'onServing');
   }
 
-  onServing(): Continuation<unknown> {
+  /** `mergeServing` has no effect on a merge that was canceled, so the next steps wait until the map shows the result. */
+  onServing(context: TaskContext): Continuation<unknown> {
+    if (!hasHandedOff(context.map, this.merge)) return this.after(this.backOff(context), 'onServing');
     return this.widenReferences('');
   }
 
@@ -52,9 +56,14 @@ export class MergeTask extends TransferTask {
     );
   }
 
-  onWidened(_context: TaskContext, result: CommandResult): Continuation<unknown> {
+  onWidened({ clusterFormat }: TaskContext, result: CommandResult): Continuation<unknown> {
     const cursor = result.type === 'loaded' ? result.below : '';
     if (cursor !== MAX_KEY) return this.widenReferences(cursor);
+    if (clusterFormat < CANCEL_FORMAT) return this.awaitVotes();
+    return this.after(sendCommand(CORE, { type: 'mergeWidened', group: this.merge.merged.group }), 'awaitVotes');
+  }
+
+  awaitVotes(): Continuation<unknown> {
     return this.afterAll(
       this.sources.map(({ kept }) => sendQuery(kept.group, { type: 'retirable' })),
       'onRetirable',

@@ -27,6 +27,7 @@ export function replyOfRetiredGroup(call: GroupCall): CommandResult | 'outdated'
       return REFUSED;
     case 'commit':
     case 'drop':
+    case 'release':
     case 'noop':
       return DONE;
     default:

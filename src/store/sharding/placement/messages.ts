@@ -90,12 +90,22 @@ export interface GroupUsage extends Pick<GroupView, 'keys' | 'bytes' | 'load' | 
   readonly splitPoint: { readonly epoch: number; readonly at: string } | null;
 }
 
+/** What the placer needs to know of a group to find blocked splits and merges. */
+export interface TransferStatus {
+  /** Present while the group is the source of a split or merge; see `SplitState.phase`. */
+  readonly phase?: 'held' | 'ceded';
+  /** The other known participants of the overdue transactions that hold locks in the group. Absent if there are none. */
+  readonly preparedWith?: readonly GroupId[];
+  /** The same for overdue transactions that the group has committed, and whose votes it must keep. */
+  readonly committedWith?: readonly GroupId[];
+}
+
 /** Sent by a replica to its replica manager at startup and after changes. */
 export interface ReplicaStatus {
   readonly type: 'status';
   readonly group: GroupId;
   /** The group's usage and the leader's ballot round, or null if this replica is not the leader. */
-  readonly lead: (GroupUsage & { readonly round: number }) | null;
+  readonly lead: (GroupUsage & TransferStatus & { readonly round: number }) | null;
   /**
    * The membership that this replica has on disk. Null if the group never moved, has learners, or has not flushed the
    * membership yet.

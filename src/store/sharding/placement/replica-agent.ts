@@ -10,6 +10,7 @@ import type { GroupReplica } from '../shard/replica.ts';
 import { LoadSampler } from './load-sampler.ts';
 import type { MovePlan, RemoveReplica, ReplicaStatus, StatusPoll, Tombstone } from './messages.ts';
 import type { Settings } from './settings.ts';
+import { transferStatusOf } from './transfers.ts';
 
 export type ManagerCommand = MovePlan | StatusPoll | RemoveReplica;
 
@@ -138,7 +139,14 @@ export class ReplicaAgent extends Part<ReplicaStatus | Tombstone, 'flush'> {
     this.sendToManager({
       type: 'status',
       group: shard.group,
-      lead: term && { round: term.ballot.round, ...counts, isFilled: splitState.phase !== 'loading', load, splitPoint },
+      lead: term && {
+        round: term.ballot.round,
+        ...counts,
+        isFilled: splitState.phase !== 'loading',
+        load,
+        splitPoint,
+        ...transferStatusOf(replica.machine, learner.timeMs),
+      },
       stored: this.lastStatus.isStored ? { type: 'plan', version: plan, voters: voters.toSorted() } : null,
     });
   }

@@ -107,7 +107,8 @@ function findCauses(router: Router, nowMs: number): Map<number, Cause> {
     const cause = checked.get(group) ?? null;
     if (cause === null) continue;
     // Only queries wait for locks. A command that meets a lock is answered with `waiting`.
-    const applies = cause.isBehindLock ? replyType !== 'verdict' : !isStale || sendCount > STALE_SENDS_MAX;
+    const waitsForLocks = replyType !== 'verdict' && replyType !== 'credit';
+    const applies = cause.isBehindLock ? waitsForLocks : !isStale || sendCount > STALE_SENDS_MAX;
     if (applies) causes.set(frame.root, cause);
   }
   return causes;

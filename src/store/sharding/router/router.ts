@@ -34,6 +34,7 @@ import { RecoveryTask } from './recovery.ts';
 import type { Continuation, Effect, Task, TaskContext } from './task.ts';
 import { transferTasks } from './transfers.ts';
 import { WriteTask } from './write.ts';
+import { isBeingCopied } from './write-credits.ts';
 
 /**
  * Asks the router to run a job within `timeoutMs`. The router outputs one `CallOutcome` for it, as the gateway does for
@@ -79,6 +80,11 @@ const BACKGROUND_TIMEOUT_MS = 30_000;
 const INLINE_RESPONSE_BYTES = { min: 64 << 10, max: 2 << 20, shared: 64 << 20 };
 /** A blocked request is given up this long before its timeout, but no earlier than this fraction of the timeout. */
 const GIVE_UP_MARGIN = { ms: 500, fraction: 0.25 };
+/**
+ * A write waits for credit for this fraction of its timeout, so that it has time left to be executed. The router does
+ * not know a native client's timeout, so `ms` applies the fraction to the default one.
+ */
+const CREDIT_WAIT_MAX = { ms: 3_500, fraction: 0.7 };
 /** Resolution of `ageFraction`. It is coarse so that the sum with a revision stays exact. */
 const AGE_FRACTIONS = 4_096;
 const PAUSE_MS = { min: 2, max: 10 };
@@ -142,6 +148,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   readonly leaseExpiry: LeaseExpiry = new LeaseExpiry();
   readonly health: GroupHealth = new GroupHealth();
   readonly heartbeats: CoordinatorHeartbeats = new CoordinatorHeartbeats();
+  readonly credits: Map<GroupId, number> = new Map();
   /** Top-level tasks by id, oldest first. */
   roots: Map<number, RootTask> = new Map();
   named: Map<RootTask['name'], number> = new Map();
@@ -230,6 +237,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     this.settleRetiredCalls();
     this.health.onTick(this);
     this.reviewBlockedRequests();
+    this.failThrottledWrites();
     this.heartbeats.onTick(this);
     this.links.onTick(this);
     // Every request on this node waits behind the one query to the sequencer, so its loss must not cost a whole timeout.
@@ -270,6 +278,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     for (const [name, task] of driven) this.start(name, task, Number.POSITIVE_INFINITY);
     this.settleRetiredCalls();
     for (const group of this.links.links.keys()) if (isRetired(map, group)) this.links.links.delete(group);
+    for (const group of this.credits.keys()) if (!isBeingCopied(map, group)) this.credits.delete(group);
     this.resume([...this.paused.keys()]);
   }
 
@@ -531,6 +540,20 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   private reviewBlockedRequests(): void {
     for (const root of this.roots.values()) if (root.phase !== 'fencing') root.blocker = null;
     for (const blocked of findBlockedRequests(this, this.now())) this.onBlocked(blocked);
+  }
+
+  /** Gives up the writes that have waited too long for credit, and that no group has seen. */
+  private failThrottledWrites(): void {
+    for (const [id, { replyType }] of this.links.calls) {
+      const frame = replyType === 'credit' ? this.findWaiter(id)?.frame : undefined;
+      if (frame === undefined) continue;
+      const { name, deadlineMs, hasCommandResult, blocker } = this.rootTask(frame.root);
+      const waitMs = Math.min(CREDIT_WAIT_MAX.ms, CREDIT_WAIT_MAX.fraction * (deadlineMs - frame.sinceMs));
+      if (this.now() < frame.sinceMs + waitMs) continue;
+      if (hasCommandResult || blocker !== null || typeof name !== 'number') continue;
+      this.stop(name);
+      this.output({ type: 'unavailable', reason: 'overloaded', id: name });
+    }
   }
 
   private onBlocked({ root: id, caller, blocker, isOverBudget, hasCommandInFlight }: BlockedRequest): void {

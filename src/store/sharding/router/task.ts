@@ -30,6 +30,8 @@ export interface TaskContext {
    * again once it has reserved enough memory.
    */
   readonly responseBytesMax: number;
+  /** Size of the writes that each group which is being copied has admitted in advance; see `write-credits.ts`. */
+  readonly credits: Map<GroupId, number>;
   /** Returns a name that is unique across all routers and restarts. */
   uniqueName(): string;
   /**

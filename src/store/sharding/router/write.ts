@@ -14,6 +14,7 @@ import { FenceTask } from './fence.ts';
 import { findViolation, type LeaseHolders, LeaseHoldersTask } from './leases.ts';
 import { ResponseTask, type RouterReply } from './read.ts';
 import { type Continuation, done, NEVER, PAUSE, sendCommand, subtask, Task, type TaskContext } from './task.ts';
+import { CreditTask, findThrottled } from './write-credits.ts';
 
 /**
  * Executes a write request exactly once: with one command if a single shard owns all its keys, and otherwise as a
@@ -43,6 +44,8 @@ export class WriteTask extends Task<RouterReply> {
   attempt: Attempt | null = null;
   /** Whether the task has just waited for a sign of life from `target`. */
   hasAwaitedLeader = false;
+  /** Whether the shards that are being copied have admitted the next attempt. */
+  hasCredit = false;
 
   constructor(
     request: StoreRequest,
@@ -94,6 +97,11 @@ export class WriteTask extends Task<RouterReply> {
     const { map, knownRevision } = context;
     const { request, requestId, authRevision, rejection, conditions } = this;
     const shards = shardsForRequest(map, request);
+    const throttled = this.hasCredit ? [] : findThrottled(context, shards);
+    if (throttled.length > 0) {
+      this.encoded ??= StoreRequest.encode(request);
+      return this.after(subtask(new CreditTask(throttled, this.encoded.length)), 'onCredit');
+    }
     this.age ??= knownRevision + context.ageFraction;
     const { age } = this;
     if (
@@ -137,6 +145,11 @@ export class WriteTask extends Task<RouterReply> {
     return this.after(sendCommand(group, command), 'onResult');
   }
 
+  onCredit(context: TaskContext, isAdmitted: boolean): Continuation<RouterReply> {
+    this.hasCredit = isAdmitted;
+    return isAdmitted ? this.begin(context) : this.after(this.backOff(context), 'begin');
+  }
+
   onResult(context: TaskContext, result: CommandResult): Continuation<RouterReply> {
     return this.onShardResult(context, { shard: this.target, result });
   }
@@ -144,6 +157,7 @@ export class WriteTask extends Task<RouterReply> {
   onShardResult(context: TaskContext, shardResult: ShardResult): Continuation<RouterReply> {
     const { result } = shardResult;
     this.attempt = null;
+    this.hasCredit = false;
     if (result.type === 'executed')
       return result.response === null ? this.respond(result.outcome) : done(result.response);
     if (result.type === 'unwanted') return this.after(NEVER, 'begin');

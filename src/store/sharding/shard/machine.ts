@@ -223,6 +223,9 @@ export class GroupMachine implements StateMachine, CommandExecutor {
       case 'purge':
         this.splitState.execute(command);
         break;
+      case 'release':
+        this.splitState.release(command.shard, revision);
+        break;
       case 'load':
         return { type: 'loaded', below: loadPage(this.splitState, this.versions, command) };
       case 'open':

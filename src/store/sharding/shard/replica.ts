@@ -1,4 +1,4 @@
-import type { Address } from '../../../kernel/address.ts';
+import { type Address, nodeOf } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { type Ballot, compareBallots } from '../../../replication/ballot.ts';
 import { commandBytes } from '../../../replication/log.ts';
@@ -11,7 +11,7 @@ import type { StoreRequest } from '../../api/command_pb.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { type ForceQuorum, forceGroupQuorum } from '../disaster-recovery/force-quorum.ts';
 import { batchLength } from '../formats/command-batch.ts';
-import { groupCommandV6, groupQueryV6, stampedV6 } from '../formats/requests.ts';
+import { creditQueryV8, groupCommandV6, groupQueryV6, stampedV6 } from '../formats/requests.ts';
 import { LocalSender } from '../local-sender.ts';
 import { ROUTER } from '../map.ts';
 import { decodeEnvelope, decodeRequest, encodeEnvelope, type GroupQuery, type RevisionsAssigned } from '../messages.ts';
@@ -24,6 +24,7 @@ import { tryRenewLease } from './lease-group.ts';
 import { continueQuery, type LongQuery } from './long-queries.ts';
 import { GroupMachine } from './machine.ts';
 import { answerQuery, isBlockedByPrepared, isOutdated, requiredRevision } from './queries.ts';
+import { WriteThrottle } from './write-throttle.ts';
 
 /** A pending query is dropped after this time. A router that still needs the reply has resent the query by then. */
 const QUERY_TIMEOUT_MS = 5_000;
@@ -75,6 +76,7 @@ export class GroupReplica extends Replica {
   readonly localSender: LocalSender = new LocalSender();
   readonly quarantine: Quarantine = new Quarantine();
   readonly polls: LongPolls = new LongPolls();
+  readonly throttle: WriteThrottle = new WriteThrottle();
   leaderState: LeaderState | null = null;
   /** Queries that need more steps, by client and id, in the order in which they get their next one. */
   readonly longQueries: Map<string, LongQuery> = new Map();
@@ -119,6 +121,8 @@ export class GroupReplica extends Replica {
     else if (leaderState !== null && message.type === 'readReply' && from === this.self)
       leaderState.confirmedSequence = Math.max(leaderState.confirmedSequence, message.id);
     else if (agent.admits(from, message, this)) super.onMessage(from, message);
+    if (leaderState !== null && (message.type === 'fetch' || message.type === 'fetchRows'))
+      if (this.learner.membership.learners.includes(nodeOf(from))) this.throttle.onCatchUp(message, this);
     if (message.type !== 'request' && message.type !== 'consult') this.advance();
   }
 
@@ -136,7 +140,7 @@ export class GroupReplica extends Replica {
       (leaderState.fetch !== null || leaderState.unstamped.length + leaderState.pendingQueries.size > 0);
     return (
       !isBusy &&
-      this.longQueries.size === 0 &&
+      this.longQueries.size + this.throttle.waiting.size === 0 &&
       !(this.isLeader && this.reconfiguration.plan !== null) &&
       super.mayRest()
     );
@@ -153,6 +157,7 @@ export class GroupReplica extends Replica {
     const leaderState = this.leaderState ?? this.startTerm(term.ballot);
     if (this.mayFetch && leaderState.fetch === null && leaderState.unstamped.length > 0)
       this.fetchRevisions(leaderState);
+    if (this.throttle.waiting.size > 0) this.throttle.admit(this);
     if (leaderState.pendingQueries.size > 0) this.withSoundRows(() => this.answerPendingQueries(leaderState));
   }
 
@@ -183,8 +188,9 @@ export class GroupReplica extends Replica {
   private endTerm({ unstamped, fetch, pendingQueries }: LeaderState): void {
     this.leaderState = null;
     for (const command of [...(fetch?.commands ?? []), ...unstamped]) this.leader.refuse(command, 'noLeader', true);
-    for (const { client, id } of pendingQueries.values())
+    for (const { client, id } of [...pendingQueries.values(), ...this.throttle.waiting.values()])
       this.send(client, { type: 'refused', of: id, session: NO_SESSION, reason: 'noLeader', definite: true }, EARLY);
+    this.throttle.waiting.clear();
   }
 
   // ---------------------------------------------------------------------------------------------------- commands
@@ -252,7 +258,12 @@ export class GroupReplica extends Replica {
   private onQuery(from: Address, consult: Consult): void {
     const { leaderState } = this;
     const query = decodeEnvelope(groupQueryV6, consult.question);
-    if (query === null) return super.onMessage(from, consult);
+    if (query === null) {
+      const credit = leaderState === null ? null : decodeEnvelope(creditQueryV8, consult.question);
+      if (credit === null) return super.onMessage(from, consult);
+      return this.throttle.onQuery(consult.client, consult.id, credit, this);
+    }
+    if (query.type === 'rows' && leaderState !== null) this.throttle.onRowsQuery(query, this);
     if (query.type === 'changes' && query.poll !== null) {
       if (this.catchUp.receiving === null) this.polls.onPoll(consult.client, consult.id, query, this.machine);
       return;

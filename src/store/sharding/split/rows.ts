@@ -60,7 +60,9 @@ export function loadPage(
 export function purgePage(split: SplitState, { versions, shardingLimits }: RowSource, { slot, timeMs }: Moment): void {
   if (timeMs < split.wakeAtMs) return;
   const { pageRowsMax, historyPageBytesMax, purgePauseMs } = shardingLimits;
-  const page = takePage(versions.storage.entries(split.cursor, afterPrefix(ROWS)), pageRowsMax, historyPageBytesMax);
+  const { purgeBound } = split;
+  const end = purgeBound?.epoch === split.shard.epoch ? rowKey(purgeBound.revision + 1, 0) : afterPrefix(ROWS);
+  const page = takePage(versions.storage.entries(split.cursor, end), pageRowsMax, historyPageBytesMax);
   for (const [at, row] of page) {
     const key = decodeRowKey(row);
     if (!owns(split.shard, key)) versions.purgeOldest(key);
@@ -68,7 +70,7 @@ export function purgePage(split: SplitState, { versions, shardingLimits }: RowSo
   }
   noteOutOfOrderChange(versions, slot);
   split.purgeAtMs = timeMs + purgePauseMs;
-  if (isEmpty(versions.storage, split.cursor, afterPrefix(ROWS))) split.phase = 'settled';
+  if (isEmpty(versions.storage, split.cursor, end)) split.phase = 'settled';
 }
 
 function isEmpty(storage: Storage, from: string, to: string): boolean {

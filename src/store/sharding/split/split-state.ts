@@ -11,12 +11,18 @@ export class SplitState {
   /**
    * A new group is `loading` until it opens, and then `settled`. The source of a split goes through `held` (compaction
    * is paused), `ceded` (the keys are handed off) and `purging`, and back to `settled`. The source of a merge stays `ceded` until it is deleted.
+   * A cancellation takes a source to `purging` too, because `hold` may have interrupted the purge of an earlier split.
    */
   phase: 'loading' | 'settled' | 'held' | 'ceded' | 'purging';
   /** Row key below which all rows have been loaded (while `loading`) or purged (while `purging`). */
   cursor: string = ROWS;
   /** Replicated time at which the next page is purged. */
   purgeAtMs = 0;
+  /**
+   * Set by `release`: in this epoch, later revisions have only rows of the shard's own keys. Without this bound, the
+   * purge would have to catch up with the writers.
+   */
+  declare purgeBound?: { readonly epoch: number; readonly revision: number };
 
   constructor(shard: Shard, phase: 'loading' | 'settled') {
     this.shard = shard;
@@ -38,6 +44,14 @@ export class SplitState {
     this.phase = 'settled';
     this.shard = shard;
     return true;
+  }
+
+  /** Adopts the shard that the map gives the group after a split or a cancellation. A late duplicate has no effect. */
+  release(shard: Shard, revision: number): void {
+    const { epoch } = this.shard;
+    if (shard.epoch < epoch || (shard.epoch === epoch && this.phase !== 'ceded')) return;
+    [this.phase, this.shard, this.cursor] = ['purging', shard, ROWS];
+    this.purgeBound = { epoch: shard.epoch, revision };
   }
 
   /**

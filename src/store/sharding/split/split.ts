@@ -7,8 +7,11 @@ import { TransferTask } from './transfer.ts';
  * Splits a shard: moves its upper keys to new groups. Enabling sharding is a split too, with the core as the source.
  *
  * 1. Transfer the keys, and open the new groups (`transfer.ts`).
- * 2. `purge`: the source deletes the copied rows in the background.
- * 3. `splitDone`: the core publishes the new map.
+ * 2. `splitDone`: the core publishes the new map.
+ * 3. `release`: the source deletes the copied rows in the background (`release.ts`).
+ *
+ * Enabling sharding cannot be canceled, nor can a split that began before format 8. Their source is told to `purge` the
+ * rows before step 2, and needs no step 3.
  */
 export class SplitTask extends TransferTask {
   readonly split: Split;
@@ -26,11 +29,12 @@ export class SplitTask extends TransferTask {
   }
 
   onOpen(): Continuation<unknown> {
-    const { kept } = this.split;
-    return this.after(sendCommand(kept.group, { type: 'purge', kept }), 'onPurging');
+    const { kept, isCancelable } = this.split;
+    if (isCancelable) return this.publish();
+    return this.after(sendCommand(kept.group, { type: 'purge', kept }), 'publish');
   }
 
-  onPurging(): Continuation<unknown> {
+  publish(): Continuation<unknown> {
     return this.after(sendCommand(CORE, { type: 'splitDone', kept: this.split.kept }), 'end');
   }
 }

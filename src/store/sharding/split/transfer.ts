@@ -1,21 +1,22 @@
 import { MAX_KEY } from '../../../kernel/storage.ts';
-import { ascending, LEASES, owns, type Shard } from '../../api/shard.ts';
-import type { Span } from '../../api/span.ts';
-import { ROWS, rowKey } from '../../machine/mvcc/row.ts';
-import { type Page, takePage } from '../../machine/portable-state.ts';
-import type { ShardingLimits } from '../limits.ts';
+import { LEASES, type Shard } from '../../api/shard.ts';
+import { ROWS } from '../../machine/mvcc/row.ts';
+import { CORE, THROTTLE_FORMAT } from '../map.ts';
 import { type CommandResult, type InheritedState, type QueryReplies, revisionInResult } from '../messages.ts';
-import { type Continuation, PAUSE, sendCommand, sendQuery, Task, type TaskContext } from '../router/task.ts';
+import {
+  type Continuation,
+  done,
+  type Effect,
+  sendCommand,
+  sendQuery,
+  subtask,
+  Task,
+  type TaskContext,
+} from '../router/task.ts';
 import { combineInheritedStates } from '../shard/inherited-state.ts';
-import { decodeRowKey } from './rows.ts';
+import { type CopyResult, CopyTask, type TransferSource } from './copy.ts';
 
-/** A group that hands off the keys of `span`, and owns the shard `kept` afterwards. */
-export interface TransferSource {
-  readonly kept: Shard;
-  readonly span: Span;
-}
-
-type HistoryPage = Exclude<QueryReplies['rows'], 'outdated'>;
+const THROTTLED_PASSES_FACTOR = 4;
 
 /**
  * Transfers keys, with their history, from source groups to new groups on any nodes. Splits and merges both start this
@@ -24,11 +25,17 @@ type HistoryPage = Exclude<QueryReplies['rows'], 'outdated'>;
  * Invariant: at most one group accepts writes to a key. The new groups open only after every source has handed off the
  * keys and finished every transaction that it had prepared on them.
  *
- * 1. `hold`: the sources pause compaction, and keep serving.
- * 2. `load`: copy the rows through the new groups' logs. Each pass copies what was written during the previous one.
- * 3. `cede`: each source hands off the keys and increments its epoch. Requests for these keys now wait.
- * 4. Once the sources' prepared transactions have finished, read the inherited state and copy the remaining rows.
- * 5. `open`: the new groups take the inherited state, and start serving.
+ * 1. Wait until all groups respond, and no source has a transaction in doubt. Waiting here costs the sources nothing.
+ * 2. `hold`: the sources pause compaction, and keep serving.
+ * 3. `load`: copy the rows through the new groups' logs (`copy.ts`). Steps 2 and 3 repeat, and each pass copies what
+ *    was written during the previous one. A pass first waits for the transactions that were prepared before it.
+ *    The sources slow their writers if necessary, so that the passes get shorter (`shard/write-throttle.ts`).
+ * 4. `cede`: each source hands off the keys and increments its epoch. Requests for these keys now wait.
+ * 5. Once the sources' prepared transactions have finished, read the inherited state and copy the remaining rows.
+ * 6. `open`: the new groups take the inherited state, and start serving.
+ *
+ * A group that fails after step 1, or a transaction with one, blocks the transfer. The placer then cancels it
+ * (`placement/blocked-transfers.ts`), and the sources serve again (`release.ts`).
  *
  * The router on the node of the core's leader runs this task. Every step is idempotent, so after a crash the next
  * router starts again at step 1, and the new groups report how much they have loaded.
@@ -40,8 +47,6 @@ export abstract class TransferTask extends Task<unknown> {
   cursor: string = ROWS;
   /** Last revision that the current pass copies. */
   through = 0;
-  /** Pages read in the current pass. */
-  pages = 0;
   passes = 0;
   /** Null until the sources have handed off the keys and can no longer write them. */
   inherited: InheritedState | null = null;
@@ -55,48 +60,51 @@ export abstract class TransferTask extends Task<unknown> {
   /** Continues after the new groups have opened. */
   abstract onOpen(): Continuation<unknown>;
 
-  begin(_context: TaskContext): Continuation<unknown> {
+  /** A source that is still in the epoch of an earlier transfer would ignore `hold`, so it is released first. */
+  begin({ map: { releases = [] } }: TaskContext): Continuation<unknown> {
+    const pending = releases.filter(({ group }) => this.sources.some(({ kept }) => kept.group === group));
     return this.afterAll(
-      this.sources.map(({ kept }) => sendCommand(kept.group, { type: 'hold', kept })),
-      'onPass',
+      pending.map((shard) => sendCommand(shard.group, { type: 'release', shard })),
+      'awaitGroups',
     );
   }
 
-  onPass(_context: TaskContext, results: CommandResult[]): Continuation<unknown> {
-    [this.through, this.pages] = [Math.max(...results.map(revisionInResult)), 0];
+  awaitGroups(): Continuation<unknown> {
+    const shards = this.sources.filter(({ kept }) => kept.group !== CORE);
+    const effects: Effect<unknown>[] = [
+      ...shards.map(({ kept }) => subtask(new DrainTask(kept, 'noop'))),
+      ...this.targets.map(({ group }) => sendCommand(group, { type: 'noop' })),
+    ];
+    return this.afterAll(effects, 'beginPass');
+  }
+
+  beginPass(): Continuation<unknown> {
+    return this.afterAll(
+      this.sources.map(({ kept }) => subtask(new DrainTask(kept, 'hold'))),
+      'onHeld',
+    );
+  }
+
+  onHeld(_context: TaskContext, revisions: number[]): Continuation<unknown> {
     this.passes += 1;
-    return this.read();
+    return this.copy(Math.max(...revisions));
   }
 
-  private read(): Continuation<unknown> {
-    const queries = this.sources.map(({ kept, span }) =>
-      sendQuery(kept.group, { type: 'rows', epoch: null, span, from: this.cursor, revision: this.through, writes: 0 }),
-    );
-    return this.afterAll(queries, 'onRows');
+  private copy(through: number): Continuation<unknown> {
+    this.through = through;
+    return this.after(subtask(new CopyTask(this.sources, this.targets, this.cursor, through)), 'onCopied');
   }
 
-  onRows({ limits }: TaskContext, pages: QueryReplies['rows'][]): Continuation<unknown> {
-    // This query skips the epoch check, so only a faulty peer would reply `outdated`.
-    if (!pages.every((page) => page !== 'outdated')) return this.after(PAUSE, 'begin');
-    this.pages += 1;
-    const page = interleave(pages, limits);
-    const keyed = page.rows.map((entry) => ({ entry, key: decodeRowKey(entry[1]) }));
-    const loads = this.targets.map((target) => {
-      const rows: Page = keyed.filter(({ key }) => owns(target, key)).map(({ entry }) => entry);
-      return sendCommand(target.group, { type: 'load', from: this.cursor, to: page.to, rows });
-    });
-    return this.afterAll(loads, 'onLoaded');
-  }
-
-  onLoaded(context: TaskContext, results: CommandResult[]): Continuation<unknown> {
-    this.cursor = lowest(results.map((result) => (result.type === 'loaded' ? result.below : ROWS)));
-    if (this.cursor === MAX_KEY) return this.onOpen(); // a previous run of this task has already opened the new groups
-    if (this.cursor < rowKey(this.through + 1, 0)) return this.read();
+  onCopied({ limits, clusterFormat }: TaskContext, { cursor, pagesRead }: CopyResult): Continuation<unknown> {
+    this.cursor = cursor;
+    if (cursor === MAX_KEY) return this.onOpen(); // a previous run of this task has already opened the new groups
     if (this.inherited !== null) return this.open(this.inherited);
-    // Hand off the keys once a copy pass fits in one page. After `splitPassesMax` passes, hand them off anyway: writes
-    // to these keys then wait until the remaining rows are copied.
-    const isCaughtUp = (this.pages === 1 && this.passes > 1) || this.passes >= context.limits.splitPassesMax;
-    if (!isCaughtUp) return this.begin(context);
+    // Hand off the keys once a copy pass fits in one page. After too many passes, hand them off anyway: writes to these
+    // keys then wait until the remaining rows are copied. The core's writers cannot be slowed.
+    const isThrottled = clusterFormat >= THROTTLE_FORMAT && this.sources.every(({ kept }) => kept.group !== CORE);
+    const passesMax = limits.splitPassesMax * (isThrottled ? THROTTLED_PASSES_FACTOR : 1);
+    const isCaughtUp = (pagesRead <= 1 && this.passes > 1) || this.passes >= passesMax;
+    if (!isCaughtUp) return this.beginPass();
     return this.afterAll(
       this.sources.map(({ kept }) => sendCommand(kept.group, { type: 'cede', kept })),
       'onHandedOff',
@@ -113,8 +121,7 @@ export abstract class TransferTask extends Task<unknown> {
 
   onInheritedStates({ limits }: TaskContext, states: InheritedState[]): Continuation<unknown> {
     this.inherited = states.reduce((a, b) => combineInheritedStates(a, b, limits));
-    this.through = this.inherited.through;
-    return this.read();
+    return this.copy(this.inherited.through);
   }
 
   private open(inherited: InheritedState): Continuation<unknown> {
@@ -130,16 +137,37 @@ export abstract class TransferTask extends Task<unknown> {
 }
 
 /**
- * Combines one page of each source into a single page in revision order, because a new group can only append rows. The
- * result ends no later than the shortest page. The rows beyond that are read again.
+ * Logs a command in a source, and waits for the transactions that were prepared before it. The source keeps accepting
+ * new ones, and those cannot prolong the wait. Returns a revision, at least the command's, through which rows can be read.
  */
-function interleave(pages: readonly HistoryPage[], limits: ShardingLimits): Pick<HistoryPage, 'rows' | 'to'> {
-  const end = lowest(pages.map(({ to }) => to));
-  const complete = pages.flatMap(({ rows }) => rows.filter(([at]) => at < end)).sort(([a], [b]) => (a < b ? -1 : 1));
-  const rows = takePage(complete, limits.pageRowsMax, limits.historyPageBytesMax);
-  return { rows, to: complete[rows.length]?.[0] ?? end };
-}
+class DrainTask extends Task<number> {
+  readonly kept: Shard;
+  readonly type: 'noop' | 'hold';
+  revision = 0;
 
-function lowest(rowKeys: readonly string[]): string {
-  return rowKeys.reduce((a, b) => ascending(a, b)[0]);
+  constructor(kept: Shard, type: 'noop' | 'hold') {
+    super();
+    this.kept = kept;
+    this.type = type;
+  }
+
+  begin(): Continuation<number> {
+    const { type, kept } = this;
+    return this.after(sendCommand(kept.group, type === 'hold' ? { type, kept } : { type }), 'onLogged');
+  }
+
+  onLogged(_context: TaskContext, result: CommandResult): Continuation<number> {
+    this.revision = revisionInResult(result);
+    return this.kept.group === CORE ? done(this.revision) : this.poll(); // the core prepares no transactions
+  }
+
+  poll(): Continuation<number> {
+    const { group, epoch } = this.kept;
+    return this.after(sendQuery(group, { type: 'watermark', epoch: epoch - 1 }), 'onWatermark');
+  }
+
+  onWatermark(context: TaskContext, watermark: QueryReplies['watermark']): Continuation<number> {
+    if (watermark === 'outdated') return done(this.revision); // the source has already handed off its keys
+    return watermark >= this.revision ? done(watermark) : this.after(this.backOff(context), 'poll');
+  }
 }

@@ -1,0 +1,53 @@
+/** A router's side of the backpressure on groups that are being copied; see `shard/write-throttle.ts`. */
+import type { GroupId, Shard } from '../../api/shard.ts';
+import { rowCostBytes } from '../limits.ts';
+import { type StoreMap, THROTTLE_FORMAT } from '../map.ts';
+import type { QueryReplies } from '../messages.ts';
+import { type Continuation, done, sendQuery, Task, type TaskContext } from './task.ts';
+
+/** Returns the shards whose leaders must admit each write, because they are splitting, merging or moving. */
+export function findThrottled({ map, clusterFormat }: TaskContext, shards: readonly Shard[]): readonly Shard[] {
+  return clusterFormat < THROTTLE_FORMAT ? [] : shards.filter(({ group }) => isBeingCopied(map, group));
+}
+
+export function isBeingCopied({ splits, merges, groups }: StoreMap, group: GroupId): boolean {
+  return (
+    Boolean(groups.get(group)?.move) ||
+    splits.some(({ kept }) => kept.group === group) ||
+    merges?.some(({ left, right }) => left.group === group || right.group === group) === true
+  );
+}
+
+/** Pays for a write from the router's credit in each shard, or else waits for more. Returns false if the map is stale. */
+export class CreditTask extends Task<boolean> {
+  readonly requestBytes: number;
+  /** The shards that have yet to admit the write. */
+  shards: readonly Shard[];
+
+  constructor(shards: readonly Shard[], requestBytes: number) {
+    super();
+    this.shards = shards;
+    this.requestBytes = requestBytes;
+  }
+
+  begin({ credits, limits }: TaskContext): Continuation<boolean> {
+    const bytes = this.requestBytes + rowCostBytes(limits);
+    this.shards = this.shards.filter(({ group }) => {
+      const left = (credits.get(group) ?? 0) - bytes;
+      if (left >= 0) credits.set(group, left);
+      return left < 0;
+    });
+    return this.afterAll(
+      this.shards.map(({ group, epoch }) => sendQuery(group, { type: 'credit', epoch, bytes })),
+      'onReplies',
+    );
+  }
+
+  onReplies({ credits }: TaskContext, replies: QueryReplies['credit'][]): Continuation<boolean> {
+    for (const [index, { group }] of this.shards.entries()) {
+      const reply = replies[index];
+      if (typeof reply === 'number' && reply > 0) credits.set(group, reply);
+    }
+    return done(!replies.includes('outdated'));
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * Splits, merges and moves must end while writers saturate the disks and links. All sizes are 1/64 of their defaults,
+ * so the links stand for 64 MB/s and the values for 128 kB.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
+import { TRUSTED } from '../../machine/auth/principal.ts';
+import { put, range } from '../../machine/requests.ts';
+import { THROTTLE_FORMAT } from '../map.ts';
+import { PlacedCluster } from '../placement/placed.fixture.ts';
+
+const KIB = 1024;
+const LIMITS = {
+  ...{ historyPageBytesMax: 16 * KIB, pageBytesMax: 16 * KIB, batchBytesMax: 16 * KIB, pipelineBytesMax: 64 * KIB },
+  ...{ flushBytes: 128 * KIB, retainedBytes: 256 * KIB },
+};
+const VALUE = new Uint8Array(2 * KIB);
+const GROUP = 2;
+
+/** Writers that each send their next put as soon as the last one has ended. */
+class Load {
+  readonly store: PlacedCluster;
+  readonly outcomes = new Map<string, number>();
+  lastWriteAtMs = 0;
+  pauseMs = 0;
+  sent = 0;
+  running = 0;
+  isStopped = false;
+
+  constructor(bounds: string[], slowNode = '') {
+    const links = [{ to: slowNode, bytesPerSecond: 400 * KIB }];
+    const network = { fifo: true, bytesPerSecond: 1024 * KIB, links: slowNode === '' ? [] : links };
+    const options = { network, disk: { bytesPerSecond: 2048 * KIB }, paranoid: false };
+    this.store = new PlacedCluster(['a', 'b', 'c'], ['d'], options, LIMITS, THROTTLE_FORMAT);
+    this.store.growBy({ bounds, movesMax: 0 });
+    for (const group of this.store.map.groups.keys()) this.store.move(group, ['a', 'b', 'c']);
+  }
+
+  start(writers: number, timeoutMs = 5_000): void {
+    this.lastWriteAtMs = this.store.simulation.nowMs;
+    this.running += writers;
+    for (let writer = 0; writer < writers; writer += 1) this.write('abc'.charAt(writer % 3), timeoutMs);
+  }
+
+  private write(node: string, timeoutMs: number): void {
+    const { store } = this;
+    this.sent += 1;
+    const request = put(bytes(`${'gt'.charAt(this.sent % 2)}${this.sent}`), VALUE);
+    store.onOutcome(store.begin({ type: 'request', request, principal: TRUSTED }, node, timeoutMs), (outcome) => {
+      const name = 'reason' in outcome ? outcome.reason : outcome.type;
+      this.outcomes.set(name, (this.outcomes.get(name) ?? 0) + 1);
+      if (name === 'answered') {
+        this.pauseMs = Math.max(this.pauseMs, store.simulation.nowMs - this.lastWriteAtMs);
+        this.lastWriteAtMs = store.simulation.nowMs;
+      }
+      if (this.isStopped) this.running -= 1;
+      else this.write(node, timeoutMs);
+    });
+  }
+
+  endsWithin(ms: number, isDone: () => boolean): boolean {
+    const { simulation } = this.store;
+    return simulation.run({ until: isDone, untilMs: simulation.nowMs + ms }) === 'condition';
+  }
+
+  /** Stops the writers, and checks that the store has exactly the writes that it has acknowledged. */
+  finish(): string[] {
+    this.store.wait(200);
+    this.isStopped = true;
+    this.store.until(() => this.running === 0);
+    const response = this.store.call(range(bytes('a'), { end: bytes('z'), countOnly: true }));
+    assert.partialDeepStrictEqual(response, { count: this.outcomes.get('answered') });
+    return [...this.outcomes.keys()].sort();
+  }
+}
+
+const CHANGES = {
+  split: { bounds: [], request: { type: 'split', at: 'm' }, shards: 2 },
+  merge: { bounds: ['m'], request: { type: 'merge', at: 'm' }, shards: 1 },
+} as const;
+
+for (const [name, { bounds, request, shards }] of Object.entries(CHANGES)) {
+  test(`a ${name} ends under a saturating load, pauses writes for less than a second, and fails none`, () => {
+    const load = new Load([...bounds]);
+    load.start(48);
+    load.store.wait(500);
+    assert.equal(load.store.wish(request), null);
+    assert(load.endsWithin(10_000, () => load.store.map.shards.length === shards));
+    assert.deepEqual(load.finish(), ['answered']);
+    assert(load.pauseMs < 1_000, `writes paused for ${load.pauseMs} ms`);
+  });
+}
+
+test('under overload, the writes that a split cannot admit in time are refused and not executed', () => {
+  const load = new Load([]);
+  load.start(8);
+  load.store.wait(2_000);
+  assert.equal(load.store.wish({ type: 'split', at: 'm' }), null);
+  load.store.until(() => load.store.replica('a', GROUP)?.machine.splitState.phase === 'held');
+  load.store.wait(50);
+  load.start(300, 1_000);
+  load.store.wait(1_000);
+  assert.deepEqual(load.finish(), ['answered', 'overloaded']);
+});
+
+test('a new replica catches up although its link is slower than the writers', () => {
+  const load = new Load([], 'd');
+  load.start(48);
+  load.store.wait(1_000);
+  load.store.beginMove(GROUP, ['a', 'b', 'd']);
+  assert(load.endsWithin(15_000, () => load.store.isAt(GROUP, ['a', 'b', 'd'])));
+  assert.deepEqual(load.finish(), ['answered']);
+  assert(load.pauseMs < 1_000, `writes paused for ${load.pauseMs} ms`);
+});
