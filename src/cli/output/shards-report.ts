@@ -11,6 +11,7 @@ import {
   replicaColumns,
   sumGroupStats,
 } from '../../store/server/describe-shards.ts';
+import { findFullGroups } from '../../store/sharding/placement/disk-budget.ts';
 import type { NodeView, Overview } from '../../store/sharding/placement/messages.ts';
 import { DEFAULT_MERGE_AFTER_MS, type Settings } from '../../store/sharding/placement/settings.ts';
 import { columns, counted } from './columns.ts';
@@ -56,6 +57,7 @@ export function describeSettings({
 function groupTable(overview: Overview): string {
   const groups = groupsInOrder(overview);
   const { headers: heads, cellsFor } = replicaColumns(overview);
+  const full = new Set(findFullGroups(overview).map(({ group }) => group));
   const sizes = bars(
     groups.map(({ bytes }) => bytes),
     formatBytes,
@@ -73,7 +75,7 @@ function groupTable(overview: Overview): string {
       one.keys,
       sizes[at] ?? '',
       loads[at] ?? '',
-      one.leader === null ? 'no leader' : '',
+      one.leader === null ? 'no leader' : full.has(one.group) ? 'no space' : '',
     ]),
   ]);
 }
@@ -87,19 +89,34 @@ function bars(values: readonly number[], format: (value: number) => string): str
 }
 
 function nodeTable({ nodes, groups }: Overview): string {
+  const hasDisks = nodes.some(({ disk }) => disk !== undefined);
   const rows = nodes
     .toSorted((a, b) => (a.node < b.node ? -1 : 1))
     .map((view) => {
       const held = groups.filter(({ replicas }) => replicas.includes(view.node));
       const led = held.filter(({ leader }) => leader === view.node);
       const bytes = held.reduce((sum, one) => sum + one.bytes, 0);
-      return [view.node, view.domain, view.core, held.length, led.length, formatBytes(bytes), stateOf(view)];
+      const free = view.disk === undefined ? '?' : formatBytes(view.disk.freeBytes);
+      return [
+        view.node,
+        view.domain,
+        view.core,
+        held.length,
+        led.length,
+        formatBytes(bytes),
+        ...(hasDisks ? [free] : []),
+        stateOf(view),
+      ];
     });
-  return columns([['NODE', 'DOMAIN', 'CORE', 'REPLICAS', 'LEADS', 'SIZE', 'STATE'], ...rows]);
+  return columns([
+    ['NODE', 'DOMAIN', 'CORE', 'REPLICAS', 'LEADS', 'SIZE', ...(hasDisks ? ['FREE'] : []), 'STATE'],
+    ...rows,
+  ]);
 }
 
-function stateOf({ health, isDraining, isClosed }: NodeView): string {
-  return `${health}${isDraining ? ', draining' : isClosed && health === 'live' ? ', accepts no new replicas' : ''}`;
+function stateOf({ health, isDraining, isClosed, isLowOnSpace }: NodeView): string {
+  const closed = isLowOnSpace ? ', low on disk space' : ', accepts no new replicas';
+  return `${health}${isDraining ? ', draining' : isClosed && health === 'live' ? closed : ''}`;
 }
 
 /** Converts an overview for `--json`. Keys appear as text and as base64, and the end of the last range is null. */
@@ -120,7 +137,7 @@ export function overviewToJson(overview: Overview): object {
   };
 }
 
-function shardToJson({ from, to, ...rest }: Shard): object {
+export function shardToJson({ from, to, ...rest }: Shard): object {
   const as = (encoding: BufferEncoding, key: string) =>
     key === MAX_KEY ? null : Buffer.from(key, 'latin1').toString(encoding);
   return {

@@ -10,6 +10,8 @@ export interface DurableStorage extends Storage {
 export interface StorageEngine {
   /** The database file, for error messages. */
   readonly file?: string;
+  /** Free space inside the files, which new data uses before the files grow. */
+  readonly reusableBytes?: number;
   /** Returns the storage with this name, creating it if needed. Repeated calls return the same object. */
   storage(name: string): DurableStorage;
   /** Lists non-empty storages. Must include at least the numbered storages of child processes. */

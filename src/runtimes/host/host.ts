@@ -298,6 +298,11 @@ export class Host {
     this.#updateIdentity('the data format', (directory) => directory.upgrade(format));
   }
 
+  /** Free space inside the storage files. @internal */
+  get reusableBytes(): number {
+    return this.#storage.reusableBytes;
+  }
+
   /** Returns the free space inside the storage files to the file system. Flushes wait until this is done. */
   reclaim(): Promise<void> {
     return this.#storage.reclaim();

@@ -15,6 +15,10 @@ export class LazyEngine {
     return this.#engine?.file;
   }
 
+  get reusableBytes(): number {
+    return this.#engine?.reusableBytes ?? 0;
+  }
+
   storage(name: string): DurableStorage {
     let storage = this.#storages.get(name);
     if (storage === undefined) {

@@ -5,6 +5,7 @@ import {
   describeCorruption,
   describeExpiry,
   describeHistory,
+  describeUnwritable,
   expiresSoon,
   isQuarantinedMember,
   RENEWAL_ADVICE,
@@ -141,14 +142,24 @@ export function* checkGroups(statuses: readonly StoreStatus[], suggest: Suggesti
     const remedy = `Wait for it. If it was interrupted, run: ${suggest.client('recover')}`;
     yield problem('recovering', 'a disaster recovery has not finished: replicas are not repaired', remedy);
   }
+  const full = describeFullGroups(statuses);
+  if (full !== undefined) {
+    const remedy = `Replicas move to nodes with room, if there are any. To see the free space: ${suggest.client('shards')}\nOtherwise add a node, free up disk space, or delete keys and compact.`;
+    yield problem('noSpace', `writes are rejected in ${full}`, remedy);
+  }
   const status = statuses.find(({ leaderlessGroups }) => leaderlessGroups);
   if (status === undefined) return;
+  const which = describeUnwritable(status, 'leader');
   yield problem(
     'leaderlessGroups',
-    `no leader in ${status.leaderlessGroups} of ${status.groups} groups: their keys are unavailable`,
+    `no leader in ${status.leaderlessGroups} of ${status.groups} groups: their keys are unavailable${which === null ? '' : `: ${which}`}`,
     `Restart the nodes that hold their replicas. To see which: ${suggest.client('shards')}\n` +
       `If they are permanently lost, see: ${suggest.help('recover')}`,
   );
+}
+
+function describeFullGroups(statuses: readonly StoreStatus[]): string | undefined {
+  return statuses.flatMap((status) => describeUnwritable(status, 'space') ?? [])[0];
 }
 
 function* checkReplicaCounts(
@@ -179,7 +190,7 @@ function* checkQuota(statuses: readonly StoreStatus[], suggest: Suggestions): Ge
   const used = Math.max(
     ...statuses.map(({ storageBytesInUse, quotaBytes }) => (quotaBytes ? storageBytesInUse / quotaBytes : 0)),
   );
-  if (statuses.some(({ isFull }) => isFull)) {
+  if (statuses.some(({ isFull }) => isFull) && (used >= 1 || describeFullGroups(statuses) === undefined)) {
     const remedy = `Free up disk space or delete keys. Then run:\n${compact}\n${suggest.client('alarm disarm')}`;
     yield problem('noSpace', 'writes are rejected: the disks are full, or the quota is reached', remedy);
   } else if (used > QUOTA_SHARE_MAX) {

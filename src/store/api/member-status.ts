@@ -22,8 +22,8 @@ export interface MemberStatus {
   /** Oldest readable revision, or -1 before the first compaction. Available only from `open()`. */
   readonly compactRevision?: number;
   /**
-   * True if a NOSPACE alarm is raised or no quorum has free disk space. Writes that need more space then fail with
-   * `noSpace`.
+   * True if a NOSPACE alarm is raised or no quorum has free disk space, in a sharded store for any one group. Writes that
+   * need more space then fail with `noSpace`.
    */
   readonly isFull: boolean;
   /** Ids of the members that have raised a NOSPACE alarm. Available only from `open()`. */
@@ -56,6 +56,15 @@ export interface MemberStatus {
    */
   readonly groups?: number;
   readonly leaderlessGroups?: number;
+  /**
+   * The groups that cannot take a write. Absent if there are none. If `isFull`, then `nodes` are low on disk space.
+   * Otherwise the group has no leader, and `nodes` are those of its replicas that do not respond.
+   */
+  readonly unwritableGroups?: readonly {
+    readonly group: number;
+    readonly isFull: boolean;
+    readonly nodes: readonly string[];
+  }[];
   /**
    * Number of groups that have fewer replicas than `replicationFactor`, and are not gaining them. Both fields are
    * present only if there are such groups.

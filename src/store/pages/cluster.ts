@@ -10,6 +10,7 @@ import {
   describeExpiry,
   describeHistory,
   describeRetention,
+  describeUnwritable,
   expiresSoon,
   expiryDate,
   isQuarantinedMember,
@@ -91,6 +92,12 @@ function summarize({ status, monitor }: Cluster): { headline: string; advice: Ht
     return {
       headline: `No leader in ${leaderlessGroups} of ${groups} groups`,
       advice: html`The keys of these groups are unavailable until a majority of their replicas are running and can reach each other.`,
+    };
+  const full = describeUnwritable(status, 'space');
+  if (full !== null)
+    return {
+      headline: 'Some groups are out of disk space',
+      advice: html`Writes are rejected in ${full}. Replicas move to nodes with room, if there are any. Otherwise add a node, or free disk space.`,
     };
   if (isFull)
     return {

@@ -289,6 +289,7 @@ test('status reports the member as etcd does its own', async (t) => {
     replicationFactor: 0,
     isRecovering: false,
     corruptReplicas: [],
+    unwritableGroups: [],
     isRestoring: false,
     storageBytesMax: storageBytes + 1_000,
     hasNoQuota: true,

@@ -36,6 +36,8 @@ export interface MemberNode {
 
   /** Gives access to snapshots of a process's flushed storage. */
   pinsOf(process: string): StoragePins;
+  /** Free space inside the storage files. Absent in a simulation. */
+  readonly reusableBytes?: number;
   /** Returns the free space inside the storage files to the file system. */
   reclaim(): Promise<void>;
   /**

@@ -46,6 +46,15 @@ test('status says what is wrong, with whom, and what to do', () => {
   assert.match(described({ storageBytes: 1e9 }, {}), /^note: the files of a .*note: 2 voters/s);
 });
 
+test('status names the shards that cannot take a write, and the nodes that cause it', () => {
+  const groups = (isFull, length) => Array.from({ length }, (_, at) => ({ group: 3 + at, isFull, nodes: ['d', 'e'] }));
+  const full = described({}, { groups: 9, isFull: true, unwritableGroups: groups(true, 7) }, {});
+  assert.match(full, /^problem: writes are rejected in group 3 \(d, e low on disk space\), group 4 .* and 2 more/);
+  assert.doesNotMatch(full, /quota/);
+  const down = { groups: 9, leaderlessGroups: 1, unwritableGroups: groups(false, 1) };
+  assert.match(described(down, {}, {}), /no leader in 1 of 9 groups.*group 3 \(d, e not responding\)/);
+});
+
 test('status reports under-replicated groups, as a problem if the nodes could hold more replicas', () => {
   const sharded = { groups: 3, underReplicatedGroups: 1, replicationFactor: 3 };
   assert.match(described(sharded, {}, {}), /^problem: fewer than 3 replicas in 1 of 3 groups.*shards set --moves 8/s);

@@ -17,7 +17,7 @@ export const status: Command = {
   flags: ENDPOINT_FLAGS,
   notes: `
 Queries the endpoints and every other member that they know. Exits with 1 if a member is unreachable, has no
-leader or lags behind, if replicas differ, if a certificate has expired, or if the store is rejecting writes.
+leader or lags behind, if replicas differ, if a certificate has expired, or if any shard rejects writes.
 
 Example:
 
@@ -31,7 +31,7 @@ Example:
     const findings = checkCluster(members, new SuggestedCommands(given));
     const healthy = isHealthy(findings);
     const margin = isSharded(members)
-      ? 'every group has a leader (the roles above refer to the core group)'
+      ? 'every group has a leader and disk space (the roles above refer to the core group)'
       : `the cluster tolerates ${counted(failuresTolerated(members), 'failure')}`;
     const verdict = healthy ? `healthy: all members are reachable, and ${margin}\n` : '';
     const text = `${table(members)}\n${verdict}${describeFindings(findings)}`;

@@ -25,6 +25,7 @@ interface DatabaseStats {
   readonly treeLeafPageCount: number;
   readonly overflowPages: number;
   readonly lastPageNumber: number;
+  readonly pageSize: number;
 }
 
 /** Returns the path of the current environment, and deletes older or unfinished ones left by a crash. */
@@ -48,18 +49,21 @@ function namesOfCopies(directory: string): string[] {
   return existsSync(directory) ? readdirSync(directory).filter((name) => /^\d+(\.|$)/.test(name)) : [];
 }
 
-export function isMostlyFree(
+/** Returns the size of the file's free pages, and whether they are most of a file that is worth compacting. */
+export function measureFreePages(
   root: RootDatabase<Buffer, string>,
   databases: readonly Database<Buffer, string>[],
-): boolean {
+): { readonly bytes: number; readonly isMostlyFree: boolean } {
   root.resetReadTxn(); // otherwise the statistics may predate the last commit
-  const { lastPageNumber } = root.getStats() as DatabaseStats;
-  if (lastPageNumber < PAGES_MIN) return false;
+  const { lastPageNumber, pageSize } = root.getStats() as DatabaseStats;
   const used = databases.reduce((sum, database) => {
     const { treeBranchPageCount, treeLeafPageCount, overflowPages } = database.getStats() as DatabaseStats;
     return sum + treeBranchPageCount + treeLeafPageCount + overflowPages;
   }, 0);
-  return used < lastPageNumber * USED_SHARE_MAX;
+  return {
+    bytes: Math.max(0, lastPageNumber - used) * pageSize,
+    isMostlyFree: lastPageNumber >= PAGES_MIN && used < lastPageNumber * USED_SHARE_MAX,
+  };
 }
 
 /**

@@ -7,7 +7,13 @@ import type { StorageEngine } from '../durable-storage.ts';
 import { loadLmdb } from '../installation.ts';
 import { realSleep } from '../time.ts';
 import { checkLockFile, DAMAGE_REMEDY, findDataFileFault } from './check.ts';
-import { copyCompacted, currentEnvironment, isMostlyFree, removeEnvironment, syncDirectoryNow } from './compaction.ts';
+import {
+  copyCompacted,
+  currentEnvironment,
+  measureFreePages,
+  removeEnvironment,
+  syncDirectoryNow,
+} from './compaction.ts';
 import { dataFileOf, lockFileOf, openEnvironment, PREFIX_BYTES, SHARED, storageDatabaseName } from './environment.ts';
 import { consumeStamp, writeStamp } from './stamp.ts';
 import { LmdbStorage } from './storage.ts';
@@ -62,6 +68,7 @@ export class LmdbEngine implements StorageEngine {
   #lastShared: Promise<void> = Promise.resolve();
   #compaction: Promise<void> = Promise.resolve();
   #reclaims = 0;
+  #reusableBytes = 0;
   #isClosing = false;
   #hasFailedWrite = false;
 
@@ -93,6 +100,11 @@ export class LmdbEngine implements StorageEngine {
 
   get file(): string {
     return dataFileOf(this.#environment);
+  }
+
+  /** As measured after the last flush. */
+  get reusableBytes(): number {
+    return this.#reusableBytes;
   }
 
   storage(name: string): LmdbStorage {
@@ -159,8 +171,9 @@ export class LmdbEngine implements StorageEngine {
     } finally {
       this.#flushes.delete(flush);
     }
-    if (this.#flushes.size > 0 || this.#reclaims > 0) return;
-    if (!isMostlyFree(this.#root, [...this.#databases.values()]) || this.#isPinned) return;
+    const { bytes, isMostlyFree } = measureFreePages(this.#root, [...this.#databases.values()]);
+    this.#reusableBytes = bytes;
+    if (!isMostlyFree || this.#flushes.size > 0 || this.#reclaims > 0 || this.#isPinned) return;
     this.#compaction = this.#compact().catch(() => undefined); // on failure the old environment stays in use, and a later flush retries
   }
 
@@ -197,6 +210,7 @@ export class LmdbEngine implements StorageEngine {
     this.#root = openAsReader(copy);
     this.#writer = new LmdbWriter(copy, this.#onFull);
     this.#environment = copy;
+    this.#reusableBytes = 0;
     for (const name of this.#databases.keys()) this.#databases.set(name, openDatabase(this.#root, name));
     for (const [name, storage] of this.#storages) storage.moveTo(this.#database(name), this.file);
     await writer.close();

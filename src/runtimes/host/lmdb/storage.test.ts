@@ -315,10 +315,12 @@ test('who asks gets back what is free, however little, and flushes that come mea
   for (let index = 0; index < 10; index += 1) storage.delete(`${index}`);
   await storage.flush();
   const before = await bytesIn(directory);
+  assert.ok(engine.reusableBytes > 900_000 && engine.reusableBytes < 2_000_000, `${engine.reusableBytes} are free`);
   const reclaimed = engine.reclaim();
   storage.set('later', bytes(1));
   await Promise.all([reclaimed, storage.flush()]);
   assert.ok((await bytesIn(directory)) < before - 900_000, `${await bytesIn(directory)} bytes are left of ${before}`);
+  assert.ok(engine.reusableBytes < 500_000, `${engine.reusableBytes} are free`);
   await engine.close();
   const again = LmdbEngine.open(directory);
   assert.equal([...again.storage('kv').entries('', MAX_KEY)].length, 31);

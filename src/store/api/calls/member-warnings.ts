@@ -3,6 +3,7 @@ import { DAY_MS, formatDuration, SECOND_MS } from '../../../kernel/duration.ts';
 import type { CertificateExpiry, MemberStatus, RetentionPolicy } from '../member-status.ts';
 
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
+const LISTED_GROUPS_MAX = 5;
 const CERTIFICATE_NAMES = { client: 'client certificate', peer: 'peer certificate', ca: 'CA certificate' } as const;
 
 export function describeHistory({
@@ -11,6 +12,18 @@ export function describeHistory({
 }: Pick<MemberStatus, 'historyBytes' | 'storageBytesInUse'>): string {
   const percent = Math.floor((100 * historyBytes) / Math.max(1, historyBytes, storageBytesInUse));
   return `history is most of the store: old revisions take about ${Math.round(historyBytes / 1e6)} MB (${percent}%)`;
+}
+
+/** Names the groups that lack a leader or disk space, each with the nodes that cause it. Returns null if there are none. */
+export function describeUnwritable({ unwritableGroups = [] }: MemberStatus, lack: 'leader' | 'space'): string | null {
+  const groups = unwritableGroups.filter(({ isFull }) => isFull === (lack === 'space'));
+  if (groups.length === 0) return null;
+  const cause = lack === 'space' ? 'low on disk space' : 'not responding';
+  const listed = groups
+    .slice(0, LISTED_GROUPS_MAX)
+    .map(({ group, nodes }) => `group ${group}${nodes.length === 0 ? '' : ` (${nodes.join(', ')} ${cause})`}`);
+  const more = groups.length - listed.length;
+  return `${listed.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;
 }
 
 export function describeRetention(policy: RetentionPolicy): string {

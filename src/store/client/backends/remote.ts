@@ -410,6 +410,7 @@ function storeStatus(status: StatusResponse, list: MemberListResponse): StoreSta
     ...(status.groups > 0 && { groups: status.groups, leaderlessGroups: status.leaderlessGroups }),
     ...(underReplicatedGroups > 0 && { underReplicatedGroups, replicationFactor }),
     ...(status.corruptReplicas.length > 0 && { corruptReplicas: status.corruptReplicas }),
+    ...(status.unwritableGroups.length > 0 && { unwritableGroups: status.unwritableGroups }),
     ...(status.isRestoring && { isRestoring: true }),
     ...(status.isRecovering && { isRecovering: true }),
     quotaBytes: status.hasNoQuota ? 0 : status.storageBytesMax,

@@ -39,6 +39,8 @@ const ENOUGH_SPACE = { level: 'info', event: 'diskHasRoom' } as const;
 export interface DiskSpaceOptions {
   /** Size of the log that is not flushed yet. The space that its flush will need does not count as free. */
   readonly unflushedBytes: () => number;
+  /** Free space inside the storage file, such as a deleted replica leaves. It can take new replicas. */
+  readonly reusableBytes: () => number;
   /** Called after every poll of the disk, with the message that tells the member's replicas about the free space. */
   readonly onSpace: (space: Room) => void;
   readonly onLog: Log | undefined;
@@ -131,7 +133,7 @@ export class DiskSpaceMonitor {
   }
 
   #report(disk: StatsFs): void {
-    const { unflushedBytes, onSpace, onLog } = this.#options;
+    const { unflushedBytes, reusableBytes, onSpace, onLog } = this.#options;
     const { freeBytes, totalBytes } = spaceOf(disk);
     const leftBytes =
       freeBytes > AMPLE_BYTES ? freeBytes : Math.max(0, freeBytes - FLUSH_SPACE_PER_BYTE * unflushedBytes());
@@ -143,7 +145,9 @@ export class DiskSpaceMonitor {
     this.#isLow = isLow;
     this.#spareBytes = Math.max(0, leftBytes - reserveBytes);
     this.#reportedAtMs = performance.now();
-    this.#activity.ignore(() => onSpace({ type: 'room', isShort: isLow, flushBytesMax: leftBytes * FLUSH_SHARE_MAX }));
+    const usage = { freeBytes: this.#spareBytes + reusableBytes(), totalBytes };
+    const room = { type: 'room', isShort: isLow, flushBytesMax: leftBytes * FLUSH_SHARE_MAX, disk: usage } as const;
+    this.#activity.ignore(() => onSpace(room));
   }
 }
 

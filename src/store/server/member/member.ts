@@ -153,6 +153,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.diskSpace =
       disk?.monitorSpace({
         unflushedBytes: () => replicas.unflushedBytes,
+        reusableBytes: () => context.node.reusableBytes ?? 0,
         onSpace: (space) => replicas.broadcast(space),
         onLog: options.onLog,
       }) ?? null;

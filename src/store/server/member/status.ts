@@ -6,6 +6,7 @@ import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { CertificateExpiry, MemberDescription, MemberStatus } from '../../api/member-status.ts';
 import { activeCorruptAlarms } from '../../sharding/core/corrupt-alarms.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
+import { findFullGroups } from '../../sharding/placement/disk-budget.ts';
 import type { Overview } from '../../sharding/placement/messages.ts';
 import { findUnderReplicated } from '../../sharding/placement/under-replication.ts';
 import type { KeyspaceStats } from '../keyspace/keyspace.ts';
@@ -27,6 +28,7 @@ export function memberStatus(
   const { revision, compactRevision, bytes } = keyspace.stats();
   const { leader } = election;
   const { size: groups } = machine.state.map.groups;
+  const unwritableGroups = findUnwritable(keyspace);
   return {
     clusterId: BigInt(`0x0${membership.cluster || joins}`),
     memberId: memberId(membership.cluster, name),
@@ -43,7 +45,7 @@ export function memberStatus(
     appliedSlot: learner.chosen,
     revision,
     compactRevision,
-    isFull: replica.isFull || machine.alarms.length > 0,
+    isFull: replica.isFull || machine.alarms.length > 0 || unwritableGroups.some(({ isFull }) => isFull),
     alarms: machine.alarms,
     ...describeCorruptAlarms(replica),
     quotaBytes,
@@ -57,6 +59,7 @@ export function memberStatus(
     sessionBytes: learner.sessions.bytes,
     answerBytes: responseBytes,
     ...(groups > 0 && { groups, leaderlessGroups: keyspace.leaderless.size }),
+    ...(unwritableGroups.length > 0 && { unwritableGroups }),
     ...describeUnderReplication(keyspace.overview),
     ...(machine.state.restore !== undefined && { isRestoring: true }),
     ...(machine.state.recovery !== undefined && { isRecovering: true }),
@@ -91,6 +94,21 @@ function describeCorruptAlarms({ machine, learner }: CoreReplica): Pick<MemberSt
   const alarms = activeCorruptAlarms(machine.corruptAlarms, learner.membership);
   if (alarms.length === 0) return {};
   return { corruptReplicas: alarms.map(({ node, group, isQuarantined }) => ({ member: node, group, isQuarantined })) };
+}
+
+function findUnwritable({ overview, leaderless }: KeyspaceStats): NonNullable<MemberStatus['unwritableGroups']> {
+  if (overview === null) return [];
+  const silent = overview.nodes.filter(({ health }) => health !== 'live').map(({ node }) => node);
+  return [
+    ...overview.groups
+      .filter(({ group }) => leaderless.has(group))
+      .map(({ group, replicas }) => ({
+        group,
+        isFull: false,
+        nodes: silent.filter((node) => replicas.includes(node)),
+      })),
+    ...findFullGroups(overview).map((full) => ({ ...full, isFull: true })),
+  ];
 }
 
 function describeUnderReplication(

@@ -9,6 +9,7 @@ import { maintenanceService } from '../../api/maintenance_pb.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import { status } from '../../api/status-codes.ts';
 import { watchService } from '../../api/watch_pb.ts';
+import { findFullGroups } from '../../sharding/placement/disk-budget.ts';
 import type { CallCounts } from '../services/call-counts.ts';
 import { ETCD_API_VERSION } from '../services/maintenance.ts';
 import type { Monitor } from './monitor.ts';
@@ -162,6 +163,11 @@ function groupMetrics({ name }: MemberStatus, { sources: { stats, machine } }: M
       'coterie_groups_leaderless',
       'Number of groups without a leader. Their keys are unavailable.',
       stats.leaderless.size,
+    ],
+    [
+      'coterie_groups_full',
+      'Number of groups that reject writes, because no majority of their replicas has disk space.',
+      findFullGroups(stats.overview).length,
     ],
     [
       'coterie_groups_moving',

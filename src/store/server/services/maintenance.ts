@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { encode } from '../../../kernel/data/encode.ts';
 import { VERSION } from '../../../kernel/version.ts';
-import { CORRUPTION_ADVICE, isQuarantinedMember } from '../../api/calls/member-warnings.ts';
+import { CORRUPTION_ADVICE, describeUnwritable, isQuarantinedMember } from '../../api/calls/member-warnings.ts';
 import { PageSize, readPages } from '../../api/calls/pages.ts';
 import { RangeRequest, RangeResponse } from '../../api/kv_pb.ts';
 import {
@@ -121,6 +121,7 @@ async function handleAlarm(
   // Catch up, to see alarms changed through other members. A quarantined member cannot, but must still list its own.
   if (action !== 'get' || !isQuarantinedMember(member.status()))
     await member.call(range(EVERYTHING.key), { isForCore: true });
+  if (member.isSharded) await member.refresh();
   const status = member.status();
   if (action === 'get') return activeAlarms(status).filter((active) => alarm === 'all' || active.alarm === alarm);
   const authError = member.auth.authorize(principal, 'root');
@@ -183,6 +184,8 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
   const { groups = 0, leaderlessGroups = 0, isRestoring = false, isRecovering = false } = status;
   if (isRestoring) errors.push('coterie: a restore has not finished');
   if (leaderlessGroups > 0) errors.push(`coterie: no leader in ${leaderlessGroups} of ${groups} groups`);
+  const full = describeUnwritable(status, 'space');
+  if (full !== null) errors.push(`coterie: writes are rejected in ${full}`);
   const { certificates = [], keepHistory } = status;
   const expiryOf = (wanted: CertificateExpiry['kind']): number =>
     certificates.find(({ kind }) => kind === wanted)?.expiresAtMs ?? 0;
@@ -199,6 +202,7 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
     isRestoring,
     isRecovering,
     corruptReplicas: status.corruptReplicas ?? [],
+    unwritableGroups: status.unwritableGroups ?? [],
     underReplicatedGroups: status.underReplicatedGroups ?? 0,
     replicationFactor: status.replicationFactor ?? 0,
     // etcd always has a quota, and tools divide by it.

@@ -44,7 +44,7 @@ export class MergePlanner {
       this.sinceMs.set(right.from, sinceMs);
       if (nowMs - sinceMs < mergeAfterMs || layout.isOutage) continue;
       if ((map.merges?.length ?? 0) + changes.length >= movesMax || !pair.every(isReady)) continue;
-      const replicas = layout.placeNewGroup();
+      const replicas = layout.placeNewGroup(sum('bytes'));
       if (!hasEnoughVoters(replicas, view)) continue;
       changes.push({ type: 'merge', left, right, replicas, isAutomatic: true });
       taken.add(left.group).add(right.group);

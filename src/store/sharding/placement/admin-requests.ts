@@ -1,9 +1,11 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
+import { formatBytes } from '../../../kernel/size.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { groupsInMerge, isRetired, isSplittingOrMerging, lastGroup, type StoreMap, shardsForSpan } from '../map.ts';
 import type { MapChange } from '../messages.ts';
 import { singleKeySpan } from '../txn/read-write-set.ts';
+import { diskBytesFor } from './disk-budget.ts';
 import { type ClusterView, Layout, targetReplicas, without } from './layout.ts';
 import type { AdminRequest, NodeView } from './messages.ts';
 import { checkSettings, type Settings } from './settings.ts';
@@ -62,7 +64,7 @@ function onSplit(at: string, map: StoreMap, view: ClusterView): AdminReply {
   if (shard.from === at || split?.kept.to === at)
     return map.mergeable?.includes(at) ? { type: 'amend', version: map.version, pinned: at } : GRANTED;
   if (isSplittingOrMerging(map, shard.group)) return afterTransfers([shard.group], view);
-  const replicas = new Layout(view).placeNewGroup();
+  const replicas = new Layout(view).placeNewGroup(bytesIn(shard.group, view) / 2);
   return hasEnoughVoters(replicas, view) ? { type: 'split', shard, at, replicas } : tooFewNodes(replicas, view);
 }
 
@@ -89,7 +91,7 @@ function onMerge(at: string, map: StoreMap, view: ClusterView): AdminReply {
     return denied(
       `group ${down.group} has no quorum, so it cannot merge: start the nodes of its replicas (${down.replicas.join(', ')}) first`,
     );
-  const replicas = layout.placeNewGroup();
+  const replicas = layout.placeNewGroup(bytesIn(left.group, view) + bytesIn(right.group, view));
   return hasEnoughVoters(replicas, view)
     ? { type: 'merge', left, right, replicas, isAutomatic: false }
     : tooFewNodes(replicas, view);
@@ -124,6 +126,10 @@ function isBeingRemoved(boundary: string, { merges = [] }: StoreMap): boolean {
   return merges.some(({ right }) => right.from === boundary);
 }
 
+function bytesIn(group: GroupId, { groups }: ClusterView): number {
+  return groups.find((other) => other.group === group)?.bytes ?? 0;
+}
+
 function tooFewNodes(replicas: readonly NodeId[], view: ClusterView): AdminReply {
   return denied(
     `too few nodes can host the new group (${replicas.length} available for ${view.settings.replicas} replicas): start the nodes that are down, or free disk space on them`,
@@ -150,6 +156,12 @@ function onMove({ group, to }: AdminRequest & { type: 'move' }, map: StoreMap, v
   if (unfit !== undefined)
     return denied(
       `${unfit} cannot host a replica because it ${describeUnavailable(layout.nodes.get(unfit))}: choose another node`,
+    );
+  const bytes = bytesIn(group, view);
+  const small = to.find((node) => !placement.replicas.includes(node) && !layout.disks.fits(node, bytes, 0));
+  if (small !== undefined)
+    return denied(
+      `${small} cannot host a replica of group ${group}, which needs ${formatBytes(diskBytesFor(bytes))} of disk space: ${small} has ${formatBytes(Math.max(0, layout.disks.availableBytes(small)))} available. Choose another node, or free some space`,
     );
   return { type: 'amend', version, moves: new Map([[group, { to, why: 'operator' }]]) };
 }

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../kernel/address.ts';
+import { DiskBudget, type Margins } from './disk-budget.ts';
 import type { GroupView, NodeView, Overview } from './messages.ts';
 import type { Settings } from './settings.ts';
 
@@ -23,11 +24,15 @@ export class Layout {
   readonly holders: ReadonlySet<NodeId>;
   /** Nodes that host a replica, are not reporting, and are not being drained. */
   readonly lost: readonly NodeId[];
+  readonly disks: DiskBudget;
   private readonly nodeWeights = new Map<NodeId, number>();
   /** Nodes that accept replicas, by failure domain, lightest first. */
   private readonly domains: Map<string, NodeId[]>;
 
-  constructor({ settings, nodes, groups }: ClusterView) {
+  /** @param freeing  nodes that have just lost a replica */
+  constructor(view: ClusterView, freeing: ReadonlySet<NodeId> = new Set()) {
+    const { settings, nodes, groups } = view;
+    this.disks = new DiskBudget(view, freeing);
     this.settings = settings;
     this.nodes = new Map(nodes.map((view) => [view.node, view]));
     this.holders = new Set(groups.flatMap(({ replicas }) => replicas));
@@ -43,7 +48,7 @@ export class Layout {
   }
 
   get lowestWeight(): number {
-    const lightest = this.bestCandidate([]);
+    const lightest = this.candidateWithRoom([], 0, 2);
     return lightest === undefined ? 0 : this.nodeWeight(lightest);
   }
 
@@ -63,9 +68,10 @@ export class Layout {
     }
   }
 
-  /** Chooses the nodes of a new group, and adds its weight to them. */
-  placeNewGroup(): readonly NodeId[] {
-    const initialVoters = this.fillUp([], this.settings.replicas);
+  /** Chooses the nodes of a new group, and adds its weight and its expected size to them. */
+  placeNewGroup(bytes = 0): readonly NodeId[] {
+    const initialVoters = this.fillUp([], this.settings.replicas, bytes);
+    this.disks.addMove([], initialVoters, bytes);
     this.addWeight(initialVoters, 1);
     return initialVoters;
   }
@@ -74,20 +80,25 @@ export class Layout {
    * Returns `nodes` extended with the best nodes for further replicas, until it has `count` nodes or no eligible node
    * is left.
    */
-  fillUp(nodes: readonly NodeId[], count: number): readonly NodeId[] {
-    const next = nodes.length < count ? this.bestCandidate(nodes) : undefined;
-    return next === undefined ? nodes : this.fillUp([...nodes, next], count);
+  fillUp(nodes: readonly NodeId[], count: number, bytes = 0): readonly NodeId[] {
+    const next = nodes.length < count ? this.bestCandidate(nodes, bytes) : undefined;
+    return next === undefined ? nodes : this.fillUp([...nodes, next], count, bytes);
+  }
+
+  /** Chooses a node for a replica that is needed. Takes one that the replica nearly fills only if there is no other. */
+  bestCandidate(others: readonly NodeId[], bytes: number): NodeId | undefined {
+    return this.candidateWithRoom(others, bytes, 1) ?? this.candidateWithRoom(others, bytes, 0);
   }
 
   /**
-   * Chooses a node for a new replica: the one whose failure domain overlaps least with those of `others`. Ties go to
-   * the node with the lowest weight.
+   * Chooses, among the nodes with room for a new replica, the one whose failure domain overlaps least with those of
+   * `others`. Ties go to the node with the lowest weight.
    */
-  bestCandidate(others: readonly NodeId[]): NodeId | undefined {
+  candidateWithRoom(others: readonly NodeId[], bytes: number, margins: Margins): NodeId | undefined {
     const taken = others.map((node) => this.domain(node));
     let [best, leastOverlap]: [NodeId | undefined, number] = [undefined, Number.POSITIVE_INFINITY];
     for (const [domain, nodes] of this.domains) {
-      const node = nodes.find((one) => !others.includes(one));
+      const node = nodes.find((one) => !others.includes(one) && this.disks.fits(one, bytes, margins));
       if (node === undefined) continue;
       const overlap = taken.reduce((sum, other) => sum + levelsShared(domain, other), 0);
       if ((overlap - leastOverlap || this.nodeWeight(node) - this.nodeWeight(best ?? node)) < 0)

@@ -28,8 +28,12 @@ const LOAD_SMOOTHING = 1 / 30;
 /** Splitting by load stops at this many groups per node. More groups would add no throughput. */
 const BUSY_GROUPS_PER_NODE = 8;
 
+const GROW_BLOCKED =
+  "sharding has not started, because too few nodes are running and have free disk space for twice the shards' size: start or add nodes, or free some space";
+
 type SplitChange = Extract<MapChange, { readonly type: 'split' }>;
-type LeaderReport = NonNullable<ReplicaStatus['lead']> & { readonly node: NodeId | null };
+/** `node` is the sender while it still leads, and null afterwards. */
+type LeaderReport = NonNullable<ReplicaStatus['lead']> & { readonly sender: NodeId; readonly node: NodeId | null };
 
 /**
  * Runs on the core's leader: collects the replica managers' reports, and changes the map as `policy.ts` decides. Its
@@ -58,6 +62,10 @@ export class Placer {
   /** Exponential moving average of each group's reported load. A burst is not worth copying a replica. */
   readonly averageLoads: Map<GroupId, number> = new Map();
   readonly changedAtMs: Map<GroupId, number> = new Map();
+  /** When each node last lost a replica through a move. */
+  readonly freedAtMs: Map<NodeId, number> = new Map();
+  /** Whether sharding waits, because the first shards fit on too few nodes. */
+  isGrowBlocked = false;
   readonly mergePlanner: MergePlanner = new MergePlanner();
   leaderTransfers: Map<GroupId, NodeId> = new Map();
   /** Start of the period, ending at `untilMs`, during which this leader has been running without a pause. */
@@ -78,7 +86,10 @@ export class Placer {
         version,
         ...clusterView,
         ...(retiredRevisions !== undefined && { retiredRevisions }),
-        obstacles: describeObstacles(clusterView),
+        obstacles: [
+          ...describeObstacles(clusterView),
+          ...(this.isGrowBlocked && map.groups.size === 0 ? [GROW_BLOCKED] : []),
+        ],
       };
     }
     const { request } = query;
@@ -117,8 +128,10 @@ export class Placer {
         map.groups.get(group),
         this.leaderTransfers.get(group),
       ];
-      if (lead !== null && lead.round >= (known?.round ?? 0)) {
-        this.leaderReports.set(group, { ...lead, node });
+      // A group that a disaster recovery has recreated may be at a lower round than its lost leader was.
+      const knownRound = known !== undefined && placement?.replicas.includes(known.sender) ? known.round : 0;
+      if (lead !== null && lead.round >= knownRound) {
+        this.leaderReports.set(group, { ...lead, sender: node, node });
         const average = this.averageLoads.get(group) ?? 0;
         this.averageLoads.set(group, average + LOAD_SMOOTHING * (lead.load - average));
       }
@@ -183,9 +196,18 @@ export class Placer {
     });
     const draining = new Set([...map.draining, ...replacedMembers(this.membership)]);
     const nodes = everyone(this.membership).map((node): NodeView => {
-      const { domain = node, isClosed = false } = this.reports.get(node)?.report ?? {};
+      const { domain = node, isClosed = false, isLowOnSpace, disk } = this.reports.get(node)?.report ?? {};
+      const space = { ...(isLowOnSpace !== undefined && { isLowOnSpace }), ...(disk !== undefined && { disk }) };
       const core = node === this.node ? 'leader' : this.membership.voters.includes(node) ? 'voter' : 'learner';
-      return { node, domain, health: this.healthOf(node, map, nowMs), core, isDraining: draining.has(node), isClosed };
+      return {
+        node,
+        domain,
+        health: this.healthOf(node, map, nowMs),
+        core,
+        isDraining: draining.has(node),
+        isClosed,
+        ...space,
+      };
     });
     const mayMerge = (this.membership.format ?? 0) >= MERGE_FORMAT;
     return {
@@ -215,20 +237,29 @@ export class Placer {
     const moved = [...map.groups]
       .filter(([group, one]) => this.isPlanDurable(group, this.planForMove(one)))
       .map(([group]) => group);
-    for (const group of moved) this.changedAtMs.set(group, nowMs);
+    for (const group of moved) {
+      this.changedAtMs.set(group, nowMs);
+      const { from = [], to = [] } = map.groups.get(group)?.move ?? {};
+      for (const node of from) if (!to.includes(node)) this.freedAtMs.set(node, nowMs);
+    }
     if (moved.length > 0) return [{ type: 'amend', version, moved }];
     if (map.settings === null) return [];
     const clusterView = this.clusterView(map, nowMs);
-    if (map.groups.size === 0) return planInitialShards(clusterView, versions);
+    if (map.groups.size === 0) {
+      const changes = planInitialShards(clusterView, versions);
+      this.isGrowBlocked = changes.length === 0;
+      return changes;
+    }
     return map.settings.movesMax === 0 ? [] : this.decide(map, clusterView, nowMs);
   }
 
   private decide(map: StoreMap, clusterView: ClusterView, nowMs: number): MapChange[] {
     const groups = clusterView.groups.map((one) => ({ ...one, load: this.averageLoads.get(one.group) ?? 0 }));
     const averaged = { ...clusterView, groups };
-    const layout = new Layout(averaged);
     const cooldownMs = COOLDOWN_REPORTS * clusterView.settings.reportMs;
     for (const [group, atMs] of this.changedAtMs) if (nowMs - atMs > cooldownMs) this.changedAtMs.delete(group);
+    for (const [node, atMs] of this.freedAtMs) if (nowMs - atMs > cooldownMs) this.freedAtMs.delete(node);
+    const layout = new Layout(averaged, new Set(this.freedAtMs.keys()));
     for (const node of this.reports.keys()) if (!layout.nodes.has(node)) this.reports.delete(node);
     for (const byGroup of [this.leaderReports, this.averageLoads])
       for (const group of byGroup.keys()) if (isRetired(map, group)) byGroup.delete(group);
@@ -252,7 +283,7 @@ export class Placer {
       if (splitPoint === null || splitPoint.epoch !== shard?.epoch || isSplittingOrMerging(map, group)) continue;
       if (bytes <= settings.splitBytes && groups.length >= BUSY_GROUPS_PER_NODE * nodes.length) continue;
       if (splits.length + changes.length >= settings.movesMax) break;
-      const replicas = layout.placeNewGroup();
+      const replicas = layout.placeNewGroup(bytes / 2);
       if (hasEnoughVoters(replicas, clusterView))
         changes.push({ type: 'split', shard, at: splitPoint.at, replicas, ...markAutomatic(clusterView) });
     }
@@ -274,7 +305,9 @@ function planInitialShards(view: ClusterView, versions: Versions): MapChange[] {
   const leaseReplicas = layout.placeNewGroup();
   if (!hasEnoughVoters(leaseReplicas, view)) return [];
   const bounds = partitions > 0 ? 'hashed' : given.length > 0 ? given : firstBounds(versions, splitBytes);
-  const shardReplicas = Array.from({ length: partitions || bounds.length + 1 }, () => layout.placeNewGroup());
+  const length = partitions || bounds.length + 1;
+  const shardReplicas = Array.from({ length }, () => layout.placeNewGroup(versions.bytes / length));
+  if (!shardReplicas.every((replicas) => hasEnoughVoters(replicas, view))) return [];
   const isChosen = partitions === 0 && given.length === 0;
   return [{ type: 'grow', bounds, replicas: [leaseReplicas, ...shardReplicas], ...(isChosen && markAutomatic(view)) }];
 }

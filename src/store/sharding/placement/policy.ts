@@ -6,9 +6,11 @@
 
 import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
+import { formatBytes } from '../../../kernel/size.ts';
 import type { MembershipChange } from '../../../replication/membership.ts';
 import { type GroupId, LEASES } from '../../api/shard.ts';
 import { groupsInMerge, type Move } from '../map.ts';
+import { diskBytesFor, findFullGroups, findFullVoters } from './disk-budget.ts';
 import { type ClusterView, Layout, targetReplicas, without } from './layout.ts';
 import type { GroupView } from './messages.ts';
 import { AUTOMATIC_MOVES_OFF, describeSkippedRepairs } from './under-replication.ts';
@@ -22,16 +24,18 @@ const MARGIN = 1.5;
 export type Moves = Map<GroupId, Omit<Move, 'from'>>;
 
 /**
- * Returns better nodes for a group that should have `count` replicas. Returns null if there is nothing to repair or no
- * node is available.
+ * Returns better nodes for a group that should have `count` replicas of `bytes` each. Returns null if there is nothing
+ * to repair or no node is available.
  */
-type Repair = (nodes: readonly NodeId[], count: number, layout: Layout) => readonly NodeId[] | null;
+type Repair = (nodes: readonly NodeId[], count: number, bytes: number, layout: Layout) => readonly NodeId[] | null;
 
-/** The repairs of a group's replica set, most urgent first. */
+/** The repairs of a group's replica set, most urgent first. Moves for disk space count as rebalancing. */
 const REPAIRS: readonly (readonly [Move['why'], Repair])[] = [
   ['heal', replaceDeadReplica],
+  ['balance', replaceFullReplica],
   ['drain', replaceDrainingReplica],
   ['replicas', fixReplicaCount],
+  ['balance', leaveFillingDisk],
   ['diversity', spreadOverDomains],
 ];
 
@@ -50,16 +54,19 @@ export function planMoves(view: ClusterView, recent: ReadonlySet<GroupId>, layou
     moves.set(group.group, { to, why });
     layout.addWeight(targetReplicas(group), -layout.weight(group));
     layout.addWeight(to, layout.weight(group));
+    layout.disks.addMove(targetReplicas(group), to, layout.disks.sizeOf(group));
     if (group.move === null) movesLeft -= 1;
   };
   const isFree = ({ group, move }: GroupView) => movesLeft > 0 && move === null && !moves.has(group);
 
-  for (const group of groups) if (group.move !== null) begin(group, group.move.why, divertMove(group.move, layout));
+  for (const group of groups)
+    if (group.move !== null) begin(group, group.move.why, divertMove(group.move, layout.disks.sizeOf(group), layout));
   const live = ({ replicas }: GroupView) => replicas.filter((node) => layout.isLive(node)).length;
-  withQuorum.sort((a, b) => live(a) - live(b));
+  withQuorum.sort((a, b) => live(a) - live(b) || b.bytes - a.bytes); // the largest free a disk in the fewest moves
   for (const [why, repair] of REPAIRS)
     for (const group of withQuorum)
-      if (isFree(group)) begin(group, why, repair(group.replicas, settings.replicas, layout));
+      if (isFree(group))
+        begin(group, why, repair(group.replicas, settings.replicas, layout.disks.sizeOf(group), layout));
 
   const splitting = new Set(splits.flatMap(({ kept, heirs }) => [kept, ...heirs].map(({ group }) => group)));
   const merging = new Set(merges.flatMap(groupsInMerge));
@@ -83,34 +90,71 @@ export function planMoves(view: ClusterView, recent: ReadonlySet<GroupId>, layou
  * target is replaced by a node that the group was leaving, which still has the data, or else by any other eligible
  * node. If there is none, the target is dropped, provided that more than half the original number of replicas remains.
  */
-function divertMove({ from, to }: Move, layout: Layout): readonly NodeId[] | null {
+function divertMove({ from, to }: Move, bytes: number, layout: Layout): readonly NodeId[] | null {
   const isUnfit = (node: NodeId) => !from.includes(node) && layout.isLive(node) && !layout.acceptsReplicas(node);
   const failed = to.find((node) => layout.isGone(node) || isUnfit(node));
   if (failed === undefined) return null;
   const others = without(to, failed);
   const leaving = from.filter((node) => !to.includes(node) && layout.isLive(node));
-  const next = leaving[0] ?? layout.bestCandidate(others);
+  const next = leaving[0] ?? layout.bestCandidate(others, bytes);
   if (next !== undefined) return [...others, next];
   return 2 * others.length > from.length ? others : null;
 }
 
 /** A dead node keeps its replica until another node can take it, because the dead node may come back. */
-function replaceDeadReplica(nodes: readonly NodeId[], count: number, layout: Layout): readonly NodeId[] | null {
+function replaceDeadReplica(
+  nodes: readonly NodeId[],
+  count: number,
+  bytes: number,
+  layout: Layout,
+): readonly NodeId[] | null {
   const removed = nodes.find((node) => !layout.nodes.has(node));
-  if (removed !== undefined) return layout.fillUp(without(nodes, removed), count);
+  if (removed !== undefined) return layout.fillUp(without(nodes, removed), count, bytes);
   return replaceReplica(
     nodes.find((node) => layout.isGone(node)),
     nodes,
     count,
+    bytes,
     layout,
   );
 }
 
-function replaceDrainingReplica(nodes: readonly NodeId[], count: number, layout: Layout): readonly NodeId[] | null {
+/** Lets a group that rejects writes accept them again. */
+function replaceFullReplica(
+  nodes: readonly NodeId[],
+  count: number,
+  bytes: number,
+  layout: Layout,
+): readonly NodeId[] | null {
+  const [full] = findFullVoters(nodes, layout.nodes).filter((node) => layout.isLive(node));
+  return replaceReplica(full, nodes, count, bytes, layout);
+}
+
+/** Moves a replica away before its disk is full, unless that would only make another disk fill. */
+function leaveFillingDisk(
+  nodes: readonly NodeId[],
+  _count: number,
+  bytes: number,
+  layout: Layout,
+): readonly NodeId[] | null {
+  const filling = nodes.find((node) => layout.disks.isFilling(node));
+  if (filling === undefined || layout.isOutage) return null;
+  const others = without(nodes, filling);
+  const next = layout.candidateWithRoom(others, bytes, 1);
+  return next === undefined ? null : [...others, next];
+}
+
+function replaceDrainingReplica(
+  nodes: readonly NodeId[],
+  count: number,
+  bytes: number,
+  layout: Layout,
+): readonly NodeId[] | null {
   return replaceReplica(
     nodes.find((node) => layout.isDraining(node)),
     nodes,
     count,
+    bytes,
     layout,
   );
 }
@@ -119,23 +163,34 @@ function replaceReplica(
   node: NodeId | undefined,
   nodes: readonly NodeId[],
   count: number,
+  bytes: number,
   layout: Layout,
 ): readonly NodeId[] | null {
   if (node === undefined) return null;
-  const to = layout.fillUp(without(nodes, node), count);
+  const to = layout.fillUp(without(nodes, node), count, bytes);
   return to.length >= Math.min(count, nodes.length) ? to : null;
 }
 
-function fixReplicaCount(nodes: readonly NodeId[], count: number, layout: Layout): readonly NodeId[] | null {
-  const to = nodes.length > count ? worstFirst(nodes, layout).slice(1) : layout.fillUp(nodes, count);
+function fixReplicaCount(
+  nodes: readonly NodeId[],
+  count: number,
+  bytes: number,
+  layout: Layout,
+): readonly NodeId[] | null {
+  const to = nodes.length > count ? worstFirst(nodes, layout).slice(1) : layout.fillUp(nodes, count, bytes);
   return to.length === nodes.length ? null : to;
 }
 
-function spreadOverDomains(nodes: readonly NodeId[], _count: number, layout: Layout): readonly NodeId[] | null {
+function spreadOverDomains(
+  nodes: readonly NodeId[],
+  _count: number,
+  bytes: number,
+  layout: Layout,
+): readonly NodeId[] | null {
   if (nodes.every((node) => layout.domainOverlap(node, nodes) === 0)) return null;
   const [worst, ...others] = worstFirst(nodes, layout);
   assert(worst !== undefined, 'a group whose replicas share a failure domain must have a replica');
-  const next = layout.isLive(worst) ? layout.bestCandidate(others) : undefined;
+  const next = layout.isLive(worst) ? layout.candidateWithRoom(others, bytes, 2) : undefined;
   return next !== undefined && layout.domainOverlap(next, others) < layout.domainOverlap(worst, others)
     ? [...others, next]
     : null;
@@ -146,6 +201,7 @@ function worstFirst(nodes: readonly NodeId[], layout: Layout): NodeId[] {
     (a, b) =>
       Number(layout.isLive(a)) - Number(layout.isLive(b)) ||
       layout.domainOverlap(b, nodes) - layout.domainOverlap(a, nodes) ||
+      Number(layout.disks.isFilling(b)) - Number(layout.disks.isFilling(a)) ||
       layout.nodeWeight(b) - layout.nodeWeight(a),
   );
 }
@@ -163,7 +219,7 @@ function findRebalanceMove(
   );
   for (const { group, node } of heavy.sort((a, b) => layout.nodeWeight(b.node) - layout.nodeWeight(a.node))) {
     const others = without(group.replicas, node);
-    const next = layout.bestCandidate(others) ?? node;
+    const next = layout.candidateWithRoom(others, layout.disks.sizeOf(group), 2) ?? node;
     if (
       isWorth(group, node, layout.nodeWeight(next)) &&
       layout.domainOverlap(next, others) <= layout.domainOverlap(node, others)
@@ -212,7 +268,7 @@ export function planCoreChange(view: ClusterView, layout: Layout = new Layout(vi
   const empty = nodes.filter(({ node, isDraining }) => isDraining && !layout.holders.has(node));
   const staying = nodes.length - empty.length;
   const count = staying >= settings.coreVoters ? settings.coreVoters : Math.min(staying, 3);
-  const to = REPAIRS.map(([, repair]) => repair(voters, count, layout)).find((one) => one !== null) ?? voters;
+  const to = REPAIRS.map(([, repair]) => repair(voters, count, 0, layout)).find((one) => one !== null) ?? voters;
   const left = empty.find(({ core }) => core === 'learner');
   if (left !== undefined) return { type: 'remove', node: left.node };
   const promoted = to.find((node) => !voters.includes(node));
@@ -243,5 +299,27 @@ export function describeObstacles(view: ClusterView): string[] {
       groups.some(({ replicas }) => replicas.length < settings.replicas) &&
       few,
     ...describeSkippedRepairs(view, layout),
+    ...describeSpaceObstacles(view, layout),
   ].filter((sentence) => sentence !== false);
+}
+
+function describeSpaceObstacles(view: ClusterView, layout: Layout): string[] {
+  const { groups, settings } = view;
+  const full = new Map(findFullGroups(view).map(({ group, nodes }) => [group, nodes]));
+  return groups.flatMap((one) => {
+    const { group, replicas, move } = one;
+    const low = full.get(group);
+    const isLeaving = replicas.some((node) => layout.isGone(node) || layout.isDraining(node));
+    if (move !== null || (low === undefined && !isLeaving && replicas.length >= settings.replicas)) return [];
+    const bytes = layout.disks.sizeOf(one);
+    const fits = layout.bestCandidate(replicas, bytes) !== undefined;
+    const noRoom = `no other node has the ${formatBytes(diskBytesFor(bytes))} of disk space that a replica needs: add a node, or free some space`;
+    if (low === undefined) {
+      const hasHost = view.nodes.some(({ node }) => layout.acceptsReplicas(node) && !replicas.includes(node));
+      return hasHost && !fits ? `group ${group} needs a new replica, but ${noRoom}` : [];
+    }
+    if (fits && settings.movesMax > 0) return [];
+    const cause = `${low.join(' and ')} ${low.length === 1 ? 'is' : 'are'} low on disk space`;
+    return `group ${group} rejects writes, because ${cause}, and ${fits ? AUTOMATIC_MOVES_OFF : noRoom}`;
+  });
 }

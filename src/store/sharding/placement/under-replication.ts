@@ -24,7 +24,7 @@ export function describeSkippedRepairs(view: ClusterView, layout: Layout): strin
       : [];
   const groups = findUnderReplicated(view).flatMap((group) => {
     const kept = targetReplicas(group).filter((node) => layout.nodes.has(node));
-    const to = layout.fillUp(kept, settings.replicas);
+    const to = layout.fillUp(kept, settings.replicas, group.bytes);
     if (to.length === kept.length) return [];
     const move = `shards move ${group.group} ${to.toSorted().join(',')}`;
     return `group ${group.group} has only ${kept.length} of ${settings.replicas} replicas, and ${AUTOMATIC_MOVES_OFF}, or run '${move}'`;

@@ -47,6 +47,22 @@ test('without a leader a member is alive and not ready, and a full one is ready 
   member.instead = null;
 });
 
+test('a shard that cannot take a write fails /health, and no probe that would restart a node or take it out of service', async () => {
+  const unwritable = (isFull) => ({ groups: 4, unwritableGroups: [{ group: 3, isFull, nodes: ['d', 'e'] }] });
+  for (const [standing, reason] of [
+    [{ ...unwritable(true), isFull: true }, 'ALARM NOSPACE: group 3 (d, e low on disk space)'],
+    [{ ...unwritable(false), leaderlessGroups: 1 }, 'NO LEADER IN 1 OF 4 GROUPS: group 3 (d, e not responding)'],
+    [{ isRestoring: true }, 'RESTORE NOT FINISHED'],
+    [{ isRecovering: true }, 'RECOVERY NOT FINISHED'],
+  ]) {
+    member.standing = standing;
+    assert.equal(await get('/health'), `503 {"health":"false","reason":"${reason}"}`);
+    assert.match(await get('/health?exclude=NOSPACE'), standing.isFull ? /^200/ : /^503/);
+    for (const path of ['/livez', '/readyz', '/health?serializable=true']) assert.match(await get(path), /^200/);
+  }
+  member.standing = {};
+});
+
 test('an instance that looks for its cluster is alive and not ready', async (t) => {
   const nobody = await servePlaceholder(at);
   t.after(() => nobody.close());

@@ -1,5 +1,5 @@
 import { VERSION } from '../../../../kernel/version.ts';
-import { isQuarantinedMember } from '../../../api/calls/member-warnings.ts';
+import { describeUnwritable, isQuarantinedMember } from '../../../api/calls/member-warnings.ts';
 import { EVERYTHING, range } from '../../../machine/requests.ts';
 import type { Member } from '../../api.ts';
 import type { HttpResponse } from '../../transport/http/site.ts';
@@ -64,10 +64,10 @@ async function health(member: Member | null, query: URLSearchParams): Promise<Ht
 }
 
 async function unhealthyReason(member: Member | null, query: URLSearchParams): Promise<string> {
-  if (member?.status().isFull && !query.has('exclude', 'NOSPACE')) return 'ALARM NOSPACE';
+  if (isWholeStoreFull(member) && !query.has('exclude', 'NOSPACE')) return 'ALARM NOSPACE';
   if (isCorrupt(member) && !query.has('exclude', 'CORRUPT')) return 'ALARM CORRUPT';
   const problem = await (query.has('serializable', 'true') ? checkLiveness(member) : read(member, false));
-  if (problem === null) return query.has('serializable', 'true') ? '' : leaderlessReason(member);
+  if (problem === null) return query.has('serializable', 'true') ? '' : unwritableReason(member, query);
   return problem === NO_LEADER ? 'RAFT NO LEADER' : `RANGE ERROR:${problem}`;
 }
 
@@ -76,10 +76,24 @@ function isCorrupt(member: Member | null): boolean {
   return member?.status().corruptReplicas?.some((replica) => replica.member === member.name) === true;
 }
 
-async function leaderlessReason(member: Member | null): Promise<string> {
-  await member?.refresh();
-  const { groups, leaderlessGroups = 0 } = member?.status() ?? {};
-  return leaderlessGroups > 0 ? `NO LEADER IN ${leaderlessGroups} OF ${groups} GROUPS` : '';
+/** Full shards do not count, because `?serializable=true` serves as a liveness probe, and a restart frees no space. */
+function isWholeStoreFull(member: Member | null): boolean {
+  const status = member?.status();
+  return status?.isFull === true && (Boolean(status.alarms?.length) || describeUnwritable(status, 'space') === null);
+}
+
+/** Returns why some shard cannot take a write, or the empty string. */
+async function unwritableReason(member: Member | null, query: URLSearchParams): Promise<string> {
+  if (member === null) return '';
+  await member.refresh();
+  const status = member.status();
+  const { groups, leaderlessGroups = 0 } = status;
+  if (leaderlessGroups > 0)
+    return `NO LEADER IN ${leaderlessGroups} OF ${groups} GROUPS: ${describeUnwritable(status, 'leader')}`;
+  const full = describeUnwritable(status, 'space');
+  if (full !== null && !query.has('exclude', 'NOSPACE')) return `ALARM NOSPACE: ${full}`;
+  if (status.isRecovering) return 'RECOVERY NOT FINISHED';
+  return status.isRestoring ? 'RESTORE NOT FINISHED' : '';
 }
 
 /**

@@ -1,0 +1,137 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
+import { REPLICA } from '../../machine/process-names.ts';
+import { put } from '../../machine/requests.ts';
+import { REPLICA_MANAGER } from '../map.ts';
+import { findFullGroups } from './disk-budget.ts';
+import { Layout } from './layout.ts';
+import { PlacedCluster } from './placed.fixture.ts';
+import { describeObstacles, planMoves } from './policy.ts';
+import { DEFAULT_SETTINGS } from './settings.ts';
+
+const NONE = new Set();
+
+function setDisk(store, node, freeBytes, totalBytes = 1e6) {
+  const room = { type: 'room', isShort: freeBytes === 0, flushBytesMax: 1e9, disk: { freeBytes, totalBytes } };
+  for (const process of [REPLICA, REPLICA_MANAGER]) store.simulation.deliver(node, process, room);
+}
+
+test('with two of five disks full, every shard takes writes again, and the replicas then stay where they are', () => {
+  const store = new PlacedCluster([...'ade'], [...'bc']).growBy({ bounds: ['m'], movesMax: 0 });
+  store.move(2, [...'abc']);
+  store.move(3, [...'cde']);
+  store.put('x');
+  for (const node of 'de') setDisk(store, node, 0);
+  store.wait(500);
+  assert.equal(store.call(put(bytes('y'), bytes('v'))).code, 'noSpace');
+  assert.deepEqual(findFullGroups(store.overview()).at(-1), { group: 3, nodes: [...'de'] });
+  assert.match(store.overview().obstacles.join(), /group 3 rejects writes, because d and e are low on disk.*--moves 8/);
+
+  store.wish({ type: 'grow', settings: { movesMax: 8 } });
+  store.until(() => store.held('d') + store.held('e') === 0 && store.members.voters.toSorted().join('') === 'abc');
+  store.put('y');
+  store.assertWhole();
+  assert.deepEqual([findFullGroups(store.overview()), store.overview().obstacles], [[], []]);
+  const { version } = store.map;
+  store.assertNever(() => store.map.version !== version, 5_000);
+});
+
+test('small disks lose replicas before they fill, and no write fails', () => {
+  const store = new PlacedCluster([...'abc'], [...'de']).growBy({ partitions: 10 });
+  const sizes = { a: 1e7, b: 1e7, c: 1e7, d: 150_000, e: 150_000 };
+  for (let key = 0; key < 100; key += 1) {
+    for (const [node, total] of Object.entries(sizes)) {
+      const used = [...store.map.groups.keys()].map((group) => store.replica(node, group)?.machine.versions.bytes ?? 0);
+      const free = total - used.reduce((sum, size) => sum + size);
+      assert(free > 0, `${node} is full`);
+      setDisk(store, node, free, total);
+    }
+    store.put(`${key}`, 'v'.repeat(4_000));
+    store.wait(150);
+  }
+  assert(store.held('d') > 0);
+});
+
+test('no move, split or merge puts a replica where it does not fit', () => {
+  const store = new PlacedCluster([...'abc'], ['d']).growBy({ bounds: ['m'], movesMax: 0 });
+  store.move(3, [...'abc']);
+  store.put('x', 'v'.repeat(100_000));
+  for (const node of 'bcd') setDisk(store, node, 50_000, 100_000);
+  store.wait(1_000);
+  assert.match(
+    store.wish({ type: 'move', group: 3, to: [...'abd'] }),
+    /d cannot host .* needs 200\.\d kB.* has 50\.0 kB/,
+  );
+  assert.match(store.wish({ type: 'split', at: 't' }), /too few nodes can host the new group/);
+  assert.match(store.wish({ type: 'merge', at: 'm' }), /too few nodes can host the new group/);
+  store.wish({ type: 'grow', settings: { movesMax: 8 } });
+  store.wish({ type: 'drain', node: 'c' });
+  store.assertNever(() => store.map.groups.get(3).replicas.includes('d'), 3_000);
+  assert.match(store.overview().obstacles.join(), /group 3 .* no other node has the 200\.\d kB/);
+});
+
+test('sharding waits until the copies fit, and says so', () => {
+  const store = new PlacedCluster([...'abc']);
+  store.put('x', 'v'.repeat(100_000));
+  for (const node of 'abc') setDisk(store, node, 50_000);
+  store.wish({ type: 'grow', settings: { reportMs: 200 } });
+  store.assertNever(() => store.map.groups.size > 0, 2_000);
+  assert.match(store.overview().obstacles.join(), /sharding has not started.*disk space/);
+  for (const node of 'abc') setDisk(store, node, 500_000);
+  store.settle();
+  store.assertWhole();
+});
+
+/** A null capacity stands for a node of version 0.3. Each replica takes `overhead` times its size. */
+function viewOf(capacities, groups, overhead = 1) {
+  const nodes = capacities.map((totalBytes, index) => {
+    const node = `${index}`;
+    const held = groups.filter(({ replicas }) => replicas.includes(node));
+    const freeBytes = Math.max(0, totalBytes - overhead * held.reduce((sum, group) => sum + group.bytes, 0));
+    const space = totalBytes !== null && { isLowOnSpace: freeBytes === 0, disk: { freeBytes, totalBytes } };
+    const usual = { health: 'live', core: 'learner', isDraining: false };
+    return { node, domain: `${index % 3}`, ...usual, isClosed: space.isLowOnSpace ?? false, ...space };
+  });
+  const views = groups.map((one, group) => ({ group, move: null, load: 0, isFilled: true, ...one }));
+  return { settings: DEFAULT_SETTINGS, nodes, groups: views, splits: [] };
+}
+
+test('nodes that report no free space get replicas, and lose those of a group that rejects writes', () => {
+  assert.equal(new Layout(viewOf([null, null, null], [])).placeNewGroup(1e12).length, 3);
+  const view = viewOf([null, null, null, null], [{ replicas: [...'012'], bytes: 1e12 }]);
+  view.nodes[0].isClosed = true;
+  assert.equal(planMoves(view, NONE).size, 0);
+  view.nodes[1].isClosed = true;
+  assert.deepEqual(planMoves(view, NONE).get(0).to, [...'123']);
+});
+
+test('moves in progress count against the free space of their targets', () => {
+  const groups = Array.from({ length: 3 }, () => ({ replicas: [...'012'], bytes: 100 }));
+  groups[0] = { ...groups[0], replicas: [...'0123'], move: { from: [...'012'], to: [...'123'], why: 'balance' } };
+  const view = viewOf([300, 300, 1e6, 550], groups);
+  assert.equal(planMoves(view, NONE).size, 1);
+  assert.match(describeObstacles(viewOf([300, 300, 1e6, 150], groups.slice(1), 2)).join(), /no other node has/);
+});
+
+test('on any disks, the moves come to an end, and fill no disk', () => {
+  const capacities = fc.array(fc.option(fc.integer({ min: 100, max: 3_000 })), { minLength: 5, maxLength: 7 });
+  const group = fc.record({
+    replicas: fc.shuffledSubarray([...'01234'], { minLength: 3, maxLength: 3 }),
+    bytes: fc.integer({ min: 0, max: 200 }),
+  });
+  const overhead = fc.constantFrom(1, 1.5, 2);
+  const property = fc.property(capacities, fc.array(group, { maxLength: 20 }), overhead, (sizes, first, factor) => {
+    for (let [groups, rounds] = [first, 0]; ; rounds += 1) {
+      const before = viewOf(sizes, groups, factor);
+      const moves = planMoves(before, NONE);
+      if (moves.size === 0) return;
+      assert(rounds < 50, 'the moves oscillate');
+      groups = groups.map((one, at) => ({ ...one, replicas: moves.get(at)?.to ?? one.replicas }));
+      for (const [at, { isLowOnSpace }] of viewOf(sizes, groups, factor).nodes.entries())
+        assert(!isLowOnSpace || before.nodes[at].isLowOnSpace);
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 200 });
+});
