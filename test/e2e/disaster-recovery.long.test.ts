@@ -38,7 +38,7 @@ test('three of five nodes recover with authentication on, and the lost two stop 
   };
   const overview = async () => JSON.parse(await succeed('shards --json'));
 
-  await succeed('shards grow --at m --core-voters 3', {});
+  await succeed('shards grow --at m,y --core-voters 3', {});
   await succeed('user add root', {});
   await succeed('user grant root root', {});
   await succeed('auth enable', {});
@@ -54,10 +54,12 @@ test('three of five nodes recover with authentication on, and the lost two stop 
   const survivors = nodes.filter((node) => !lost.includes(node));
   for (const [index, { name }] of survivors.entries())
     await succeed(`shards move ${index + 1} ${name},${voters[0]},${voters[1]}`);
+  await succeed(`shards move 4 ${voters[0]},${voters[1]}`);
   assert.match((await run('recover --confirm')).stderr, /nothing to recover/);
 
   await using store = connect(clientsOf(nodes), ROOT);
   await store.put('b', 'before');
+  await store.put('z', 'lost');
   const { revision } = await store.put('x', 'before');
   // Without a revision, a watch that a slow machine creates only after the recovery would wait for ever.
   const watched = Array.fromAsync(store.watch({ prefix: '' }, { revision: revision + 1 })).catch(({ code }) => code);
@@ -73,15 +75,20 @@ test('three of five nodes recover with authentication on, and the lost two stop 
   t.diagnostic(plan.stdout + plan.stderr);
   assert.equal(plan.code, 1);
   assert.match(plan.stdout, /0 +the core.*partial.*Nothing was changed/s);
+  assert.match(plan.stdout, /All keys of group 4 \(keys from "y"\)/);
+  const [confirmed] = /recover --lost \w,\w --recreate 4 --confirm/.exec(plan.stdout);
+  assert.match((await run(confirmed.replace(/,\w/, ''))).stderr, /does not respond, but is not named in --lost/);
+  assert.match((await run(confirmed.replace(' --recreate 4', ''))).stderr, /is not named in --recreate/);
 
-  const recovered = await run('recover --confirm --json');
+  const recovered = await run(`${confirmed} --json`);
   assert.equal(recovered.code, 0, recovered.stderr);
   assert.deepEqual(
     JSON.parse(recovered.stdout).groups.map(({ group }) => group),
     [0, 1, 2, 3],
   );
+  assert.partialDeepStrictEqual(JSON.parse(recovered.stdout).lostRanges, [{ group: 4, from: 'y', to: null }]);
   assert.match(JSON.parse(recovered.stdout).problems.join(), /group 3 has only 1 of 3 replicas/);
-  assert.match((await run('status')).stdout, /fewer than 3 replicas in 3 of 3 groups/);
+  assert.match((await run('status')).stdout, /fewer than 3 replicas in 4 of 4 groups/);
   assert.equal(await watched, 'compacted');
   assert((await store.put('x', 'after')).revision > revision + 2 ** 32);
   await succeed('shards set --moves 8');
@@ -98,5 +105,8 @@ test('three of five nodes recover with authentication on, and the lost two stop 
   await Promise.all(survivors.map((node) => node.start()));
   assert.equal(await succeed('get b'), 'before\n');
   assert.equal(await succeed('get x'), 'after\n');
+  assert.equal((await run('get z')).code, 4);
+  await succeed('put z after');
+  await succeed(`backup ${join(directory, 'backup')}`);
   await succeed('status');
 });

@@ -30,7 +30,9 @@ test('the nodes that a recovery has removed never serve again, and their last wr
     await cluster.killAll();
   }
   await survivor.start();
-  await succeed('recover', '--confirm', '--endpoints', survivor.client);
+  const unnamed = await coterie(['recover', '--confirm', '--endpoints', survivor.client]);
+  assert.match(unnamed.stderr, /nothing was changed.* recover --lost b,c --confirm --endpoints /);
+  await succeed('recover', '--lost', 'b,c', '--confirm', '--endpoints', survivor.client);
   await Promise.all(lost.map((node) => assert.rejects(node.start(), REMOVED)));
   await survivor.kill();
   await Promise.all(lost.map((node) => assert.rejects(node.start(), REMOVED)));

@@ -178,7 +178,7 @@ async function recovered(out: string): Promise<void> {
     await fill(members(a, x, y), out);
     await Promise.all([x.kill(), y.kill()]);
     await until(
-      () => asRoot('recover --confirm').catch(() => undefined),
+      () => asRoot('recover --lost x,y --confirm').catch(() => undefined),
       () => 'the store does not recover',
     );
     Object.assign(process.env, { COTERIE_USER: `${ROOT.user}:${ROOT.password}` });

@@ -1,5 +1,7 @@
 import { printable } from '../../../kernel/printable.ts';
+import { flagWords, shellLine } from '../../../kernel/shell.ts';
 import { AdminError } from '../../../store/admin/errors.ts';
+import { type Confirmation, confirmationOf, findDifferences } from '../../../store/admin/recovery/confirmation.ts';
 import {
   describeLosses,
   planRecovery,
@@ -12,44 +14,67 @@ import { SurvivorConnections } from '../../../store/admin/recovery/survivors.ts'
 import { Shards } from '../../../store/admin/shards.ts';
 import { LONG_REVISION } from '../../../store/admin/start-revision.ts';
 import { isTemporary } from '../../../store/admin/steps.ts';
+import { describeKeys } from '../../../store/api/calls/blocker.ts';
+import { Layout } from '../../../store/sharding/placement/layout.ts';
 import type { Overview } from '../../../store/sharding/placement/messages.ts';
-import { type Command, EXIT } from '../../command.ts';
+import type { Arguments } from '../../arguments.ts';
+import { type Command, EXIT, UsageError } from '../../command.ts';
 import { warnOfStartRevision } from '../../flags/start-revision.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, parseEndpoints } from '../../flags/store-access.ts';
 import { columns, counted } from '../../output/columns.ts';
 import { printResult } from '../../output/json.ts';
 import { ProgressLine } from '../../output/progress-line.ts';
+import { shardToJson } from '../../output/shards-report.ts';
+import { SuggestedCommands } from '../../output/suggestions.ts';
+
+const RESTORE_AGAIN = 'a restore has not finished, so reads and writes fail: run it again with the same backup';
 
 export const recover: Command = {
   name: 'recover',
   summary: 'Recover a sharded store in which groups have lost their majority for good',
   arguments: [],
-  flags: { confirm: { help: 'Carry out the plan, and accept the loss of data that it describes' }, ...ENDPOINT_FLAGS },
+  flags: {
+    lost: { value: 'NODES', help: 'The nodes that are lost for good, separated by commas' },
+    recreate: { value: 'GROUPS', help: 'The groups without a surviving replica, which are recreated empty' },
+    confirm: { help: 'Carry out the plan, and accept the loss of data that it describes' },
+    ...ENDPOINT_FLAGS,
+  },
   notes: `
-Start every surviving node first: a member that does not respond counts as lost, and can never rejoin. Each group
-without a quorum, including the core, continues from its most up-to-date surviving replica. Acknowledged writes
-may be lost, and cross-shard transactions may become partial.
+Start every surviving node first. Each group without a quorum, including the core, continues from its most
+up-to-date surviving replica. A group without one is recreated empty. Acknowledged writes may be lost, and
+cross-shard transactions may become partial. The lost nodes can never rejoin.
 
-Without --confirm, the command prints its plan, changes nothing, and exits with 1. It refuses to run while every
-group has a quorum. An interrupted recovery can be run again. For a store that is not sharded, see
-'member force-new-cluster'.
+Without --confirm, the command prints its plan and the command line that carries it out, changes nothing, and
+exits with 1. It refuses to run unless --lost and --recreate name exactly the nodes and groups that it finds
+missing, and while every group has a quorum. An interrupted recovery can be run again. For a store that is not
+sharded, see 'member force-new-cluster'.
 
 Example:
 
   $0 recover --endpoints 10.0.0.1:2379
+  $0 recover --lost d,e --confirm --endpoints 10.0.0.1:2379
 `,
   async run(given, terminal) {
     const options = parseConnectOptions(given, terminal.env);
+    const confirmation = parseConfirmation(given);
     await using survivors = new SurvivorConnections(options);
     const plan = planRecovery(await survivors.discover(parseEndpoints(given, terminal.env)));
     await survivors.requireStopped(plan);
     requireDisaster(plan);
+    const command = confirmingCommand(plan, given);
     if (!given.has('confirm')) {
-      const next = 'Nothing was changed. If these nodes are lost for good, run this command again with --confirm.\n';
-      await printResult(given, terminal, { recovered: false, ...toJson(plan) }, `${describePlan(plan)}\n${next}`);
+      const next = `Nothing was changed. If these nodes are lost for good, run:\n  ${command}\n`;
+      const json = { recovered: false, ...toJson(plan), command };
+      await printResult(given, terminal, json, `${describePlan(plan)}\n${next}`);
       return EXIT.failed;
     }
     if (!given.has('json')) await terminal.write(`${describePlan(plan)}\n`);
+    const differences = findDifferences(plan, confirmation);
+    if (differences.length > 0)
+      throw new AdminError(
+        `nothing was changed, because ${differences.join('; ')}. Start every node that is not lost. ` +
+          `To accept the losses of the present plan instead, run: ${command}`,
+      );
 
     let revision: number;
     let overview: Overview;
@@ -65,9 +90,12 @@ Example:
       overview = await shards.waitFor(describeRepair);
     }
     warnOfStartRevision(given, terminal, revision, { isLongExpected: plan.highestRevision >= LONG_REVISION });
-    const problems = overview.obstacles;
+    const problems = [...(plan.isRestoring ? [RESTORE_AGAIN] : []), ...overview.obstacles];
     const lines = [
-      `recovered: the store serves again, above revision ${revision}`,
+      `recovered: the store ${plan.isRestoring ? 'continues' : 'serves again,'} above revision ${revision}`,
+      ...plan.missing.map(({ group, contents, keys }) =>
+        keys === null ? `recreated: group ${group} (${contents})` : `lost: ${describeKeys(keys)} (group ${group})`,
+      ),
       ...problems.map((problem) => `problem: ${problem}`),
     ];
     const json = { recovered: true, revision, ...toJson(plan), problems };
@@ -75,11 +103,30 @@ Example:
   },
 };
 
+function parseConfirmation(given: Arguments): Confirmation {
+  const items = (flag: string): string[] => (given.text(flag) ?? '').split(/[\s,]+/).filter((item) => item !== '');
+  const invalid = items('recreate').find((item) => !/^\d{1,15}$/.test(item));
+  if (invalid !== undefined)
+    throw new UsageError(`--recreate must list group numbers, such as 3,5 (got "${printable(invalid)}")`);
+  return { lost: items('lost'), recreated: items('recreate').map(Number) };
+}
+
+function confirmingCommand(plan: RecoveryPlan, given: Arguments): string {
+  const { lost, recreated } = confirmationOf(plan);
+  const words = [
+    ...(lost.length === 0 ? [] : flagWords('lost', lost.join())),
+    ...(recreated.length === 0 ? [] : flagWords('recreate', recreated.join())),
+  ];
+  return new SuggestedCommands(given).client(shellLine(['recover', ...words, '--confirm']));
+}
+
 function describePlan(plan: RecoveryPlan): string {
   const rows = withoutQuorum(plan).map(({ group, contents, source: { node, voterSets } }) => {
     const [voters = []] = voterSets;
     return [group, contents, voters.join(' '), voters.includes(node) ? node : `${node} (a learner)`];
   });
+  for (const { group, contents, nodes } of plan.missing)
+    rows.push([group, contents, nodes.join(' '), 'nothing: no replica survives']);
   const lost = plan.lost.map(({ node }) => node).join(', ') || 'none';
   return [
     ...(plan.isResumed ? ['An earlier recovery did not finish.\n'] : []),
@@ -101,17 +148,23 @@ function toJson(plan: RecoveryPlan): Record<string, unknown> {
       source: source.node,
       revision: source.revision,
     })),
+    recreated: plan.missing.map(({ group, contents }) => ({ group, contents })),
+    lostRanges: plan.missing.flatMap(({ keys }) => (keys === null ? [] : shardToJson(keys))),
     mayBeLost: describeLosses(plan),
   };
 }
 
 /** Returns null once every group has a leader, and as many replicas as the nodes can host. */
-function describeRepair({ groups, nodes, settings }: Overview): string | null {
+function describeRepair(overview: Overview): string | null {
+  const { groups, nodes, settings } = overview;
+  const layout = new Layout(overview);
   const hosts = nodes.filter(({ health, isClosed, isDraining }) => health === 'live' && !isClosed && !isDraining);
   const wanted = settings.movesMax === 0 ? 0 : Math.min(settings.replicas, hosts.length);
   const waiting = groups.filter(
-    ({ leader, replicas, move }) =>
-      leader === null || replicas.length < wanted || (move !== null && move.why !== 'balance'),
+    ({ leader, replicas, move, bytes }) =>
+      leader === null ||
+      layout.fillUp(replicas, wanted, bytes).length > replicas.length ||
+      (move !== null && move.why !== 'balance'),
   );
   if (waiting.length > 0) return `repairing the replicas of ${counted(waiting.length, 'group')}`;
   const voters = nodes.filter(({ core }) => core !== 'learner').length;

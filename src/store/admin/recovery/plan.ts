@@ -3,10 +3,10 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import { assert } from '../../../kernel/assert.ts';
 import { describeKeys } from '../../api/calls/blocker.ts';
-import { type GroupId, LEASES } from '../../api/shard.ts';
+import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import type { NodeState, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
-import { isReshaping } from '../../sharding/disaster-recovery/commands.ts';
-import { CORE, type StoreMap } from '../../sharding/map.ts';
+import { isReshaping, transfersOf } from '../../sharding/disaster-recovery/commands.ts';
+import { CORE, isSplittingOrMerging, type StoreMap } from '../../sharding/map.ts';
 import { AdminError } from '../errors.ts';
 
 export interface GroupPlan {
@@ -21,13 +21,28 @@ export interface GroupPlan {
   readonly mayLackKeys: boolean;
 }
 
+/** A group without a surviving replica. The recovery recreates it empty. */
+export interface MissingGroup extends Pick<GroupPlan, 'group' | 'contents'> {
+  /** The nodes on which the shard map has placed the group. */
+  readonly nodes: readonly NodeId[];
+  /** Surviving replicas that have nothing yet, or only part of a snapshot. */
+  readonly incomplete: readonly ReplicaState[];
+  /** The keys that are lost with the group. Null for the lease group, and if other groups have all its keys. */
+  readonly keys: Shard | null;
+}
+
 export interface RecoveryPlan {
   readonly survivors: readonly NodeId[];
   readonly lost: NodeState['members'];
+  /** Former members, including the lost nodes that an interrupted recovery has removed. */
+  readonly removed: readonly NodeId[];
   readonly map: StoreMap;
   readonly core: GroupPlan;
-  /** The lease group and the shards. */
+  /** The lease group and the shards, except those in `missing`. */
   readonly groups: readonly GroupPlan[];
+  readonly missing: readonly MissingGroup[];
+  /** Whether a restore into the store has not finished. */
+  readonly isRestoring: boolean;
   /** Whether an earlier recovery was interrupted. */
   readonly isResumed: boolean;
   readonly highestRevision: number;
@@ -37,7 +52,7 @@ export interface RecoveryPlan {
 /**
  * Every node has a replica of the core, as a voter or a learner, and acts only on shard maps from that replica. The
  * most up-to-date one therefore knows every group that has a replica on a survivor.
- * @throws AdminError  if a group has no surviving replica
+ * @throws AdminError  if the core has no surviving replica
  */
 export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
   const removed = new Set(responses.flatMap((state) => state.removed));
@@ -47,27 +62,26 @@ export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
     ({ group }) => group,
   );
   const newest = mostUpToDate(byGroup.get(CORE) ?? []);
-  const { map, members } = nodes.find(({ node }) => node === newest?.node) ?? {};
+  const { map, members, isRestoring = false } = nodes.find(({ node }) => node === newest?.node) ?? {};
   if (map === undefined || members === undefined)
     throw new AdminError('no surviving node has a complete replica of the core: restore a backup into a new cluster');
   if (map.groups.size === 0)
     throw new AdminError("the store is not sharded: see 'coterie member force-new-cluster --help'");
 
   const survivors = nodes.map(({ node }) => node).sort();
-  const missing = [...map.groups].filter(([group]) => mostUpToDate(byGroup.get(group) ?? []) === undefined);
-  if (missing.length > 0) {
-    const lines = missing.map(
-      ([group, { replicas }]) =>
-        `group ${group} (${describeGroup(group, map)}) was on ${replicas.filter((node) => !survivors.includes(node)).join(', ')}`,
-    );
-    throw new AdminError(
-      `no replica survives of ${missing.length} of the groups, so the store cannot be recovered: ${lines.join('; ')}. ` +
-        "Start one of these nodes for each group, or restore a backup into a new cluster (see 'coterie restore --help')",
-    );
-  }
+  const sourceOf = (group: GroupId) => mostUpToDate(byGroup.get(group) ?? []);
+  const missing = [...map.groups]
+    .filter(([group]) => sourceOf(group) === undefined)
+    .map(([group, { replicas }]) => ({
+      group,
+      contents: describeGroup(group, map),
+      nodes: replicas,
+      incomplete: byGroup.get(group) ?? [],
+      keys: findLostKeys(group, map, sourceOf),
+    }));
   const planGroup = (group: GroupId): GroupPlan => {
     const replicas = byGroup.get(group) ?? [];
-    const source = mostUpToDate(replicas);
+    const source = sourceOf(group);
     assert(source !== undefined, () => `group ${group} must have a surviving replica`);
     const isQuorum = (voters: readonly NodeId[]): boolean =>
       2 * replicas.filter(({ node }) => voters.includes(node)).length > voters.length;
@@ -79,9 +93,12 @@ export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
   return {
     survivors,
     lost: members.filter(({ node }) => !survivors.includes(node)),
+    removed: [...removed],
     map,
     core: planGroup(CORE),
-    groups: [...map.groups.keys()].map(planGroup),
+    groups: [...map.groups.keys()].filter((group) => sourceOf(group) !== undefined).map(planGroup),
+    missing,
+    isRestoring,
     isResumed: nodes.some(({ isRecovering }) => isRecovering),
     highestRevision: replicas.reduce((highest, { revision }) => Math.max(highest, revision), 0),
     highestMapVersion: replicas.reduce(
@@ -107,10 +124,27 @@ function mostUpToDate(replicas: readonly ReplicaState[]): ReplicaState | undefin
 }
 
 function lacksKeys({ group, shard, phase }: ReplicaState, hasQuorum: boolean, map: StoreMap): boolean {
-  if (phase === 'loading') return !hasQuorum;
   const assigned = map.shards.find((other) => other.group === group);
+  if (phase === 'loading') return !hasQuorum || assigned !== undefined;
   if (assigned === undefined || (isReshaping(map) && (hasQuorum || phase === 'ceded'))) return false;
   return shard.from > assigned.from || shard.to < assigned.to;
+}
+
+/** The new group of a split or merge has no keys of its own until a source has handed them off. */
+function findLostKeys(
+  group: GroupId,
+  map: StoreMap,
+  sourceOf: (group: GroupId) => ReplicaState | undefined,
+): Shard | null {
+  const assigned = map.shards.find((shard) => shard.group === group);
+  if (assigned !== undefined || group === LEASES.group) return assigned ?? null;
+  for (const { sources, targets } of transfersOf(map)) {
+    const target = targets.find((shard) => shard.group === group);
+    if (target === undefined) continue;
+    const hasKeys = (source: Shard): boolean => sourceOf(source.group)?.shard.epoch === source.epoch;
+    return sources.every(hasKeys) ? null : target;
+  }
+  return null; // the source of a merge whose new group already serves
 }
 
 function describeGroup(group: GroupId, { shards }: StoreMap): string {
@@ -127,7 +161,7 @@ export function withoutQuorum({ core, groups }: RecoveryPlan): GroupPlan[] {
 
 /** @throws AdminError  if the store does not need disaster recovery */
 export function requireDisaster(plan: RecoveryPlan): void {
-  if (plan.isResumed || withoutQuorum(plan).length > 0) return;
+  if (plan.isResumed || withoutQuorum(plan).length + plan.missing.length > 0) return;
   const [first] = plan.lost;
   const advice =
     first === undefined ? '' : `. To remove a node that is lost for good, run 'coterie drain ${first.node}'`;
@@ -144,12 +178,13 @@ export function describeLosses(plan: RecoveryPlan): string[] {
   );
   const ranges = plan.groups
     .filter(({ mayLackKeys }) => mayLackKeys)
-    .map(({ group, contents }) => `Any key of group ${group} (${contents}), because part of a split or merge is lost.`);
+    .map(({ group, contents }) => `Any key of group ${group} (${contents}), because no survivor has all of them.`);
   return [
+    ...plan.missing.flatMap((group) => describeMissing(group, plan.map)),
     ...(plan.core.hasQuorum ? [] : ['The latest changes to users, roles, alarms, members and shard settings.']),
     ...writes,
     ...ranges,
-    ...(forced.length === 0
+    ...(forced.length + plan.missing.length === 0
       ? []
       : [
           'Parts of cross-shard transactions that involved these groups: such a transaction may now be partial, ' +
@@ -157,4 +192,13 @@ export function describeLosses(plan: RecoveryPlan): string[] {
         ]),
     "All history. Watches that could have missed a change fail with 'compacted', and must read again.",
   ];
+}
+
+function describeMissing({ group, keys }: MissingGroup, map: StoreMap): string[] {
+  if (group === LEASES.group)
+    return ['All leases. Every key with a lease or a TTL is deleted soon after the recovery, unless it is kept alive.'];
+  if (keys === null) return [];
+  const copies = isSplittingOrMerging(map, group) || !map.shards.includes(keys);
+  const exception = copies ? ', except for copies, possibly outdated, that an unfinished split or merge has left' : '';
+  return [`All keys of group ${group} (${describeKeys(keys)})${exception}.`];
 }

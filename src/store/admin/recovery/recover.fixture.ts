@@ -1,8 +1,9 @@
+import assert from 'node:assert/strict';
 import type { NodeId } from '../../../kernel/index.ts';
 import { executeRecoveryStep, type NodeState } from '../../server/maintenance/recovery-steps.ts';
-import type { AdministeredCluster } from '../simulated-admin.fixture.ts';
+import { AdministeredCluster } from '../simulated-admin.fixture.ts';
 import { planRecovery, type RecoveryPlan } from './plan.ts';
-import type { Survivors } from './recover.ts';
+import { recover, type Survivors } from './recover.ts';
 
 export const NOW_MS: number = Date.UTC(2027, 0, 1);
 
@@ -28,4 +29,26 @@ export async function plan(store: AdministeredCluster): Promise<RecoveryPlan> {
 export function lose(store: AdministeredCluster, nodes: Iterable<NodeId>): void {
   for (const node of nodes) store.simulation.crash(node);
   store.wait(2_000);
+}
+
+/** The core's voters are a, d and e, unless given. The groups are the leases (1), keys below m (2), and the rest (3). */
+export function cluster(
+  placements: readonly string[],
+  { voters = 'ade', seed = 1, format }: { voters?: string; seed?: number; format?: number } = {},
+): AdministeredCluster {
+  const learners = [...'abcde'].filter((node) => !voters.includes(node));
+  const store = new AdministeredCluster([...voters], learners, seed, format);
+  store.growBy({ bounds: ['m'], movesMax: 0, deadMs: 600_000 });
+  for (const [index, nodes] of placements.entries()) store.move(index + 1, [...nodes]);
+  return store;
+}
+
+/** Recovers from the loss of d and e, and waits until every group is on a, b and c. */
+export async function recoverAndRepair(store: AdministeredCluster): Promise<number> {
+  const revision = await recover(survivorsOf(store), await plan(store), NOW_MS, () => {});
+  assert.equal(store.wish({ type: 'grow', settings: { movesMax: 8 } }), null);
+  store.until(() => [...store.map.groups.keys()].every((group) => store.isAt(group, [...'abc'])));
+  store.until(() => store.members.voters.length === 3);
+  assert.deepEqual(store.members.removed.toSorted(), ['d', 'e']);
+  return revision;
 }

@@ -21,7 +21,7 @@ function randomFrom(seed) {
 }
 
 for (let seed = 1; seed <= SEEDS; seed += 1) {
-  test(`a disaster during splits, merges, moves and transactions loses only what the plan names (seed ${seed})`, async (t) => {
+  test(`a disaster during splits, merges, moves and transactions loses only what the plan names (seed ${seed})`, async () => {
     const below = randomFrom(seed);
     const pick = (items) => items[below(items.length)];
     const voters = pick(['ade', 'cde', 'abd', 'abcde']);
@@ -48,7 +48,7 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
       const wish = pick([
         { type: 'split', at: pick([...'cipx']) },
         { type: 'merge', at: pick([...'gmt']) },
-        { type: 'move', group: 1 + below(5), to: [pick([...'abc']), 'd', 'e'] },
+        { type: 'move', group: 1 + below(5), to: [...pick(['a', 'b', 'c', '']), 'd', 'e'] },
       ]);
       if (below(6) === 0) store.begin({ type: 'wish', wish }, node);
       store.wait(below(40));
@@ -57,12 +57,12 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
     if (stale !== null && !store.simulation.isUp(stale)) store.simulation.restart(stale);
     store.wait(1_000);
 
-    const found = await plan(store).catch((error) => error);
-    if (found instanceof Error) {
-      assert.match(found.message, /no replica survives/);
-      return t.diagnostic(found.message);
-    }
-    const revision = await recover(survivorsOf(store), found, NOW_MS, () => {});
+    let found = await plan(store);
+    const revision = await recover(survivorsOf(store), found, NOW_MS, () => {}).catch(async ({ message }) => {
+      assert.match(message, /more lost nodes or groups than its plan showed/);
+      found = await plan(store);
+      return recover(survivorsOf(store), found, NOW_MS, () => {});
+    });
     const survivors = [...'abcde'].filter((node) => !lost.includes(node));
     store.until(
       () => !isReshaping(store.map) && [...store.map.groups.keys()].every((group) => store.isAt(group, survivors)),
@@ -71,7 +71,8 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
     const contents = store.read('\0', '\0');
     const doubtful = found.groups
       .filter(({ mayLackKeys }) => mayLackKeys)
-      .map(({ group }) => found.map.shards.find((shard) => shard.group === group));
+      .map(({ group }) => found.map.shards.find((shard) => shard.group === group))
+      .concat(found.missing.flatMap(({ keys }) => keys ?? []));
     for (const [key, value] of store.written)
       if (!doubtful.some((shard) => shard === undefined || owns(shard, key)))
         assert.equal(contents.get(key), value, key);

@@ -5,31 +5,13 @@ import { ALL_KEYS } from '../../api/shard.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import { put, txn } from '../../machine/requests.ts';
 import { wasDrained } from '../../server/member/removal.ts';
-import { AdministeredCluster } from '../simulated-admin.fixture.ts';
 import { unseenRevision } from '../start-revision.ts';
+import { findDifferences } from './confirmation.ts';
 import { describeLosses, requireDisaster, withoutQuorum } from './plan.ts';
-import { lose, NOW_MS, plan, survivorsOf } from './recover.fixture.ts';
+import { cluster, lose, NOW_MS, plan, recoverAndRepair, survivorsOf } from './recover.fixture.ts';
 import { recover } from './recover.ts';
 
 const SEEDS = 4;
-
-/** The core's voters are a, d and e, unless given. The groups are the leases (1), keys below m (2), and the rest (3). */
-function cluster(placements, { voters = 'ade', seed = 1, format = undefined } = {}) {
-  const learners = [...'abcde'].filter((node) => !voters.includes(node));
-  const store = new AdministeredCluster([...voters], learners, seed, format);
-  store.growBy({ bounds: ['m'], movesMax: 0, deadMs: 600_000 });
-  for (const [index, nodes] of placements.entries()) store.move(index + 1, [...nodes]);
-  return store;
-}
-
-async function recoverAndRepair(store) {
-  const revision = await recover(survivorsOf(store), await plan(store), NOW_MS, () => {});
-  assert.equal(store.wish({ type: 'grow', settings: { movesMax: 8 } }), null);
-  store.until(() => [...store.map.groups.keys()].every((group) => store.isAt(group, [...'abc'])));
-  store.until(() => store.members.voters.length === 3);
-  assert.deepEqual(store.members.removed.toSorted(), ['d', 'e']);
-  return revision;
-}
 
 const begin = (store, request, node) => store.begin({ type: 'request', request, principal: '' }, node);
 const both = (value) => txn([], [put(bytes('b'), bytes(value)), put(bytes('x'), bytes(value))]);
@@ -51,7 +33,10 @@ test('the core, the lease group and a shard recover together, and survive a rest
   store.settle();
   store.assertWhole();
   assert(store.call(both('new')).revision > revision);
-  assert.throws(() => requireDisaster({ ...found, core: { hasQuorum: true }, groups: [] }), /nothing to recover/);
+  assert.throws(
+    () => requireDisaster({ ...found, core: { hasQuorum: true }, groups: [], missing: [] }),
+    /nothing to recover/,
+  );
 });
 
 test('without automatic moves, the groups and the core that a recovery leaves with one replica are reported', async () => {
@@ -199,15 +184,40 @@ test('a key whose lease is lost is deleted', async () => {
   assert.equal(store.read('\0', '\0').size, 0);
 });
 
-test('a group without a surviving replica is named, and an older cluster format is refused', async () => {
+test('a confirmation must name exactly the lost nodes and groups, and still fits after an interruption', async () => {
+  const store = cluster(['abc', 'abd', 'de'], { voters: 'abc' });
+  lose(store, 'cde');
+  const confirmed = { lost: [...'de'], recreated: [3] };
+  assert.deepEqual(findDifferences(await plan(store), confirmed), ['c does not respond, but is not named in --lost']);
+  store.simulation.restart('c');
+  store.wait(1_000);
+  const found = await plan(store);
+  assert.deepEqual(findDifferences(found, confirmed), []);
+  assert.deepEqual(findDifferences(found, { lost: [...'cdez'], recreated: [2, 9] }), [
+    'c is named in --lost, but is running',
+    'z is named in --lost, but is not a member',
+    'group 3 (keys from "m") has no surviving replica, but is not named in --recreate',
+    'group 2 is named in --recreate, but has a surviving replica',
+    'group 9 is named in --recreate, but is not a shard or the lease group',
+  ]);
+  await assert.rejects(
+    recover(survivorsOf(store, 'group'), found, NOW_MS, () => {}),
+    /interrupted/,
+  );
+  const resumed = await plan(store);
+  assert.deepEqual(findDifferences(resumed, confirmed), []);
+  assert.match(describeLosses(resumed).join('\n'), /Any key of group 3/);
+  lose(store, 'c');
+  assert.deepEqual(findDifferences(await plan(store), confirmed), ['c does not respond, but is not named in --lost']);
+});
+
+test('an older cluster format is refused', async () => {
   const store = cluster(['abc', 'ade', 'de'], { format: 6 });
   lose(store, 'd');
   await assert.rejects(
     recover(survivorsOf(store), await plan(store), NOW_MS, () => {}),
     /needs cluster format 7/,
   );
-  lose(store, 'e');
-  await assert.rejects(plan(store), /no replica survives.*group 3 \(keys from "m"\) was on d, e/);
 });
 
 for (const laterMs of [0, 5_000]) {

@@ -7,7 +7,9 @@
  *      above any that was assigned. A core without a quorum does so in the same step as it shrinks to one voter.
  *   3. The lost nodes leave the shard map and the membership. If they return, the survivors make them stop.
  *   4. Each group without a quorum shrinks to one voter, fails its watches, and refuses older transaction attempts.
- *   5. A group whose shard differs from the map's, because one of them has lost a split, gets the map's.
+ *      A group without a surviving replica does the same from a new, empty replica, which owns no keys yet.
+ *   5. Splits and merges finish. A group whose shard then differs from the map's, because it is new or one of them has
+ *      lost a split, gets the map's.
  *   6. Ordinary transaction recovery releases the locks. Keys whose lease is lost get a lease that soon expires.
  *   7. The core logs the end of the recovery, and placement restores the replication factor.
  *
@@ -15,13 +17,15 @@
  */
 
 import type { NodeId } from '../../../kernel/address.ts';
+import { assert } from '../../../kernel/assert.ts';
 import { equal } from '../../../kernel/data/equal.ts';
-import { type GroupId, LEASES } from '../../api/shard.ts';
+import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import type { LeasePage, NodeState, RecoveryStep, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
-import { isReshaping, type PlaceSurvivors } from '../../sharding/disaster-recovery/commands.ts';
+import { isReshaping, type PlaceSurvivors, transfersOf } from '../../sharding/disaster-recovery/commands.ts';
 import { AdminError } from '../errors.ts';
 import { unseenRevision } from '../start-revision.ts';
-import { type GroupPlan, planRecovery, type RecoveryPlan } from './plan.ts';
+import { confirmationOf, findDifferences } from './confirmation.ts';
+import { type GroupPlan, type MissingGroup, planRecovery, type RecoveryPlan } from './plan.ts';
 
 /** The nodes that still run. */
 export interface Survivors {
@@ -83,24 +87,36 @@ class Recovery {
 
     // Plan again, because the core may just have executed changes of the map that it had only voted for.
     await this.#survivors.sleep(POLL_INTERVAL_MS);
-    const plan = await this.#inspect();
+    const plan = await this.#waitFor('inspecting the groups', hasStartedReplicas);
+    if (findDifferences({ ...plan, isResumed: true }, confirmationOf(this.#plan)).length > 0)
+      throw new AdminError(
+        "the recovery has stopped, because it found more lost nodes or groups than its plan showed: run 'coterie recover' to see the new plan",
+      );
     const version = plan.highestMapVersion + COUNTER_MARGIN;
-    const moves = planMoves(plan);
+    const hosts = chooseHosts(plan);
+    const moves = new Map(planMoves(plan));
+    for (const [{ group }, node] of hosts) moves.set(group, { from: [node], to: [node] });
     await this.#send({ type: 'core', command: { type: 'placeSurvivors', revision, version, survivors, moves } });
     this.#onProgress('removing the lost nodes');
     for (const { node } of plan.lost) await this.#send({ type: 'remove', node });
+    await this.#failWatchesOfCopies(plan);
     for (const group of plan.groups.filter(({ hasQuorum }) => !hasQuorum)) {
       this.#onProgress(`recovering group ${group.group}`);
       await this.#forceQuorum(group, version);
     }
+    for (const [group, node] of hosts) await this.#recreate(group, node, version);
 
-    await this.#resetShards();
+    const { map } = await this.#waitFor('finishing splits and merges', ({ map }) => !isReshaping(map));
+    await this.#resetShards(map.shards);
     await this.#waitFor('resolving cross-shard transactions', ({ groups }) =>
       groups.every(({ source }) => source.prepared.every((prepared) => prepared > revision)),
     );
     this.#onProgress('checking the leases of all keys');
+    await this.#adoptLeases();
+    // A new lease group serves only now, so that it does not tell the holders that their leases have expired.
+    await this.#resetShards([LEASES]);
     // A revocation that overlaps the first pass may miss keys, if the lease group has lost the record of their shard.
-    for (let pass = 0; pass < 2; pass += 1) await this.#adoptLeases();
+    await this.#adoptLeases();
     await this.#send({ type: 'core', command: { type: 'endRecovery', revision } });
   }
 
@@ -123,7 +139,35 @@ class Recovery {
     throw new AdminError(`the recovery timed out while ${activity}: see 'coterie shards', and run it again`);
   }
 
-  #forceQuorum({ group, source, replicas }: GroupPlan, mapVersion: number): Promise<null> {
+  /** The new group of a split or merge may lack writes that a watch has received from a source that lost them. */
+  async #failWatchesOfCopies({ map, groups }: RecoveryPlan): Promise<void> {
+    const intact = new Set(groups.filter(({ hasQuorum }) => hasQuorum).map(({ group }) => group));
+    for (const { sources, targets } of transfersOf(map)) {
+      if (sources.every(({ group }) => intact.has(group))) continue;
+      for (const { group } of targets.filter((target) => intact.has(target.group)))
+        await this.#send({ type: 'group', group, command: { type: 'recovered' } });
+    }
+  }
+
+  /** The shard map has just placed the group on `node`, which therefore starts an empty replica. */
+  async #recreate({ group, incomplete }: MissingGroup, node: NodeId, mapVersion: number): Promise<void> {
+    for (const replica of incomplete) await this.#survivors.send(replica.node, { type: 'discard', group, mapVersion });
+    const findReplica = ({ groups, missing }: RecoveryPlan): ReplicaState | undefined =>
+      [...groups.flatMap(({ replicas }) => replicas), ...missing.flatMap((other) => other.incomplete)].find(
+        (replica) => replica.group === group && replica.node === node,
+      );
+    const plan = await this.#waitFor(
+      `recreating group ${group}`,
+      (found) => findReplica(found) !== undefined || !found.map.groups.has(group),
+    );
+    const source = findReplica(plan);
+    if (source !== undefined) await this.#forceQuorum({ group, source, replicas: [source, ...incomplete] }, mapVersion);
+  }
+
+  #forceQuorum(
+    { group, source, replicas }: Pick<GroupPlan, 'group' | 'source' | 'replicas'>,
+    mapVersion: number,
+  ): Promise<null> {
     const highest = (field: (replica: ReplicaState) => number): number => Math.max(...replicas.map(field));
     return this.#survivors.send(source.node, {
       type: 'forceQuorum',
@@ -142,11 +186,10 @@ class Recovery {
     return this.#inspect();
   }
 
-  async #resetShards(): Promise<void> {
-    const { map } = await this.#waitFor('finishing splits and merges', (plan) => !isReshaping(plan.map));
-    const { groups } = await this.#inspectCurrent(map.groups.keys());
+  async #resetShards(shards: readonly Shard[]): Promise<void> {
+    const { groups } = await this.#inspectCurrent(shards.map(({ group }) => group));
     for (const { group, source } of groups) {
-      const assigned = [LEASES, ...map.shards].find((shard) => shard.group === group);
+      const assigned = shards.find((shard) => shard.group === group);
       const isServing = source.phase === 'settled' || source.phase === 'purging';
       if (assigned === undefined || (isServing && equal(assigned, source.shard))) continue;
       await this.#send({ type: 'group', group, command: { type: 'resetShard', from: source.shard, to: assigned } });
@@ -165,6 +208,27 @@ class Recovery {
       }
     }
   }
+}
+
+/**
+ * Whether the survivors have started their replicas of the groups that seem to be missing. A survivor that has only just
+ * learned of a new group may be one of its initial voters.
+ */
+function hasStartedReplicas({ missing, survivors }: RecoveryPlan): boolean {
+  return missing.every(({ nodes, incomplete }) =>
+    nodes.every((node) => !survivors.includes(node) || incomplete.some((replica) => replica.node === node)),
+  );
+}
+
+/** Spreads the groups to recreate over the survivors. */
+function chooseHosts({ missing, survivors }: RecoveryPlan): Map<MissingGroup, NodeId> {
+  return new Map(
+    missing.map((group, index) => {
+      const node = survivors[index % survivors.length];
+      assert(node !== undefined, 'a recovery must have a survivor');
+      return [group, node];
+    }),
+  );
 }
 
 /**

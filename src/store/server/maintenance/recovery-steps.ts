@@ -12,11 +12,14 @@ import type { CoreRecoveryCommand, GroupRecoveryCommand } from '../../sharding/d
 import type { ForceQuorum } from '../../sharding/disaster-recovery/force-quorum.ts';
 import { nodesV6 } from '../../sharding/formats/map.ts';
 import { CORE_RECOVERY_COMMANDS_V7, GROUP_RECOVERY_COMMANDS_V7 } from '../../sharding/formats/restore.ts';
-import { CORE, isRetired, lastGroup, REPLICA_MANAGER, replicaName, type StoreMap } from '../../sharding/map.ts';
+import { CORE, isRetired, lastGroup, REPLICA_MANAGER, ROUTER, replicaName, type StoreMap } from '../../sharding/map.ts';
+import type { RemoveReplica } from '../../sharding/placement/messages.ts';
 import { type KeepReplicas, ReplicaManager } from '../../sharding/replica-manager.ts';
+import type { RestartTransfers } from '../../sharding/router/router.ts';
 import { GroupReplica } from '../../sharding/shard/replica.ts';
 import type { SplitState } from '../../sharding/split/split-state.ts';
 import { type AdminHost, requireFormat, StepRefusedError, submit } from './admin-host.ts';
+import { closeForRestore, supersedeRestore } from './restore-steps.ts';
 
 /** Every step can be repeated. */
 export type RecoveryStep =
@@ -27,6 +30,8 @@ export type RecoveryStep =
   /** Disconnects from the lost `nodes`, and keeps every replica until the shard map reaches `mapVersion`. */
   | { readonly type: 'prepare'; readonly nodes: readonly NodeId[]; readonly mapVersion: number }
   | { readonly type: 'remove'; readonly node: NodeId }
+  /** Deletes the node's replica of the group if it is incomplete. If the map has one here, an empty replica follows. */
+  | { readonly type: 'discard'; readonly group: GroupId; readonly mapVersion: number }
   | ForceQuorum
   | { readonly type: 'core'; readonly command: CoreRecoveryCommand }
   | { readonly type: 'group'; readonly group: GroupId; readonly command: GroupRecoveryCommand }
@@ -40,6 +45,7 @@ export const recoveryStepV7: Schema<RecoveryStep> = union<RecoveryStep>({
   listLeases: { ...GROUP, after: ['after', text] },
   prepare: { nodes: ['nodes', nodesV6], mapVersion: ['mapVersion', count] },
   remove: { node: ['node', text] },
+  discard: { ...GROUP, mapVersion: ['mapVersion', count] },
   forceQuorum: {
     ...GROUP,
     round: ['round', count],
@@ -65,6 +71,8 @@ export interface NodeState {
   /** Highest version of the shard map that this node has acted on. */
   readonly mapVersion: number;
   readonly isRecovering: boolean;
+  /** Whether a restore has not finished. Absent in the reply of version 0.3. */
+  readonly isRestoring?: boolean;
   /** This node's replicas, including that of the core. */
   readonly replicas: readonly ReplicaState[];
 }
@@ -109,14 +117,20 @@ export async function executeRecoveryStep(host: AdminHost, step: RecoveryStep): 
     throw new StepRefusedError("the store is not sharded: see 'coterie member force-new-cluster --help'");
   switch (step.type) {
     case 'listLeases':
+      // A restore loads its leases last, and its next run grants those that are missing, with their own TTLs.
+      if (host.core.machine.state.restore !== undefined) return { leases: [], after: null };
       return listLeases(groupReplica(host, step.group), step.after);
     case 'prepare':
       requireDisconnected(host, (node) => step.nodes.includes(node));
       host.disconnect(step.nodes);
       host.node.deliver<KeepReplicas>(REPLICA_MANAGER, { type: 'keepReplicas', mapVersion: step.mapVersion });
+      host.node.deliver<RestartTransfers>(ROUTER, { type: 'restartTransfers' });
       return null;
     case 'remove':
       await remove(host, step.node);
+      return null;
+    case 'discard':
+      await discard(host, step);
       return null;
     case 'forceQuorum':
       await forceQuorum(host, step);
@@ -124,12 +138,14 @@ export async function executeRecoveryStep(host: AdminHost, step: RecoveryStep): 
     case 'core':
       await submit(host, CORE, step.command);
       await host.catchUp();
+      if (step.command.type === 'placeSurvivors') await supersedeRestore(host);
       return null;
     case 'group':
     case 'sync':
       await host.catchUp();
       requireRecovering(host, step.group);
       if (isDeleted(host, step.group)) return null;
+      if (step.type === 'group' && step.command.type === 'resetShard') await closeForRestore(host, step.command.from);
       await submit(host, step.group, step.type === 'sync' ? { type: 'noop' } : step.command);
       return null;
     default:
@@ -140,7 +156,7 @@ export async function executeRecoveryStep(host: AdminHost, step: RecoveryStep): 
 function inspectNode(host: AdminHost): NodeState {
   const { node, core } = host;
   const { membership } = core.learner;
-  const { map, recovery, revisionLimit, compacted } = core.machine.state;
+  const { map, recovery, restore, revisionLimit, compacted } = core.machine.state;
   const manager = node.inspect(REPLICA_MANAGER);
   const groups = node.processes.map((name) => node.inspect(name)).filter((process) => process instanceof GroupReplica);
   const revision = Math.max(revisionLimit, compacted, core.machine.versions.revision);
@@ -156,6 +172,7 @@ function inspectNode(host: AdminHost): NodeState {
     map,
     mapVersion: Math.max(map.version, manager instanceof ReplicaManager ? manager.mapVersionFloor : 0),
     isRecovering: recovery !== undefined,
+    isRestoring: restore !== undefined,
     replicas: [
       inspectReplica(core, core.machine.splitState, revision, []),
       ...groups
@@ -170,18 +187,19 @@ function inspectNode(host: AdminHost): NodeState {
 }
 
 function inspectReplica(
-  { node, acceptor, learner, catchUp, isLeader }: Replica,
+  replica: Replica,
   { shard, phase }: SplitState,
   revision: number,
   prepared: readonly number[],
 ): ReplicaState {
+  const { node, acceptor, learner, isLeader } = replica;
   const { voters, learners, plan = 0 } = learner.membership;
   const { votes } = acceptor.log.from(slotAfter(learner.chosen), Number.POSITIVE_INFINITY);
   const proposed = votes.flatMap(({ value }) => (value.type === 'membership' ? [value.membership.voters] : []));
   return {
     node,
     group: shard.group,
-    isComplete: catchUp.receiving === null && voters.length > 0,
+    isComplete: isComplete(replica),
     isLeader,
     promisedRound: acceptor.promised.round,
     chosenSlot: learner.chosen,
@@ -195,6 +213,10 @@ function inspectReplica(
     phase,
     prepared,
   };
+}
+
+function isComplete({ catchUp, learner }: Replica): boolean {
+  return catchUp.receiving === null && learner.membership.voters.length > 0;
 }
 
 function listLeases({ machine: { versions } }: GroupReplica, start: string): LeasePage {
@@ -214,6 +236,20 @@ async function remove(host: AdminHost, node: NodeId): Promise<void> {
   if (!isMember(host.core.learner.membership, node)) return;
   const refusal = await host.changeMembers({ type: 'remove', node });
   if (refusal !== null) throw new UnavailableError(refusal);
+}
+
+async function discard(host: AdminHost, { group, mapVersion }: RecoveryStep & { type: 'discard' }): Promise<void> {
+  await host.catchUp();
+  requireRecovering(host, group);
+  const replica = findGroupReplica(host, group);
+  if (replica === null || isComplete(replica)) return;
+  // The next replica votes once its membership has this version, which is the one that `forceQuorum` gives it.
+  host.node.deliver<RemoveReplica>(replicaName(group), { type: 'dismiss', version: mapVersion - 1 });
+  for (let polls = 0; polls < ELECTION_POLLS; polls += 1) {
+    if (findGroupReplica(host, group) !== replica) return;
+    await host.sleep(POLL_INTERVAL_MS);
+  }
+  throw new UnavailableError(`${host.node.node} has not deleted its incomplete replica of group ${group} yet`);
 }
 
 async function forceQuorum(host: AdminHost, step: ForceQuorum): Promise<void> {
@@ -237,10 +273,15 @@ async function forceQuorum(host: AdminHost, step: ForceQuorum): Promise<void> {
   throw new UnavailableError(`${host.node.node} has not become the leader of group ${group} yet`);
 }
 
-function groupReplica({ node }: AdminHost, group: GroupId): GroupReplica {
+function findGroupReplica({ node }: AdminHost, group: GroupId): GroupReplica | null {
   const replica = node.processes.includes(replicaName(group)) ? node.inspect(replicaName(group)) : null;
-  if (replica instanceof GroupReplica) return replica;
-  throw new StepRefusedError(`${node.node} has no replica of group ${group}: run the recovery again`);
+  return replica instanceof GroupReplica ? replica : null;
+}
+
+function groupReplica(host: AdminHost, group: GroupId): GroupReplica {
+  const replica = findGroupReplica(host, group);
+  if (replica !== null) return replica;
+  throw new StepRefusedError(`${host.node.node} has no replica of group ${group}: run the recovery again`);
 }
 
 function connectedMembers({ node, core }: AdminHost): NodeId[] {

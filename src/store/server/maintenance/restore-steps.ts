@@ -180,6 +180,28 @@ async function reopen(host: AdminHost, { revision, run }: RestoreRun): Promise<v
   if (host.core.machine.state.restore !== undefined) requireCurrent(host, { revision, run });
 }
 
+/** Stops a restore that is still running, because a disaster recovery may lose batches that the restore has sent. */
+export async function supersedeRestore(host: AdminHost): Promise<void> {
+  const { restore } = host.core.machine.state;
+  if (restore === undefined) return;
+  await submit(host, CORE, { type: 'beginRestore', ...restore, run: restore.run + 1, bounds: [] });
+  await host.catchUp();
+}
+
+/**
+ * Closes an empty group to clients, if a restore has not finished and the group's replicas have lost its start. A
+ * recreated group must open to accept the batch. It keeps `shard`, which no router knows, so it serves nothing meanwhile.
+ */
+export async function closeForRestore(host: AdminHost, shard: Shard): Promise<void> {
+  const { restore } = host.core.machine.state;
+  if (restore === undefined) return;
+  const { revision, run } = restore;
+  const inherited = { through: 0, compacted: -1, reprieves: [], receipts: new Map(), leases: [] };
+  await submit(host, shard.group, { type: 'open', shard, inherited });
+  const batch = { revision, run, batch: 0, isLast: false, epoch: shard.epoch, rows: [], leases: [] };
+  await submit(host, shard.group, { type: 'restoreBatch', ...batch });
+}
+
 function sendToAll(
   host: AdminHost,
   progress: Omit<RestoreBatch, 'type' | 'epoch' | 'rows' | 'leases'>,
@@ -197,6 +219,6 @@ function requireCurrent({ core }: AdminHost, { revision, run }: RestoreRun): voi
   throw new StepRefusedError(
     restore === undefined
       ? "another restore into this cluster took over and has finished, so this one is not needed: see 'coterie status'"
-      : 'another restore into this cluster has taken over: let that one finish',
+      : 'another restore into this cluster, or a disaster recovery, has taken over: let it finish. After a recovery, run the restore again',
   );
 }

@@ -37,6 +37,14 @@ export function isReshaping({ splits, merges = [] }: StoreMap): boolean {
   return splits.length + merges.length > 0;
 }
 
+/** Returns the shards between which each split and merge copies keys, with the epochs that the sources had before. */
+export function transfersOf({ splits, merges = [] }: StoreMap): { sources: Shard[]; targets: readonly Shard[] }[] {
+  return [
+    ...splits.map(({ kept, heirs }) => ({ sources: [{ ...kept, epoch: kept.epoch - 1 }], targets: heirs })),
+    ...merges.map(({ left, right, merged }) => ({ sources: [left, right], targets: [merged] })),
+  ];
+}
+
 export function executeCoreRecovery(core: CoreMachine, command: CoreRecoveryCommand): void {
   const { state } = core;
   const { revision } = command;
