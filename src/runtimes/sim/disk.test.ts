@@ -305,11 +305,11 @@ test('a sync and a flush share the throughput, and the sync does not wait for th
 });
 
 test('the end of a disk fault does not shorten a write, and a crash cancels the write', () => {
-  const desk = limitedDesk();
-  desk.tell(logBytes(200_000));
+  const desk = limitedDesk(100_000);
+  desk.tell(logBytes(20_000));
   desk.sim.at(20, desk.sim.slowDisk('a', 2));
   desk.runTo(300);
-  desk.tell(logBytes(500_000));
+  desk.tell(logBytes(50_000));
   desk.runTo(400);
   desk.sim.crash('a', { survivors: 0, torn: false });
   desk.sim.restart('a');

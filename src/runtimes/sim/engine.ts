@@ -65,6 +65,8 @@ export class Engine {
   /** The machines that route messages around broken links. */
   readonly relaying: Map<NodeId, Machine> = new Map();
   readonly relayStatistics: { relayed: number; probes: number } = { relayed: 0, probes: 0 };
+  /** Active `isolateProcesses` faults. Each returns whether a process is cut off from other nodes. */
+  readonly isolatedProcesses: Set<(process: Address) => boolean> = new Set();
   /** Null if the run has no aimed faults. */
   injector: FaultInjector | null = null;
   /** Number of messages that are scheduled to arrive, other than inputs and relayed messages. */
@@ -176,6 +178,11 @@ export class Engine {
     if (receiver !== null) this.messagesInFlight -= 1;
     if (receiver === null || receiver.isAlive) this.receive(message);
     else this.lose(message, receiver.birth === null ? 'its node crashed' : 'its process has ended');
+  }
+
+  isProcessIsolated({ from, to }: SentMessage): boolean {
+    if (this.isolatedProcesses.size === 0) return false;
+    return this.isolatedProcesses.values().some((isIsolated) => isIsolated(from) || isIsolated(to));
   }
 
   deliverRemotely(from: NodeId, message: NetworkMessage): void {

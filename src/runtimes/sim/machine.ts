@@ -9,6 +9,7 @@ import { toUs } from './delay.ts';
 import { Disk } from './disk.ts';
 import { bytesOf } from './endpoint.ts';
 import type { Engine } from './engine.ts';
+import { CUT } from './network.ts';
 import { Relay } from './relay.ts';
 import type { Wreckage } from './write-ahead-log.ts';
 
@@ -308,6 +309,7 @@ export class Machine implements Runtime<PendingTimer> {
     const message = this.#engine.message(resident.address, to, content);
     if (this.#bytesTakeTime) this.#bytesHandled += bytesOf(message);
     if (message.endpoint.node === this.id) this.#engine.deliverLocally(message);
+    else if (this.#engine.isProcessIsolated(message)) this.#engine.lose(message, CUT);
     else if (this.relay !== null) this.relay.send(message);
     else this.#engine.deliverRemotely(this.id, message);
   }

@@ -251,6 +251,17 @@ export class Simulation extends World implements SimulatedWorld {
     return () => void barriers.delete(barrier);
   }
 
+  /**
+   * Drops the messages between the matching processes and other nodes. Returns a function that ends the fault.
+   * @param description  names the processes in the trace
+   * @internal
+   */
+  isolateProcesses(isIsolated: (process: Address) => boolean, description: string): () => void {
+    this.#engine.note(() => `isolate ${description}`);
+    this.#engine.isolatedProcesses.add(isIsolated);
+    return () => void this.#engine.isolatedProcesses.delete(isIsolated);
+  }
+
   /** Changes the options that all links share, for the messages sent from now on. Overrides for specific links stay. */
   configureNetwork(changes: Partial<LinkOptions>): void {
     this.#engine.network.configure(changes);

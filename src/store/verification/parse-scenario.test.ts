@@ -5,6 +5,8 @@ import { parseScenario } from './parse-scenario.ts';
 import type { ClientRequest } from './scenarios/clients.ts';
 import { storeTrial } from './scenarios/system.ts';
 
+const DEAD_SHARD = '"liveness": { "withinMs": 1, "deadShard": true';
+
 function store(more: string): string {
   return `{\n  "system": "store",\n  "nodes": 3,\n${more}}`;
 }
@@ -51,6 +53,13 @@ test('a scenario that cannot be run is refused with the line, what was expected 
     [
       store('  "workload": { "mix": { "get": 0 } }\n'),
       /^line 4: workload\.mix: at least one weight must be greater than 0$/,
+    ],
+    [store(`${DEAD_SHARD} }\n`), /liveness\.deadShard: only a sharded store can have a dead shard/],
+    [store(`"shards": {}, ${DEAD_SHARD}, "oneLink": true }\n`), /"deadShard" cannot be combined with "oneLink"/],
+    [store(`"shards": {}, "holds": [], ${DEAD_SHARD} }\n`), /"holds" must include "progressUnderFaults"$/],
+    [
+      store(`"shards": { "settings": { "replicas": [1, 3] } }, ${DEAD_SHARD} }\n`),
+      /"nodes" and "replicas" must be at least 3 \(got 1\)$/,
     ],
   ];
   for (const [text, message] of cases) {

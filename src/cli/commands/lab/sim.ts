@@ -51,7 +51,7 @@ export const sim: Command = {
 SCENARIO is a scenario file, a protocol from the catalogue, a module (.ts, .js) that exports a protocol's
 nodes and properties, or a built-in scenario: everything, leader-crash, failover, one-way-partition,
 slow-disk, large-values, clock-drift, rolling-restart, bit-rot, data-centres, native-clients, shards,
-link-cut, partitions, year-of-a-cluster. See docs/lab/simulation.md to write your own.
+link-cut, dead-shard, partitions, year-of-a-cluster. See docs/lab/simulation.md to write your own.
 
 Each seed generates different faults. A failing run is shrunk to fewer faults, operations and steps, and
 printed step by step with the command that reproduces it.

@@ -12,8 +12,8 @@ import { owns } from '../../api/shard.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { EVERYTHING, range, txn } from '../../machine/requests.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
-import { NO_MAP } from '../../sharding/map.ts';
 import { type ClientRequest, theClients } from './clients.ts';
+import { latestMap } from './dead-shard/view.ts';
 import { put } from './requests.ts';
 import type { LivenessField } from './scenario.ts';
 import { ITEMS } from './shards/requests.ts';
@@ -28,8 +28,9 @@ export interface Liveness extends LivenessField {
 const LEAD_MS = [1, 1, 300, 3_000];
 
 /** Generates faults that are in force when the fault phase ends. Few of the swarm's faults are. */
-export function drawLastingFaults({ order, oneLink }: Liveness, durationMs: number, random: Random): Fault[] {
-  if (order.length < 2) return [];
+export function drawLastingFaults(liveness: Liveness, durationMs: number, random: Random): Fault[] {
+  const { order, oneLink, deadShard } = liveness;
+  if (order.length < 2 || deadShard) return [];
   const during = () => {
     const forMs = Math.min(durationMs, random.pick(LEAD_MS));
     return { atMs: durationMs - forMs, forMs };
@@ -55,7 +56,7 @@ export function drawLastingFaults({ order, oneLink }: Liveness, durationMs: numb
 }
 
 /** Together, these prefixes have a key in every shard that the simulated operator can create. */
-const SHARD_PREFIXES = ['a', 'b', ...ITEMS, 'z'];
+export const SHARD_PREFIXES: readonly string[] = ['a', 'b', ...ITEMS, 'z'];
 const UNUSED_LEASE = 1_000_000n;
 /**
  * Counts the keys of every shard, and returns the first ones. Some seeds read one key per round trip, so a read of all
@@ -71,11 +72,12 @@ export function probeKeysOf(node: NodeId): string[] {
 /**
  * Every healthy member must write to every shard, read all keys and reach the leases. With `oneLink` each also commits a
  * transaction across shards. Otherwise only one does, because some seeds allow a group one prepared transaction and a few
- * commands a second, and the retries of several would overload it.
+ * commands a second, and the retries of several would overload it. With `deadShard`, `dead-shard/phase.ts` replaces these
+ * requirements.
  * @param clientNodes  the machines of native clients, which are always healed
  */
 export function storeLivenessPhase(liveness: Liveness, clientNodes: readonly NodeId[]): LivenessPhase {
-  const { order, oneLink, withinMs } = liveness;
+  const { order, oneLink, deadShard, withinMs } = liveness;
   const requestsAt = (node: NodeId, keys: readonly string[]): (readonly [name: string, request: StoreRequest])[] => [
     ...keys.map((key) => [`put of "${key}" at ${node}`, put(key, node)] as const),
     ...(oneLink || node === order.at(-1)
@@ -91,20 +93,24 @@ export function storeLivenessPhase(liveness: Liveness, clientNodes: readonly Nod
     // A simulated leader replies to a native client directly. A real reply returns through the member that got the request,
     // so a real client does not need that link, and a simulated one cannot do without it.
     reachableNodes: clientNodes,
-    healthyNodes: (world, before) => [...clientNodes, ...(oneLink ? order : chooseMajority(world, order, before))],
+    healthyNodes: (world, before) => [
+      ...clientNodes,
+      ...(oneLink || deadShard ? order : chooseMajority(world, order, before)),
+    ],
     probes: (world, node) =>
-      (membersAmong(world, [node]).length > 0 ? requestsAt(node, onePerShard(probeKeysOf(node), world)) : []).map(
-        ([client, request]): Input => {
-          const message: ClientRequest = {
-            type: 'ask',
-            client,
-            node,
-            what: { type: 'request', request },
-            insists: true,
-          };
-          return { to: address(CLIENTS), message };
-        },
-      ),
+      (!deadShard && membersAmong(world, [node]).length > 0
+        ? requestsAt(node, onePerShard(probeKeysOf(node), world))
+        : []
+      ).map(([client, request]): Input => {
+        const message: ClientRequest = {
+          type: 'ask',
+          client,
+          node,
+          what: { type: 'request', request },
+          insists: true,
+        };
+        return { to: address(CLIENTS), message };
+      }),
     missingProgress: (world, healthy) => {
       const { busy } = theClients(world);
       const members = membersAmong(world, healthy);
@@ -118,8 +124,7 @@ export function storeLivenessPhase(liveness: Liveness, clientNodes: readonly Nod
 
 /** Keeps one key of each shard. More would only overload the tiny queues of some seeds. */
 function onePerShard(keys: readonly string[], world: SimulatedWorld): string[] {
-  const maps = world.all(CoreReplica).map(([, { machine }]) => machine.state.map);
-  const [{ shards } = NO_MAP] = maps.sort((a, b) => b.version - a.version);
+  const { shards } = latestMap(world);
   return [...new Map(keys.map((key) => [shards.find((shard) => owns(shard, key)), key])).values()];
 }
 

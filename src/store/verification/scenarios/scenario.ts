@@ -8,6 +8,7 @@ import {
   number,
   object,
   oneOf,
+  optional,
   type Read,
   ScenarioError,
   someNumbers,
@@ -86,6 +87,9 @@ const SHARD_COVERAGE_GOALS = [
   'replica on a node that joined',
   'watch event',
   'permission revoked',
+  'dead shard',
+  'transaction in doubt',
+  'transfer while in doubt',
 ] as const;
 export type ShardCoverageGoal = (typeof SHARD_COVERAGE_GOALS)[number];
 
@@ -138,6 +142,8 @@ export interface LivenessField {
   readonly withinMs: number;
   /** If true, one link stays cut and every member counts as healthy. Otherwise a minimal majority is healed. */
   readonly oneLink: boolean;
+  /** If true, one group of a sharded store stays dead, and every member counts as healthy. Default: false. */
+  readonly deadShard?: boolean;
 }
 
 export interface StoreScenario extends Setting {
@@ -228,7 +234,11 @@ const SHARDS: Read<ShardsField> = object({
   ...REQUESTS,
 });
 
-const LIVENESS: Read<LivenessField> = object({ withinMs: number({ min: 1 }), oneLink: withDefault(flag, false) });
+const LIVENESS: Read<LivenessField> = object({
+  withinMs: number({ min: 1 }),
+  oneLink: withDefault(flag, false),
+  deadShard: optional(flag),
+});
 
 const SCENARIO = object({
   system: text,
@@ -256,5 +266,17 @@ export function parseStore(part: JsonNode, name: string): StoreScenario {
     throw new ScenarioError(
       `${where({ ...part, path: 'requests' })}: "requests" cannot be combined with "shards": move its "clients" and "thinkMs" fields into "shards"`,
     );
+  const flaw = scenario.liveness?.deadShard ? checkDeadShard(scenario) : null;
+  if (flaw !== null) throw new ScenarioError(`${where({ ...part, path: 'liveness.deadShard' })}: ${flaw}`);
   return scenario;
+}
+
+/** Returns an error message, or null if the scenario can have a dead shard. */
+function checkDeadShard({ shards, liveness, nodes, holds }: StoreScenario): string | null {
+  if (shards === null) return 'only a sharded store can have a dead shard: add "shards"';
+  if (liveness?.oneLink) return '"deadShard" cannot be combined with "oneLink": remove one of them';
+  if (!holds.includes('progressUnderFaults')) return '"holds" must include "progressUnderFaults"';
+  // A group dies when its replicas are cut off from each other, which a single replica survives.
+  const replicas = Math.min(...(shards.settings['replicas'] ?? []), ...nodes.map(({ length }) => length));
+  return replicas >= 3 ? null : `"nodes" and "replicas" must be at least 3 (got ${replicas})`;
 }

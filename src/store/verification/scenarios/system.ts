@@ -37,6 +37,7 @@ import {
   StoreClients,
   theClients,
 } from './clients.ts';
+import { drawLeases } from './dead-shard/workload.ts';
 import { damagesLastCopy } from './last-copy.ts';
 import { isLeading } from './leading.ts';
 import { type AllLimits, drawLimits, drawTiming } from './limits.ts';
@@ -75,6 +76,8 @@ export interface StoreGroup {
 }
 
 const NATIVE_CHANCE = 0.3;
+/** First cluster format in which a dead shard blocks no more than its own keys and its transactions in doubt. */
+const FAILURE_ISOLATION_FORMAT = 8;
 
 interface StoreTrialOptions {
   readonly node?: StoreNodeFactory;
@@ -106,6 +109,7 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
         watches: random.fork('watches').pick(shards.watches),
         hasAuth: random.fork('auth').chance(shards.authChance),
         untilMs: scenario.durationMs,
+        ...(liveness?.deadShard && { hasDeadShard: true }),
       };
       return { ...group, clients: { ...clients, backlogMax: 2 }, grows: true, outsideClients };
     },
@@ -132,6 +136,7 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
           inputs.push(...drawAdminRequests(shards, [...spares, ...nodes], durationMs, random.fork('wishes')));
           inputs.push(...drawLeadershipTransfers(nodes, durationMs, random.fork('handovers')));
         }
+        if (liveness?.deadShard) inputs.push(...drawLeases(nodes, durationMs, random.fork('dead shard')));
         if (membership === null || spares.length === 0) return inputs;
         const draw = shards === null ? drawChanges : drawJoins;
         return [...inputs, ...draw(membership, nodes, durationMs, random.fork('membership'))];
@@ -167,7 +172,8 @@ function withAllProperties(group: StoreGroup, node?: StoreNodeFactory): Protocol
 
 function oneGroup(group: StoreGroup, node: StoreNodeFactory): Protocol {
   const { nodes, spares, timing, limits, clients, holds, liveness } = group;
-  const initial = { ...membershipOf([...nodes]), format: LEASE_CHECKPOINT_FORMAT };
+  const format = liveness?.deadShard ? FAILURE_ISOLATION_FORMAT : LEASE_CHECKPOINT_FORMAT;
+  const initial = { ...membershipOf([...nodes]), format };
   const member = (options: StoreNodeOptions) => Object.assign(node(options), { relays: true });
   const voters = nodes.map((name): [NodeId, NodeDefinition] => [name, member({ initial, timing, limits })]);
   const joining = spares.map((name): [NodeId, NodeDefinition] => [name, member({ initial: null, timing, limits })]);

@@ -3,7 +3,7 @@ import { print } from '../../../../kernel/data/print.ts';
 import type { Random } from '../../../../kernel/random.ts';
 import type { CallOutcome } from '../../../../replication/session-client.ts';
 import { Permission } from '../../../api/auth_pb.ts';
-import { fromByteString } from '../../../api/byte-string.ts';
+import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import { AuthRequest, type StoreRequest } from '../../../api/command_pb.ts';
 import { TRUSTED, toPrincipal } from '../../../machine/auth/principal.ts';
 import { toGatewayMessage } from '../../../machine/node.ts';
@@ -20,17 +20,30 @@ const TIMEOUT_MS = 2_000;
 const RETRY_DELAY_MS = 50;
 const ROUND_GAP_MS = 500;
 
-const SETUP: readonly AuthRequest[] = [
-  ...['root', USER].flatMap((user) => [
+const SETUP: readonly AuthRequest[] = [...['root', USER].flatMap(addUser), AuthRequest.of({ action: 'enable' })];
+
+/** A user who may write the keys of the workload but not all keys, so that a keep-alive depends on the lease's keys. */
+export const LEASE_HOLDER: string = toPrincipal('holder');
+
+const HOLDER_SETUP: readonly AuthRequest[] = [
+  ...addUser('holder'),
+  AuthRequest.of({
+    action: 'grantPermission',
+    role: 'holder',
+    permission: Permission.of({ key: fromByteString('a'), end: fromByteString('z~'), type: 'readWrite' }),
+  }),
+];
+
+function addUser(user: string): AuthRequest[] {
+  return [
     AuthRequest.of({ action: 'addUser', user, hash: 'hash' }),
     AuthRequest.of({ action: 'addRole', role: user }),
     AuthRequest.of({ action: 'grantRole', user, role: user }),
-  ]),
-  AuthRequest.of({ action: 'enable' }),
-];
+  ];
+}
 
-/** `wasRetried` means that an earlier attempt may still take effect. */
-type OnResponse = (response: StoreResult, wasRetried: boolean) => void;
+/** `response` is null if the request was skipped. `wasRetried` means that an earlier attempt may still take effect. */
+type OnResponse = (response: StoreResult | null, wasRetried: boolean) => void;
 
 /**
  * Enables authentication, and checks that changes of permissions take effect at all nodes at once. In each round it grants
@@ -43,15 +56,17 @@ export class AuthClient {
   rounds = 0;
   /** The nodes to which requests go. */
   nodes: readonly NodeId[];
+  /** Whether a dead shard may block a key. A round skips its requests for such a key. */
+  isBlocked: (key: string) => boolean = () => false;
   readonly #calls: OutsideCalls;
   readonly #random: Random;
   #isStopped = false;
 
-  constructor(nodes: readonly NodeId[], calls: OutsideCalls, random: Random) {
+  constructor(nodes: readonly NodeId[], calls: OutsideCalls, random: Random, hasLeaseHolder: boolean) {
     this.nodes = nodes;
     this.#calls = calls;
     this.#random = random;
-    calls.simulation.after(RETRY_DELAY_MS, () => this.#setUp(SETUP));
+    calls.simulation.after(RETRY_DELAY_MS, () => this.#setUp(hasLeaseHolder ? [...HOLDER_SETUP, ...SETUP] : SETUP));
   }
 
   /** Starts no further round, so that the store can become idle. */
@@ -86,7 +101,7 @@ export class AuthClient {
   #expect(key: string, code: 'permissionDenied' | null, then: () => void): void {
     const request = this.#random.pick([range(fromByteString(key)), remove(fromByteString(key))]);
     this.#request(request, toPrincipal(USER), (response) => {
-      if (codeOf(response) !== code)
+      if (response !== null && codeOf(response) !== code)
         this.violation ??= `after its permission for "${key}" was ${code === null ? 'granted' : 'revoked'}, a user's ${request.type} returned ${print(response)}`;
       then();
     });
@@ -94,6 +109,7 @@ export class AuthClient {
 
   /** Retries at random nodes until the request gets a response. */
   #request(request: StoreRequest, principal: string, then: OnResponse, wasRetried = false): void {
+    if ('key' in request && this.isBlocked(toByteString(request.key))) return then(null, wasRetried);
     const calls = this.#calls;
     const node = this.#random.pick(this.nodes);
     let isOver = false;

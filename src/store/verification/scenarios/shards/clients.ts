@@ -53,6 +53,8 @@ class Caller extends Part<Route | Call | Query | Question | CallOutcome, RetryTi
  */
 export class ShardClients extends StoreClients {
   readonly exchanges: Map<number, Exchange> = new Map();
+  /** Every request, including those that `exchanges` leaves out because they were not executed. */
+  readonly sent: Pick<Exchange, 'request' | 'invokeAt'>[] = [];
   readonly written: Map<number, Revision> = new Map();
   /**
    * Revisions for which some replica has written all rows. Others may be incomplete, because a large command is applied
@@ -95,6 +97,7 @@ export class ShardClients extends StoreClients {
   protected override transmit(id: number, node: NodeId, drawn: StoreRequest): void {
     const request =
       'revision' in drawn && drawn.revision < 0 ? { ...drawn, revision: this.seen.at(drawn.revision) ?? 1 } : drawn;
+    this.sent.push({ request, invokeAt: this.now() });
     this.exchanges.set(id, { request, invokeAt: this.now(), completeAt: Number.POSITIVE_INFINITY, response: null });
     if (request.type === 'compact') this.compactionRequested = Math.max(this.compactionRequested, request.revision);
     const message = toGatewayMessage(request);

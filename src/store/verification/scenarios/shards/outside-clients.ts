@@ -4,6 +4,8 @@ import { Random } from '../../../../kernel/random.ts';
 import type { LivenessPhase } from '../../../../lab/scenarios/liveness-phase.ts';
 import type { Protocol } from '../../../../lab/scenarios/protocol.ts';
 import type { SimulatedWorld } from '../../../../runtimes/sim/world.ts';
+import { DeadShardPhase } from '../dead-shard/phase.ts';
+import { drawWatchedRanges } from '../dead-shard/workload.ts';
 import { membersAmong, probeKeysOf } from '../liveness.ts';
 import { AuthClient } from './auth-client.ts';
 import { OutsideCalls } from './outside-calls.ts';
@@ -15,11 +17,14 @@ export interface OutsideClientsOptions {
   readonly hasAuth: boolean;
   /** Time after which the auth client starts no round, unless there is a liveness phase. */
   readonly untilMs: number;
+  /** Whether the liveness phase is the one with a dead shard. Default: false. */
+  readonly hasDeadShard?: boolean;
 }
 
 interface OutsideClients {
   readonly watchers: Watchers;
   readonly auth: AuthClient | null;
+  readonly deadShard: DeadShardPhase | null;
   /** Number of rounds that the auth client had completed when the liveness phase began. */
   roundsBefore: number | null;
 }
@@ -37,15 +42,20 @@ export function withOutsideClients(
     return clients;
   };
   const { spec, livenessPhase } = store;
+  const { hasDeadShard = false } = options;
   return {
     ...store,
     attach: (simulation) => {
       const calls = new OutsideCalls(simulation);
       const random = new Random(simulation.seed);
-      const watchers = new Watchers(options.watches, nodes, calls, random.fork('watchers'));
-      const auth = options.hasAuth ? new AuthClient(nodes, calls, random.fork('auth client')) : null;
+      const ranges = hasDeadShard ? drawWatchedRanges(random.fork('ranges')) : [];
+      const watchers = new Watchers(options.watches, ranges, nodes, calls, random.fork('watchers'));
+      const auth = options.hasAuth ? new AuthClient(nodes, calls, random.fork('auth client'), hasDeadShard) : null;
+      const deadShard = hasDeadShard
+        ? new DeadShardPhase(calls, watchers, auth, options.untilMs, random.fork('dead shard'))
+        : null;
       if (livenessPhase === undefined) simulation.at(options.untilMs, () => auth?.stop());
-      attached.set(simulation, { watchers, auth, roundsBefore: null });
+      attached.set(simulation, { watchers, auth, deadShard, roundsBefore: null });
       return (from, output) => calls.consume(from, output);
     },
     spec: {
@@ -54,6 +64,9 @@ export function withOutsideClients(
         ...spec.goals,
         'watch event': (world) => attached.get(world)?.watchers.hasEvents === true,
         'permission revoked': (world) => (attached.get(world)?.auth?.rounds ?? 0) > 0,
+        'dead shard': (world) => Boolean(attached.get(world)?.deadShard?.blocked),
+        'transaction in doubt': (world) => (attached.get(world)?.deadShard?.blocked?.inDoubtCount ?? 0) > 0,
+        'transfer while in doubt': (world) => attached.get(world)?.deadShard?.hasTransferInDoubt === true,
       },
     },
     checkers: {
@@ -70,7 +83,8 @@ function extendPhase(phase: LivenessPhase, clientsIn: (world: SimulatedWorld) =>
     ...phase,
     missingProgress: (world, healthy) => {
       const clients = clientsIn(world);
-      const { watchers, auth } = clients;
+      const { watchers, auth, deadShard } = clients;
+      if (deadShard !== null) return deadShard.advance();
       const members = membersAmong(world, healthy);
       if (members.length > 0) watchers.confineTo(members);
       if (members.length > 0 && auth !== null) auth.nodes = members;

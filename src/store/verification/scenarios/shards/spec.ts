@@ -159,8 +159,15 @@ function some(is: (replica: GroupReplica) => boolean): Goal {
   return (world) => world.all(GroupReplica).some(([, replica]) => is(replica));
 }
 
-/** The goals of watches and permissions are in outside-clients.ts. */
-export const GOALS: Readonly<Record<Exclude<ShardCoverageGoal, 'watch event' | 'permission revoked'>, Goal>> = {
+/** The goals that outside-clients.ts defines. */
+type OutsideGoal =
+  | 'watch event'
+  | 'permission revoked'
+  | 'dead shard'
+  | 'transaction in doubt'
+  | 'transfer while in doubt';
+
+export const GOALS: Readonly<Record<Exclude<ShardCoverageGoal, OutsideGoal>, Goal>> = {
   grown: (world) => mapIn(world).shards.length > 0,
   split: (world) => mapIn(world).shards.some(({ epoch }) => epoch > 1),
   'split with a prepared transaction': some(

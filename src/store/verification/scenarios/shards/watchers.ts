@@ -4,7 +4,7 @@ import { print } from '../../../../kernel/data/print.ts';
 import type { Random } from '../../../../kernel/random.ts';
 import { fromByteString } from '../../../api/byte-string.ts';
 import type { KeyValue } from '../../../api/kv_pb.ts';
-import { includes, spanOf } from '../../../api/span.ts';
+import { includes, type KeyRange, type Span, spanOf } from '../../../api/span.ts';
 import { WatchCreate } from '../../../api/watch_pb.ts';
 import { EVERYTHING } from '../../../machine/requests.ts';
 import { keyOf, textOf } from '../requests.ts';
@@ -28,7 +28,14 @@ export class Watchers {
   #nodes: readonly NodeId[];
   #isRoaming = true;
 
-  constructor(count: number, nodes: readonly NodeId[], calls: OutsideCalls, random: Random) {
+  /** Opens `count` watches on random ranges, and one on each of `ranges`. */
+  constructor(
+    count: number,
+    ranges: readonly KeyRange[],
+    nodes: readonly NodeId[],
+    calls: OutsideCalls,
+    random: Random,
+  ) {
     const { simulation } = calls;
     const servers = new WatchServers({
       simulation,
@@ -40,12 +47,13 @@ export class Watchers {
     this.#calls = calls;
     this.#nodes = nodes;
     this.#random = random;
-    this.#clients = Array.from({ length: count }, () => {
-      const client = new WatchClient(servers, WatchCreate.of({ ...random.pick(RANGES), startRevision: 1 }));
+    this.#clients = Array.from({ length: count + ranges.length }, (_, index) => {
+      const range = ranges[index] ?? random.pick(RANGES);
+      const client = new WatchClient(servers, WatchCreate.of({ ...range, startRevision: 1 }));
       client.delayMs = random.pick([0, 0, 100]);
       return client;
     });
-    if (count > 0) simulation.after(RECONNECT_MS, () => this.#reconnect());
+    if (this.#clients.length > 0) simulation.after(RECONNECT_MS, () => this.#reconnect());
   }
 
   get hasEvents(): boolean {
@@ -59,8 +67,9 @@ export class Watchers {
   }
 
   /** Describes a watch that has not delivered the latest write to one of these keys, or returns null. */
-  findLagging(keys: ReadonlySet<string>): string | null {
+  findLagging(keys: ReadonlySet<string>, mustProgress: (span: Span) => boolean = () => true): string | null {
     for (const { request, next, node } of this.#clients) {
+      if (!mustProgress(spanOf(request))) continue;
       for (const [revision, { rows }] of clientsIn(this.#calls.simulation).written) {
         const key =
           revision < next ? undefined : rows.keys().find((key) => keys.has(key) && includes(spanOf(request), key));
