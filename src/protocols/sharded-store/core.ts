@@ -22,6 +22,10 @@ export class Core extends Process<Message, never, CoreRecord> {
   references: readonly number[] = [0, 1];
   /** The new groups of canceled splits and merges. They may have opened, but no map ever leads to them. */
   canceled: readonly Address[] = [];
+  /** The partitions of a put with the lease that the lease group has prepared and not yet committed. */
+  attaching: readonly number[] = [];
+  /** The references that remain if the group that was asked has no key, and those of the puts committed since. */
+  narrowing: { readonly kept: readonly number[]; readonly attached: readonly number[] } | null = null;
   /** State of each source of the merge that has handed off its keys. Lost in a crash. */
   sources: Map<Address, SourceState> = new Map();
 
@@ -43,6 +47,10 @@ export class Core extends Process<Message, never, CoreRecord> {
     if (message.type === 'merge') this.beginMerge(message);
     if (message.type === 'handedOff' && message.merge.epoch === this.merge?.epoch) this.onHandedOff(from, message);
     if (message.type === 'merged' && message.merge.epoch === this.merge?.epoch) this.endMerge(message.merge);
+    if (message.type === 'putWithLease') this.prepareAttachment(message);
+    if (message.type === 'attached') this.commitAttachment();
+    if (message.type === 'narrow') this.beginNarrowing(message);
+    if (message.type === 'unused') this.endNarrowing();
   }
 
   private begin({ partition, to }: Of<'split'>): void {
@@ -122,6 +130,7 @@ export class Core extends Process<Message, never, CoreRecord> {
       references: this.widenedReferences(merge),
     });
     this.sources.clear();
+    this.cancelNarrowing();
     for (const source of from) this.send(source, { type: 'retire' });
   }
 
@@ -131,6 +140,46 @@ export class Core extends Process<Message, never, CoreRecord> {
     return partitions.some((one) => references.includes(one))
       ? [...new Set([...references, ...partitions])]
       : references;
+  }
+
+  private prepareAttachment({ key, group }: Of<'putWithLease'>): void {
+    this.attaching = partitionsOf([group], this.map);
+    this.setReferences([...this.references, ...this.attaching]);
+    this.send(group, { type: 'attach', key, isReferenced: true });
+  }
+
+  private commitAttachment(): void {
+    const { narrowing, attaching } = this;
+    if (narrowing !== null) this.narrowing = { ...narrowing, attached: [...narrowing.attached, ...attaching] };
+    this.attaching = [];
+  }
+
+  private beginNarrowing({ group }: Of<'narrow'>): void {
+    const partitions = partitionsOf([group], this.map);
+    this.narrowing = { kept: this.references.filter((one) => !partitions.includes(one)), attached: [] };
+    this.send(group, { type: 'unused?', epoch: this.map.epochs[group] ?? 0 });
+  }
+
+  private endNarrowing(): void {
+    const { narrowing } = this;
+    if (narrowing === null) return;
+    this.setReferences([...narrowing.kept, ...this.concurrentAttachments(narrowing.attached)]);
+    this.narrowing = null;
+  }
+
+  /** Rule 25: the group may have replied before it received a put that is prepared now, or has committed since. */
+  protected concurrentAttachments(committed: readonly number[]): readonly number[] {
+    return [...this.attaching, ...committed];
+  }
+
+  /** Rule 25: a reply from before a merge says nothing about the keys that the merged group attaches. */
+  protected cancelNarrowing(): void {
+    this.narrowing = null;
+  }
+
+  private setReferences(references: readonly number[]): void {
+    const { map, split, merge } = this;
+    this.note({ map, split, merge, references: [...new Set(references)].sort() });
   }
 
   private note(record: CoreRecord): void {

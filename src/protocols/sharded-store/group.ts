@@ -61,6 +61,7 @@ export class Group extends Replicated<Entry> {
     if (isOrder(message)) this.onOrder(from, message);
     if (message.type === 'number') this.onNumber(message);
     if (message.type === 'read' || message.type === 'watch') this.onQuery(from, message);
+    if (message.type === 'unused?' && this.shard.isUnused(message)) this.send(from, { type: 'unused' });
     if (message.type === 'give') this.give(message.split);
     if (message.type === 'elect') this.elect();
     if (message.type === 'disaster') this.onDisaster();

@@ -121,6 +121,11 @@ export type Message =
   | { readonly type: 'handedOff'; readonly merge: Merge; readonly state: SourceState }
   | { readonly type: 'merged'; readonly merge: Merge }
   | { readonly type: 'cancel' } // gives up the split or merge in progress
+  | { readonly type: 'putWithLease'; readonly key: string; readonly group: Address }
+  | { readonly type: 'attached' }
+  | { readonly type: 'narrow'; readonly group: Address }
+  | { readonly type: 'unused?'; readonly epoch: number } // whether the group has no key attached to the lease
+  | { readonly type: 'unused' }
   | { readonly type: 'elect' } // another member completes phase 1
   | { readonly type: 'disaster' } // the majority is lost for good, and a stale replica continues
   | { readonly type: 'resend' } // a message may be lost

@@ -178,3 +178,16 @@ export const mergeAndLease: Scenario = {
   ],
   fetchesMax: 1,
 };
+
+const narrow = (group: string) => at('core', { type: 'narrow', group: address(group) });
+
+/** The reference to left, which has no key with the lease, is removed while a put attaches one. */
+export const narrowAndPut: Scenario = {
+  callers: [[get('d')]],
+  events: [narrow('left'), at('core', { type: 'putWithLease', key: 'a', group: address('left') })],
+};
+export const narrowAndSplit: Scenario = { ...mergeAndLease, events: [narrow('left'), split] };
+export const narrowAndMerge: Scenario = {
+  ...mergeAndLease,
+  events: [narrow('right'), ...(mergeAndLease.events ?? [])],
+};

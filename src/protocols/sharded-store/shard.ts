@@ -281,9 +281,15 @@ export class Shard {
   }
 
   /** A group that has a key with the lease may attach more keys without involving the lease group. */
-  private attach({ key, isReferenced }: Of<'attach'>): void {
+  private attach({ key, isReferenced }: Of<'attach'>): Message | void {
     if (!this.partitions.includes(partitionOf(key, this.partitioning))) return;
     if (isReferenced || this.leasedKeys().length > 0) this.rows.push({ key, revision: this.number, isLeased: true });
+    if (isReferenced) return { type: 'attached' };
+  }
+
+  /** Rule 25: in a later epoch, the group may have handed off a key that is attached to the lease. */
+  isUnused({ epoch }: Of<'unused?'>): boolean {
+    return this.isCurrent(epoch) && this.leasedKeys().length === 0;
   }
 
   leasedKeys(): readonly string[] {

@@ -2,6 +2,7 @@ import type { Variants } from '../entry.ts';
 import { cancellation } from './rules/cancellation.ts';
 import { disasters } from './rules/disasters.ts';
 import { finishing } from './rules/finishing.ts';
+import { leases } from './rules/leases.ts';
 import { locks } from './rules/locks.ts';
 import { merges } from './rules/merges.ts';
 import { numbers } from './rules/numbers.ts';
@@ -18,6 +19,7 @@ export const MUTANTS: Mutants = {
   ...merges,
   ...disasters,
   ...cancellation,
+  ...leases,
 };
 
 /** `sharded-store/without/epochs` is the protocol with that mistake. */
