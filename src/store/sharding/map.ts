@@ -158,6 +158,11 @@ export function successorsOf(map: StoreMap, shard: Shard): readonly Shard[] {
   return shard.partition === null ? shardsForSpan(map, { single: false, from: shard.from, to: shard.to }) : [shard];
 }
 
+/** Returns the shards that now own the keys of any of these shards, in map order. */
+export function successorsOfAll(map: StoreMap, shards: readonly Shard[]): Shard[] {
+  return uniqueInMapOrder(shards.flatMap((shard) => successorsOf(map, shard)));
+}
+
 /**
  * Removes duplicates, keeping the last shard listed for each group, and sorts the shards in the order of the shard map.
  */

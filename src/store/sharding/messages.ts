@@ -95,6 +95,8 @@ export interface PrepareCommand extends RoutedRequest {
   readonly conditions: readonly LeaseCondition[];
   /** For a revocation of expired leases: further leases, with the same references, to revoke with it. Since format 7. */
   readonly otherLeases?: readonly ExpiredLease[];
+  /** For a revocation that locks a whole shard: do not wait for locks on keys without its leases. Since format 8. */
+  readonly skipsUnrelatedLocks?: boolean;
 }
 
 /** A lease that the lease group has logged as expired. `grantedAt` tells it apart from a later lease with its id. */
@@ -163,7 +165,25 @@ export interface InheritedState {
  */
 export type SplitCommand = { readonly type: 'hold' | 'cede' | 'purge'; readonly kept: Shard };
 
+/** Leases that have the same references; see `shard/lease-references.ts`. */
+export interface ReferenceSet {
+  readonly references: readonly Shard[];
+  readonly leases: readonly bigint[];
+}
+
+/**
+ * For the lease group: replaces the references of some leases; see `router/lease-narrowing.ts`. The reply is `waiting`
+ * if a lease has kept further references. Since format 8.
+ */
+export interface NarrowReferences {
+  readonly type: 'narrowReferences';
+  /** The lease group's revision when the router read the old references. */
+  readonly readAt: number;
+  readonly sets: readonly ReferenceSet[];
+}
+
 export type GroupCommand =
+  | NarrowReferences
   | WriteCommand
   | PrepareCommand
   | RestoreBatch
@@ -390,6 +410,18 @@ export type GroupQuery =
   | { readonly type: 'lease'; readonly body: Uint8Array; readonly through: number }
   /** Asks the lease group which shards may have keys attached to the lease; see `shard/lease-references.ts`. */
   | { readonly type: 'loans'; readonly lease: bigint }
+  /**
+   * Asks the lease group for the references of `leases`. If that is null, asks for one page of all leases, starting at
+   * the cursor `from`. Since format 8.
+   */
+  | {
+      readonly type: 'leaseReferences';
+      readonly leases: readonly bigint[] | null;
+      readonly from: string;
+      readonly leasesMax: number;
+    }
+  /** Asks a shard which of these leases have a key there, or may get one from a prepared transaction. Since format 8. */
+  | { readonly type: 'usedLeases'; readonly epoch: number; readonly leases: readonly bigint[] }
   /** Asks the lease group which of these leases still await revocation, and for their references. */
   | { readonly type: 'expiredLeases'; readonly ids: readonly bigint[] }
   /**
@@ -449,6 +481,13 @@ export interface QueryReplies {
   readonly bequest: InheritedState;
   readonly lease: StoreResponse;
   readonly loans: readonly Shard[];
+  /** `revision` is the lease group's, and `next` is the cursor of the next page, or `MAX_KEY` after the last. */
+  readonly leaseReferences: {
+    readonly revision: number;
+    readonly sets: readonly ReferenceSet[];
+    readonly next: string;
+  };
+  readonly usedLeases: readonly bigint[] | 'outdated';
   readonly expiredLeases: readonly (ExpiredLease & {
     readonly ttlSeconds: number;
     readonly references: readonly Shard[];
@@ -495,8 +534,16 @@ export interface CoreUpdate {
   readonly format: number;
 }
 
+/** These leases may refer to the shard without having a key in it. */
+export type NarrowingRequest = {
+  readonly type: 'narrow';
+  readonly shard: Shard;
+  readonly leases: readonly bigint[] | 'all';
+};
+
 /** Requests from a group's leader to the router on the same node. */
 export type GroupRequest =
+  | NarrowingRequest
   | { readonly type: 'needNumbers'; readonly group: GroupId; readonly id: number; readonly count: number }
   | { readonly type: 'recover'; readonly attempt: Attempt }
   | { readonly type: 'expired'; readonly leases: readonly ExpiredLease[] };

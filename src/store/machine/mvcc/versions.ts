@@ -27,6 +27,8 @@ export class Versions {
   private isSaved = false;
   /** Highest revision of any row. It exceeds `revision` while a transaction is partly executed. */
   written = 0;
+  /** Collects the leases that have lost a key, for a shard, which empties the set. Null in any other store. */
+  detachedLeases: Set<bigint> | null = null;
   /** Progress of an index rebuild, or null if the index is complete. */
   private indexing: Indexing | null = null;
 
@@ -63,6 +65,8 @@ export class Versions {
     const row = KeyValue.encode(kv);
     this.storage.set(rowKey(kv.modRevision, sub), row);
     this.indexRow(key, kv, sub, row, before);
+    if (this.detachedLeases !== null && before !== undefined && before.lease !== 0n && before.lease !== kv.lease)
+      this.detachedLeases.add(before.lease);
   }
 
   /**

@@ -37,7 +37,8 @@ export type BatchedCommand = GroupCommand & { readonly type: 'write' | 'prepare'
 export function isBatchable(command: GroupCommand | CoreCommand): command is BatchedCommand {
   if (command.type !== 'prepare')
     return command.type === 'write' || command.type === 'commit' || command.type === 'drop';
-  return command.leaseReferences.length + command.conditions.length === 0 && command.otherLeases === undefined;
+  const { leaseReferences, conditions, otherLeases, skipsUnrelatedLocks } = command;
+  return leaseReferences.length + conditions.length === 0 && otherLeases === undefined && !skipsUnrelatedLocks;
 }
 
 /** Returns the number of commands that a batch declares, or 0 if the bytes are not a batch. */

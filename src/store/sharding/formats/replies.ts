@@ -27,7 +27,15 @@ import type { ChangesPage, CommandResult, OrderedEvent, QueryReplies, SequencerR
 import type { AdminReply } from '../placement/admin-requests.ts';
 import type { GroupView, Instruction, NodeView, Overview } from '../placement/messages.ts';
 import { mergeV7, moveV6, nodesV6, settingsV6, shardV6, splitV6 } from './map.ts';
-import { inheritedStateV6, leasesV6, MAP_CHANGES_V6, pageV6, SPACE_FIELDS_V8, USAGE_FIELDS_V6 } from './requests.ts';
+import {
+  inheritedStateV6,
+  leasesV6,
+  MAP_CHANGES_V6,
+  pageV6,
+  referenceSetsV8,
+  SPACE_FIELDS_V8,
+  USAGE_FIELDS_V6,
+} from './requests.ts';
 import { EXPIRED_LEASE_FIELDS_V7, spanV6, voteV6 } from './transactions.ts';
 
 /** The fields of each response are those of its protobuf message, and are not checked here. */
@@ -143,6 +151,12 @@ const REPLIES_V6: { readonly [Type in keyof Replies]: Schema<Replies[Type]> } = 
   bequest: inheritedStateV6,
   lease: responseV6,
   loans: list(shardV6),
+  leaseReferences: record<QueryReplies['leaseReferences']>({
+    revision: ['revision', number],
+    sets: ['sets', referenceSetsV8],
+    next: ['next', text],
+  }),
+  usedLeases: or(list(bigint), 'outdated'),
   expiredLeases: list(
     record<QueryReplies['expiredLeases'][number]>({
       ...EXPIRED_LEASE_FIELDS_V7,

@@ -35,6 +35,7 @@ import type {
   InheritedState,
   MapChange,
   Query,
+  ReferenceSet,
 } from '../messages.ts';
 import type { AdminRequest, DiskUsage, GroupUsage, MovePlan, NodeView, ReplicaStatus } from '../placement/messages.ts';
 import type { Settings } from '../placement/settings.ts';
@@ -58,6 +59,10 @@ import {
 
 export const pageV6: Schema<Page> = list(tuple(text, bytes));
 export const leasesV6: Schema<InheritedState['leases']> = list(tuple(bigint, number));
+
+export const referenceSetsV8: Schema<readonly ReferenceSet[]> = list(
+  record<ReferenceSet>({ references: ['references', list(shardV6)], leases: ['leases', list(bigint)] }),
+);
 
 const compactionHoldV6 = record<CompactionHold>({
   name: ['name', text],
@@ -102,6 +107,7 @@ const GROUP_COMMANDS: Variants<GroupCommand> = {
   open: { shard: ['shard', shardV6], inherited: ['bequest', inheritedStateV6] },
   reprieve: { epoch: ['epoch', number], hold: ['reprieve', compactionHoldV6] },
   widenReferences: { shard: ['shard', shardV6], from: ['from', text] },
+  narrowReferences: { readAt: ['readAt', number], sets: ['sets', referenceSetsV8] },
   noop: {},
 };
 
@@ -197,6 +203,12 @@ const GROUP_QUERIES: Variants<GroupQuery> = {
   bequest: { revision: ['revision', number] },
   lease: { body: ['body', bytes], through: ['through', number] },
   loans: { lease: ['lease', bigint] },
+  leaseReferences: {
+    leases: ['leases', nullable(list(bigint))],
+    from: ['from', text],
+    leasesMax: ['leasesMax', count],
+  },
+  usedLeases: { epoch: ['epoch', number], leases: ['leases', list(bigint)] },
   expiredLeases: { ids: ['ids', list(bigint)] },
   released: { holder: ['holder', text], listsParticipants: ['listsParticipants', optional(flag)] },
   retirable: {},

@@ -62,6 +62,7 @@ export const PREPARE_FIELDS_V6: Fields<Omit<PrepareCommand, 'type'>> = {
   leaseReferences: ['loans', list(shardV6)],
   conditions: ['conditions', list(leaseConditionV6)],
   otherLeases: ['otherLeases', optional(list(record<ExpiredLease>(EXPIRED_LEASE_FIELDS_V7)))],
+  skipsUnrelatedLocks: ['skipsUnrelatedLocks', optional(flag)],
 };
 
 export const voteV6: Schema<Vote> = record<Vote>({

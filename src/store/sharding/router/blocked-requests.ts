@@ -8,7 +8,7 @@
  */
 import { fromByteString } from '../../api/byte-string.ts';
 import type { Blocker } from '../../api/shard.ts';
-import { ALL_KEYS, type GroupId, type Shard } from '../../api/shard.ts';
+import { ALL_KEYS, type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import { range } from '../../machine/requests.ts';
 import { CORE } from '../map.ts';
 import type { Router } from './router.ts';
@@ -105,7 +105,7 @@ function findCauses(router: Router, nowMs: number): Map<number, Cause> {
     if (!isSlow && !health.isDown(group, router)) continue;
     if (!checked.has(group)) checked.set(group, check(group));
     const cause = checked.get(group) ?? null;
-    if (cause === null) continue;
+    if (cause === null || (frame.timeoutAtMs !== null && group !== LEASES.group)) continue;
     // Only queries wait for locks. A command that meets a lock is answered with `waiting`.
     const waitsForLocks = replyType !== 'verdict' && replyType !== 'credit';
     const applies = cause.isBehindLock ? waitsForLocks : !isStale || sendCount > STALE_SENDS_MAX;

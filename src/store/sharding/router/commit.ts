@@ -32,6 +32,7 @@ import { type Continuation, done, type Effect, PAUSE, sendCommand, sendQuery, Ta
  */
 const KEPT_REFUSAL_TIMEOUTS = 15;
 const KEPT_REFUSAL_FORMAT = 7;
+const UNRELATED_LOCKS_FORMAT = 8;
 
 /** The result of a command in one shard, or the combined result of a cross-shard attempt. */
 export type ShardResult = { readonly shard: Shard; readonly result: CommandResult };
@@ -73,18 +74,20 @@ export class CoordinatorTask extends Task<ShardResult> {
 
   /** After an outage of one participant, the signs of life from the others are outdated. */
   onLeaders(context: TaskContext, wereDown: boolean[]): Continuation<ShardResult> {
-    if (this.hasRechecked || !wereDown.includes(true)) return this.sendPrepares();
+    if (this.hasRechecked || !wereDown.includes(true)) return this.sendPrepares(context);
     this.hasRechecked = true;
     return this.begin(context);
   }
 
-  sendPrepares(): Continuation<ShardResult> {
+  sendPrepares({ clusterFormat }: TaskContext): Continuation<ShardResult> {
     const { request, prepare } = this;
     this.isWaitingForLocks = false;
     this.votes ??= prepare.attempt.participants.map(() => null);
+    const skipsUnrelatedLocks = request.type === 'leaseRevoke' && clusterFormat >= UNRELATED_LOCKS_FORMAT;
     const commands = this.undecided().map((shard) =>
       sendCommand(shard.group, {
         ...prepare,
+        ...(skipsUnrelatedLocks && { skipsUnrelatedLocks }),
         attempt: attemptFor(prepare.attempt, shard),
         leaseReferences: shard.group === LEASES.group ? prepare.leaseReferences : [],
         body: StoreRequest.encode(request.type === 'leaseRevoke' ? request : withOwnValues(request, shard)),

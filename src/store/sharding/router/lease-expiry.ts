@@ -13,7 +13,7 @@
 import { assert } from '../../../kernel/assert.ts';
 import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
-import { type StoreMap, successorsOf, uniqueInMapOrder } from '../map.ts';
+import { successorsOfAll, uniqueInMapOrder } from '../map.ts';
 import type { ExpiredLease, QueryReplies, RequestId } from '../messages.ts';
 import { referencesKey } from '../shard/lease-references.ts';
 import { CoordinatorTask, type ShardResult, waitBeforeRetry } from './commit.ts';
@@ -37,6 +37,8 @@ const BATCH_TIMEOUT_MS = 2_000;
 const BATCH_PARTS = 10;
 /** After this time without a report, another node leads the lease group, and its router does the work. */
 const REPORT_TIMEOUT_MS = 5_000;
+/** A queue that has waited this long for a shard is forgotten, because its references may have been narrowed since. */
+const QUEUE_TIMEOUT_MS = 5_000;
 const LOOKUP = 'look up expired leases';
 
 type ReferencedLease = QueryReplies['expiredLeases'][number];
@@ -111,10 +113,12 @@ export class LeaseExpiry {
     for (const [key, queue] of this.queues.entries().take(QUEUES_PER_STEP).toArray()) {
       if (busyQueues.length >= leaseBatchesMax) return;
       this.queues.delete(key);
-      const silent = shardsOf(queue.references, router.map).filter(
+      const silent = successorsOfAll(router.map, queue.references).filter(
         ({ group }) => (this.answeredAtMs.get(group) ?? Number.NEGATIVE_INFINITY) < queue.sinceMs - PROBE_VALID_MS,
       );
       for (const { group } of silent) if (probesLeft > 0 && this.probe(group, router, nowMs)) probesLeft -= 1;
+      if (silent.length > 0 && nowMs - queue.sinceMs > QUEUE_TIMEOUT_MS)
+        for (const { id } of queue.leases.splice(0)) this.known.delete(id);
       // A queue has one batch in flight, so that the leases that arrive meanwhile share the next one.
       if (silent.length === 0 && !(mayBatch && busyQueues.includes(key))) {
         queue.sinceMs = nowMs;
@@ -174,10 +178,6 @@ function takeFromBothEnds<Item>(items: Item[], count: number): Item[] {
   return [...oldest, ...items.splice(Math.max(0, items.length - Math.floor(count / 2)))];
 }
 
-function shardsOf(references: readonly Shard[], map: StoreMap): Shard[] {
-  return references.flatMap((reference) => successorsOf(map, reference));
-}
-
 class LookupTask extends Task<readonly ReferencedLease[]> {
   readonly leases: readonly ExpiredLease[];
 
@@ -225,7 +225,7 @@ class BatchTask extends Task<null> {
   begin(context: TaskContext): Continuation<null> {
     const { map, knownRevision, authRevision } = context;
     const { id, grantedAt, references } = this.first;
-    const participants = uniqueInMapOrder([LEASES, ...shardsOf(references, map)]);
+    const participants = uniqueInMapOrder([LEASES, ...successorsOfAll(map, references)]);
     this.age ??= knownRevision;
     const coordinator = new CoordinatorTask(
       { type: 'leaseRevoke', id, grantedAt },

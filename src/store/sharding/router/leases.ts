@@ -4,11 +4,13 @@ import { refuse } from '../../api/refusal.ts';
 import { ALL_KEYS, LEASES, type Shard } from '../../api/shard.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
 import type { LeaseQuery } from '../../machine/validate.ts';
-import { successorsOf, uniqueInMapOrder } from '../map.ts';
+import { successorsOfAll } from '../map.ts';
 import type { QueryReplies, SequencerReply } from '../messages.ts';
 import { ANY_SHARD } from '../shard/lease-references.ts';
+import { leasesOf } from '../txn/read-write-set.ts';
 import { AuthorizedTask, type RouterReply } from './read.ts';
 import {
+  broadcastQuery,
   type Continuation,
   done,
   type Effect,
@@ -19,12 +21,20 @@ import {
   type TaskContext,
 } from './task.ts';
 
+/** How long a keep-alive waits for the leaders of a lease's shards, and then for any of their replicas. */
+const CHECK_HEARTBEATS = { leader: 5, replica: 3 };
+/** Retries of a keep-alive's permission check while a shard hands off keys: about 100 ms in all. */
+const CHECK_RETRIES_MAX = 7;
+/** How long a keep-alive of an expired lease waits for the deletion of the lease's keys. */
+const REVOCATION_HEARTBEATS = 16;
+
 /**
  * Serves a keep-alive, a time-to-live request or a lease listing from the lease group's leader, and from the shards
  * that hold the lease's keys.
  */
 export class LeaseQueryTask extends AuthorizedTask<LeaseQuery> {
   keys: readonly string[] = [];
+  renewalTimeoutHeartbeats: number = REVOCATION_HEARTBEATS;
 
   /**
    * With authentication off, a keep-alive goes straight to the lease group without asking the sequencer. The sequencer
@@ -36,8 +46,16 @@ export class LeaseQueryTask extends AuthorizedTask<LeaseQuery> {
     return isFree ? this.onKeys(context, []) : super.begin(context);
   }
 
-  onAuthorized({ auth }: TaskContext): Continuation<RouterReply> {
-    return this.afterAll(auth.leaseConditions(this.principal, this.request).map(findViolation), 'onViolations');
+  onAuthorized({ auth }: TaskContext, { position }: SequencerReply): Continuation<RouterReply> {
+    const { principal, request } = this;
+    const checks = auth
+      .leaseConditions(principal, request)
+      .map((condition) =>
+        request.type === 'leaseKeepAlive'
+          ? subtask(new RenewalCheckTask({ ...condition, lease: request.id }, position))
+          : findViolation(condition),
+      );
+    return this.afterAll(checks, 'onViolations');
   }
 
   onViolations(context: TaskContext, violations: string[][]): Continuation<RouterReply> {
@@ -50,10 +68,27 @@ export class LeaseQueryTask extends AuthorizedTask<LeaseQuery> {
 
   onKeys({ knownRevision }: TaskContext, keys: string[]): Continuation<RouterReply> {
     this.keys = keys;
-    return this.after(
-      sendQuery(LEASES.group, { type: 'lease', body: StoreRequest.encode(this.request), through: knownRevision }),
-      'onResponse',
-    );
+    const body = StoreRequest.encode(this.request);
+    const query = sendQuery(LEASES.group, { type: 'lease', body, through: knownRevision });
+    return this.request.type === 'leaseKeepAlive'
+      ? this.afterAllWithin(this.renewalTimeoutHeartbeats, [query], 'onRenewal')
+      : this.after(query, 'onResponse');
+  }
+
+  /**
+   * The lease group holds the keep-alive of an expired lease until its keys are deleted, which needs their shards. That
+   * wait is bounded, because a client's other leases are renewed behind this one, on the same stream.
+   */
+  onRenewal(context: TaskContext, [response]: (StoreResponse | null)[]): Continuation<RouterReply> {
+    if (response) return this.onResponse(context, response);
+    return this.after(sendQuery(LEASES.group, { type: 'expiredLeases', ids: leasesOf(this.request) }), 'onExpired');
+  }
+
+  onExpired(context: TaskContext, [expired]: QueryReplies['expiredLeases']): Continuation<RouterReply> {
+    if (expired)
+      return done({ type: 'leaseKeepAlive', revision: context.knownRevision, id: expired.id, ttlSeconds: 0 });
+    this.renewalTimeoutHeartbeats *= 2;
+    return this.onKeys(context, []);
   }
 
   onResponse({ knownRevision: revision }: TaskContext, response: StoreResponse): Continuation<RouterReply> {
@@ -101,7 +136,7 @@ class LeaseKeysTask extends Task<string[]> {
     // References that were read before a merge widened them may not cover the shards of a later map.
     if (map.version !== this.mapVersion) return this.begin();
     const { condition, keysMax, position: revision } = this;
-    const queries = uniqueInMapOrder(references.flatMap((reference) => successorsOf(map, reference))).map((shard) =>
+    const queries = successorsOfAll(map, references).map((shard) =>
       queryLeaseKeys(shard, condition, { revision, keysMax }),
     );
     return this.afterAll(queries, 'onKeys');
@@ -110,6 +145,69 @@ class LeaseKeysTask extends Task<string[]> {
   onKeys(context: TaskContext, replies: QueryReplies['leased'][]): Continuation<string[]> {
     return replies.includes('outdated') ? this.after(this.backOff(context), 'begin') : done(replies.flat().sort());
   }
+}
+
+/**
+ * Like `findViolation`, but for a keep-alive, which must not fail because a shard is down. If a shard's leader does not
+ * reply in time, any replica is asked, although it may lag. If none replies, the keys of that shard go unchecked.
+ */
+class RenewalCheckTask extends Task<string[]> {
+  readonly condition: LeaseCondition & { readonly lease: bigint };
+  readonly revision: number;
+  mapVersion = 0;
+  queried: readonly Shard[] = [];
+  down: readonly Shard[] = [];
+
+  constructor(condition: RenewalCheckTask['condition'], revision: number) {
+    super();
+    this.condition = condition;
+    this.revision = revision;
+  }
+
+  begin({ map }: TaskContext): Continuation<string[]> {
+    this.mapVersion = map.version;
+    return this.after(sendQuery(LEASES.group, { type: 'loans', lease: this.condition.lease }), 'onReferences');
+  }
+
+  onReferences(context: TaskContext, references: readonly Shard[]): Continuation<string[]> {
+    const { condition, revision } = this;
+    if (context.map.version !== this.mapVersion) return this.begin(context);
+    const shards = successorsOfAll(context.map, references).filter(
+      ({ from, to }) => !condition.within.some((span) => span.from <= from && to <= span.to),
+    );
+    this.down = shards.filter(({ group }) => context.isDown(group));
+    this.queried = shards.filter((shard) => !this.down.includes(shard));
+    const queries = this.queried.map((shard) => queryLeaseKeys(shard, condition, { revision, keysMax: 1 }));
+    return this.afterAllWithin(CHECK_HEARTBEATS.leader, queries, 'onLeaderReplies');
+  }
+
+  onLeaderReplies(context: TaskContext, replies: (QueryReplies['leased'] | null)[]): Continuation<string[]> {
+    const keys = keysIn(replies);
+    if (keys.length > 0) return done(keys);
+    if (replies.includes('outdated') && !replies.includes(null) && this.backoffs < CHECK_RETRIES_MAX)
+      return this.after(this.backOff(context), 'begin');
+    const unchecked = [...this.down, ...this.queried.filter((_, index) => !Array.isArray(replies[index]))];
+    const { condition } = this;
+    const query = {
+      type: 'leased',
+      epoch: null,
+      span: ALL_KEYS,
+      revision: 0,
+      writes: 0,
+      condition,
+      keysMax: 1,
+    } as const;
+    const queries = unchecked.map(({ group }) => broadcastQuery(group, query));
+    return this.afterAllWithin(CHECK_HEARTBEATS.replica, queries, 'onReplicaReplies');
+  }
+
+  onReplicaReplies(_context: TaskContext, replies: (QueryReplies['leased'] | null)[]): Continuation<string[]> {
+    return done(keysIn(replies));
+  }
+}
+
+function keysIn(replies: readonly (QueryReplies['leased'] | null)[]): string[] {
+  return replies.flatMap((reply) => (reply === null || reply === 'outdated' ? [] : reply));
 }
 
 function queryLeaseKeys(

@@ -242,7 +242,9 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
       return;
     }
     this.markSent(call, to);
-    this.send(address(to, replicaName(group)), this.messageOf(id, call));
+    const isBroadcast = call.content.type === 'question' && call.content.isBroadcast;
+    for (const node of isBroadcast ? this.replicasOf(group, router) : [to])
+      this.send(address(node, replicaName(group)), this.messageOf(id, call));
   }
 
   /** Returns false unless the call has been sent in a batch, none of whose calls has ended. */

@@ -29,6 +29,7 @@ import { CoordinatorHeartbeats } from './coordinator-heartbeats.ts';
 import { GroupHealth } from './health.ts';
 import { createTask, isBackupStep, type Job } from './jobs.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
+import { LeaseNarrowing } from './lease-narrowing.ts';
 import { GroupLinks } from './links.ts';
 import { RecoveryTask } from './recovery.ts';
 import type { Continuation, Effect, Task, TaskContext } from './task.ts';
@@ -98,6 +99,8 @@ interface Frame {
   readonly root: number;
   readonly first: number;
   readonly sinceMs: number;
+  /** Time at which the task is resumed without the missing results, or null if it waits for all. */
+  readonly timeoutAtMs: number | null;
   readonly handler: string;
   readonly isSingle: boolean;
   readonly results: unknown[];
@@ -146,6 +149,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
 
   readonly links: GroupLinks = new GroupLinks();
   readonly leaseExpiry: LeaseExpiry = new LeaseExpiry();
+  readonly leaseNarrowing: LeaseNarrowing = new LeaseNarrowing();
   readonly health: GroupHealth = new GroupHealth();
   readonly heartbeats: CoordinatorHeartbeats = new CoordinatorHeartbeats();
   readonly credits: Map<GroupId, number> = new Map();
@@ -214,6 +218,8 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
         );
       case 'expired':
         return this.leaseExpiry.onReport(message.leases, this, this.now());
+      case 'narrow':
+        return this.leaseNarrowing.onRequest(message, this);
       case 'reply':
         return this.onCommandReply(from, message.sequence, message.reply);
       case 'readReply':
@@ -243,7 +249,10 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     // Every request on this node waits behind the one query to the sequencer, so its loss must not cost a whole timeout.
     if (this.fetching !== null) this.links.repeat(this.fetching.id, this);
     this.leaseExpiry.advance(this, this.now());
-    for (const frame of this.frames.values()) this.sendNextQueued(frame);
+    for (const [id, frame] of this.frames) {
+      if (frame.timeoutAtMs !== null && this.now() >= frame.timeoutAtMs) this.interrupt(id, frame);
+      else this.sendNextQueued(frame);
+    }
     if (this.roots.size > 0 || this.fetching !== null || this.health.probes.size > 0) this.tick();
   }
 
@@ -280,6 +289,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     for (const group of this.links.links.keys()) if (isRetired(map, group)) this.links.links.delete(group);
     for (const group of this.credits.keys()) if (!isBeingCopied(map, group)) this.credits.delete(group);
     this.resume([...this.paused.keys()]);
+    this.leaseNarrowing.advance(this);
   }
 
   private restartTransfers(): void {
@@ -371,12 +381,13 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   private proceed(id: number, root: number, task: Task<unknown>, next: Continuation<unknown>): void {
     if (next.background !== undefined) this.start(this.uniqueName(), next.background, BACKGROUND_TIMEOUT_MS);
     if (next.type === 'done') return id === root ? this.complete(root, next.result) : this.settle(id, next.result);
-    const { effects, handler, isSingle } = next;
+    const { effects, handler, isSingle, timeoutHeartbeats } = next;
     const frame: Frame = {
       task,
       root,
       first: this.lastId + 1,
       sinceMs: this.now(),
+      timeoutAtMs: timeoutHeartbeats === undefined ? null : this.now() + timeoutHeartbeats * this.timing.heartbeatMs,
       handler,
       isSingle,
       results: effects.map(() => null),
@@ -525,8 +536,9 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     this.named.delete(name);
     this.roots.delete(root);
     if (phase === 'fencing') return this.fail(name, reply !== true, blocker);
-    if (typeof name === 'number') this.output({ type: 'answered', id: name, reply });
-    else this.leaseExpiry.onTaskEnded(name, reply, this, this.now());
+    if (typeof name === 'number') return this.output({ type: 'answered', id: name, reply });
+    this.leaseExpiry.onTaskEnded(name, reply, this, this.now());
+    this.leaseNarrowing.onTaskEnded(name, reply, this);
   }
 
   private fail(id: RootTask['name'], mayBeExecuted: boolean, blocker: Blocker | null): void {

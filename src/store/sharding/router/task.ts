@@ -47,8 +47,17 @@ export interface TaskContext {
 /** A call to a group: a command (`order`) or a query (`question`). */
 export type GroupCall =
   | { readonly type: 'order'; readonly group: GroupId; readonly command: GroupCommand | CoreCommand }
-  /** With `isStale` any replica may answer. Otherwise the query goes to the leader. */
-  | { readonly type: 'question'; readonly group: GroupId; readonly query: Query; readonly isStale: boolean };
+  /**
+   * With `isStale` any replica may answer. They are asked in turn, or all at once with `isBroadcast`. Otherwise the
+   * query goes to the leader.
+   */
+  | {
+      readonly type: 'question';
+      readonly group: GroupId;
+      readonly query: Query;
+      readonly isStale: boolean;
+      readonly isBroadcast?: true;
+    };
 
 /**
  * Something that a task waits for. `result` is never set, and only carries the result's type. The router retries calls
@@ -70,6 +79,7 @@ export type Continuation<Result> =
       readonly effects: readonly Effect<unknown>[];
       readonly isSingle: boolean;
       readonly handler: string;
+      readonly timeoutHeartbeats?: number;
       readonly background?: Task<unknown>;
     };
 
@@ -121,6 +131,19 @@ export abstract class Task<Result> {
   }
 
   /**
+   * Like `afterAll`, but cancels the effects that have not finished after this number of heartbeat intervals, and gives
+   * the handler null as their results. A shard that does not reply therefore does not count as blocking the request.
+   */
+  protected afterAllWithin<Name extends string, Input>(
+    this: Handling<NoInfer<Name>, (NoInfer<Input> | null)[], Result>,
+    timeoutHeartbeats: number,
+    effects: readonly Effect<Input>[],
+    handler: Name,
+  ): Continuation<Result> {
+    return { type: 'waiting', effects, isSingle: false, handler, timeoutHeartbeats };
+  }
+
+  /**
    * Whether this result of one effect makes the other effects irrelevant. They are then cancelled, and the handler gets
    * null as their results.
    */
@@ -148,6 +171,11 @@ export function sendQuery<Sent extends Query>(
   isStale = false,
 ): Effect<QueryReplies[Sent['type']]> {
   return { type: 'question', group, query, isStale };
+}
+
+/** Sends a query to all replicas of a group, and takes the first reply, which may be stale. */
+export function broadcastQuery<Sent extends Query>(group: GroupId, query: Sent): Effect<QueryReplies[Sent['type']]> {
+  return { type: 'question', group, query, isStale: true, isBroadcast: true };
 }
 
 export function subtask<Result>(task: Task<Result>): Effect<Result> {

@@ -15,9 +15,9 @@ import {
 } from '../messages.ts';
 import { isRestoring } from '../restore/commands.ts';
 import { countDeletedKeys } from '../txn/large-deletes.ts';
-import { findingsOf, ownedLeaseKeys, requiredLocks } from '../txn/local-evaluation.ts';
+import { findingsOf, hasLeaseKeys, mayLockLeases, requiredLocks } from '../txn/local-evaluation.ts';
 import { isOlder, type LockRequest, lockHolderName } from '../txn/participant.ts';
-import { leasesOf } from '../txn/read-write-set.ts';
+import { leasesOf, revokedLeases } from '../txn/read-write-set.ts';
 import { prepareLeases } from './lease-group.ts';
 import { readLeaseReferences } from './lease-references.ts';
 import type { GroupMachine } from './machine.ts';
@@ -89,7 +89,13 @@ export class Admission {
     if (result !== null) return result;
 
     const lockRequest = this.buildLockRequest(group, prepare, at);
-    const conflicts = participant.findConflicts(lockRequest, shardingLimits);
+    let conflicts = participant.findConflicts(lockRequest, shardingLimits);
+    if (prepare.skipsUnrelatedLocks && lockRequest.locks.some(({ span }) => !span.single)) {
+      const revoked = revokedLeases(decodeRequest(prepare.body), prepare.otherLeases);
+      conflicts = conflicts.filter(
+        ({ holder, locks }) => holder === lockRequest.holder || mayLockLeases(locks, revoked, group),
+      );
+    }
     const older = conflicts.find((conflict) => !isOlder(lockRequest, conflict));
     if (older !== undefined || this.hasStaleLeaseReferences(group, prepare))
       return { type: 'refused', number: revision, behind: older?.holder ?? null };
@@ -159,7 +165,7 @@ export class Admission {
    * `lease-references.ts`.
    */
   protected hasKeyWithLease(group: GroupMachine, lease: bigint): boolean {
-    return ownedLeaseKeys(group, lease).some(() => true);
+    return hasLeaseKeys(group, lease);
   }
 
   /**

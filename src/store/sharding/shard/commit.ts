@@ -14,8 +14,9 @@ import { decodeRequest, type GroupCommand } from '../messages.ts';
 import { type CrossShardRequest, type Decision, decide } from '../txn/decision.ts';
 import { nextWrites } from '../txn/large-deletes.ts';
 import { beginLeaseScan, continueLeaseScan, type LeaseScan } from '../txn/local-evaluation.ts';
-import { revokedLeases } from '../txn/read-write-set.ts';
+import { leasesOf, revokedLeases } from '../txn/read-write-set.ts';
 import { removeLease } from './lease-group.ts';
+import { noteAttachment } from './lease-references.ts';
 import type { GroupMachine } from './machine.ts';
 
 /** A commit whose rows are being written. */
@@ -62,6 +63,9 @@ export function beginCommit(
   const revoked = revokedLeases(request, prepare.otherLeases);
   if (shard.group === LEASES.group && refusalIn(outcome) === null)
     for (const lease of revoked) removeLease(group, lease);
+  if (shard.group === LEASES.group && revoked.length === 0)
+    for (const lease of new Set(leasesOf(request)))
+      noteAttachment(versions.storage, lease, prepare.attempt.participants, state.revision + 1);
   const keys = steps.find((step) => step instanceof LeasedKeys);
   const search = keys === undefined ? null : { scan: beginLeaseScan(revoked), shard, keys };
   if (isLast && writes[0]?.sub === 0) state.revisionCount += 1;

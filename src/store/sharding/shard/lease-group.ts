@@ -17,8 +17,7 @@ import type { GroupMachine } from './machine.ts';
 
 /**
  * Records, for each lease that a transaction uses, that the transaction's shards may have keys attached to it. Returns
- * the leases that do not exist. The records remain if the transaction aborts, which is harmless: a later revocation
- * just involves more shards than necessary.
+ * the leases that do not exist. The records remain if the transaction aborts, until they are narrowed.
  */
 export function prepareLeases(
   { leases, versions }: GroupMachine,

@@ -40,6 +40,7 @@ import { beginCommit, type Commit, continueSearch, finishCommit } from './commit
 import { CompactionHolds } from './compaction-holds.ts';
 import { openShard } from './inherited-state.ts';
 import { executeLeaseCommand } from './lease-group.ts';
+import { NarrowingTriggers, narrowReferences } from './lease-narrowing.ts';
 import { widenLeaseReferences } from './lease-references.ts';
 import { type GroupState, initialGroupState, type StampedCommand } from './state.ts';
 
@@ -87,6 +88,7 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   readonly deduplication: DeduplicationTable = new DeduplicationTable();
   readonly compactionHolds: CompactionHolds = new CompactionHolds();
   readonly admission: Admission = new Admission();
+  readonly narrowingTriggers: NarrowingTriggers = new NarrowingTriggers();
   readonly shardingLimits: ShardingLimits;
   /** Ballot of this replica's latest term as leader. Not replicated. */
   leaderBallot: Ballot = NO_BALLOT;
@@ -104,6 +106,7 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   /** @param router  the router on this node, which recovers transactions and revokes leases for the group */
   constructor(storage: Storage, group: GroupId, router: Address, options: StoreMachineOptions & ShardingOptions = {}) {
     this.store = new StoreMachine(storage, { defersLongResponses: true, limits: options.limits });
+    this.store.versions.detachedLeases = new Set();
     this.shardingLimits = resolveShardingLimits(options);
     this.splitState = new SplitState({ ...LEASES, group, epoch: 0 }, 'loading'); // a new group owns no keys until the `open` command
     this.router = router;
@@ -204,6 +207,7 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   }
 
   private dispatch(command: GroupCommand, revision: number, at: Moment): CommandResult | Work | null {
+    this.narrowingTriggers.onCommand(command, this);
     switch (command.type) {
       case 'write':
         return this.admission.checkWrite(this, command, revision, at) ?? { type: 'write', revision, write: command };
@@ -242,6 +246,9 @@ export class GroupMachine implements StateMachine, CommandExecutor {
           below: widenLeaseReferences(this.versions.storage, shard, from, this.shardingLimits.pageRowsMax),
         };
       }
+      case 'narrowReferences':
+        if (!narrowReferences(this, command, revision)) return { type: 'waiting', number: revision, behind: null };
+        break;
       case 'restoreBatch':
         return executeRestoreBatch(this, command, revision, at);
       case 'recovered':

@@ -1,6 +1,5 @@
 /** Answers queries from a group's state. `GroupReplica` decides when the state is recent enough. */
 
-import { MAX_KEY } from '../../../kernel/storage.ts';
 import { type KeyValue, RangeRequest } from '../../api/kv_pb.ts';
 import { isFiltered } from '../../api/range-filters.ts';
 import { readWriteSetOf } from '../../api/read-write-set.ts';
@@ -15,14 +14,13 @@ import { estimateBytes, trimToLimit } from '../pages.ts';
 import { isRestoring } from '../restore/commands.ts';
 import { decodeRowKey, readHistoryPage } from '../split/rows.ts';
 import { findViolatingKeys } from '../txn/local-evaluation.ts';
-import { leaseSpan, revokedLeases } from '../txn/read-write-set.ts';
+import { ALL_LEASES, leaseSpan, revokedLeases, singleKeySpan } from '../txn/read-write-set.ts';
 import { findPendingWrites, readChanges } from './changes.ts';
 import { collectInheritedState } from './inherited-state.ts';
 import { findExpiredLeases } from './lease-group.ts';
-import { readLeaseReferences } from './lease-references.ts';
+import { findUsedLeases } from './lease-narrowing.ts';
+import { listLeaseReferences, readLeaseReferences } from './lease-references.ts';
 import type { GroupMachine } from './machine.ts';
-
-const ALL_LEASES = { single: false, from: MAX_KEY, to: MAX_KEY + MAX_KEY };
 
 /** Returns the revision up to which all commands must be executed before the query is answered. */
 export function requiredRevision(query: GroupQuery): number {
@@ -50,22 +48,27 @@ export function isBlockedByPrepared(query: GroupQuery, machine: GroupMachine): b
     case 'allLeases':
     case 'bequest':
       return participant.lowestPrepared <= query.revision;
+    case 'usedLeases':
+      return machine.store.isMidCommand; // a transaction may have deleted one key of a lease, and attach another next
     case 'loans':
+    case 'leaseReferences':
     case 'expiredLeases':
     case 'watermark':
       return false;
     case 'vote':
       return participant.mayChange(readWriteSetOf(decodeRequest(query.body)).keys, query.revision);
     case 'leased': {
-      // Keep-alives need this query for authorization, so it waits only for transactions that can change its reply: those
-      // that attach a key to the lease, or any if there is a key to find.
-      const { condition } = query;
+      // Waits only for the transactions that can change the reply: those that attach a key to the lease, and those that
+      // have locked a key of the reply.
+      if (machine.store.isMidCommand) return true;
+      const { condition, keysMax } = query;
       const revision = requiredRevision(query);
       if (!participant.mayChange([{ span: query.span, isExclusive: false }], revision)) return false;
-      return (
-        condition.lease === 'all' ||
-        participant.mayChange([{ span: leaseSpan(condition.lease), isExclusive: true }], revision) ||
-        findViolatingKeys(condition, machine, 1).length > 0
+      const lease = { span: condition.lease === 'all' ? ALL_LEASES : leaseSpan(condition.lease), isExclusive: true };
+      const keys = findViolatingKeys(condition, machine, keysMax);
+      return participant.mayChange(
+        [lease, ...keys.map((key) => ({ span: singleKeySpan(key), isExclusive: false }))],
+        revision,
       );
     }
     case 'lease': {
@@ -112,6 +115,10 @@ export function answerQuery(
       return machine.store.answerLeaseQuery(decodeRequest(query.body), nowMs);
     case 'loans':
       return readLeaseReferences(machine.versions.storage, query.lease);
+    case 'leaseReferences':
+      return { revision: machine.state.revision, ...listLeaseReferences(machine.versions.storage, query) };
+    case 'usedLeases':
+      return findUsedLeases(machine, query.leases);
     case 'expiredLeases':
       return findExpiredLeases(machine, query.ids);
     case 'released':

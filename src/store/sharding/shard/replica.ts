@@ -153,12 +153,20 @@ export class GroupReplica extends Replica {
     const { term } = this.leader;
     if (this.leaderState !== null && (term === null || compareBallots(term.ballot, this.leaderState.ballot) !== 0))
       this.endTerm(this.leaderState);
+    if (!this.machine.isMidCommand) this.withSoundRows(() => this.requestNarrowing());
     if (term === null) return;
     const leaderState = this.leaderState ?? this.startTerm(term.ballot);
     if (this.mayFetch && leaderState.fetch === null && leaderState.unstamped.length > 0)
       this.fetchRevisions(leaderState);
     if (this.throttle.waiting.size > 0) this.throttle.admit(this);
     if (leaderState.pendingQueries.size > 0) this.withSoundRows(() => this.answerPendingQueries(leaderState));
+  }
+
+  private requestNarrowing(): void {
+    const { machine } = this;
+    const request = this.leaderState === null ? null : machine.narrowingTriggers.buildRequest(machine);
+    machine.narrowingTriggers.clear(machine);
+    if (request !== null) this.localSender.sendTo(ROUTER, request);
   }
 
   /**
@@ -177,6 +185,7 @@ export class GroupReplica extends Replica {
     };
     this.leaderState = leaderState;
     this.machine.leaderBallot = ballot;
+    this.machine.narrowingTriggers.isSweepDue = true;
     const body = encodeEnvelope(groupCommandV6, { type: 'noop' });
     this.onCommand(
       { type: 'execute', client: this.self, session: NO_SESSION, sequence: 0, acknowledged: 0, principal: '', body },

@@ -7,6 +7,7 @@ import { type Lock, readWriteSetOf } from '../../api/read-write-set.ts';
 import { ALL_KEYS, clip, owns, type Shard } from '../../api/shard.ts';
 import { includes, spanOf } from '../../api/span.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
+import { LATEST } from '../../machine/mvcc/index-nodes.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import { type CompareScan, continueScan, type StepBudget, stepBudget } from '../../machine/txn/compare-scan.ts';
 import type { ShardingLimits } from '../limits.ts';
@@ -53,11 +54,27 @@ export function requiredLocks(
   ];
 }
 
-export function* ownedLeaseKeys(
+/**
+ * Whether these locks may concern one of the leases or its keys. If not, that stays so while they are held: attaching a
+ * key to a lease takes a lock on both.
+ */
+export function mayLockLeases(locks: readonly Lock[], leases: readonly bigint[], { versions }: ShardData): boolean {
+  return locks.some(({ span }) => {
+    if (!span.single) return true;
+    const attached = versions.index.find(span.from, LATEST)?.lease;
+    return leases.some((lease) => lease === attached || leaseSpan(lease).from === span.from);
+  });
+}
+
+function* ownedLeaseKeys(
   { versions, shard }: ShardData,
   lease: bigint | 'all',
 ): Generator<readonly [place: string, key: string]> {
   for (const leased of versions.leasedKeys(lease)) if (owns(shard, leased[1])) yield leased;
+}
+
+export function hasLeaseKeys(own: ShardData, lease: bigint): boolean {
+  return ownedLeaseKeys(own, lease).some(() => true);
 }
 
 /** Returns up to `keysMax` keys that are attached to the lease and lie outside the permitted spans. */

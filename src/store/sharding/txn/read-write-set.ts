@@ -36,6 +36,9 @@ export function singleKeySpan(key: string): Span {
   return { single: true, from: key, to: justAfter(key) };
 }
 
+/** Contains the pseudo-keys of all leases. */
+export const ALL_LEASES: Span = { single: false, from: MAX_KEY, to: MAX_KEY + MAX_KEY };
+
 /** Returns the pseudo-key under which a lease is locked. It sorts after all real keys. */
 export function leaseSpan(lease: bigint): Span {
   return singleKeySpan(MAX_KEY + leaseDigits(lease));

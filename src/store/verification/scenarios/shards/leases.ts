@@ -54,14 +54,20 @@ export function checkLeases(exchanges: readonly Exchange[]): string | null {
 
 type Access = readonly [input: KeyValueInput, output: unknown];
 
-function accessesOf({ request, response }: Exchange): Access[] {
+/** A keep-alive that has waited this long may report an expiry before the lease's keys are deleted. */
+const REVOCATION_WAIT_MS_MIN = 300;
+
+function accessesOf({ request, response, invokeAt, completeAt }: Exchange): Access[] {
   const [lease = 0n] = leasesOf(request);
   const code = codeOf(response);
   if (code !== null) return code === 'leaseNotFound' ? seen(lease, false) : [];
   if (request.type === 'leaseGrant') return [[{ type: 'put', key: `lease ${lease}`, value: 'granted' }, undefined]];
   if (request.type === 'leaseRevoke') return [[{ type: 'delete', key: `lease ${lease}` }, true]];
   if (response?.type === 'leaseTimeToLive') return seen(lease, response.ttlSeconds >= 0);
-  if (response?.type === 'leaseKeepAlive') return seen(lease, response.ttlSeconds > 0);
+  if (response?.type === 'leaseKeepAlive') {
+    const isAlive = response.ttlSeconds > 0;
+    return isAlive || completeAt - invokeAt < REVOCATION_WAIT_MS_MIN ? seen(lease, isAlive) : [];
+  }
   if (response?.type === 'leases') return response.leases.flatMap(({ id }) => seen(id, true));
   if (response?.type === 'put') return seen(lease, true);
   const isCurrent = request.type === 'range' && !request.stale && request.revision === 0;

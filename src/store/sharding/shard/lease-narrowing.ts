@@ -1,0 +1,93 @@
+/**
+ * The groups' side of narrowing, which removes a lease's references to shards that have none of its keys.
+ * `router/lease-narrowing.ts` describes the protocol.
+ */
+import { LEASES, type Shard } from '../../api/shard.ts';
+import { decodeRequest, type GroupCommand, type NarrowingRequest, type NarrowReferences } from '../messages.ts';
+import { hasLeaseKeys } from '../txn/local-evaluation.ts';
+import { ALL_LEASES, leaseSpan, leasesOf, locksConflict, revokedLeases } from '../txn/read-write-set.ts';
+import { ANY_SHARD, replaceLeaseReferences } from './lease-references.ts';
+import type { GroupMachine } from './machine.ts';
+
+/** Returns those of the leases that have a key in this shard, or may get one from a prepared transaction. */
+export function findUsedLeases(group: GroupMachine, leases: readonly bigint[]): bigint[] {
+  return leases.filter(
+    (lease) =>
+      hasLeaseKeys(group, lease) ||
+      group.participant.mayChange([{ span: leaseSpan(lease), isExclusive: true }], Number.POSITIVE_INFINITY),
+  );
+}
+
+/** Executes the command in the lease group. Returns whether every lease now has exactly the requested references. */
+export function narrowReferences(
+  { leases, participant, versions }: GroupMachine,
+  { readAt, sets }: NarrowReferences,
+  revision: number,
+): boolean {
+  const prepared = new Map<bigint, Shard[]>();
+  for (const { prepare } of participant.prepared.values())
+    for (const lease of new Set(leasesOf(decodeRequest(prepare.body))))
+      prepared.set(lease, [...(prepared.get(lease) ?? []), ...prepare.attempt.participants]);
+  let isExact = true;
+  for (const { references, leases: ids } of sets) {
+    for (const lease of ids.filter((id) => leases.has(id))) {
+      const change = { references, prepared: prepared.get(lease) ?? [], readAt, revision };
+      if (!replaceLeaseReferences(versions.storage, lease, change)) isExact = false;
+    }
+  }
+  return isExact;
+}
+
+/**
+ * Notices when references may have become too wide, so that the group's leader can ask its router to narrow them. This
+ * state is not replicated: a new leader has all references to its shard checked.
+ */
+export class NarrowingTriggers {
+  /** Whether the references of all leases must be checked. */
+  isSweepDue = false;
+  /** Leases that were revoked since the last request. They have lost their keys, but their references are gone too. */
+  readonly revoked: Set<bigint> = new Set();
+
+  /** Must be called before the command is executed. */
+  onCommand(command: GroupCommand, { participant, shard, versions }: GroupMachine): void {
+    if (SWEEP_COMMANDS.has(command.type)) this.isSweepDue = true;
+    if (command.type !== 'drop' && (command.type !== 'commit' || shard.group === LEASES.group)) return;
+    const prepared = participant.prepared.get(command.id);
+    if (prepared === undefined || !locksConflict(prepared.locks, [{ span: ALL_LEASES, isExclusive: true }])) return;
+    // Every participant has got a reference, even if the transaction attaches no key there.
+    const request = decodeRequest(prepared.prepare.body);
+    for (const lease of leasesOf(request)) versions.detachedLeases?.add(lease);
+    if (command.type === 'commit')
+      for (const lease of revokedLeases(request, prepared.prepare.otherLeases)) this.revoked.add(lease);
+  }
+
+  /** Returns the leader's request to its router, or null if none is needed. */
+  buildRequest(group: GroupMachine): NarrowingRequest | null {
+    const { detachedLeases } = group.versions;
+    if (!this.isSweepDue && !detachedLeases?.size) return null;
+    const shard = group.shard.group === LEASES.group ? ANY_SHARD : group.shard;
+    if (shard.from >= shard.to) return null;
+    if (this.isSweepDue) return { type: 'narrow', shard, leases: 'all' };
+    const leases = [...(detachedLeases ?? [])].filter(
+      (lease) => !this.revoked.has(lease) && !hasLeaseKeys(group, lease),
+    );
+    return leases.length === 0 ? null : { type: 'narrow', shard, leases };
+  }
+
+  clear({ versions: { detachedLeases } }: GroupMachine): void {
+    this.isSweepDue = false;
+    if (this.revoked.size > 0) this.revoked.clear();
+    if (detachedLeases?.size) detachedLeases.clear();
+  }
+}
+
+/** The commands that change a shard's range, or widen the references of many leases. */
+const SWEEP_COMMANDS: ReadonlySet<GroupCommand['type']> = new Set([
+  'open',
+  'purge',
+  'release',
+  'resetShard',
+  'widenReferences',
+  'adoptLeases',
+  'restoreBatch',
+]);
