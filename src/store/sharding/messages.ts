@@ -211,6 +211,8 @@ export type GroupCommand =
    * reply is `loaded`, with the next cursor or `MAX_KEY`.
    */
   | { readonly type: 'widenReferences'; readonly shard: Shard; readonly from: string }
+  /** Lets the group compact although a stalled transaction may still commit below the compaction revision. Since format 8. */
+  | { readonly type: 'compactPastLocks' }
   | { readonly type: 'noop' };
 
 /** A compare-and-swap on the shard map: it applies only to the map of `version`, so a late duplicate has no effect. */
@@ -431,7 +433,8 @@ export type GroupQuery =
   | { readonly type: 'released'; readonly holder: string; readonly listsParticipants?: boolean }
   /** Asks the source of a merge to reply once it has no votes left, so that it can be deleted. */
   | { readonly type: 'retirable' }
-  | { readonly type: 'watermark'; readonly epoch: number };
+  /** Asks for the latest revision that is complete for the keys of `span`. Members before format 8 ignore `span`. */
+  | { readonly type: 'watermark'; readonly epoch: number; readonly span?: Span };
 
 /** Asks a group's leader for permission to send a write of this size, since format 8; see `shard/write-throttle.ts`. */
 export interface CreditQuery {
@@ -545,6 +548,7 @@ export type NarrowingRequest = {
 export type GroupRequest =
   | NarrowingRequest
   | { readonly type: 'needNumbers'; readonly group: GroupId; readonly id: number; readonly count: number }
+  | { readonly type: 'compactionBlocked'; readonly group: GroupId }
   | { readonly type: 'recover'; readonly attempt: Attempt }
   | { readonly type: 'expired'; readonly leases: readonly ExpiredLease[] };
 

@@ -469,18 +469,15 @@ describe('reads', () => {
   );
 
   rule(
-    'the watermark stays below what is prepared, so a compaction misses nothing',
+    'the watermark stays below what is prepared, so a slow commit is not compacted before it can be read',
     (store) => {
-      store.call(set('b'));
-      const commit = store.hold(LOW, 'commit');
-      store.call(BOTH);
+      store.hold(LOW, 'commit');
+      const revision = revisionOf(store.call(BOTH));
       store.ask(compact(revisionOf(store.call(set('y')))));
-      store.wait(5_000);
-      commit.release();
       store.wait(5_000);
       return store.simulation
         .all(GroupReplica)
-        .every(([, { machine }]) => machine.store.stats().rows === machine.store.stats().keys);
+        .every(([, { machine }]) => machine.shard.group !== LOW || machine.compaction.revision < revision);
     },
     {
       groupMachine: class extends GroupMachine {

@@ -59,6 +59,14 @@ export class Compaction {
     this.save(versions);
   }
 
+  /** Moves the sweep back to a revision that it has passed, because a cross-shard transaction has committed there since. */
+  revisit(revision: number, versions: Versions): void {
+    const first = rowKey(revision, 0);
+    if (first >= this.cursor) return;
+    this.cursor = first;
+    this.save(versions);
+  }
+
   get isSweeping(): boolean {
     return this.cursor < this.end && !this.isPaused;
   }

@@ -108,6 +108,7 @@ const GROUP_COMMANDS: Variants<GroupCommand> = {
   reprieve: { epoch: ['epoch', number], hold: ['reprieve', compactionHoldV6] },
   widenReferences: { shard: ['shard', shardV6], from: ['from', text] },
   narrowReferences: { readAt: ['readAt', number], sets: ['sets', referenceSetsV8] },
+  compactPastLocks: {},
   noop: {},
 };
 
@@ -212,7 +213,7 @@ const GROUP_QUERIES: Variants<GroupQuery> = {
   expiredLeases: { ids: ['ids', list(bigint)] },
   released: { holder: ['holder', text], listsParticipants: ['listsParticipants', optional(flag)] },
   retirable: {},
-  watermark: { epoch: ['epoch', number] },
+  watermark: { epoch: ['epoch', number], span: ['span', optional(spanV6)] },
 };
 
 export const groupQueryV6: Schema<GroupQuery> = union<GroupQuery>(GROUP_QUERIES);

@@ -28,6 +28,7 @@ export function replyOfRetiredGroup(call: GroupCall): CommandResult | 'outdated'
     case 'commit':
     case 'drop':
     case 'release':
+    case 'compactPastLocks':
     case 'noop':
       return DONE;
     default:

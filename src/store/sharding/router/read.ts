@@ -53,15 +53,17 @@ export class ReadTask extends AuthorizedTask<RangeRequest | TxnRequest> {
   compacted = -1;
 
   /**
-   * A stale (serializable) read within one shard reads at the latest revision that is complete in that shard, and needs
+   * A stale (serializable) read within one shard reads at the latest revision that is complete for its keys, and needs
    * neither the sequencer nor a leader. A read of several shards needs the sequencer for a common revision.
    */
   override begin(context: TaskContext): Continuation<RouterReply> {
     const { request } = this;
     const mayBeStale = request.type === 'range' && request.stale && request.revision <= 0 && this.readRevision === 0;
-    const [shard, other] = mayBeStale ? shardsForSpan(context.map, spanOf(request)) : [];
+    if (!mayBeStale) return super.begin(context);
+    const span = spanOf(request);
+    const [shard, other] = shardsForSpan(context.map, span);
     if (shard === undefined || other !== undefined) return super.begin(context);
-    return this.after(sendQuery(shard.group, { type: 'watermark', epoch: shard.epoch }, true), 'onWatermark');
+    return this.after(sendQuery(shard.group, { type: 'watermark', epoch: shard.epoch, span }, true), 'onWatermark');
   }
 
   onWatermark(context: TaskContext, readRevision: QueryReplies['watermark']): Continuation<RouterReply> {

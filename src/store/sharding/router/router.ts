@@ -88,6 +88,7 @@ const GIVE_UP_MARGIN = { ms: 500, fraction: 0.25 };
 const CREDIT_WAIT_MAX = { ms: 3_500, fraction: 0.7 };
 /** Resolution of `ageFraction`. It is coarse so that the sum with a revision stays exact. */
 const AGE_FRACTIONS = 4_096;
+const COMPACT_PAST_LOCKS_FORMAT = 8;
 const PAUSE_MS = { min: 2, max: 10 };
 
 /**
@@ -216,6 +217,11 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
           new RecoveryTask(message.attempt),
           BACKGROUND_TIMEOUT_MS,
         );
+      case 'compactionBlocked': {
+        if (this.clusterFormat < COMPACT_PAST_LOCKS_FORMAT) return;
+        const job = { type: 'order', group: message.group, command: { type: 'compactPastLocks' } } as const;
+        return this.startInBackground(`compact ${message.group}`, createTask(job, this));
+      }
       case 'expired':
         return this.leaseExpiry.onReport(message.leases, this, this.now());
       case 'narrow':

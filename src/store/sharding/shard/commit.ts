@@ -81,7 +81,8 @@ export function continueSearch({ versions }: GroupMachine, { search }: Commit): 
 }
 
 /** Releases the locks and records the outcome, after all rows are written. */
-export function finishCommit(group: GroupMachine, { attemptId, outcome }: Commit, at: Moment): void {
+export function finishCommit(group: GroupMachine, { attemptId, commitRevision, outcome }: Commit, at: Moment): void {
+  group.compaction.revisit(commitRevision, group.versions);
   const { prepare } = group.participant.commit(attemptId, at.timeMs);
   group.recordOutcome(prepare, outcome, at);
 }

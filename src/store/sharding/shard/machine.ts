@@ -256,6 +256,9 @@ export class GroupMachine implements StateMachine, CommandExecutor {
       case 'adoptLeases':
         executeGroupRecovery(this, command, revision);
         break;
+      case 'compactPastLocks':
+        this.compactionHolds.onCompaction(this.state.compacted, at.timeMs, this.shardingLimits);
+        break;
       case 'noop':
         break;
       default:
@@ -383,7 +386,8 @@ export class GroupMachine implements StateMachine, CommandExecutor {
 
   /**
    * Compacts up to the store's compaction revision once this group can no longer write at or below it, unless a split
-   * or a `CompactionHold` delays compaction.
+   * or a `CompactionHold` delays compaction. If a transaction is overdue, `review` asks for `compactPastLocks` instead.
+   * That is safe because compaction keeps the latest version of every key, which is all that a commit reads.
    */
   private advanceCompaction(timeMs: number): void {
     const { state, store, splitState, compactionHolds } = this;
@@ -404,15 +408,17 @@ export class GroupMachine implements StateMachine, CommandExecutor {
   /** Returns the requests to recover overdue transactions and to revoke expired leases, and schedules the next review. */
   private review({ timeMs }: Moment): GroupRequest[] {
     const { state, participant, shardingLimits } = this;
-    const recoveries = participant
+    const requests: GroupRequest[] = participant
       .review(timeMs, shardingLimits)
       .map((attempt) => ({ type: 'recover', attempt }) as const);
+    if (requests.length > 0 && state.compacted > Math.max(this.watermark, this.compactionHolds.target))
+      requests.push({ type: 'compactionBlocked', group: this.shard.group });
     const leases = Array.from(state.expired, ([id, grantedAt]) => ({ id, grantedAt }));
     state.reviewAtMs = Math.max(
       timeMs + shardingLimits.recoveryTimeoutMs / 2,
       leases.length === 0 ? participant.dueAtMs(shardingLimits) : 0,
     );
-    return leases.length === 0 ? recoveries : [...recoveries, { type: 'expired', leases }];
+    return leases.length === 0 ? requests : [...requests, { type: 'expired', leases }];
   }
 
   private toRouter(requests: readonly GroupRequest[]): Consequences['messages'] {

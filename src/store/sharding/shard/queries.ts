@@ -126,10 +126,16 @@ export function answerQuery(
     case 'retirable':
       return machine.state.revisionCount;
     case 'watermark':
-      return machine.watermark;
+      return query.span === undefined ? machine.watermark : watermarkOf(query.span, machine);
     default:
       return query satisfies never;
   }
+}
+
+/** Like `GroupMachine.watermark`, but only the transactions that may write keys of the span count. */
+function watermarkOf(span: Span, { participant, state }: GroupMachine): number {
+  const conflict = participant.firstConflict([{ span, isExclusive: false }], state.revision);
+  return conflict === null ? state.revision : conflict - 1;
 }
 
 function readLiveRows(query: GroupQuery & { type: 'liveRows' }, machine: GroupMachine): QueryReplies['liveRows'] {

@@ -175,12 +175,17 @@ export class Participant {
 
   /** Whether a prepared attempt that conflicts with `locks` may commit at or below `revision`. */
   mayChange(locks: readonly Lock[], revision: number): boolean {
-    if (this.areFree(locks)) return false;
+    return this.firstConflict(locks, revision) !== null;
+  }
+
+  /** Returns the lowest revision, up to `revisionMax`, at which a prepared attempt that conflicts with `locks` may commit. */
+  firstConflict(locks: readonly Lock[], revisionMax: number): number | null {
+    if (this.areFree(locks)) return null;
     for (const other of this.prepared.values()) {
-      if (other.vote.number > revision) return false;
-      if (locksConflict(locks, other.locks)) return true;
+      if (other.vote.number > revisionMax) return null;
+      if (locksConflict(locks, other.locks)) return other.vote.number;
     }
-    return false;
+    return null;
   }
 
   /** Returns the groups other than `own` that are known to participate in the prepared attempts. */

@@ -1,0 +1,113 @@
+/** A transaction in doubt holds up only the keys that it has locked. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { address, processOf } from '../../kernel/index.ts';
+import { membershipOf } from '../../protocols/index.ts';
+import { fromByteString as bytes, toByteString } from '../api/byte-string.ts';
+import { WatchCreate } from '../api/watch_pb.ts';
+import { compact, put, range, remove, txn } from '../machine/requests.ts';
+import { ByHand, keysIn } from './by-hand.fixture.ts';
+import { NODES } from './cluster.fixture.ts';
+import { CoreReplica } from './core/replica.ts';
+import { CORE, replicaName } from './map.ts';
+import type { SequencerReply } from './messages.ts';
+import { GroupReplica } from './shard/replica.ts';
+import { ShardedWatches } from './watch/watches.ts';
+
+const [LOW, HIGH] = [2, 3];
+const set = (key: string) => put(bytes(key), bytes(''));
+
+/** Both shards vote on a transaction that puts a and x and deletes b. Then the high shard is cut off. */
+function inDoubt(format = 8): { readonly store: ByHand; readonly heal: () => void } {
+  const store = new ByHand({ initial: { ...membershipOf(NODES), format } });
+  for (const key of 'ab') store.call(set(key));
+  const outage = store.holdAll(({ from }) => processOf(from) === replicaName(HIGH) && hasVoted(store));
+  store.ask(txn([], [set('a'), remove(bytes('b')), set('x')]));
+  assert(hasVoted(store));
+  return { store, heal: () => outage.lose() };
+}
+
+function machinesOf({ simulation }: ByHand, group: number) {
+  return simulation
+    .all(GroupReplica)
+    .flatMap(([at, { machine }]) => (processOf(at) === replicaName(group) ? machine : []));
+}
+
+function hasVoted(store: ByHand): boolean {
+  return machinesOf(store, HIGH).some(({ participant }) => participant.prepared.size > 0);
+}
+
+function rowCounts(store: ByHand): number[] {
+  return machinesOf(store, LOW).map(({ versions }) => versions.rows);
+}
+
+function overwriteAndCompact(store: ByHand): void {
+  for (let count = 0; count < 10; count += 1) store.call(set('c'));
+  const response = store.call(set('c'));
+  assert(response.type === 'put');
+  store.call(compact(response.revision));
+  store.wait(5_000);
+}
+
+/** Watches a key at node a, and returns a function that lists what has been delivered. */
+function watch(store: ByHand, key: string): () => string[] {
+  const core = store.simulation.process(address('a', replicaName(CORE)));
+  assert(core instanceof CoreReplica);
+  const watches = new ShardedWatches(core.machine, store.runnerAt('a'));
+  const delivered: string[] = [];
+  const read = (): void =>
+    watches.read(opened, null, (part) => {
+      if (part.type === 'compacted') return void delivered.push('compacted');
+      delivered.push(...part.events.map(({ kv }) => toByteString(kv.key)));
+      if (opened.buffer === null) wake();
+    });
+  const wake = (): void => void store.simulation.at(store.simulation.nowMs, read);
+  const now = store.reply<SequencerReply>(store.begin({ type: 'position' }));
+  const opened = watches.open(WatchCreate.of({ key: bytes(key) }), wake, now);
+  wake();
+  return () => delivered;
+}
+
+describe('while a transaction is in doubt', () => {
+  test('stale reads of other keys advance, and those of its keys stay before it', () => {
+    const { store } = inDoubt();
+    store.call(set('c'));
+    store.wait(200);
+    for (const node of NODES) {
+      const read = (from: string, to: string) => store.call(range(bytes(from), { end: bytes(to), stale: true }), node);
+      assert.equal(keysIn(read('c', 'd')), 'c');
+      assert.equal(keysIn(read('a', 'd')), 'ab');
+    }
+  });
+
+  test('the healthy shard compacts, and removes what the transaction replaces when it commits', () => {
+    const { store, heal } = inDoubt();
+    overwriteAndCompact(store);
+    assert.deepEqual(rowCounts(store), [3, 3, 3]);
+    overwriteAndCompact(store);
+    assert.deepEqual(rowCounts(store), [3, 3, 3]);
+    heal();
+    assert.equal(store.keys(), 'acx');
+    store.wait(1_000);
+    assert.deepEqual(rowCounts(store), [2, 2, 2]);
+  });
+
+  test('compaction waits for it until the cluster has format 8', () => {
+    const { store } = inDoubt(7);
+    overwriteAndCompact(store);
+    assert.deepEqual(rowCounts(store), [13, 13, 13]);
+  });
+
+  test('a watch of another key goes on across a compaction, and one of a locked key misses nothing silently', () => {
+    const { store, heal } = inDoubt();
+    const [other, locked] = [watch(store, 'c'), watch(store, 'a')];
+    overwriteAndCompact(store);
+    store.call(set('c'));
+    store.wait(200);
+    assert.equal(other().join(''), 'c'.repeat(12));
+    assert.deepEqual(locked(), []);
+    heal();
+    store.until(() => locked().length > 0);
+    assert.equal(locked()[0], 'compacted');
+  });
+});
