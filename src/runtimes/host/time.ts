@@ -12,6 +12,8 @@ import { MessageChannel } from 'node:worker_threads';
 const DELAY_MS_MAX = 2 ** 31 - 1;
 /** Interval, in real time, at which to check whether a test has uninstalled its fake timers. */
 const RESTORE_CHECK_MS = 50;
+/** A delay computed from two clock readings may exceed a whole number by this much, and still counts as that number. */
+const ROUNDING_ERROR_MS = 1e-6;
 
 /** Limits a delay to the range that Node's timers accept. For intervals and deadlines that may safely fire early. */
 export function clampDelay(ms: number): number {
@@ -149,8 +151,9 @@ export class Timeout {
   #arm(leftMs: number): void {
     this.#source = source;
     // Round up under fake timers. They drop fractions of a millisecond, and would otherwise fire before the deadline.
-    const stepMs = clampDelay(source.isFake ? Math.ceil(leftMs) : leftMs);
-    const handle = setTimeout(() => this.#onStep(handle, leftMs - stepMs), stepMs);
+    const delayMs = source.isFake ? Math.ceil(leftMs - ROUNDING_ERROR_MS) : leftMs;
+    const stepMs = clampDelay(delayMs);
+    const handle = setTimeout(() => this.#onStep(handle, delayMs - stepMs), stepMs);
     this.#handle = handle;
     if (!this.#keepsProcess) handle.unref();
     if (source.isFake && !isAwaitingRestore) void awaitRestore();

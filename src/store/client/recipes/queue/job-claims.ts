@@ -86,7 +86,7 @@ export async function readHead(store: KeyValueStore, keys: JobKeys, options: Hea
     isPaused: paused.length > 0,
     waiting: [...due, ...both.slice(0, limit)],
     first: share === null ? both.slice(0, 1) : first.flat(),
-    startAtMs: store.clock.now() + Math.max(nowMs, ...due.map((kv) => dueMs(keys, kv))) - nowMs,
+    startAtMs: store.clock.now() + Math.max(0, ...due.map((kv) => dueMs(keys, kv) - nowMs)),
     hasMore: both.length >= limit,
     dueMs: Math.min(...[...delayed.slice(due.length), ...newerDelayed].map((kv) => dueMs(keys, kv))) - leadMs,
     hasGroupRequests: requests.length > 0,

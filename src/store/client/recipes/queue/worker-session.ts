@@ -247,7 +247,7 @@ export class WorkerSession<T> {
     const throttledMs = limiter === null ? 0 : Math.min(limiter.permits.retryAfterMs, limiter.rereadMs);
     const claimMs = limiter === null ? this.#chooser.nextChanceMs : clock.now() + (throttledMs || limiter.rereadMs);
     return Math.min(
-      Math.max(clock.now() + head.dueMs - clock.date().getTime(), this.#readyAtMs.due),
+      Math.max(clock.now() + (head.dueMs - clock.date().getTime()), this.#readyAtMs.due),
       head.hasGroupRequests ? this.#readyAtMs.admit : NEVER,
       head.first.length === 0 ? NEVER : Math.min(claimMs, this.#chooser.nextChanceMs),
     );

@@ -168,3 +168,25 @@ test('a worker whose lease ends before it has registered takes another lease', a
   await using _worker = queue.work(async ({ value }) => resolve(value), { onError: reject });
   assert.equal(await promise, 'job');
 });
+
+test('a job runs exactly at its due time under fake timers, whatever fraction the monotonic clock shows', async (t) => {
+  const realSetImmediate = setImmediate;
+  const settle = () => new Promise((resolve) => realSetImmediate(resolve));
+  const startMs = Date.parse('2030-01-01');
+  t.mock.timers.enable({ now: startMs });
+  await using store = await open(':memory:');
+  let fraction = 0;
+  t.mock.method(store.clock, 'now', () => Date.now() - startMs + fraction);
+  const queue = store.queue('q');
+  let ran = Promise.withResolvers();
+  await using _worker = queue.work(async () => ran.resolve(true));
+  for (let round = 0; round < 20; round += 1) {
+    fraction = round / 29;
+    await queue.add(round, { delayMs: 1_000 });
+    await settle();
+    ran = Promise.withResolvers();
+    t.mock.timers.tick(1_000);
+    for (let turn = 0; turn < 200; turn += 1) await settle();
+    assert.equal(await Promise.race([ran.promise, false]), true, `round ${round}`);
+  }
+});
