@@ -75,12 +75,15 @@ export class DiskBudget {
     return this.availableBytes(node) - diskBytesFor(bytes) > margins * this.marginBytes(node);
   }
 
-  /** Whether another replica should leave the node. */
+  /**
+   * Whether another replica should leave the node. A node that is low on space loses its replicas gradually too, because
+   * a burst of unflushed writes can make it so for a moment.
+   */
   isFilling(node: NodeId): boolean {
     const { disk, isLowOnSpace = false, health } = this.nodes.get(node) ?? {};
     if (health !== 'live' || this.freeing.has(node)) return false;
-    if (isLowOnSpace || disk === undefined) return isLowOnSpace;
-    return disk.freeBytes + (this.leaving.get(node) ?? 0) < this.marginBytes(node);
+    if (isLowOnSpace && !this.leaving.has(node)) return true;
+    return disk !== undefined && disk.freeBytes + (this.leaving.get(node) ?? 0) < this.marginBytes(node);
   }
 
   private marginBytes(node: NodeId): number {

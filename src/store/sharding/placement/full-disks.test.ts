@@ -107,6 +107,17 @@ test('nodes that report no free space get replicas, and lose those of a group th
   assert.deepEqual(planMoves(view, NONE).get(0).to, [...'123']);
 });
 
+test('a group whose disks are all full gets a majority with space in one move', () => {
+  const view = viewOf([100, 100, 100, 1e6, 1e6], [{ replicas: [...'012'], bytes: 100 }]);
+  assert.deepEqual(planMoves(view, NONE).get(0).to, [...'234']);
+});
+
+test('a node that is low on space does not lose all its replicas at once', () => {
+  const groups = Array.from({ length: 10 }, () => ({ replicas: [...'012'], bytes: 100 }));
+  const view = viewOf([1_000, 1e6, 1e6, 1e6], groups);
+  assert.equal(planMoves(view, new Set(groups.keys())).size, 1);
+});
+
 test('moves in progress count against the free space of their targets', () => {
   const groups = Array.from({ length: 3 }, () => ({ replicas: [...'012'], bytes: 100 }));
   groups[0] = { ...groups[0], replicas: [...'0123'], move: { from: [...'012'], to: [...'123'], why: 'balance' } };

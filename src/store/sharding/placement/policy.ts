@@ -119,7 +119,10 @@ function replaceDeadReplica(
   );
 }
 
-/** Lets a group that rejects writes accept them again. */
+/**
+ * Lets a group that rejects writes accept them again. One move gives it a majority with space, because a move ends only
+ * when a majority has flushed the new membership.
+ */
 function replaceFullReplica(
   nodes: readonly NodeId[],
   count: number,
@@ -127,7 +130,8 @@ function replaceFullReplica(
   layout: Layout,
 ): readonly NodeId[] | null {
   const [full] = findFullVoters(nodes, layout.nodes).filter((node) => layout.isLive(node));
-  return replaceReplica(full, nodes, count, bytes, layout);
+  const to = replaceReplica(full, nodes, count, bytes, layout);
+  return to && (replaceFullReplica(to, count, bytes, layout) ?? to);
 }
 
 /** Moves a replica away before its disk is full, unless that would only make another disk fill. */
