@@ -139,3 +139,13 @@ test('a cluster with an older format is refused', async () => {
   const store = new AdministeredCluster([...'abc'], [], 1, 6).growBy();
   await assert.rejects(restoreInto(source(), destinationOf(store), OPTIONS), /needs cluster format 7/);
 });
+
+test('a restored lease is revoked while a shard without its keys is down', async () => {
+  const store = new AdministeredCluster([...'abc'], [...'de']).growBy({ bounds: ['m'], movesMax: 0, deadMs: 600_000 });
+  for (const [index, nodes] of ['abc', 'abc', 'ade'].entries()) store.move(index + 1, [...nodes]);
+  await restoreInto(source(), destinationOf(store), OPTIONS);
+  store.wait(1_000);
+  for (const node of 'de') store.simulation.crash(node);
+  assert.equal(store.call({ type: 'leaseRevoke', id: -7n, grantedAt: 0 }).type, 'leaseRevoke');
+  assert.equal(store.call(range(bytes('k'), { end: bytes('l') })).kvs.length, LIVE.length - 10);
+});

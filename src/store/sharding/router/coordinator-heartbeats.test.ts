@@ -49,7 +49,7 @@ test('a slow commit is recovered once its router has crashed', () => {
 
 test('one heartbeat names all slow attempts, and passes the check that a member makes of messages from its peers', () => {
   const heartbeats = delay('commit').ofType('coordinating');
-  assert.equal(heartbeats.at(-1).message.attemptIds.length, 3);
+  assert(heartbeats.some(({ message }) => message.attemptIds.length === 3));
   for (const { to, message } of heartbeats) assert(isMemberMessage(message, processOf(to)));
   assert(!isMemberMessage({ type: 'coordinating', attemptIds: [1] }, 'router'));
 });

@@ -27,6 +27,8 @@ const CHECK_HEARTBEATS = { leader: 5, replica: 3 };
 const CHECK_RETRIES_MAX = 7;
 /** How long a keep-alive of an expired lease waits for the deletion of the lease's keys. */
 const REVOCATION_HEARTBEATS = 16;
+/** First cluster format in which every member answers the query `expiredLeases`. */
+const EXPIRED_LEASES_FORMAT = 7;
 
 /**
  * Serves a keep-alive, a time-to-live request or a lease listing from the lease group's leader, and from the shards
@@ -66,11 +68,11 @@ export class LeaseQueryTask extends AuthorizedTask<LeaseQuery> {
     return this.after(subtask(new LeaseKeysTask({ lease: request.id, within: [] }, keysMax)), 'onKeys');
   }
 
-  onKeys({ knownRevision }: TaskContext, keys: string[]): Continuation<RouterReply> {
+  onKeys({ knownRevision, clusterFormat }: TaskContext, keys: string[]): Continuation<RouterReply> {
     this.keys = keys;
     const body = StoreRequest.encode(this.request);
     const query = sendQuery(LEASES.group, { type: 'lease', body, through: knownRevision });
-    return this.request.type === 'leaseKeepAlive'
+    return this.request.type === 'leaseKeepAlive' && clusterFormat >= EXPIRED_LEASES_FORMAT
       ? this.afterAllWithin(this.renewalTimeoutHeartbeats, [query], 'onRenewal')
       : this.after(query, 'onResponse');
   }
