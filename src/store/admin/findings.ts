@@ -142,6 +142,8 @@ export function* checkGroups(statuses: readonly StoreStatus[], suggest: Suggesti
     const remedy = `Wait for it. If it was interrupted, run: ${suggest.client('recover')}`;
     yield problem('recovering', 'a disaster recovery has not finished: replicas are not repaired', remedy);
   }
+  for (const what of statuses.find(({ blockedTransfers }) => blockedTransfers)?.blockedTransfers ?? [])
+    yield problem('blockedTransfer', what, `To see the groups and their nodes: ${suggest.client('shards')}`);
   const full = describeFullGroups(statuses);
   if (full !== undefined) {
     const remedy = `Replicas move to nodes with room, if there are any. To see the free space: ${suggest.client('shards')}\nOtherwise add a node, free up disk space, or delete keys and compact.`;

@@ -4,9 +4,9 @@ import type { Shard } from '../api/shard.ts';
 import { shardsService } from '../api/shards_pb.ts';
 import { describeMember, type RemoteBackend } from '../client/backends/remote.ts';
 import { type ConnectOptions, connectBackend } from '../client/connect.ts';
-import { UnavailableError } from '../client/kv/errors.ts';
+import { RefusedError, UnavailableError } from '../client/kv/errors.ts';
 import { describeChanges } from '../server/describe-shards.ts';
-import { MERGES_NEED_UPGRADE } from '../sharding/placement/admin-requests.ts';
+import { CANCEL_NEEDS_UPGRADE, MERGES_NEED_UPGRADE } from '../sharding/placement/admin-requests.ts';
 import type { AdminRequest, Overview } from '../sharding/placement/messages.ts';
 import { AdminError } from './errors.ts';
 
@@ -52,6 +52,9 @@ export class Shards implements AsyncDisposable {
     try {
       await this.#backend.request(shardsService.change, { json: JSON.stringify(request) }, true);
     } catch (cause) {
+      // A member of 0.3 calls the request malformed.
+      if (request.type === 'cancel' && cause instanceof RefusedError && cause.code === 'malformedRequest')
+        throw new AdminError(CANCEL_NEEDS_UPGRADE);
       if (!(cause instanceof UnavailableError) || !('at' in request)) throw cause;
       const earlier = await this.show().then(
         (overview) => describeTransfersAt(overview, request.at),

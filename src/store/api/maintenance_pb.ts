@@ -88,6 +88,8 @@ export interface StatusResponse extends ResponseHeader {
   readonly corruptReplicas: readonly CorruptReplica[];
   /** For a sharded store: the groups that cannot take a write. New in 0.4. */
   readonly unwritableGroups: readonly UnwritableGroup[];
+  /** For a sharded store: a description of each split or merge that waits for a group that is down. New in 0.4. */
+  readonly blockedTransfers: readonly string[];
 }
 export const StatusResponse: Codec<StatusResponse> = message(() => ({
   ...read.header(1, ResponseHeader), version: read.text(2), storageBytes: read.whole(3), leaderId: read.uint64(4),
@@ -100,20 +102,21 @@ export const StatusResponse: Codec<StatusResponse> = message(() => ({
   coterieVersion: read.text(110), historyBytes: read.whole(111), isMostlyHistory: read.bool(112),
   keepHistoryMs: read.whole(113), keepHistoryRevisions: read.whole(114), clientCertificateExpiresAtMs: read.whole(115),
   peerCertificateExpiresAtMs: read.whole(116), caCertificateExpiresAtMs: read.whole(117),
-  corruptReplicas: read.list(118, CorruptReplica), unwritableGroups: read.list(119, UnwritableGroup)
+  corruptReplicas: read.list(118, CorruptReplica), unwritableGroups: read.list(119, UnwritableGroup),
+  blockedTransfers: read.list(120, TEXT)
 }), (m) => {
-  write.list(119, UnwritableGroup, m.unwritableGroups); write.list(118, CorruptReplica, m.corruptReplicas);
-  write.whole(117, m.caCertificateExpiresAtMs); write.whole(116, m.peerCertificateExpiresAtMs);
-  write.whole(115, m.clientCertificateExpiresAtMs); write.whole(114, m.keepHistoryRevisions);
-  write.whole(113, m.keepHistoryMs); write.bool(112, m.isMostlyHistory); write.whole(111, m.historyBytes);
-  write.text(110, m.coterieVersion); write.bool(109, m.hasNoQuota); write.whole(108, m.replicationFactor);
-  write.whole(107, m.underReplicatedGroups); write.bool(106, m.isRecovering); write.bool(105, m.isRestoring);
-  write.whole(104, m.leaderlessGroups); write.whole(103, m.groups); write.whole(102, m.answerBytes);
-  write.whole(101, m.sessionBytes); write.whole(100, m.sessions); write.one(13, Downgrade, m.downgrade);
-  write.whole(12, m.storageBytesMax); write.text(11, m.storageVersion); write.bool(10, m.learner);
-  write.whole(9, m.storageBytesInUse); write.list(8, TEXT, m.errors); write.whole(7, m.appliedSlot);
-  write.whole(6, m.round); write.whole(5, m.chosenSlot); write.uint64(4, m.leaderId); write.whole(3, m.storageBytes);
-  write.text(2, m.version); write.header(1, ResponseHeader, m);
+  write.list(120, TEXT, m.blockedTransfers); write.list(119, UnwritableGroup, m.unwritableGroups);
+  write.list(118, CorruptReplica, m.corruptReplicas); write.whole(117, m.caCertificateExpiresAtMs);
+  write.whole(116, m.peerCertificateExpiresAtMs); write.whole(115, m.clientCertificateExpiresAtMs);
+  write.whole(114, m.keepHistoryRevisions); write.whole(113, m.keepHistoryMs); write.bool(112, m.isMostlyHistory);
+  write.whole(111, m.historyBytes); write.text(110, m.coterieVersion); write.bool(109, m.hasNoQuota);
+  write.whole(108, m.replicationFactor); write.whole(107, m.underReplicatedGroups); write.bool(106, m.isRecovering);
+  write.bool(105, m.isRestoring); write.whole(104, m.leaderlessGroups); write.whole(103, m.groups);
+  write.whole(102, m.answerBytes); write.whole(101, m.sessionBytes); write.whole(100, m.sessions);
+  write.one(13, Downgrade, m.downgrade); write.whole(12, m.storageBytesMax); write.text(11, m.storageVersion);
+  write.bool(10, m.learner); write.whole(9, m.storageBytesInUse); write.list(8, TEXT, m.errors);
+  write.whole(7, m.appliedSlot); write.whole(6, m.round); write.whole(5, m.chosenSlot); write.uint64(4, m.leaderId);
+  write.whole(3, m.storageBytes); write.text(2, m.version); write.header(1, ResponseHeader, m);
 });
 
 export interface UnwritableGroup {

@@ -65,6 +65,8 @@ export interface MemberStatus {
     readonly isFull: boolean;
     readonly nodes: readonly string[];
   }[];
+  /** A description of each split or merge that waits for a group that is down. Absent if there are none. */
+  readonly blockedTransfers?: readonly string[];
   /**
    * Number of groups that have fewer replicas than `replicationFactor`, and are not gaining them. Both fields are
    * present only if there are such groups.

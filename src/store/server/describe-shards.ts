@@ -82,7 +82,7 @@ export function describeChanges({ groups, splits, merges = [] }: Overview): stri
       : `group ${kept.group} is splitting: its upper keys are being copied to group ${heirs.map(({ group }) => group).join(', ')}`,
   );
   const merging = merges.map(({ left, right, merged, isAutomatic }) =>
-    groups.some(({ shard }) => shard?.group === merged.group)
+    groups.every(({ shard }) => shard?.group !== left.group)
       ? `groups ${left.group} and ${right.group} have merged into group ${merged.group}, and are deleted once their transactions have finished`
       : `groups ${left.group} and ${right.group} are merging into group ${merged.group}, because ${isAutomatic ? 'they are small and idle' : REASONS.operator}`,
   );

@@ -290,6 +290,7 @@ test('status reports the member as etcd does its own', async (t) => {
     isRecovering: false,
     corruptReplicas: [],
     unwritableGroups: [],
+    blockedTransfers: [],
     isRestoring: false,
     storageBytesMax: storageBytes + 1_000,
     hasNoQuota: true,

@@ -138,6 +138,25 @@ test('a split that times out behind a slow split of its range names that split',
   assert.match((await at(served, 'shards split b')).stderr, /timed out/);
 });
 
+test('an operator cancels a split by any of its groups, and is told when there is nothing to cancel', async (t) => {
+  await using served = await serveMember();
+  await served.member.catchUp(LONG_TIMEOUT.timeoutMs);
+  const kept = { group: 3, epoch: 2, from: 'm', to: 'x', partition: null };
+  const splitInto = (group: number) => [{ kept, heirs: [{ ...kept, group, from: 'x', to: MAX_KEY }] }];
+  let splits = splitInto(4);
+  const canceled: number[] = [];
+  t.mock.method(served.member, 'run', async ({ type, wish }) => {
+    if (type === 'overview') return { version: 9, groups: [{ group: 3 }], splits, merges: [] };
+    canceled.push(wish.group);
+    splits = wish.group === 4 ? splitInto(5) : []; // the store has just restarted the split
+    return null;
+  });
+  assert.equal((await at(served, 'shards cancel 3')).stdout, 'canceled the split at "x": group 3 keeps its range\n');
+  assert.deepEqual(canceled, [4, 5]);
+  assert.match((await at(served, 'shards cancel 3')).stderr, /group 3 is not splitting or merging.*handed off/s);
+  assert.match((await at(served, 'shards cancel 7')).stderr, /group 7 does not exist/);
+});
+
 describe('an operator of three members', () => {
   let all: Served[];
   let a: Served;
@@ -164,6 +183,7 @@ describe('an operator of three members', () => {
       { type: 'split', at: MAX_KEY },
       { type: 'grow', settings: { bounds: 1 } },
       { type: 'move', group: 2 },
+      { type: 'cancel', group: '2' },
     ];
     for (const json of ['{', ...wishes.map((wish) => JSON.stringify(wish))])
       await assert.rejects(client.call(shardsService.change, { json }), /INVALID_ARGUMENT/);

@@ -51,8 +51,8 @@ const show: Command = {
   notes: `
 A store has a single replication group until you run 'shards grow'. After that it splits, merges and moves
 groups automatically, within the limits set by 'shards set'. Use 'shards split', 'shards merge', 'shards move'
-and 'drain' to do so manually. With authentication enabled, all of these commands require the root role. See
-docs/operations/sharding.md.
+and 'drain' to do so manually, and 'shards cancel' to give up a split or merge. With authentication enabled,
+all of these commands require the root role. See docs/operations/sharding.md.
 
 Example:
 
@@ -148,7 +148,11 @@ Example:
     const newGroupIn = ({ groups }: Overview) => groups.find(({ shard }) => shard?.from === at);
     return withShards(given, terminal, async (store) => {
       await store.change({ type: 'split', at });
-      const overview = await store.waitFor((now) => (newGroupIn(now) === undefined ? copied(now) : null));
+      const overview = await store.waitFor((now) => {
+        if (newGroupIn(now) !== undefined) return null;
+        if (now.splits.some(({ kept }) => kept.to === at)) return copied(now);
+        throw new CommandFailure(`the split at ${describeKey(at)} was canceled: see the log of the core's leader`);
+      });
       const { group, replicas = [] } = newGroupIn(overview) ?? {};
       return printResult(
         given,
@@ -177,15 +181,59 @@ Example:
   run(given, terminal) {
     const at = parseSplitKey(given, given.at(0), 'KEY');
     return withShards(given, terminal, async (store) => {
-      requireBoundary(await store.show(), at);
+      const before = await store.show();
+      requireBoundary(before, at);
+      const sources = before.groups.map(({ group }) => group);
       await store.change({ type: 'merge', at });
       const overview = await store.waitFor((now) => describeMerge(now, at));
-      const { group, replicas = [] } = findRange(overview, at) ?? {};
+      const { group, shard, replicas = [] } = findRange(overview, at) ?? {};
+      if (shard?.from === at && group !== undefined && sources.includes(group))
+        throw new CommandFailure(`the merge at ${describeKey(at)} was canceled: see the log of the core's leader`);
       return printResult(
         given,
         terminal,
         { group, replicas },
         `group ${group} holds the ranges that met at ${describeKey(at)}, on ${printable(replicas.toSorted().join(', '))}\n`,
+      );
+    });
+  },
+};
+
+const cancel: Command = {
+  name: 'shards cancel',
+  summary: 'Cancel the split or merge in which GROUP takes part',
+  arguments: ['GROUP'],
+  flags: ENDPOINT_FLAGS,
+  notes: `
+Possible until the keys have been handed off to the new group, which is deleted. The old groups keep their
+ranges, and do not split or merge automatically for ten minutes. 'shards' lists the splits and merges in
+progress, and the groups that block them.
+
+Example:
+
+  $0 shards cancel 2
+`,
+  run(given, terminal) {
+    const group = wholeNumber(given.at(0), 'GROUP', ANY);
+    return withShards(given, terminal, async (store) => {
+      const overview = await store.show();
+      const transfer = findTransfer(overview, group);
+      if (transfer === undefined) throw new CommandFailure(describeNothingToCancel(overview, group));
+      const { type, at, sources } = transfer;
+      // The store may restart a blocked split or merge with another new group just as the request arrives.
+      for (let next: typeof transfer | undefined = transfer; next?.at === at; ) {
+        await store.change({ type: 'cancel', group: next.target });
+        next = findTransfer(await store.show(), sources[0] ?? group);
+      }
+      const kept =
+        sources.length === 1
+          ? `group ${sources[0]} keeps its range`
+          : `groups ${sources.join(' and ')} keep their ranges`;
+      return printResult(
+        given,
+        terminal,
+        { canceled: type, groups: sources },
+        `canceled the ${type} at ${describeKey(at)}: ${kept}\n`,
       );
     });
   },
@@ -234,7 +282,28 @@ Example:
   },
 };
 
-export const shards: readonly Command[] = [show, grow, set, split, merge, move];
+export const shards: readonly Command[] = [show, grow, set, split, merge, cancel, move];
+
+/** Finds the group's split or merge. The new group of a merge that has handed off may be in a later one, which comes first. */
+function findTransfer({ splits, merges = [] }: Overview, group: number) {
+  const ofSplits = splits.flatMap(({ kept, heirs }) =>
+    heirs.map((heir) => ({ type: 'split', at: kept.to, sources: [kept.group], target: heir.group })),
+  );
+  const ofMerges = merges.toReversed().map(({ left, right, merged }) => ({
+    type: 'merge',
+    at: right.from,
+    sources: [left.group, right.group],
+    target: merged.group,
+  }));
+  return [...ofSplits, ...ofMerges].find(({ sources, target }) => target === group || sources.includes(group));
+}
+
+function describeNothingToCancel({ version, groups }: Overview, group: number): string {
+  if (version === 0) return 'the store is not sharded, so there is no split or merge to cancel';
+  if (groups.every((one) => one.group !== group))
+    return `group ${group} does not exist: run 'coterie shards' to list the groups`;
+  return `group ${group} is not splitting or merging. A split or merge that has handed off its keys cannot be canceled: use 'coterie shards merge' or 'coterie shards split' to go back`;
+}
 
 function findRange({ groups }: Overview, key: string): GroupView | undefined {
   return groups.find(({ shard }) => shard?.partition === null && shard.from <= key && key < shard.to);
@@ -263,10 +332,10 @@ function requireBoundary(overview: Overview, at: string): void {
 
 /** Describes the progress of the merge that removes the boundary `at`, or returns null if there is no such merge. */
 function describeMerge(overview: Overview, at: string): string | null {
-  const merge = overview.merges?.find(({ right }) => right.from === at);
+  const merge = overview.merges?.findLast(({ right }) => right.from === at);
   if (merge === undefined) return null;
   const target = overview.groups.find(({ group }) => group === merge.merged.group);
-  return target?.shard ? 'deleting the old groups' : `${formatBytes(target?.bytes ?? 0)} copied`;
+  return merge.isWidened || target?.shard ? 'deleting the old groups' : `${formatBytes(target?.bytes ?? 0)} copied`;
 }
 
 /**

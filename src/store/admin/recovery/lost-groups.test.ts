@@ -126,7 +126,8 @@ for (const change of [split, merge]) {
       const arrived = () => [...'de'].flatMap((node) => store.replica(node, 4)?.leaderState?.fetch?.commands ?? []);
       store.until(() => arrived().some(({ body }) => decodeEnvelope(groupCommandV6, body)?.type === command));
       lose(store, 'de');
-      assert.equal(lostRanges(await plan(store)).length, command === 'load' ? 0 : 1);
+      // The placer takes back the handoff of the merge. This split is not marked as cancelable.
+      assert.equal(lostRanges(await plan(store)).length, command === 'open' && change === split ? 1 : 0);
       await recoverAndRepair(store);
       store.assertWhole();
     });

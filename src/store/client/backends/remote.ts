@@ -411,6 +411,7 @@ function storeStatus(status: StatusResponse, list: MemberListResponse): StoreSta
     ...(underReplicatedGroups > 0 && { underReplicatedGroups, replicationFactor }),
     ...(status.corruptReplicas.length > 0 && { corruptReplicas: status.corruptReplicas }),
     ...(status.unwritableGroups.length > 0 && { unwritableGroups: status.unwritableGroups }),
+    ...(status.blockedTransfers.length > 0 && { blockedTransfers: status.blockedTransfers }),
     ...(status.isRestoring && { isRestoring: true }),
     ...(status.isRecovering && { isRecovering: true }),
     quotaBytes: status.hasNoQuota ? 0 : status.storageBytesMax,

@@ -60,6 +60,7 @@ export function memberStatus(
     answerBytes: responseBytes,
     ...(groups > 0 && { groups, leaderlessGroups: keyspace.leaderless.size }),
     ...(unwritableGroups.length > 0 && { unwritableGroups }),
+    ...(keyspace.overview?.blockedTransfers && { blockedTransfers: keyspace.overview.blockedTransfers }),
     ...describeUnderReplication(keyspace.overview),
     ...(machine.state.restore !== undefined && { isRestoring: true }),
     ...(machine.state.recovery !== undefined && { isRecovering: true }),

@@ -203,6 +203,7 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
     isRecovering,
     corruptReplicas: status.corruptReplicas ?? [],
     unwritableGroups: status.unwritableGroups ?? [],
+    blockedTransfers: status.blockedTransfers ?? [],
     underReplicatedGroups: status.underReplicatedGroups ?? 0,
     replicationFactor: status.replicationFactor ?? 0,
     // etcd always has a quota, and tools divide by it.

@@ -40,6 +40,8 @@ function parseAdminRequest(json: string): AdminRequest | null {
     case 'split':
     case 'merge':
       return isBound(at) ? { type, at } : null;
+    case 'cancel':
+      return isCount(group) ? { type, group } : null;
     case 'move':
       return isCount(group) && Array.isArray(to) && to.every((one) => typeof one === 'string')
         ? { type, group, to }

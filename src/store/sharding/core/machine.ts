@@ -213,6 +213,7 @@ export class CoreMachine extends StoreMachine<CommandResult | QueryReplies[keyof
     super.lead(clockOffsetMs);
     this.sequencer = new Sequencer();
     this.placer = new Placer();
+    this.placer.clockOffsetMs = clockOffsetMs;
   }
 
   override due(nowMs: number, format: number): Uint8Array[] {

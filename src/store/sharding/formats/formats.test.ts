@@ -114,6 +114,7 @@ test('this version stores and sends the field names that 0.2 did', async () => {
   const accepted = new Set([
     'question listsParticipants',
     'question isLowOnSpace',
+    'reply:overview nodes.isLowOnSpace',
     'paxos released.round',
     'paxos released.node',
   ]);

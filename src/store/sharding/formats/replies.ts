@@ -124,6 +124,7 @@ const overviewV6 = record<Overview>({
   splits: ['splits', list(splitV6)],
   merges: ['merges', optional(list(mergeV7))],
   retiredRevisions: ['retiredRevisions', optional(count)],
+  blockedTransfers: ['blockedTransfers', optional(list(text))],
   obstacles: ['obstacles', list(text)],
 });
 const groupsV7 = list(count);

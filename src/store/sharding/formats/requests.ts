@@ -240,6 +240,7 @@ const adminRequestV6 = union<AdminRequest>({
   grow: { settings: ['settings', someSettingsV6] },
   split: { at: ['at', text] },
   merge: { at: ['at', text] },
+  cancel: { group: ['group', number] },
   move: { group: ['group', number], to: ['to', nodesV6] },
   drain: { node: ['node', text] },
   undrain: { node: ['node', text] },

@@ -17,8 +17,18 @@ export class MergePlanner {
   /** For each boundary whose two ranges are small and idle, the time since which they have been. */
   sinceMs: Map<string, number> = new Map();
 
-  /** @param busy  groups for which the placer is about to propose a split or a move */
-  plan(map: StoreMap, view: ClusterView, layout: Layout, busy: ReadonlySet<GroupId>, nowMs: number): MapChange[] {
+  /**
+   * @param busy  groups that must not merge now, such as those for which the placer is about to propose a split or a move
+   * @param blockedMerges  number of merges that wait for a group that is down, and so do not count against the limit
+   */
+  plan(
+    map: StoreMap,
+    view: ClusterView,
+    layout: Layout,
+    busy: ReadonlySet<GroupId>,
+    nowMs: number,
+    blockedMerges = 0,
+  ): MapChange[] {
     const { splitBytes, splitLoad, movesMax, mergeAfterMs = DEFAULT_MERGE_AFTER_MS } = view.settings;
     const mergeable = new Set(mergeAfterMs === 0 ? [] : map.mergeable);
     const groups = new Map(view.groups.map((group) => [group.group, group]));
@@ -43,7 +53,7 @@ export class MergePlanner {
       const sinceMs = before.get(right.from) ?? nowMs;
       this.sinceMs.set(right.from, sinceMs);
       if (nowMs - sinceMs < mergeAfterMs || layout.isOutage) continue;
-      if ((map.merges?.length ?? 0) + changes.length >= movesMax || !pair.every(isReady)) continue;
+      if ((map.merges?.length ?? 0) - blockedMerges + changes.length >= movesMax || !pair.every(isReady)) continue;
       const replicas = layout.placeNewGroup(sum('bytes'));
       if (!hasEnoughVoters(replicas, view)) continue;
       changes.push({ type: 'merge', left, right, replicas, isAutomatic: true });

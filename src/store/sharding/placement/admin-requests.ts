@@ -2,13 +2,22 @@ import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { formatBytes } from '../../../kernel/size.ts';
 import type { GroupId } from '../../api/shard.ts';
-import { groupsInMerge, isRetired, isSplittingOrMerging, lastGroup, type StoreMap, shardsForSpan } from '../map.ts';
+import {
+  CANCEL_FORMAT,
+  CORE,
+  isRetired,
+  isSplittingOrMerging,
+  lastGroup,
+  type StoreMap,
+  shardsForSpan,
+} from '../map.ts';
 import type { MapChange } from '../messages.ts';
 import { singleKeySpan } from '../txn/read-write-set.ts';
 import { diskBytesFor } from './disk-budget.ts';
 import { type ClusterView, Layout, targetReplicas, without } from './layout.ts';
 import type { AdminRequest, NodeView } from './messages.ts';
 import { checkSettings, type Settings } from './settings.ts';
+import { type BlockedTransfer, describeCause, transfersIn } from './transfers.ts';
 
 /**
  * The core leader's reply to an admin request. If the reply is a change to the shard map, the router submits that
@@ -25,13 +34,33 @@ export const LATER = { type: 'later' } as const;
 export const MERGES_NEED_UPGRADE =
   'merging requires version 0.3 or later on every member, and some are older or unreachable: upgrade the rest, or remove the members that are gone';
 
-export function decideAdminRequest(request: AdminRequest, map: StoreMap, view: ClusterView): AdminReply {
+export const CANCEL_NEEDS_UPGRADE =
+  'canceling requires version 0.4 or later on every member, and some are older or unreachable: upgrade the rest, or remove the members that are gone';
+
+/** After an operator has canceled a split or merge, the placer starts no other in its groups for this time. */
+const COOLDOWN_MS = 600_000;
+
+/** What the placer knows beyond the map and the nodes' reports. */
+export interface PlacerFacts {
+  readonly format: number;
+  /** The core's replicated time. */
+  readonly timeMs: number;
+  readonly blocked: readonly BlockedTransfer[];
+}
+
+export function decideAdminRequest(
+  request: AdminRequest,
+  map: StoreMap,
+  view: ClusterView,
+  facts: PlacerFacts = { format: 0, timeMs: 0, blocked: [] },
+): AdminReply {
   if (request.type === 'grow') return onGrow(request.settings, map, view);
   if (map.version === 0)
     return denied("the store is not sharded, so every member holds all keys: enable sharding with 'shards grow' first");
+  if (request.type === 'cancel') return onCancel(request.group, map, facts);
   if (map.shards.length === 0) return LATER;
-  if (request.type === 'split') return onSplit(request.at, map, view);
-  if (request.type === 'merge') return onMerge(request.at, map, view);
+  if (request.type === 'split') return onSplit(request.at, map, view, facts);
+  if (request.type === 'merge') return onMerge(request.at, map, view, facts);
   return request.type === 'move' ? onMove(request, map, view) : onDrain(request, map, view);
 }
 
@@ -52,36 +81,38 @@ function onGrow(named: Partial<Settings>, map: StoreMap, { nodes, settings: befo
   return equal(settings, map.settings) ? GRANTED : { type: 'amend', version: map.version, settings };
 }
 
-function onSplit(at: string, map: StoreMap, view: ClusterView): AdminReply {
+function onSplit(at: string, map: StoreMap, view: ClusterView, facts: PlacerFacts): AdminReply {
   const [shard] = shardsForSpan(map, singleKeySpan(at));
   if (shard?.partition !== null)
     return denied(
       "hash partitions are fixed in number and cannot be split: use 'shards move' to spread them over the nodes",
     );
   const split = map.splits.find(({ kept }) => kept.group === shard.group);
-  if (isBeingRemoved(at, map)) return afterTransfers([shard.group], view);
+  if (isBeingRemoved(at, map)) return afterTransfers([shard.group], map, view, facts);
   // The operator wants this boundary, so it must stay even if the placer made it.
   if (shard.from === at || split?.kept.to === at)
     return map.mergeable?.includes(at) ? { type: 'amend', version: map.version, pinned: at } : GRANTED;
-  if (isSplittingOrMerging(map, shard.group)) return afterTransfers([shard.group], view);
+  if (isSplittingOrMerging(map, shard.group)) return afterTransfers([shard.group], map, view, facts);
   const replicas = new Layout(view).placeNewGroup(bytesIn(shard.group, view) / 2);
-  return hasEnoughVoters(replicas, view) ? { type: 'split', shard, at, replicas } : tooFewNodes(replicas, view);
+  return hasEnoughVoters(replicas, view)
+    ? { type: 'split', shard, at, replicas, ...markCancelable(facts.format) }
+    : tooFewNodes(replicas, view);
 }
 
-function onMerge(at: string, map: StoreMap, view: ClusterView): AdminReply {
+function onMerge(at: string, map: StoreMap, view: ClusterView, facts: PlacerFacts): AdminReply {
   if (map.shards.some(({ partition }) => partition !== null))
     return denied(
       'hash partitions are fixed in number and cannot be merged: only a store with key ranges can merge them',
     );
   if (view.merges === undefined) return denied(MERGES_NEED_UPGRADE);
   const split = map.splits.find(({ kept }) => kept.to === at);
-  if (split !== undefined) return afterTransfers([split.kept.group], view);
+  if (split !== undefined) return afterTransfers([split.kept.group], map, view, facts);
   const index = map.shards.findIndex(({ from }) => from === at);
   const [left, right] = [map.shards[index - 1], map.shards[index]];
   // A request is repeated until it is granted, and by then the merge may have finished.
   if (left === undefined || right === undefined || isBeingRemoved(at, map)) return GRANTED;
   if (isSplittingOrMerging(map, left.group) || isSplittingOrMerging(map, right.group))
-    return afterTransfers([left.group, right.group], view);
+    return afterTransfers([left.group, right.group], map, view, facts);
   const layout = new Layout(view);
   const down = view.groups.find(
     ({ group, move, replicas }) =>
@@ -98,36 +129,58 @@ function onMerge(at: string, map: StoreMap, view: ClusterView): AdminReply {
 }
 
 /** Makes a request wait for the splits and merges of these groups, or denies it if one of those cannot finish. */
-function afterTransfers(groups: readonly GroupId[], view: ClusterView): AdminReply {
+function afterTransfers(
+  groups: readonly GroupId[],
+  map: StoreMap,
+  view: ClusterView,
+  { blocked }: PlacerFacts,
+): AdminReply {
   const layout = new Layout(view);
-  const transfers = [
-    ...view.splits.map(({ kept, heirs }) => ({
-      name: `split of group ${kept.group}`,
-      involved: [kept, ...heirs].map(({ group }) => group),
-    })),
-    ...(view.merges ?? []).map((merge) => ({
-      name: `merge of groups ${merge.left.group} and ${merge.right.group}`,
-      involved: groupsInMerge(merge),
-    })),
-  ];
-  for (const { name, involved } of transfers) {
-    if (!groups.some((group) => involved.includes(group))) continue;
+  for (const { name, sources, targets } of transfersIn(map)) {
+    const involved = [...sources, ...targets];
+    if (!groups.some((group) => involved.includes(group) && isSplittingOrMerging(map, group))) continue;
     const down = view.groups.find(
       ({ group, move, replicas }) => involved.includes(group) && !layout.hasQuorum(move?.from ?? replicas),
     );
-    if (down === undefined) continue;
-    const nodes = down.replicas.filter((node) => !layout.isLive(node));
-    return denied(`the ${name} must finish first, but group ${down.group} has no quorum: start ${nodes.join(' or ')}`);
+    if (down !== undefined) {
+      const nodes = down.replicas.filter((node) => !layout.isLive(node));
+      return denied(
+        `the ${name} must finish first, but group ${down.group} has no quorum: start ${nodes.join(' or ')}`,
+      );
+    }
+    const waiting = blocked.find((other) => other.name === name);
+    if (waiting !== undefined) return denied(`the ${name} must finish first, but ${describeCause(waiting)}`);
   }
   return LATER;
 }
 
+function onCancel(group: GroupId, map: StoreMap, { format, timeMs }: PlacerFacts): AdminReply {
+  if (format < CANCEL_FORMAT) return denied(CANCEL_NEEDS_UPGRADE);
+  if (isRetired(map, group)) return GRANTED;
+  const transfer = transfersIn(map).find(({ targets }) => targets.includes(group));
+  if (transfer === undefined && !map.groups.has(group)) return denied(`group ${group} does not exist`);
+  if (transfer === undefined || transfer.hasHandedOff)
+    return denied(
+      `too late to cancel: the keys have been handed off to group ${group}. Use 'shards merge' or 'shards split' to go back`,
+    );
+  if (transfer.sources.includes(CORE))
+    return denied("'shards grow' cannot be canceled: if it is stuck, start the nodes that are down");
+  if (!transfer.isCancelable)
+    return denied(`the ${transfer.name} began before every member ran version 0.4, and cannot be canceled`);
+  return { type: 'cancelTransfer', group, cooldownUntilMs: timeMs + COOLDOWN_MS };
+}
+
 function isBeingRemoved(boundary: string, { merges = [] }: StoreMap): boolean {
-  return merges.some(({ right }) => right.from === boundary);
+  return merges.some(({ right, isWidened }) => right.from === boundary && !isWidened);
 }
 
 function bytesIn(group: GroupId, { groups }: ClusterView): number {
   return groups.find((other) => other.group === group)?.bytes ?? 0;
+}
+
+/** Older members would ignore the mark and compute another map. */
+export function markCancelable(format: number): { readonly isCancelable?: true } {
+  return format < CANCEL_FORMAT ? {} : { isCancelable: true };
 }
 
 function tooFewNodes(replicas: readonly NodeId[], view: ClusterView): AdminReply {
@@ -144,7 +197,9 @@ export function hasEnoughVoters(initialVoters: readonly NodeId[], { nodes, setti
 function onMove({ group, to }: AdminRequest & { type: 'move' }, map: StoreMap, view: ClusterView): AdminReply {
   const { groups, version } = map;
   if (isRetired(map, group))
-    return denied(`group ${group} was merged into another group: run 'shards' to list the groups`);
+    return denied(
+      `group ${group} was merged into another group, or its split or merge was canceled: run 'shards' to list the groups`,
+    );
   const placement = groups.get(group);
   if (placement === undefined)
     return denied(`group ${group} does not exist or cannot be moved: choose a group from 1 to ${lastGroup(map)}`);

@@ -17,6 +17,8 @@ export type AdminRequest =
   | { readonly type: 'split'; readonly at: string }
   /** Removes the boundary `at`. It is granted once no range starts there, or a merge is removing the boundary. */
   | { readonly type: 'merge'; readonly at: string }
+  /** Cancels the split or merge whose new group is `group`. It is granted once that group is deleted. */
+  | { readonly type: 'cancel'; readonly group: GroupId }
   | { readonly type: 'move'; readonly group: GroupId; readonly to: readonly NodeId[] }
   /** A draining node gives up its replicas and its vote in the core, and is then removed from the cluster. */
   | { readonly type: 'drain' | 'undrain'; readonly node: NodeId };
@@ -33,6 +35,8 @@ export interface Overview {
   readonly merges?: readonly Merge[];
   /** Number of revisions written by the groups that merges have deleted. Absent until the first one is deleted. */
   readonly retiredRevisions?: number;
+  /** The splits and merges that wait for a group that is down, as in `obstacles`. Absent if there are none. */
+  readonly blockedTransfers?: readonly string[];
   /** Problems that block placement, each as a message that suggests a remedy. */
   readonly obstacles: readonly string[];
 }

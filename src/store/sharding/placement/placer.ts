@@ -4,6 +4,7 @@ import { everyone, type Membership, type MembershipChange, membershipOf } from '
 import type { GroupId } from '../../api/shard.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import {
+  CANCEL_FORMAT,
   effectiveSettings,
   isRetired,
   isSplittingOrMerging,
@@ -13,11 +14,13 @@ import {
 } from '../map.ts';
 import { MergePlanner } from '../merge/planner.ts';
 import type { MapChange, QueryReplies } from '../messages.ts';
-import { decideAdminRequest, hasEnoughVoters, LATER } from './admin-requests.ts';
+import { decideAdminRequest, hasEnoughVoters, LATER, markCancelable } from './admin-requests.ts';
+import { BlockedTransfers } from './blocked-transfers.ts';
 import { type ClusterView, Layout } from './layout.ts';
 import type { Instruction, MovePlan, NodeReport, NodeView, PlacementQuery, ReplicaStatus } from './messages.ts';
 import { describeObstacles, planCoreChange, planLeaderTransfers, planMoves } from './policy.ts';
 import { firstBounds } from './split-points.ts';
+import { describeBlocked } from './transfers.ts';
 
 /** A node counts as silent after this many report intervals without a report. */
 const SILENT_REPORTS = 3;
@@ -66,6 +69,9 @@ export class Placer {
   readonly freedAtMs: Map<NodeId, number> = new Map();
   /** Whether sharding waits, because the first shards fit on too few nodes. */
   isGrowBlocked = false;
+  readonly transfers: BlockedTransfers = new BlockedTransfers();
+  /** The core's replicated time minus this node's clock. */
+  clockOffsetMs = 0;
   readonly mergePlanner: MergePlanner = new MergePlanner();
   leaderTransfers: Map<GroupId, NodeId> = new Map();
   /** Start of the period, ending at `untilMs`, during which this leader has been running without a pause. */
@@ -80,21 +86,31 @@ export class Placer {
     const needsNodes = query.type === 'overview' || query.request.type !== 'grow';
     if (needsNodes && !this.hasFreshReports(map, nowMs)) return LATER;
     const clusterView = this.clusterView(map, nowMs);
+    this.transfers.update(map, clusterView, this.leaderReports, nowMs);
+    const { blocked } = this.transfers;
     if (query.type === 'overview') {
       const { version, retiredRevisions } = map;
+      const blockedTransfers = blocked.map((transfer) => describeBlocked(transfer, this.format >= CANCEL_FORMAT));
       return {
         version,
         ...clusterView,
         ...(retiredRevisions !== undefined && { retiredRevisions }),
+        ...(blockedTransfers.length > 0 && { blockedTransfers }),
         obstacles: [
           ...describeObstacles(clusterView),
+          ...blockedTransfers,
           ...(this.isGrowBlocked && map.groups.size === 0 ? [GROW_BLOCKED] : []),
         ],
       };
     }
     const { request } = query;
     if (request.type === 'drain' && this.membership.removed.includes(request.node)) return { type: 'granted' };
-    return this.isRemoving ? LATER : decideAdminRequest(request, map, clusterView);
+    const facts = { format: this.format, timeMs: nowMs + this.clockOffsetMs, blocked };
+    return this.isRemoving ? LATER : decideAdminRequest(request, map, clusterView, facts);
+  }
+
+  private get format(): number {
+    return this.membership.format ?? 0;
   }
 
   /**
@@ -209,7 +225,7 @@ export class Placer {
         ...space,
       };
     });
-    const mayMerge = (this.membership.format ?? 0) >= MERGE_FORMAT;
+    const mayMerge = this.format >= MERGE_FORMAT;
     return {
       settings: effectiveSettings(map),
       nodes,
@@ -243,8 +259,11 @@ export class Placer {
       for (const node of from) if (!to.includes(node)) this.freedAtMs.set(node, nowMs);
     }
     if (moved.length > 0) return [{ type: 'amend', version, moved }];
-    if (map.settings === null) return [];
     const clusterView = this.clusterView(map, nowMs);
+    this.transfers.update(map, clusterView, this.leaderReports, nowMs);
+    const cancellations =
+      this.format < CANCEL_FORMAT ? [] : this.transfers.planCancellations(clusterView, this.leaderReports, nowMs);
+    if (cancellations.length > 0 || map.settings === null) return cancellations;
     if (map.groups.size === 0) {
       const changes = planInitialShards(clusterView, versions);
       this.isGrowBlocked = changes.length === 0;
@@ -266,26 +285,42 @@ export class Placer {
     const recent = new Set(this.changedAtMs.keys());
     this.coreChange = planCoreChange(clusterView, layout);
     this.leaderTransfers = planLeaderTransfers(averaged, recent, layout);
-    const splits = this.planSplits(map, clusterView, layout);
+    const cooling = [...(map.cooldowns ?? [])].filter(([, untilMs]) => nowMs + this.clockOffsetMs < untilMs);
+    const excluded = new Set([...this.transfers.inDoubt, ...cooling.map(([group]) => group)]);
+    const splits = this.planSplits(map, clusterView, layout, excluded);
     const moves = planMoves(averaged, recent, layout);
-    const busy = new Set([...moves.keys(), ...splits.map(({ shard }) => shard.group)]);
-    const changes = [...splits, ...this.mergePlanner.plan(map, clusterView, layout, busy, nowMs)];
+    const busy = new Set([...excluded, ...moves.keys(), ...splits.map(({ shard }) => shard.group)]);
+    const merges = this.mergePlanner.plan(map, clusterView, layout, busy, nowMs, this.transfers.count('merge'));
+    const changes = [...splits, ...merges];
     const draining = map.draining.filter((node) => layout.nodes.has(node));
     const isSame = moves.size === 0 && draining.length === map.draining.length;
     return isSame ? changes : [{ type: 'amend', version: map.version, moves, draining }, ...changes];
   }
 
-  private planSplits(map: StoreMap, clusterView: ClusterView, layout: Layout): SplitChange[] {
+  private planSplits(
+    map: StoreMap,
+    clusterView: ClusterView,
+    layout: Layout,
+    excluded: ReadonlySet<GroupId>,
+  ): SplitChange[] {
     const { groups, nodes, settings, splits } = clusterView;
     const changes: SplitChange[] = [];
     for (const { group, shard, bytes } of groups) {
       const splitPoint = this.leaderReports.get(group)?.splitPoint ?? null;
       if (splitPoint === null || splitPoint.epoch !== shard?.epoch || isSplittingOrMerging(map, group)) continue;
       if (bytes <= settings.splitBytes && groups.length >= BUSY_GROUPS_PER_NODE * nodes.length) continue;
-      if (splits.length + changes.length >= settings.movesMax) break;
+      if (excluded.has(group)) continue;
+      if (splits.length - this.transfers.count('split') + changes.length >= settings.movesMax) break;
       const replicas = layout.placeNewGroup(bytes / 2);
       if (hasEnoughVoters(replicas, clusterView))
-        changes.push({ type: 'split', shard, at: splitPoint.at, replicas, ...markAutomatic(clusterView) });
+        changes.push({
+          type: 'split',
+          shard,
+          at: splitPoint.at,
+          replicas,
+          ...markAutomatic(clusterView),
+          ...markCancelable(this.format),
+        });
     }
     return changes;
   }

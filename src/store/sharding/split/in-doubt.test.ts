@@ -4,15 +4,16 @@ import { test } from 'node:test';
 import { processOf } from '../../../kernel/index.ts';
 import { membershipOf } from '../../../protocols/index.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
-import type { GroupId } from '../../api/shard.ts';
+import { type GroupId, LEASES } from '../../api/shard.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
-import { put, range, txn } from '../../machine/requests.ts';
+import { compact, put, range, txn } from '../../machine/requests.ts';
 import { ByHand } from '../by-hand.fixture.ts';
 import { NODES } from '../cluster.fixture.ts';
-import { CANCEL_FORMAT, replicaName } from '../map.ts';
+import { CANCEL_FORMAT, CORE, replicaName } from '../map.ts';
+import type { Overview } from '../placement/messages.ts';
 import { GroupReplica } from '../shard/replica.ts';
 
-const [LOW, MIDDLE, HIGH] = [2, 3, 4];
+const [LOW, MIDDLE, HIGH, NEW] = [2, 3, 4, 5];
 const set = (key: string) => put(bytes(key), bytes(''));
 const REQUESTS = { split: { type: 'split', at: 'd' }, merge: { type: 'merge', at: 'h' } } as const;
 const RANGES = { before: ',h,p', split: ',d,h,p', merge: ',p' };
@@ -34,9 +35,24 @@ class Store extends ByHand {
     return this.reply(this.begin({ type: 'wish', wish }));
   }
 
+  get obstacles(): string {
+    return this.reply<Overview>(this.begin({ type: 'overview' })).obstacles.join('\n');
+  }
+
+  machineOf(group: GroupId) {
+    return this.simulation.all(GroupReplica).find(([, { machine }]) => machine.shard.group === group)?.[1].machine;
+  }
+
   phaseOf(group: GroupId): string | undefined {
-    const replicas = this.simulation.all(GroupReplica).map(([, { machine }]) => machine);
-    return replicas.find(({ shard }) => shard.group === group)?.splitState.phase;
+    return this.machineOf(group)?.splitState.phase;
+  }
+
+  /** Starts a split or merge, and returns when it is about to send `step` to the group. */
+  runUntil(type: keyof typeof REQUESTS, group: GroupId, step: Parameters<ByHand['hold']>[1]) {
+    const hold = this.hold(group, step);
+    assert.equal(this.wish(REQUESTS[type]), null);
+    this.until(() => hold.held.length > 0);
+    return hold;
   }
 
   stop(group: GroupId): () => void {
@@ -94,3 +110,118 @@ for (const type of ['split', 'merge'] as const) {
     store.until(() => store.ranges === RANGES[type]);
   });
 }
+
+for (const type of ['split', 'merge'] as const) {
+  test(`a ${type} gives the keys back if a transaction that was prepared just before the handoff is in doubt`, () => {
+    const store = new Store();
+    const handoff = store.runUntil(type, LOW, 'cede');
+    const restart = store.leaveInDoubt();
+    handoff.release();
+    store.until(() => store.phaseOf(LOW) === 'ceded');
+    store.wait(8_000);
+    store.assertServes('bej');
+    assert.match(store.obstacles, /is blocked, because a transaction in group 2 waits for group 4.*'shards cancel 2'/);
+    assert.match(store.wish({ type: 'split', at: 'c' }) ?? '', /must finish first, but .* waits for group 4/);
+    restart();
+    store.settle();
+    assert.deepEqual([store.ranges, store.keys()], [RANGES[type], 'bej']);
+  });
+
+  test(`a ${type} gives the keys back if its new group fails during the handoff`, () => {
+    const store = new Store();
+    store.assertServes('bej');
+    store.runUntil(type, NEW, 'open');
+    store.stop(NEW);
+    store.wait(8_000);
+    store.assertServes('cfk');
+    store.settle();
+    assert.deepEqual([store.ranges, store.keys()], [RANGES[type], 'bcefjk']);
+  });
+
+  for (const [group, step] of [
+    [LOW, 'hold'],
+    [LOW, 'cede'],
+    [NEW, 'open'],
+    [CORE, type === 'split' ? 'splitDone' : 'mergeServing'],
+  ] as const) {
+    test(`a ${type} can be canceled before '${step}', which then has no effect`, () => {
+      const store = new Store();
+      store.assertServes('bej');
+      const hold = store.runUntil(type, group, step);
+      assert.equal(store.wish({ type: 'cancel', group: NEW }), null);
+      store.assertServes('cfk');
+      hold.release();
+      store.wait(500);
+      store.assertServes('gl');
+      assert.deepEqual([store.ranges, store.phaseOf(LOW), store.phaseOf(NEW)], [RANGES.before, 'settled', undefined]);
+      assert.equal(store.wish(REQUESTS[type]), null);
+      store.until(() => store.ranges === RANGES[type]);
+      assert.deepEqual([store.ranges, store.keys()], [RANGES[type], 'bcefgjkl']);
+      assert.match(store.wish({ type: 'cancel', group: NEW + 1 }) ?? '', /too late .* handed off to group 6/);
+    });
+  }
+}
+
+test('a merge gives one half its keys back if the other half fails during the handoff', () => {
+  const store = new Store();
+  const handoff = store.runUntil('merge', MIDDLE, 'cede');
+  const restart = store.stop(MIDDLE);
+  store.wait(8_000);
+  store.assertServes('by');
+  assert.match(store.obstacles, /merge of groups 2 and 3 is blocked, because group 3 has no leader/);
+  handoff.release();
+  restart();
+  store.settle();
+  assert.deepEqual([store.ranges, store.keys()], [RANGES.merge, 'by']);
+});
+
+test('a merge that is blocked during its copy lets the healthy half compact again', () => {
+  const store = new Store();
+  store.runUntil('merge', NEW, 'load');
+  store.stop(MIDDLE);
+  const written = store.call(set('b'));
+  assert(written.type === 'put');
+  store.call(compact(written.revision));
+  store.wait(15_000);
+  store.assertServes('c');
+  store.until(() => store.machineOf(LOW)?.compaction.revision === written.revision);
+});
+
+test('a merged shard can split while the deletion of a source waits for a group that is down', () => {
+  const store = new Store();
+  const widening = store.runUntil('merge', LEASES.group, 'widenReferences');
+  const restart = store.stop(MIDDLE);
+  widening.release();
+  assert.equal(store.wish({ type: 'split', at: 'h' }), null);
+  store.until(() => store.ranges === RANGES.before);
+  store.assertServes('bj');
+  restart();
+  store.settle();
+  assert.deepEqual([...store.map.groups.keys()], [LEASES.group, HIGH, NEW, NEW + 1]);
+});
+
+test('nothing can be canceled before every member supports it', () => {
+  const store = new Store(CANCEL_FORMAT - 1);
+  store.runUntil('split', LOW, 'hold');
+  assert.match(store.wish({ type: 'cancel', group: NEW }) ?? '', /requires version 0.4/);
+});
+
+test('a blocked split holds up no other, and the placer does not restart a split that the operator has canceled', () => {
+  const store = new Store();
+  const fill = (prefix: string) => {
+    for (let key = 0; key < 8; key += 1) store.call(put(bytes(`${prefix}${key}`), new Uint8Array(500)));
+  };
+  const restart = store.leaveInDoubt();
+  assert.equal(store.wish(REQUESTS.split), null);
+  assert.equal(store.wish({ type: 'grow', settings: { movesMax: 1, splitBytes: 3_000, reportMs: 200 } }), null);
+  fill('b');
+  fill('j');
+  store.until(() => store.ranges === ',h,j4,p');
+  assert.equal(store.wish({ type: 'cancel', group: NEW }), null);
+  restart();
+  store.wait(10_000);
+  assert.equal(store.ranges, ',h,j4,p');
+  store.simulation.crash(store.leaderOf(CORE) === 'b' ? 'b' : 'c');
+  store.wait(10_000);
+  assert.equal(store.ranges, ',h,j4,p');
+});

@@ -172,7 +172,7 @@ function withAllProperties(group: StoreGroup, node?: StoreNodeFactory): Protocol
 
 function oneGroup(group: StoreGroup, node: StoreNodeFactory): Protocol {
   const { nodes, spares, timing, limits, clients, holds, liveness } = group;
-  const format = liveness?.deadShard ? FAILURE_ISOLATION_FORMAT : LEASE_CHECKPOINT_FORMAT;
+  const format = group.grows ? FAILURE_ISOLATION_FORMAT : LEASE_CHECKPOINT_FORMAT;
   const initial = { ...membershipOf([...nodes]), format };
   const member = (options: StoreNodeOptions) => Object.assign(node(options), { relays: true });
   const voters = nodes.map((name): [NodeId, NodeDefinition] => [name, member({ initial, timing, limits })]);

@@ -43,14 +43,20 @@ function mapIn(world: SimulatedWorld): StoreMap {
   return coreLeader(world)?.machine.state.map ?? NO_MAP;
 }
 
-/** Invariant: at most one group leader serves each key. */
+/**
+ * Invariant: at most one group leader serves each key. A group that no router's map leads to serves nothing, although it
+ * may have opened before its split or merge was canceled.
+ */
 export function oneOwner(world: SimulatedWorld): string | null {
   const serving = world.all(GroupReplica).filter(([, replica]) => {
     const { learner, leader, node } = replica;
     return replica.holdsLease(world.clockMs(node)) && learner.chosen >= (leader.term?.recoveredThrough ?? 0);
   });
+  const isReachable = ({ machine }: GroupReplica) =>
+    world.all(Router).some(([, { map }]) => map.shards.some(({ group }) => group === machine.shard.group));
   for (const key of ITEMS) {
-    const owners = serving.filter(([, { machine }]) => owns(machine.shard, key));
+    const claimants = serving.filter(([, { machine }]) => owns(machine.shard, key));
+    const owners = claimants.length > 1 ? claimants.filter(([, replica]) => isReachable(replica)) : claimants;
     if (owners.length > 1) return `${owners.map(([at]) => at).join(' and ')} own ${key} at the same time`;
   }
   return null;

@@ -75,8 +75,8 @@ export function drawRequests(field: RequestsField, nodes: readonly NodeId[], unt
 const ALWAYS = ['range', 'range', 'put', 'put', 'txn', 'skew', 'skew'] as const;
 
 /**
- * Generates admin requests: enables sharding, then issues random splits, merges, moves and drains without regard to the
- * cluster's state. Only the last node is ever drained.
+ * Generates admin requests: enables sharding, then issues random splits, merges, cancellations, moves and drains without
+ * regard to the cluster's state. Only the last node is ever drained.
  */
 export function drawAdminRequests(
   field: ShardsField,
@@ -120,6 +120,14 @@ export function drawAdminRequests(
       .times(field.wishGapMs, untilMs - shardsAtMs)
       .map((afterMs) => ({ node: random.pick(nodes), wish: drawAdminRequest(), afterMs })),
   ];
+  // Most of these name a group that is not new, and are refused.
+  const cancels = random.fork('cancels');
+  for (const afterMs of cancels.times(field.wishGapMs / 2, untilMs - shardsAtMs))
+    adminRequests.push({
+      node: cancels.pick(nodes),
+      wish: { type: 'cancel', group: 3 + cancels.integer(GROUPS_MOVED_MAX) },
+      afterMs,
+    });
   return adminRequests.map(({ node, wish, afterMs }, at) => {
     const message = { type: 'route', id: -1 - at, job: { type: 'wish', wish }, timeoutMs: ADMIN_TIMEOUT_MS };
     return { to: address(node, ROUTER), message, atMs: shardsAtMs + afterMs };
