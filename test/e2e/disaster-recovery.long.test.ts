@@ -54,7 +54,9 @@ test('three of five nodes recover with authentication on, and the lost two stop 
   const survivors = nodes.filter((node) => !lost.includes(node));
   for (const [index, { name }] of survivors.entries())
     await succeed(`shards move ${index + 1} ${name},${voters[0]},${voters[1]}`);
+  await succeed('shards set --replicas 2');
   await succeed(`shards move 4 ${voters[0]},${voters[1]}`);
+  await succeed('shards set --replicas 3');
   assert.match((await run('recover --confirm')).stderr, /nothing to recover/);
 
   await using store = connect(clientsOf(nodes), ROOT);
