@@ -19,7 +19,7 @@ import { fuzz } from '../test/fuzz/fuzzers.ts';
 import { runRealNodes, whyUnsupported } from '../test/real-nodes/sandbox.ts';
 import { shipped } from '../test/simulation/shipped.ts';
 
-const SCENARIOS = ['everything', 'native-clients', 'shards', 'partitions', 'link-cut'];
+const SCENARIOS = ['everything', 'native-clients', 'shards', 'partitions', 'link-cut', 'dead-shard'];
 const REPORT_EVERY_MS = 5_000;
 const REAL_SEED_MS_MAX = 300_000;
 

@@ -8,6 +8,7 @@ const SEEDS = {
   'native-clients': seedCount(8, 20),
   shards: seedCount(10, 45),
   'link-cut': seedCount(6, 20),
+  'dead-shard': seedCount(8, 300),
   partitions: seedCount(6, 20),
   failover: seedCount(8, 20),
   'large-values': seedCount(2, 5),

@@ -1,0 +1,33 @@
+/** The phase with a dead shard must notice a store that blocks too much, whatever the store believes about itself. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Participant } from '../../src/store/sharding/txn/participant.ts';
+import { instrumentedNode } from '../../src/store/verification/scenarios/shards/protocol.ts';
+import { type StoreNodeFactory, storeTrial } from '../../src/store/verification/scenarios/system.ts';
+import { scenarioOf } from './shipped.ts';
+
+const SEEDS_MAX = 40;
+
+/** Has no other faults and the default limits, so that a shorter time is enough for a correct store. */
+function findFailure(what: RegExp, node: StoreNodeFactory = instrumentedNode): void {
+  const liveness = { withinMs: 15_000, oneLink: false, deadShard: true };
+  const trial = storeTrial({ ...scenarioOf('dead-shard'), swarm: null, randomize: false, liveness }, { node });
+  for (let seed = 1; seed <= SEEDS_MAX; seed += 1) {
+    const { failure } = trial.run(trial.plan(seed));
+    if (failure?.property === 'progressUnderFaults' && what.test(failure.what)) return;
+  }
+  assert.fail(`${SEEDS_MAX} seeds found no failure that matches ${what}`);
+}
+
+test('the phase catches a transaction in doubt that locks its whole shard', (t) => {
+  t.mock.method(Participant.prototype, 'conflictingHolders', function (this: Participant) {
+    return [...this.prepared.values()];
+  });
+  findFailure(/[1-9] transactions in doubt, the put of/);
+});
+
+test('the phase catches leases that depend on shards without their keys, as they do before format 8', () => {
+  findFailure(/lease \d+/, ({ initial, ...options }) =>
+    instrumentedNode({ ...options, initial: initial && { ...initial, format: 7 } }),
+  );
+});
