@@ -15,8 +15,8 @@ const CREDIT_PAGES = { max: 2, min: -4 };
 const ADVANCE_PAGES = 1 / 4;
 /** A copy that has read nothing for this time waits for something other than the writers, which then run freely. */
 const STALLED_MS = 2_000;
-/** While a copy pauses, one write is admitted at this interval, up to a debt of one page. */
-const TRICKLE_MS = 200;
+/** Without credit, writes still get one page in this time, so that a slow round of the copy does not stop them. */
+const TRICKLE_MS_PER_PAGE = 2_000;
 /** A waiting query is dropped after this time. A router that still needs the reply has resent the query by then. */
 const QUERY_TIMEOUT_MS = 1_500;
 
@@ -85,7 +85,7 @@ export class WriteThrottle extends Part<PaxosMessage> {
     const isActive = this.isActive(replica);
     for (const [key, write] of this.waiting) {
       const credit = isActive ? this.credit(machine) : Number.POSITIVE_INFINITY;
-      const isTrickleDue = this.now() - this.admittedAtMs >= TRICKLE_MS && credit > -pageBytes;
+      const isTrickleDue = this.now() - this.admittedAtMs >= (TRICKLE_MS_PER_PAGE * write.query.bytes) / pageBytes;
       if (write.query.epoch !== machine.shard.epoch) this.reply(write, 'outdated');
       else if (this.now() - write.atMs <= QUERY_TIMEOUT_MS) {
         if (credit <= 0 && !isTrickleDue) return;

@@ -225,3 +225,12 @@ test('a blocked split holds up no other, and the placer does not restart a split
   store.wait(10_000);
   assert.equal(store.ranges, ',h,j4,p');
 });
+
+test('an automatic split whose new group is down is canceled, and starts again with another', () => {
+  const store = new Store();
+  store.stop(NEW);
+  assert.equal(store.wish({ type: 'grow', settings: { movesMax: 1, splitBytes: 3_000, reportMs: 200 } }), null);
+  for (let key = 0; key < 8; key += 1) store.call(put(bytes(`j${key}`), new Uint8Array(500)));
+  store.until(() => store.map.shards.length === 4);
+  assert.deepEqual([store.ranges, store.map.groups.has(NEW)], [',h,j4,p', false]);
+});

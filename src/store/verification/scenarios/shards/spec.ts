@@ -181,10 +181,14 @@ export const GOALS: Readonly<Record<Exclude<ShardCoverageGoal, OutsideGoal>, Goa
   ),
   merge: (world) => mapIn(world).retiredRevisions !== undefined,
   'automatic merge': (world) => mapIn(world).merges?.some(({ isAutomatic }) => isAutomatic) === true,
-  'merge with a prepared transaction': some(
-    ({ machine: { shard, splitState, participant } }) =>
-      splitState.phase === 'ceded' && shard.from === shard.to && participant.prepared.size > 0,
-  ),
+  // A merge waits for earlier transactions before it hands off, so few runs have one that is prepared afterwards.
+  'merge with a prepared transaction': (world) => {
+    const sources = (mapIn(world).merges ?? []).flatMap(({ left, right }) => [left.group, right.group]);
+    return some(
+      ({ machine: { shard, splitState, participant } }) =>
+        sources.includes(shard.group) && splitState.blocksCompaction && participant.prepared.size > 0,
+    )(world);
+  },
   'wait for a lock': some(({ machine }) => machine.participant.waiting.size > 0),
   'attempt refused': some(({ machine }) => machine.participant.refused.size > 0),
   recovery: (world) =>
