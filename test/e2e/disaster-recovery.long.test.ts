@@ -107,7 +107,7 @@ test('three of five nodes recover with authentication on, and the lost two stop 
   await Promise.all(survivors.map((node) => node.start()));
   assert.equal(await succeed('get b'), 'before\n');
   assert.equal(await succeed('get x'), 'after\n');
-  assert.equal((await run('get z')).code, 4);
+  assert.equal(await succeed('get z'), '');
   await succeed('put z after');
   await succeed(`backup ${join(directory, 'backup')}`);
   await succeed('status');

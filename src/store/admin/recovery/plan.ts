@@ -141,7 +141,8 @@ function findLostKeys(
   for (const { sources, targets } of transfersOf(map)) {
     const target = targets.find((shard) => shard.group === group);
     if (target === undefined) continue;
-    const hasKeys = (source: Shard): boolean => sourceOf(source.group)?.shard.epoch === source.epoch;
+    const hasKeys = (source: Shard): boolean =>
+      (sourceOf(source.group)?.shard.epoch ?? Number.POSITIVE_INFINITY) <= source.epoch;
     return sources.every(hasKeys) ? null : target;
   }
   return null; // the source of a merge whose new group already serves
