@@ -11,12 +11,15 @@ import type { Blocker } from '../../api/shard.ts';
 import { ALL_KEYS, type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import { range } from '../../machine/requests.ts';
 import { CORE } from '../map.ts';
+import { transfersIn } from '../placement/transfers.ts';
 import type { Router } from './router.ts';
 
 /** Memory for requests that one group blocks, and for all blocked requests. The total is at most 8,192 requests. */
 const BLOCKED_BYTES_MAX = { perGroup: 16 << 20, total: 32 << 20 };
 /** A call that is unanswered for this many heartbeat intervals makes the router check its group. */
 const SLOW_HEARTBEATS = 2;
+/** A request that has waited this long for the handoff of its keys makes the router check the groups involved. */
+const SLOW_HANDOFF_MS = 1_000;
 /** A stale read needs no leader, so it is blocked only after it has been sent this many times, to replicas in turn. */
 const STALE_SENDS_MAX = 3;
 
@@ -89,6 +92,15 @@ function findCauses(router: Router, nowMs: number): Map<number, Cause> {
     const participant = health.findDownParticipant(group, router);
     return participant === null ? null : { group: participant, isBehindLock: true };
   };
+  for (const [root, { caller, outdated }] of router.roots) {
+    if (caller === null || outdated === null || nowMs - outdated.sinceMs < SLOW_HANDOFF_MS) continue;
+    const transfer = transfersIn(router.map).find(({ sources }) => sources.includes(outdated.group));
+    for (const group of transfer === undefined || transfer.hasHandedOff ? [] : transfer.needs) {
+      if (group !== CORE && !checked.has(group)) checked.set(group, check(group));
+      const cause = checked.get(group);
+      if (cause) causes.set(root, { group: cause.group, isBehindLock: false });
+    }
+  }
   for (const [group, { waiters }] of health.groups) {
     if (waiters.length === 0 || !health.isDown(group, router)) continue;
     for (const id of waiters) {

@@ -124,6 +124,8 @@ interface RootTask {
   readonly caller: Caller | null;
   /** The group that blocked the request at the last tick, or null if none did. */
   blocker: Blocker | null;
+  /** The group that last refused one of the task's calls for its epoch, and since when. Null if none has under this map. */
+  outdated: { readonly group: GroupId; readonly sinceMs: number } | null;
   /** `reported`: the caller knows that the request is blocked. `fencing`: a `FenceTask` has replaced the request's task. */
   phase: 'running' | 'reported' | 'fencing';
 }
@@ -282,6 +284,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   private onCore({ map, authRevision, users, hasAlarm, voters, leader, format }: CoreUpdate): void {
     if (authRevision !== this.authRevision) this.auth = Object.assign(new Auth(), { state: users });
     const before = transferTasks(this.map);
+    if (map.version !== this.map.version) for (const root of this.roots.values()) root.outdated = null;
     this.map = map;
     this.authRevision = authRevision;
     this.hasAlarm = hasAlarm;
@@ -377,6 +380,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
       hasCommandResult: false,
       caller,
       blocker: null,
+      outdated: null,
       phase: 'running',
     });
     this.named.set(name, id);
@@ -455,6 +459,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   private onQueryReply(from: Address, id: number, reply: unknown): void {
     if (this.links.isMalformed(id, reply)) return;
     const isPending = this.links.calls.has(id); // false for a duplicate, and for the reply to a probe
+    if (reply === 'outdated') this.noteOutdated(id, this.links.calls.get(id)?.group);
     this.links.onReply(id, from, this);
     if (!isPending) return;
     const probed = this.health.probes.get(id);
@@ -494,9 +499,17 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
       } else links.calls.delete(id);
       const waiting = this.findWaiter(id);
       if (waiting !== null) this.rootTask(waiting.frame.root).hasCommandResult = true;
+      if (result.type === 'refused' && result.behind === null) this.noteOutdated(id, group);
       this.knownRevision = Math.max(this.knownRevision, revisionInResult(result));
       this.settle(id, result);
     }
+  }
+
+  private noteOutdated(callId: number, group: GroupId | undefined): void {
+    const frame = this.findWaiter(callId)?.frame;
+    if (frame === undefined || group === undefined) return;
+    const root = this.rootTask(frame.root);
+    if (root.outdated?.group !== group) root.outdated = { group, sinceMs: this.now() };
   }
 
   private rootTask(id: number): RootTask {

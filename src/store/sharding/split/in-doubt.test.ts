@@ -72,6 +72,13 @@ class Store extends ByHand {
     return restart;
   }
 
+  /** Asserts that a write and a read of the key fail, and name the group. */
+  assertBlocked(key: string, group: GroupId): void {
+    const requests = [set(key), range(bytes(key))];
+    const ids = requests.map((request) => this.begin({ type: 'request', request, principal: TRUSTED }, 'b', 2_500));
+    for (const id of ids) assert.partialDeepStrictEqual(this.outcome(id), { type: 'unavailable', blocker: { group } });
+  }
+
   assertServes(keys: string): void {
     for (const key of keys) {
       const id = this.begin({ type: 'request', request: set(key), principal: TRUSTED }, 'b', 1_000);
@@ -118,7 +125,8 @@ for (const type of ['split', 'merge'] as const) {
     const restart = store.leaveInDoubt();
     handoff.release();
     store.until(() => store.phaseOf(LOW) === 'ceded');
-    store.wait(8_000);
+    store.assertBlocked('b', HIGH);
+    store.wait(6_000);
     store.assertServes('bej');
     assert.match(store.obstacles, /is blocked, because a transaction in group 2 waits for group 4.*'shards cancel 2'/);
     assert.match(store.wish({ type: 'split', at: 'c' }) ?? '', /must finish first, but .* waits for group 4/);
@@ -132,7 +140,8 @@ for (const type of ['split', 'merge'] as const) {
     store.assertServes('bej');
     store.runUntil(type, NEW, 'open');
     store.stop(NEW);
-    store.wait(8_000);
+    store.assertBlocked('b', NEW);
+    store.wait(6_000);
     store.assertServes('cfk');
     store.settle();
     assert.deepEqual([store.ranges, store.keys()], [RANGES[type], 'bcefjk']);
@@ -166,7 +175,9 @@ test('a merge gives one half its keys back if the other half fails during the ha
   const store = new Store();
   const handoff = store.runUntil('merge', MIDDLE, 'cede');
   const restart = store.stop(MIDDLE);
-  store.wait(8_000);
+  store.until(() => store.phaseOf(LOW) === 'ceded');
+  store.assertBlocked('b', MIDDLE);
+  store.wait(6_000);
   store.assertServes('by');
   assert.match(store.obstacles, /merge of groups 2 and 3 is blocked, because group 3 has no leader/);
   handoff.release();

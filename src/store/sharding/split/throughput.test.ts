@@ -40,7 +40,7 @@ class Load {
   start(writers: number, timeoutMs = 5_000): void {
     this.lastWriteAtMs = this.store.simulation.nowMs;
     this.running += writers;
-    for (let writer = 0; writer < writers; writer += 1) this.write('abc'.charAt(writer % 3), timeoutMs);
+    for (let writer = 0; writer < writers; writer += 1) this.write('ab'.charAt(writer % 2), timeoutMs);
   }
 
   private write(node: string, timeoutMs: number): void {
@@ -103,21 +103,36 @@ test('the purge after a split ends under a saturating load, so that the range ca
 test('under overload, the writes that a split cannot admit in time are refused and not executed', () => {
   const load = new Load([]);
   load.start(8);
-  load.store.wait(2_000);
+  load.store.wait(5_000);
   assert.equal(load.store.wish({ type: 'split', at: 'm' }), null);
   load.store.until(() => load.store.replica('a', GROUP)?.machine.splitState.phase === 'held');
   load.store.wait(50);
   load.start(300, 1_000);
   load.store.wait(1_000);
   assert.deepEqual(load.finish(), ['answered', 'overloaded']);
+  assert.equal(
+    load.store.map.shards.length,
+    1,
+    'this load times out even without a split, so the split must outlast it',
+  );
 });
 
-test('a new replica catches up although its link is slower than the writers', () => {
-  const load = new Load([], 'd');
-  load.start(48);
-  load.store.wait(1_000);
-  load.store.beginMove(GROUP, ['a', 'b', 'd']);
-  assert(load.endsWithin(15_000, () => load.store.isAt(GROUP, ['a', 'b', 'd'])));
-  assert.deepEqual(load.finish(), ['answered']);
-  assert(load.pauseMs < 1_000, `writes paused for ${load.pauseMs} ms`);
-});
+const MOVES = {
+  move: [{ type: 'move', group: GROUP, to: ['a', 'b', 'd'] }],
+  drain: [
+    { type: 'drain', node: 'c' },
+    { type: 'grow', settings: { movesMax: 1 } },
+  ],
+} as const;
+
+for (const [name, requests] of Object.entries(MOVES)) {
+  test(`in a ${name}, the new replica catches up although its link is slower than the writers`, () => {
+    const load = new Load([], 'd');
+    load.start(48);
+    load.store.wait(1_000);
+    for (const request of requests) assert.equal(load.store.wish(request), null);
+    assert(load.endsWithin(20_000, () => load.store.isAt(GROUP, ['a', 'b', 'd'])));
+    assert.deepEqual(load.finish(), ['answered']);
+    assert(load.pauseMs < 1_000, `writes paused for ${load.pauseMs} ms`);
+  });
+}
