@@ -16,7 +16,7 @@ import { justAfter, overlap, type Span, spanOf } from '../../../api/span.ts';
 import type { StoreMap } from '../../../sharding/map.ts';
 import type { PrepareCommand } from '../../../sharding/messages.ts';
 import { clientsIn } from '../shards/spec.ts';
-import { latestMachines, latestMap, transfersIn } from './view.ts';
+import { latestMachines, latestMap } from './view.ts';
 
 /** Returns the shard maps, newest first, in which a lease that was granted at this time may have left a reference. */
 export type MapsOfLease = (grantedAtMs: number) => readonly StoreMap[];
@@ -90,7 +90,7 @@ function touches(span: Span, shards: readonly Shard[]): boolean {
 
 /** Adds the ranges of an earlier map from which the given ones have descended. Hash partitions never change. */
 function withOverlapping(shards: readonly Shard[], map: StoreMap): readonly Shard[] {
-  const earlier = [...map.shards, ...transfersIn(map).flatMap(({ targets }) => targets)];
+  const earlier = [...map.shards, ...(map.merges ?? []).map(({ merged }) => merged)];
   const isRelated = ({ from, to, partition }: Shard): boolean =>
     partition === null && touches({ single: false, from, to }, shards);
   return [...shards, ...earlier.filter(isRelated)];

@@ -3,9 +3,10 @@ import type { Random } from '../../../../kernel/random.ts';
 import type { Simulation } from '../../../../runtimes/sim/simulation.ts';
 import { type GroupId, LEASES } from '../../../api/shard.ts';
 import { replicaName } from '../../../sharding/map.ts';
+import { transfersIn } from '../../../sharding/placement/transfers.ts';
 import { CoordinatorTask } from '../../../sharding/router/commit.ts';
 import { Router } from '../../../sharding/router/router.ts';
-import { groupsOf, latestMap, transfersIn } from './view.ts';
+import { latestMap } from './view.ts';
 
 /** What the group is doing when it dies. Random times alone would rarely hit a prepare or a handoff. */
 const MOMENTS = ['prepare', 'prepare', 'prepare', 'prepare', 'transfer', 'any'] as const;
@@ -64,7 +65,7 @@ export class Outage {
     if (map.shards.length < 2) return [];
     const groups = {
       prepare: () => this.#groupsBeingPrepared(),
-      transfer: () => transfersIn(map).flatMap(groupsOf),
+      transfer: () => transfersIn(map).flatMap(({ sources, targets }) => [...sources, ...targets]),
       any: () => [LEASES, ...map.shards].map(({ group }) => group),
     }[moment]();
     return groups.filter((group) => this.#mayKillLeaseGroup || group !== LEASES.group);

@@ -22,6 +22,7 @@ import type { StoreResult } from '../../../machine/outcome.ts';
 import { compact, range as rangeOf, txn } from '../../../machine/requests.ts';
 import { effectiveSettings, ROUTER, type StoreMap } from '../../../sharding/map.ts';
 import type { AdminRequest } from '../../../sharding/placement/messages.ts';
+import { transfersIn } from '../../../sharding/placement/transfers.ts';
 import { SHARD_PREFIXES } from '../liveness.ts';
 import { put, range } from '../requests.ts';
 import { type AuthClient, LEASE_HOLDER } from '../shards/auth-client.ts';
@@ -33,7 +34,7 @@ import type { Watchers } from '../shards/watchers.ts';
 import { Blocked } from './blocked.ts';
 import { Outage } from './outage.ts';
 import { type Probe, Prober, type Progress } from './probes.ts';
-import { latestMachines, latestMap, MapHistory, transfersIn } from './view.ts';
+import { latestMachines, latestMap, MapHistory } from './view.ts';
 import { FIRST_FRESH_LEASE, HELD_LEASES, PROBE_KEYS, PROBE_RANGES } from './workload.ts';
 
 /** The group dies after this fraction of the fault phase, or later. */

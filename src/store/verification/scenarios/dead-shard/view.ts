@@ -1,7 +1,7 @@
 /** Reads the state of a simulated sharded store from its most advanced replicas, whether or not they lead. */
 import type { Simulation } from '../../../../runtimes/sim/simulation.ts';
 import type { SimulatedWorld } from '../../../../runtimes/sim/world.ts';
-import type { GroupId, Shard } from '../../../api/shard.ts';
+import type { GroupId } from '../../../api/shard.ts';
 import { CoreReplica } from '../../../sharding/core/replica.ts';
 import { NO_MAP, type StoreMap } from '../../../sharding/map.ts';
 import type { GroupMachine } from '../../../sharding/shard/machine.ts';
@@ -53,21 +53,4 @@ export class MapHistory {
     else newest.untilMs = untilMs;
     this.#simulation.after(SAMPLE_INTERVAL_MS, () => this.#sample());
   }
-}
-
-/** A split or merge in progress. */
-export interface Transfer {
-  readonly sources: readonly GroupId[];
-  readonly targets: readonly Shard[];
-}
-
-export function transfersIn({ splits, merges = [] }: StoreMap): Transfer[] {
-  return [
-    ...splits.map(({ kept, heirs }) => ({ sources: [kept.group], targets: heirs })),
-    ...merges.map(({ left, right, merged }) => ({ sources: [left.group, right.group], targets: [merged] })),
-  ];
-}
-
-export function groupsOf({ sources, targets }: Transfer): GroupId[] {
-  return [...sources, ...targets.map(({ group }) => group)];
 }
