@@ -4,8 +4,11 @@ import { describe, test } from 'node:test';
 import { address, processOf } from '../../kernel/index.ts';
 import { membershipOf } from '../../protocols/index.ts';
 import { fromByteString as bytes, toByteString } from '../api/byte-string.ts';
+import { Compare } from '../api/kv_pb.ts';
 import { WatchCreate } from '../api/watch_pb.ts';
+import { sweptBelow } from '../machine/mvcc/compaction.ts';
 import { compact, put, range, remove, txn } from '../machine/requests.ts';
+import { hashPage, pageAt } from '../server/consistency/page.ts';
 import { ByHand, keysIn } from './by-hand.fixture.ts';
 import { NODES } from './cluster.fixture.ts';
 import { CoreReplica } from './core/replica.ts';
@@ -17,12 +20,14 @@ import { ShardedWatches } from './watch/watches.ts';
 const [LOW, HIGH] = [2, 3];
 const set = (key: string) => put(bytes(key), bytes(''));
 
-/** Both shards vote on a transaction that puts a and x and deletes b. Then the high shard is cut off. */
-function inDoubt(format = 8): { readonly store: ByHand; readonly heal: () => void } {
+const WRITES = txn([], [set('a'), remove(bytes('b')), set('x')]);
+
+/** Both shards vote on a transaction. Then the high shard is cut off. */
+function inDoubt(format = 8, request = WRITES): { readonly store: ByHand; readonly heal: () => void } {
   const store = new ByHand({ initial: { ...membershipOf(NODES), format } });
   for (const key of 'ab') store.call(set(key));
   const outage = store.holdAll(({ from }) => processOf(from) === replicaName(HIGH) && hasVoted(store));
-  store.ask(txn([], [set('a'), remove(bytes('b')), set('x')]));
+  store.ask(request);
   assert(hasVoted(store));
   return { store, heal: () => outage.lose() };
 }
@@ -90,6 +95,29 @@ describe('while a transaction is in doubt', () => {
     assert.equal(store.keys(), 'acx');
     store.wait(1_000);
     assert.deepEqual(rowCounts(store), [2, 2, 2]);
+  });
+
+  test('a shard that only compares does not hide the rows that it has compacted from a snapshot transfer', () => {
+    const { store, heal } = inDoubt(8, txn([Compare.of({ key: bytes('b'), relation: 'greater' })], [set('x')]));
+    overwriteAndCompact(store);
+    const [machine] = machinesOf(store, LOW);
+    assert(machine !== undefined);
+    const bounds = [sweptBelow(machine.versions.storage)];
+    heal();
+    store.until(() => machine.participant.prepared.size === 0);
+    bounds.push(sweptBelow(machine.versions.storage));
+    assert.deepEqual(bounds, bounds.toSorted());
+  });
+
+  test('the replicas of the healthy shard can compare their keys after a compaction', () => {
+    const { store } = inDoubt();
+    overwriteAndCompact(store);
+    const hashes = store.simulation
+      .all(GroupReplica)
+      .filter(([at]) => processOf(at) === replicaName(LOW))
+      .map(([, replica]) => hashPage(replica, pageAt(replica, 'keys', '')).next().value?.hash);
+    assert(hashes[0]);
+    assert.equal(new Set(hashes).size, 1);
   });
 
   test('compaction waits for it until the cluster has format 8', () => {

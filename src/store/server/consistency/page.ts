@@ -71,7 +71,8 @@ export function pageAt(replica: StoreReplica, section: Section, from: string, to
   });
   switch (section) {
     case 'keys':
-      return within(shard.from, shard.to, revision);
+      // A shard may have compacted past a transaction in doubt, and so past its watermark.
+      return within(shard.from, shard.to, isCore ? revision : Math.max(revision, machine.compaction.revision));
     case 'history':
       return within(rowKey(machine.compaction.revision + 1, 0), rowKey(revision + 1, 0), revision);
     case 'leases':
