@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { replayTrace } from '../../src/kernel/index.ts';
 import { nodesInTrace } from '../../src/lab/scenarios/index.ts';
 import type { Moment } from '../../src/protocols/index.ts';
+import { FORMAT } from '../../src/runtimes/host/directory/format.ts';
 import type { RoutedRequest, SplitCommand } from '../../src/store/sharding/messages.ts';
 import { Admission } from '../../src/store/sharding/shard/admission.ts';
 import type { GroupMachine } from '../../src/store/sharding/shard/machine.ts';
@@ -12,15 +13,21 @@ import { Participant } from '../../src/store/sharding/txn/participant.ts';
 import { InstrumentedGroup } from '../../src/store/verification/scenarios/shards/instrumented.ts';
 import { instrumentedNode } from '../../src/store/verification/scenarios/shards/protocol.ts';
 import { storeProtocol, storeTrial } from '../../src/store/verification/scenarios/system.ts';
-import { assertHolds } from './holds.ts';
-import { scenarioOf } from './shipped.ts';
+import { scenarioOf, shipped } from './shipped.ts';
 
-/** `seeds.long.test.ts` runs more of them. A search ends long before the most, however a change has shifted the seeds. */
-const SEEDS = { least: 2, most: 100 };
+/** A search ends long before this seed, however a change has shifted the seeds. */
+const SEEDS_MAX = 100;
 
+// One seed runs in each format. `seeds.long.test.ts` runs more of them.
 for (const name of ['shards', 'partitions']) {
   test(`a store that grows is strictly serializable and loses nothing, while ${scenarioOf(name).about}`, () => {
-    assertHolds(name, SEEDS.least);
+    const trial = shipped(name);
+    for (const [index, format] of [FORMAT, FORMAT - 1].entries()) {
+      const plan = trial.plan(index + 1);
+      const { failure, answered } = trial.run({ ...plan, system: { ...plan.system, format } });
+      assert.equal(failure, null, `seed ${index + 1} of ${name}, in format ${format}`);
+      assert(answered > 0);
+    }
   });
 }
 
@@ -108,10 +115,10 @@ for (const [property, name, groupMachine] of MUTANTS) {
       { ...SHORT, holds: [property] },
       { node: (options) => instrumentedNode({ ...options, groupMachine }) },
     );
-    for (let seed = 1; seed <= SEEDS.most; seed += 1) {
+    for (let seed = 1; seed <= SEEDS_MAX; seed += 1) {
       const { failure } = trial.run(trial.plan(seed));
       if (failure?.property === property) return t.diagnostic(`seed ${seed}: ${failure.what}`);
     }
-    assert.fail(`${SEEDS.most} seeds did not catch it`);
+    assert.fail(`${SEEDS_MAX} seeds did not catch it`);
   });
 }

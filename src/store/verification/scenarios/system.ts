@@ -69,6 +69,8 @@ export interface StoreGroup {
   readonly holds: readonly Property[];
   /** Whether the store may become sharded. */
   readonly grows?: boolean;
+  /** The cluster format. Default: the first with all that the store's kind can use. */
+  readonly format?: number;
   /** Whether the clients send every kind of request. This is implied by `grows`. */
   readonly hasRequests?: boolean;
   readonly liveness?: Liveness;
@@ -78,6 +80,8 @@ export interface StoreGroup {
 const NATIVE_CHANCE = 0.3;
 /** First cluster format in which a dead shard blocks no more than its own keys and its transactions in doubt. */
 const FAILURE_ISOLATION_FORMAT = 8;
+/** A sharded store runs in the previous format during a rolling upgrade, and then takes other paths. */
+const PREVIOUS_FORMAT_CHANCE = 0.25;
 
 interface StoreTrialOptions {
   readonly node?: StoreNodeFactory;
@@ -111,7 +115,9 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
         untilMs: scenario.durationMs,
         ...(liveness?.deadShard && { hasDeadShard: true }),
       };
-      return { ...group, clients: { ...clients, backlogMax: 2 }, grows: true, outsideClients };
+      const isUpgraded = liveness?.deadShard || !random.fork('format').chance(PREVIOUS_FORMAT_CHANCE);
+      const format = isUpgraded ? FAILURE_ISOLATION_FORMAT : FAILURE_ISOLATION_FORMAT - 1;
+      return { ...group, clients: { ...clients, backlogMax: 2 }, grows: true, outsideClients, format };
     },
     protocol: (group) => ({
       ...storeProtocol(group, node),
@@ -172,7 +178,7 @@ function withAllProperties(group: StoreGroup, node?: StoreNodeFactory): Protocol
 
 function oneGroup(group: StoreGroup, node: StoreNodeFactory): Protocol {
   const { nodes, spares, timing, limits, clients, holds, liveness } = group;
-  const format = group.grows ? FAILURE_ISOLATION_FORMAT : LEASE_CHECKPOINT_FORMAT;
+  const { format = group.grows ? FAILURE_ISOLATION_FORMAT : LEASE_CHECKPOINT_FORMAT } = group;
   const initial = { ...membershipOf([...nodes]), format };
   const member = (options: StoreNodeOptions) => Object.assign(node(options), { relays: true });
   const voters = nodes.map((name): [NodeId, NodeDefinition] => [name, member({ initial, timing, limits })]);
