@@ -4,6 +4,7 @@ import { isRefused } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { status } from '../../api/status-codes.ts';
 import type { Member } from '../api.ts';
+import type { Environment } from '../environment.ts';
 import type { Authenticator } from './auth/authenticator.ts';
 import { Failure, refusalFailure } from './failure.ts';
 import { HeaderCache } from './header.ts';
@@ -18,6 +19,8 @@ const PENDING_MAX = 200_000;
 const PENDING_PER_STREAM_ALLOWED = 16;
 /** Maximum batch of concurrent renewals per stream. Renewals in one batch that need a log write can share it. */
 const CONCURRENT_MAX = 256;
+/** How long a renewal waits for those before it. Twice this time must be well below the minimum TTL. */
+const ORDER_WAIT_MS = 250;
 const TOO_MANY = new Failure(status.RESOURCE_EXHAUSTED, 'etcdserver: too many requests');
 
 /** Serves etcd's Lease service. */
@@ -30,7 +33,10 @@ export function serveLease(registry: ServiceRegistry, member: Member, authentica
   serveKeepAlive(registry, member, authenticator);
 }
 
-/** A client renews all its leases over one stream. Renewals run in batches, and responses keep the order of requests. */
+/**
+ * A client renews all its leases over one stream. Renewals run in batches, and responses keep the order of requests,
+ * except that a blocked renewal is overtaken. One is blocked, for example, while its lease's revocation is in doubt.
+ */
 function serveKeepAlive(registry: ServiceRegistry, member: Member, authenticator: Authenticator): void {
   const headerCache = new HeaderCache(member);
   let totalPending = 0;
@@ -40,6 +46,8 @@ function serveKeepAlive(registry: ServiceRegistry, member: Member, authenticator
     setMaxListeners(0, signal);
     const queue: LeaseKeepAliveRequest[] = [];
     let pending = 0;
+    let latest = Promise.resolve();
+    let isProcessing = false;
     let hasClientEnded = false;
     const endIfDone = (): void => {
       if (hasClientEnded && pending === 0) stream.end();
@@ -52,31 +60,45 @@ function serveKeepAlive(registry: ServiceRegistry, member: Member, authenticator
         return registry.toFailure(error);
       }
     };
-    const processQueue = async (): Promise<void> => {
-      while (queue.length > 0) {
-        const batch = queue.splice(0, CONCURRENT_MAX);
-        authenticator.authenticate(stream); // a keep-alive is a use of the token, and renews it
-        for (const renewal of signal.aborted ? [] : batch.map(renew)) {
-          const result = await renewal;
-          if (result instanceof Failure) stream.end(result);
-          else stream.write(result);
-        }
-        if (queue.length > 0) await member.environment.yieldToEventLoop();
-        pending -= batch.length;
-        totalPending -= batch.length;
+    const respond = async (request: LeaseKeepAliveRequest, previous: Promise<void>): Promise<void> => {
+      if (!signal.aborted) {
+        const result = await renew(request);
+        await waitBriefly(previous, member.environment);
+        if (result instanceof Failure) stream.end(result);
+        else stream.write(result);
       }
+      pending -= 1;
+      totalPending -= 1;
       endIfDone();
+    };
+    const processQueue = async (): Promise<void> => {
+      isProcessing = true;
+      while (queue.length > 0) {
+        authenticator.authenticate(stream); // a keep-alive is a use of the token, and renews it
+        for (const request of queue.splice(0, CONCURRENT_MAX)) latest = respond(request, latest);
+        await waitBriefly(latest, member.environment);
+        if (queue.length > 0) await member.environment.yieldToEventLoop();
+      }
+      isProcessing = false;
     };
     stream.onRequest = (request) => {
       if (totalPending >= PENDING_MAX && pending > PENDING_PER_STREAM_ALLOWED) return stream.end(TOO_MANY);
       queue.push(request);
       totalPending += 1;
       pending += 1;
-      if (pending === 1) void processQueue();
+      if (!isProcessing) void processQueue();
     };
     stream.onEnd = () => {
       hasClientEnded = true;
       endIfDone();
     };
+  });
+}
+
+/** Waits for a response to be written, but for at most `ORDER_WAIT_MS`. */
+function waitBriefly(written: Promise<void>, environment: Environment): Promise<void> {
+  return new Promise((resolve) => {
+    const cancel = environment.setTimer(ORDER_WAIT_MS, resolve);
+    void written.then(cancel).then(resolve);
   });
 }
