@@ -229,3 +229,32 @@ test('a transaction in doubt blocks only the lease whose key it has locked, howe
   const blocked = store.begin({ type: 'request', request: revoke(2n), principal: TRUSTED }, 'a', 1_000);
   assert.partialDeepStrictEqual(store.outcome(blocked), { blocker: { group: HIGH, isBehindLock: true } });
 });
+
+test('the revocation of a lease with many keys, while in doubt, blocks only the ranges of those keys', () => {
+  const store = storeOf();
+  const attach = (id: bigint, prefix: string) =>
+    store.call(
+      txn(
+        [],
+        Array.from({ length: 50 }, (_, at) => set(`${prefix}/${at}`, id)),
+      ),
+    );
+  for (const request of [grant(1n), grant(2n), set('x', 1n)]) store.call(request);
+  for (const prefix of 'bd') attach(1n, prefix);
+  for (const prefix of 'ef') attach(2n, prefix);
+  const prepares = store.hold(HIGH, 'prepare');
+  store.ask(revoke(1n));
+  store.until(() => prepares.held.length > 0);
+  const outage = stop(store, HIGH);
+  const outcomeOf = (request: StoreRequest) =>
+    store.outcome(store.begin({ type: 'request', request, principal: TRUSTED }, 'a', 1_000)).type;
+  for (const request of [set('c'), range(bytes('c')), set('g', 2n), revoke(2n)])
+    assert.equal(outcomeOf(request), 'answered');
+  for (const request of [set('b/7'), range(bytes('d/49')), set('c', 1n)])
+    assert.notEqual(outcomeOf(request), 'answered');
+  outage.lose();
+  prepares.release();
+  store.wait(3_000);
+  store.call(revoke(1n));
+  assert.match(store.keys(), /^(b\/7)?c?$/);
+});

@@ -95,7 +95,10 @@ export interface PrepareCommand extends RoutedRequest {
   readonly conditions: readonly LeaseCondition[];
   /** For a revocation of expired leases: further leases, with the same references, to revoke with it. Since format 7. */
   readonly otherLeases?: readonly ExpiredLease[];
-  /** For a revocation that locks a whole shard: do not wait for locks on keys without its leases. Since format 8. */
+  /**
+   * For a revocation with too many keys to lock each: do not wait for locks on keys without its leases, and lock ranges
+   * around its keys instead of the whole shard. Since format 8.
+   */
   readonly skipsUnrelatedLocks?: boolean;
 }
 

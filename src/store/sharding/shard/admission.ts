@@ -1,6 +1,8 @@
+import { assert } from '../../../kernel/assert.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import type { Moment } from '../../../replication/state-machine.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
+import type { Lock } from '../../api/read-write-set.ts';
 import { LEASES } from '../../api/shard.ts';
 import { refusedOutcome } from '../../machine/outcome.ts';
 import { needsSpace } from '../../machine/validate.ts';
@@ -90,7 +92,8 @@ export class Admission {
 
     const lockRequest = this.buildLockRequest(group, prepare, at);
     let conflicts = participant.findConflicts(lockRequest, shardingLimits);
-    if (prepare.skipsUnrelatedLocks && lockRequest.locks.some(({ span }) => !span.single)) {
+    const isWideRevocation = prepare.skipsUnrelatedLocks && lockRequest.locks.some(({ span }) => !span.single);
+    if (isWideRevocation) {
       const revoked = revokedLeases(decodeRequest(prepare.body), prepare.otherLeases);
       conflicts = conflicts.filter(
         ({ holder, locks }) => holder === lockRequest.holder || mayLockLeases(locks, revoked, group),
@@ -107,7 +110,8 @@ export class Admission {
 
     const vote = this.vote(group, prepare, revision);
     if (vote === null) return null;
-    const { holder, age, locks, sinceMs } = lockRequest;
+    const { holder, age, sinceMs } = lockRequest;
+    const locks = isWideRevocation ? narrowLocks(group, prepare, lockRequest.locks) : lockRequest.locks;
     participant.lock({ holder, age, locks, sinceMs, prepare, vote });
     return { type: 'prepared', vote };
   }
@@ -180,6 +184,16 @@ export class Admission {
     const request = decodeRequest(body);
     return request.type === 'leaseRevoke' && !equal(leaseReferences, readLeaseReferences(versions.storage, request.id));
   }
+}
+
+/**
+ * Replaces a revocation's lock on the whole shard with locks on the ranges that contain its keys, which the vote has
+ * found. No key can be attached outside them, because the leases themselves stay locked.
+ */
+function narrowLocks(group: GroupMachine, prepare: PrepareCommand, locks: readonly Lock[]): Lock[] {
+  const ranges = group.evaluate(decodeRequest(prepare.body), prepare)?.revokedRanges ?? null;
+  assert(ranges !== null, 'a revocation must have visited its keys before it votes');
+  return [...locks.filter(({ span }) => span.single), ...ranges.map((span) => ({ span, isExclusive: true }))];
 }
 
 function checkSpace({ state }: GroupMachine, request: StoreRequest): 'noSpace' | null {

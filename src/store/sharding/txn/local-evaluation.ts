@@ -5,15 +5,16 @@
 import type { StoreRequest } from '../../api/command_pb.ts';
 import { type Lock, readWriteSetOf } from '../../api/read-write-set.ts';
 import { ALL_KEYS, clip, owns, type Shard } from '../../api/shard.ts';
-import { includes, spanOf } from '../../api/span.ts';
+import { includes, overlap, spanOf } from '../../api/span.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
 import { LATEST } from '../../machine/mvcc/index-nodes.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
 import { type CompareScan, continueScan, type StepBudget, stepBudget } from '../../machine/txn/compare-scan.ts';
 import type { ShardingLimits } from '../limits.ts';
 import type { ExpiredLease, PrepareCommand, Vote } from '../messages.ts';
+import { type Cover, extendCover } from '../watch/cover.ts';
 import { splitAtWriteBounds } from './decision.ts';
-import { leaseSpan, leasesOf, revokedLeases, singleKeySpan } from './read-write-set.ts';
+import { ALL_LEASES, leaseSpan, leasesOf, revokedLeases, singleKeySpan } from './read-write-set.ts';
 
 export interface ShardData {
   readonly versions: Versions;
@@ -59,7 +60,9 @@ export function requiredLocks(
  * key to a lease takes a lock on both.
  */
 export function mayLockLeases(locks: readonly Lock[], leases: readonly bigint[], { versions }: ShardData): boolean {
-  return locks.some(({ span }) => {
+  // The revocation of another lease deletes only that lease's keys, whatever ranges it has locked.
+  const ending = locks.filter(({ span, isExclusive }) => isExclusive && overlap(span, ALL_LEASES));
+  return (ending.length > 0 ? ending : locks).some(({ span }) => {
     if (!span.single) return true;
     const attached = versions.index.find(span.from, LATEST)?.lease;
     return leases.some((lease) => lease === attached || leaseSpan(lease).from === span.from);
@@ -127,6 +130,8 @@ export interface Evaluation {
   /** Key counts, as in a `Vote`. Null for a lease revocation, which has `revokedKeys` instead. */
   readonly counts: readonly number[] | null;
   revokedKeys: number;
+  /** Ranges that contain the revoked keys. Null unless the prepare has `skipsUnrelatedLocks`. */
+  revokedRanges: Cover | null;
   /** Whether a key violates one of the conditions. */
   isDenied: boolean;
 }
@@ -135,8 +140,9 @@ export interface Evaluation {
 export function beginEvaluation(
   request: StoreRequest,
   { versions, shard }: ShardData,
-  { conditions, otherLeases }: Pick<PrepareCommand, 'conditions' | 'otherLeases'> = { conditions: [] },
+  prepare: Pick<PrepareCommand, 'conditions' | 'otherLeases' | 'skipsUnrelatedLocks'> = { conditions: [] },
 ): Evaluation {
+  const { conditions, otherLeases, skipsUnrelatedLocks } = prepare;
   const readWriteSet = readWriteSetOf(request);
   const pieces = splitAtWriteBounds(readWriteSet).map((piece) => clip(piece, shard));
   return {
@@ -146,6 +152,7 @@ export function beginEvaluation(
     counts:
       request.type === 'leaseRevoke' ? null : pieces.map((piece) => (piece === null ? 0 : versions.index.count(piece))),
     revokedKeys: 0,
+    revokedRanges: skipsUnrelatedLocks ? [] : null,
     isDenied: false,
   };
 }
@@ -160,8 +167,9 @@ export function continueEvaluation(evaluation: Evaluation, own: ShardData, revis
         evaluation.isDenied ||= !scan.within.some((span) => includes(span, key));
       }),
     ) &&
-    continueLeaseScan(evaluation.revoked, own, budget, () => {
+    continueLeaseScan(evaluation.revoked, own, budget, (key) => {
       evaluation.revokedKeys += 1;
+      evaluation.revokedRanges &&= extendCover(evaluation.revokedRanges, singleKeySpan(key));
     })
   );
 }

@@ -5,7 +5,7 @@ import { BOUND_BYTES_MAX } from '../map.ts';
 
 /**
  * A short list of sorted, disjoint key ranges that together include every key that one node watches in one shard. The
- * node sends it with each long poll for changes.
+ * node sends it with each long poll for changes. The revocation of a lease with many keys locks such a list.
  */
 export type Cover = readonly Span[];
 
