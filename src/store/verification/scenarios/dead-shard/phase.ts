@@ -148,13 +148,13 @@ export class DeadShardPhase {
     return [{ name: `transaction on "${pair.join('" and "')}"`, request }];
   }
 
-  /** A stale read may lag, but must not stay behind a write for good. */
+  /** A stale read may lag, but must not stay behind a write for good. A late range delete may have removed the key since. */
   #staleRead(key: string): Probe {
     const latest = this.#revisionsOf(key).at(-1) ?? 0;
     return {
       name: `stale read of revision ${latest} of "${key}"`,
       request: () => ({ ...range(key), stale: true }),
-      accepts: (response) => response.type === 'range' && response.kvs.some(({ modRevision }) => modRevision >= latest),
+      accepts: (response) => response.type === 'range' && (response.kvs[0]?.modRevision ?? response.revision) >= latest,
     };
   }
 
@@ -212,7 +212,8 @@ export class DeadShardPhase {
     const accepts = (response: StoreResult) => response.type === 'compact' || codeOf(response) === 'compacted';
     yield* this.#prober.complete([{ name: `compaction at ${revision}`, request: () => compact(revision), accepts }]);
     for (const key of keys) {
-      const overwritten = this.#revisionsOf(key).at(-2) ?? 0;
+      const compacted = this.#revisionsOf(key).filter((written) => written <= revision);
+      const overwritten = compacted.at(-2) ?? 0;
       yield* waitFor(() => {
         const group = latestMap(simulation).shards.find((shard) => owns(shard, key))?.group;
         assert(group !== undefined, () => `a shard must own the key "${key}"`);
