@@ -3,6 +3,7 @@
  *
  * - A node with less than its margin is *filling*, and replicas move away from it.
  * - A replica moves for balance or diversity only to a node that keeps two margins. The gap prevents oscillation.
+ *   If all disks are about equally tight, as when the nodes share one, it may move with less.
  * - A new group or a repair prefers a node that keeps its margin, and otherwise takes any node on which it fits.
  *
  * A node that reports no figures, such as one of version 0.3, counts as having room until it closes.
@@ -21,6 +22,8 @@ const DISK_BYTES_PER_BYTE = 2;
  */
 const MARGIN_SHARE = 0.1;
 const MARGIN_BASE_BYTES = 2 ** 31;
+/** A node with this share of the free space of the roomiest node is about as good a place for a replica. */
+const COMPARABLE_SHARE = 0.75;
 
 /** How many margins must remain free on a node that gets a replica. */
 export type Margins = 0 | 1 | 2;
@@ -32,6 +35,10 @@ export function diskBytesFor(bytes: number): number {
 export class DiskBudget {
   private readonly nodes: ReadonlyMap<NodeId, NodeView>;
   private readonly marginBytesMax: number;
+  /** Most free space on any node that accepts replicas. */
+  private readonly freeBytesMax: number;
+  /** Whether every node that accepts replicas has less than its margin, so that no replica can leave a filling disk. */
+  private readonly isTight: boolean;
   private readonly freeing: ReadonlySet<NodeId>;
   /** Expected sizes of the groups that a split or merge is loading. */
   private readonly loading = new Map<GroupId, number>();
@@ -44,6 +51,9 @@ export class DiskBudget {
     this.nodes = new Map(nodes.map((view) => [view.node, view]));
     this.freeing = freeing;
     this.marginBytesMax = MARGIN_BASE_BYTES + MARGIN_SHARE * groups.reduce((sum, { bytes }) => sum + bytes, 0);
+    const open = nodes.filter(({ health, isDraining, isClosed }) => health === 'live' && !isDraining && !isClosed);
+    this.freeBytesMax = Math.max(0, ...open.map(({ node }) => this.availableBytes(node)));
+    this.isTight = !open.some(({ node }) => this.fits(node, 0, 1));
     const sizes = new Map(groups.map(({ group, bytes }) => [group, bytes]));
     const sizeOf = ({ group }: Shard): number => sizes.get(group) ?? 0;
     for (const { kept, heirs } of splits) for (const { group } of heirs) this.loading.set(group, sizeOf(kept) / 2);
@@ -72,7 +82,11 @@ export class DiskBudget {
   }
 
   fits(node: NodeId, bytes: number, margins: Margins): boolean {
-    return this.availableBytes(node) - diskBytesFor(bytes) > margins * this.marginBytes(node);
+    const leftBytes = this.availableBytes(node) - diskBytesFor(bytes);
+    if (leftBytes > margins * this.marginBytes(node)) return true;
+    // Without this exception, nodes that share a nearly full disk would never be balanced or spread over domains.
+    const isComparable = leftBytes > COMPARABLE_SHARE * this.freeBytesMax;
+    return margins === 2 && isComparable && (this.isTight || leftBytes > this.marginBytes(node));
   }
 
   /**

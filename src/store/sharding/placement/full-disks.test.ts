@@ -126,6 +126,20 @@ test('moves in progress count against the free space of their targets', () => {
   assert.match(describeObstacles(viewOf([300, 300, 1e6, 150], groups.slice(1), 2)).join(), /no other node has/);
 });
 
+for (const freeBytes of [3e9, 1e9]) {
+  test(`nodes that share a disk with ${freeBytes / 1e9} of 100 GB free are balanced, and spread over domains`, () => {
+    const movesOf = (count, replicas) => {
+      const groups = Array.from({ length: count }, () => ({ replicas: [...replicas], bytes: 1e6 }));
+      const view = viewOf([1e11, 1e11, 1e11, 1e11], groups);
+      for (const [index, { disk }] of view.nodes.entries()) disk.freeBytes = freeBytes - index * 1e6;
+      assert.equal(new Layout(view).placeNewGroup(1e6).length, 3);
+      return [...planMoves(view, NONE).values()].map(({ why }) => why);
+    };
+    assert.deepEqual(movesOf(4, '012'), ['balance', 'balance']);
+    assert.deepEqual(movesOf(1, '013'), ['diversity']);
+  });
+}
+
 test('on any disks, the moves come to an end, and fill no disk', () => {
   const capacities = fc.array(fc.option(fc.integer({ min: 100, max: 3_000 })), { minLength: 5, maxLength: 7 });
   const group = fc.record({
