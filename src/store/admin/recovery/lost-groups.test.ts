@@ -87,6 +87,7 @@ test('a replica with part of a snapshot of the lost group is discarded', async (
   store.beginMove(3, [...'abcde']);
   store.until(() => [...'abc'].some((node) => (store.replica(node, 3)?.catchUp.receiving ?? null) !== null));
   lose(store, 'de');
+  assert.match(describeLosses(await plan(store)).join('\n'), /incomplete replicas of group 3 on a, b, c/);
   await recoverAndRepair(store);
   store.put('y');
   store.wait(500);
@@ -146,6 +147,39 @@ for (const change of [split, merge]) {
     store.assertWhole();
   });
 }
+
+const cancelableSplit = (store, replicas) => ({ ...split(store, replicas), isCancelable: true });
+
+for (const change of [cancelableSplit, merge]) {
+  test(`a ${change.name} stays canceled if the core has lost the cancellation, and later writes are kept`, async (t) => {
+    const store = cluster(['abc', 'abc', 'abc'], { voters: 'de' });
+    for (const key of 'bnx') store.put(key);
+    store.begin({ type: 'order', group: 0, command: change(store, [...'abc']) });
+    store.until(() => [...'abc'].some((node) => store.replica(node, 4)?.machine.splitState.phase === 'settled'));
+    for (const node of 'abc') t.mock.method(store.coreAt(node), 'onMessage', () => {});
+    const leader = store.coreAt('d').isLeader ? 'd' : 'e';
+    store.reply(store.begin({ type: 'order', group: 0, command: { type: 'cancelTransfer', group: 4 } }, leader));
+    assert.equal(store.call(put(bytes('x'), bytes('later')), leader).type, 'put');
+    assert(!store.coreAt(leader).machine.state.map.groups.has(4));
+    store.written.set('x', 'later');
+    lose(store, 'de');
+    t.mock.restoreAll();
+    await recoverAndRepair(store);
+    store.assertWhole();
+  });
+}
+
+test('the plan lists the keys that a restarted split has moved to a group that the core has lost', async (t) => {
+  const store = cluster(['abc', 'abc', 'abc'], { voters: 'de' });
+  store.begin({ type: 'order', group: 0, command: cancelableSplit(store, [...'abc']) });
+  store.until(() => [...'abc'].some((node) => store.replica(node, 4)?.machine.splitState.phase === 'settled'));
+  for (const node of 'abc') t.mock.method(store.coreAt(node), 'onMessage', () => {});
+  const leader = store.coreAt('d').isLeader ? 'd' : 'e';
+  store.begin({ type: 'order', group: 0, command: { type: 'cancelTransfer', group: 4, restartOn: [...'de'] } }, leader);
+  store.until(() => store.coreAt(leader).machine.state.map.shards.some(({ group }) => group === 5));
+  lose(store, 'de');
+  assert.match(describeLosses(await plan(store)).join('\n'), /Any key of group 3/);
+});
 
 for (const placement of ['ade', 'de']) {
   test(`a recovery of a shard on ${placement} during a restore keeps the store closed, and the leases' TTLs`, async () => {

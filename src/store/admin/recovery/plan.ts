@@ -41,6 +41,8 @@ export interface RecoveryPlan {
   /** The lease group and the shards, except those in `missing`. */
   readonly groups: readonly GroupPlan[];
   readonly missing: readonly MissingGroup[];
+  /** The new groups of the splits and merges that were canceled, although `map` still has them. */
+  readonly canceled: readonly GroupId[];
   /** Whether a restore into the store has not finished. */
   readonly isRestoring: boolean;
   /** Whether an earlier recovery was interrupted. */
@@ -70,6 +72,7 @@ export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
 
   const survivors = nodes.map(({ node }) => node).sort();
   const sourceOf = (group: GroupId) => mostUpToDate(byGroup.get(group) ?? []);
+  const canceled = findCanceled(map, sourceOf);
   const missing = [...map.groups]
     .filter(([group]) => sourceOf(group) === undefined)
     .map(([group, { replicas }]) => ({
@@ -77,7 +80,7 @@ export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
       contents: describeGroup(group, map),
       nodes: replicas,
       incomplete: byGroup.get(group) ?? [],
-      keys: findLostKeys(group, map, sourceOf),
+      keys: canceled.includes(group) ? null : findLostKeys(group, map, sourceOf),
     }));
   const planGroup = (group: GroupId): GroupPlan => {
     const replicas = byGroup.get(group) ?? [];
@@ -98,6 +101,7 @@ export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
     core: planGroup(CORE),
     groups: [...map.groups.keys()].filter((group) => sourceOf(group) !== undefined).map(planGroup),
     missing,
+    canceled,
     isRestoring,
     isResumed: nodes.some(({ isRecovering }) => isRecovering),
     highestRevision: replicas.reduce((highest, { revision }) => Math.max(highest, revision), 0),
@@ -126,8 +130,26 @@ function mostUpToDate(replicas: readonly ReplicaState[]): ReplicaState | undefin
 function lacksKeys({ group, shard, phase }: ReplicaState, hasQuorum: boolean, map: StoreMap): boolean {
   const assigned = map.shards.find((other) => other.group === group);
   if (phase === 'loading') return !hasQuorum || assigned !== undefined;
-  if (assigned === undefined || (isReshaping(map) && (hasQuorum || phase === 'ceded'))) return false;
+  if (assigned === undefined) return false;
+  // A handoff that the map knows raises the epoch by one. A later one gave the keys to a group that the core has lost.
+  if (isReshaping(map) && (hasQuorum || phase === 'ceded') && shard.epoch <= assigned.epoch + 1) return false;
   return shard.from > assigned.from || shard.to < assigned.to;
+}
+
+/**
+ * Only a cancellation lets a source own the transferred keys in an epoch after that of its handoff. The source may have
+ * accepted writes since, which finishing the transfer would replace with the new group's outdated copy.
+ */
+function findCanceled(map: StoreMap, sourceOf: (group: GroupId) => ReplicaState | undefined): GroupId[] {
+  return transfersOf(map).flatMap(({ sources, targets }) => {
+    const isTakenBack = ({ from, to }: Shard): boolean =>
+      sources.some(({ group, epoch }) => {
+        const shard = sourceOf(group)?.shard;
+        if (shard === undefined || shard.epoch <= epoch + 1) return false;
+        return shard.from < shard.to && shard.from < to && from < shard.to;
+      });
+    return targets.filter(isTakenBack).map(({ group }) => group);
+  });
 }
 
 /** The new group of a split or merge has no keys of its own until a source has handed them off. */
@@ -182,6 +204,7 @@ export function describeLosses(plan: RecoveryPlan): string[] {
     .map(({ group, contents }) => `Any key of group ${group} (${contents}), because no survivor has all of them.`);
   return [
     ...plan.missing.flatMap((group) => describeMissing(group, plan.map)),
+    ...plan.missing.flatMap(describeIncomplete),
     ...(plan.core.hasQuorum ? [] : ['The latest changes to users, roles, alarms, members and shard settings.']),
     ...writes,
     ...ranges,
@@ -192,6 +215,16 @@ export function describeLosses(plan: RecoveryPlan): string[] {
             'applied in some shards and not in others. Transactions in doubt are committed or aborted.',
         ]),
     "All history. Watches that could have missed a change fail with 'compacted', and must read again.",
+  ];
+}
+
+/** A replica receives a snapshot in place, so one that was lagging or had a damaged row may still hold most keys. */
+function describeIncomplete({ group, incomplete }: MissingGroup): string[] {
+  if (incomplete.length === 0) return [];
+  const nodes = incomplete.map(({ node }) => node).sort();
+  return [
+    `The incomplete replicas of group ${group} on ${nodes.join(', ')}, which may hold some of its keys. ` +
+      'To keep them, first stop these nodes and copy their data directories.',
   ];
 }
 

@@ -5,6 +5,7 @@
  *   1. Every survivor disconnects from the lost nodes, and stops deleting replicas until step 3.
  *   2. The core logs the recovery, which freezes the shard map, and moves the revision and the compaction revision
  *      above any that was assigned. A core without a quorum does so in the same step as it shrinks to one voter.
+ *      In that step it also repeats any cancellation of a split or merge that it has lost.
  *   3. The lost nodes leave the shard map and the membership. If they return, the survivors make them stop.
  *   4. Each group without a quorum shrinks to one voter, fails its watches, and refuses older transaction attempts.
  *      A group without a surviving replica does the same from a new, empty replica, which owns no keys yet.
@@ -22,6 +23,7 @@ import { equal } from '../../../kernel/data/equal.ts';
 import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import type { LeasePage, NodeState, RecoveryStep, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
 import { isReshaping, type PlaceSurvivors, transfersOf } from '../../sharding/disaster-recovery/commands.ts';
+import { CORE } from '../../sharding/map.ts';
 import { AdminError } from '../errors.ts';
 import { unseenRevision } from '../start-revision.ts';
 import { confirmationOf, findDifferences } from './confirmation.ts';
@@ -169,6 +171,7 @@ class Recovery {
     mapVersion: number,
   ): Promise<null> {
     const highest = (field: (replica: ReplicaState) => number): number => Math.max(...replicas.map(field));
+    const { canceled } = this.#plan;
     return this.#survivors.send(source.node, {
       type: 'forceQuorum',
       group,
@@ -177,6 +180,7 @@ class Recovery {
       revision: this.#revision,
       mapVersion,
       survivors: this.#plan.survivors,
+      ...(group === CORE && canceled.length > 0 && { canceled }),
     });
   }
 

@@ -1,7 +1,7 @@
 /** A surviving member's side of disaster recovery. `store/admin/recovery/recover.ts` describes the procedure. */
 
 import type { NodeId } from '../../../kernel/address.ts';
-import { count, type Schema, text, union } from '../../../kernel/data/schema.ts';
+import { count, list, optional, type Schema, text, union } from '../../../kernel/data/schema.ts';
 import { slotAfter } from '../../../replication/log.ts';
 import { everyone, isMember } from '../../../replication/membership.ts';
 import type { Replica } from '../../../replication/replica.ts';
@@ -53,6 +53,7 @@ export const recoveryStepV7: Schema<RecoveryStep> = union<RecoveryStep>({
     revision: ['revision', count],
     mapVersion: ['mapVersion', count],
     survivors: ['survivors', nodesV6],
+    canceled: ['canceled', optional(list(count))],
   },
   core: { command: ['command', union<CoreRecoveryCommand>(CORE_RECOVERY_COMMANDS_V7)] },
   group: { ...GROUP, command: ['command', union<GroupRecoveryCommand>(GROUP_RECOVERY_COMMANDS_V7)] },

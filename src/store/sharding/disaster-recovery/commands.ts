@@ -5,6 +5,7 @@ import { equal } from '../../../kernel/data/equal.ts';
 import type { GroupId, Shard } from '../../api/shard.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
 import type { CoreMachine } from '../core/machine.ts';
+import { applyMapChange } from '../core/map-changes.ts';
 import type { Move, StoreMap } from '../map.ts';
 import type { InheritedState } from '../messages.ts';
 import { ANY_SHARD, addLeaseReferences } from '../shard/lease-references.ts';
@@ -22,7 +23,9 @@ export interface PlaceSurvivors {
 
 /** `revision` is the revision to which the store jumps, and identifies one run of the recovery. */
 export type CoreRecoveryCommand =
-  | { readonly type: 'beginRecovery' | 'endRecovery'; readonly revision: number }
+  /** `canceled` has the new groups of the splits and merges whose cancellation the core has lost. Since format 8. */
+  | { readonly type: 'beginRecovery'; readonly revision: number; readonly canceled?: readonly GroupId[] }
+  | { readonly type: 'endRecovery'; readonly revision: number }
   | PlaceSurvivors;
 
 export type GroupRecoveryCommand =
@@ -51,6 +54,8 @@ export function executeCoreRecovery(core: CoreMachine, command: CoreRecoveryComm
   if (command.type === 'beginRecovery') {
     if (revision <= state.compacted) return;
     state.recovery = revision;
+    for (const group of command.canceled ?? [])
+      state.map = applyMapChange(state.map, { type: 'cancelTransfer', group });
     core.setCorruptAlarms([]); // a quarantined replica may be its group's last copy
     state.compacted = revision; // the sequencer continues above the compaction revision
     if (core.isSharded) return;

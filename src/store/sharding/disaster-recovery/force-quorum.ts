@@ -23,12 +23,15 @@ export interface ForceQuorum {
   /** Version of the shard map that takes the lost nodes out of the group. Unused for the core. */
   readonly mapVersion: number;
   readonly survivors: readonly NodeId[];
+  /** For the core: the splits and merges to cancel before a router can finish them; see `RecoveryPlan.canceled`. */
+  readonly canceled?: readonly GroupId[];
 }
 
 /** The core keeps the other survivors as learners, and records the lost nodes as removed so that they are refused. */
 export function forceCoreQuorum(replica: Replica, message: ForceQuorum): void {
-  const { revision, survivors } = message;
-  const command = () => encodeEnvelope(coreCommandV6, { type: 'beginRecovery', revision });
+  const { revision, survivors, canceled } = message;
+  const command = () =>
+    encodeEnvelope(coreCommandV6, { type: 'beginRecovery', revision, ...(canceled && { canceled }) });
   forceQuorum(replica, message, command, (before) => ({
     ...before,
     learners: everyone(before).filter((node) => node !== replica.node && survivors.includes(node)),

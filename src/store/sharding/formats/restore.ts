@@ -6,6 +6,7 @@ import {
   type Fields,
   flag,
   list,
+  optional,
   readonlyMap,
   record,
   type Schema,
@@ -41,7 +42,7 @@ export const restoreProgressV7: Schema<RestoreProgress> = record<RestoreProgress
 const leasesV7 = list(tuple(bigint, count));
 
 export const CORE_RECOVERY_COMMANDS_V7: Variants<CoreRecoveryCommand> = {
-  beginRecovery: REVISION,
+  beginRecovery: { ...REVISION, canceled: ['canceled', optional(list(count))] },
   endRecovery: REVISION,
   placeSurvivors: {
     ...REVISION,
