@@ -59,9 +59,11 @@ export class BlockedTransfers {
 
   planCancellations(view: ClusterView, statuses: Statuses, nowMs: number): CancelTransfer[] {
     const { reportMs, movesMax } = view.settings;
+    const down = findDownGroups(view);
     return this.blocked.flatMap(({ type, sources, targets: [group], blocker, sinceMs, isAutomatic, isCancelable }) => {
       if (!isCancelable || group === undefined) return [];
-      const phases = sources.filter((source) => source !== blocker).map((source) => statuses.get(source)?.phase);
+      // A source that is down gains nothing from a cancellation, and its last report would never change.
+      const phases = sources.filter((source) => !down.has(source)).map((source) => statuses.get(source)?.phase);
       if (!phases.includes('ceded') && nowMs - sinceMs < CANCEL_REPORTS * reportMs) return [];
       if (isAutomatic) return { type: 'cancelTransfer', group };
       const bytes = view.groups.reduce((sum, one) => sum + (sources.includes(one.group) ? one.bytes : 0), 0);
