@@ -15,6 +15,8 @@ const CREDIT_PAGES = { max: 2, min: -4 };
 const ADVANCE_PAGES = 1 / 4;
 /** A copy that has read nothing for this time waits for something other than the writers, which then run freely. */
 const STALLED_MS = 2_000;
+/** So does a copy that has asked for the same page for this time. Until then, the page may just be on a slow link. */
+const REPEATED_MS_MAX = 10_000;
 /** Without credit, writes still get one page in this time, so that a slow round of the copy does not stop them. */
 const TRICKLE_MS_PER_PAGE = 2_000;
 /** A waiting query is dropped after this time. A router that still needs the reply has resent the query by then. */
@@ -44,6 +46,7 @@ export class WriteThrottle extends Part<PaxosMessage> {
   admittedAtMs = 0;
   /** Start of the page that the copy last read. A repeated request for it earns no credit. */
   lastPage = '';
+  lastPageSinceMs = 0;
   /** By client and id, oldest first. */
   readonly waiting: Map<string, WaitingWrite> = new Map();
 
@@ -61,6 +64,8 @@ export class WriteThrottle extends Part<PaxosMessage> {
 
   private onCopied(page: string, bytes: number, replica: GroupReplica): void {
     const pageBytes = replica.machine.shardingLimits.historyPageBytesMax;
+    if (page !== this.lastPage) this.lastPageSinceMs = this.now();
+    else if (this.now() - this.lastPageSinceMs > REPEATED_MS_MAX) return;
     if (this.isActive(replica)) {
       const earned = page === this.lastPage ? 0 : WRITE_SHARE * bytes;
       const credit = Math.max(CREDIT_PAGES.min * pageBytes, this.credit(replica.machine)) + earned;

@@ -186,6 +186,34 @@ test('a merge gives one half its keys back if the other half fails during the ha
   assert.deepEqual([store.ranges, store.keys()], [RANGES.merge, 'by']);
 });
 
+test('a merge whose halves both fail during the handoff is not restarted over and over', () => {
+  const store = new Store();
+  const opening = store.runUntil('merge', NEW, 'open');
+  store.wait(1_500);
+  // A quiescent leader would not notice that it is cut off.
+  for (const group of [LOW, MIDDLE]) store.reply(store.begin({ type: 'order', group, command: { type: 'noop' } }));
+  const restarts = [store.stop(LOW), store.stop(MIDDLE)];
+  store.wait(12_000);
+  assert.equal(store.map.merges?.[0]?.merged.group, NEW);
+  for (const restart of restarts) restart();
+  opening.release();
+  store.settle();
+  assert.equal(store.ranges, RANGES.merge);
+});
+
+test('a copy that keeps asking for the same page stops slowing the writers', () => {
+  const store = new Store();
+  store.holdAll(({ message }) => message.type === 'readReply' && Object.hasOwn(Object(message.reply), 'rows'));
+  assert.equal(store.wish(REQUESTS.split), null);
+  store.wait(15_000);
+  assert.equal(store.phaseOf(LOW), 'held');
+  const request = put(bytes('b'), new Uint8Array(500_000));
+  const ids = Array.from({ length: 10 }, () =>
+    store.begin({ type: 'request', request, principal: TRUSTED }, 'b', 1_000),
+  );
+  for (const id of ids) assert.equal(store.outcome(id).type, 'answered');
+});
+
 test('a merge that is blocked during its copy lets the healthy half compact again', () => {
   const store = new Store();
   store.runUntil('merge', NEW, 'load');
