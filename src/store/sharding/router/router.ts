@@ -35,6 +35,7 @@ import { RecoveryTask } from './recovery.ts';
 import type { Continuation, Effect, Task, TaskContext } from './task.ts';
 import { transferTasks } from './transfers.ts';
 import { WriteTask } from './write.ts';
+import { WriteBacklog } from './write-backlog.ts';
 import { isBeingCopied } from './write-credits.ts';
 
 /**
@@ -64,7 +65,7 @@ export type RouterMessage =
   | RevisionsAssigned
   | PaxosMessage;
 
-type RouterTimer = 'tick' | 'pause' | 'fetch' | 'batch';
+type RouterTimer = 'tick' | 'pause' | 'fetch' | 'batch' | 'admit';
 
 /**
  * Each incarnation (process start) of a node uses its own block of request ids, so a late reply to an earlier
@@ -82,8 +83,8 @@ const INLINE_RESPONSE_BYTES = { min: 64 << 10, max: 2 << 20, shared: 64 << 20 };
 /** A blocked request is given up this long before its timeout, but no earlier than this fraction of the timeout. */
 const GIVE_UP_MARGIN = { ms: 500, fraction: 0.25 };
 /**
- * A write waits for credit for this fraction of its timeout, so that it has time left to be executed. The router does
- * not know a native client's timeout, so `ms` applies the fraction to the default one.
+ * A write waits for credit and for its turn for this fraction of its timeout, so that it has time left to be executed.
+ * The router does not know a native client's timeout, so `ms` applies the fraction to the default one.
  */
 const CREDIT_WAIT_MAX = { ms: 3_500, fraction: 0.7 };
 /** Resolution of `ageFraction`. It is coarse so that the sum with a revision stays exact. */
@@ -120,6 +121,8 @@ interface RootTask {
    * command, so a timeout must then be reported as an unknown outcome.
    */
   hasCommandResult: boolean;
+  /** Time at which a write that waits for credit or for its turn is given up. Null until it has had to wait. */
+  admitByMs: number | null;
   /** Null unless the task executes a client's request or a step of a backup. */
   readonly caller: Caller | null;
   /** The group that blocked the request at the last tick, or null if none did. */
@@ -156,6 +159,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   readonly health: GroupHealth = new GroupHealth();
   readonly heartbeats: CoordinatorHeartbeats = new CoordinatorHeartbeats();
   readonly credits: Map<GroupId, number> = new Map();
+  readonly backlog: WriteBacklog = new WriteBacklog();
   /** Top-level tasks by id, oldest first. */
   roots: Map<number, RootTask> = new Map();
   named: Map<RootTask['name'], number> = new Map();
@@ -241,6 +245,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
 
   override onTimer(timer: RouterTimer): void {
     if (timer === 'batch') return this.links.onBatchTimer(this);
+    if (timer === 'admit') return this.backlog.admit(this);
     if (timer === 'pause') return this.onPauseTimer();
     if (timer === 'fetch') return this.querySequencer();
     this.isTicking = false;
@@ -252,6 +257,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     this.health.onTick(this);
     this.reviewBlockedRequests();
     this.failThrottledWrites();
+    this.backlog.admit(this);
     this.heartbeats.onTick(this);
     this.links.onTick(this);
     // Every request on this node waits behind the one query to the sequencer, so its loss must not cost a whole timeout.
@@ -378,6 +384,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
       name,
       deadlineMs: this.now() + timeoutMs,
       hasCommandResult: false,
+      admitByMs: null,
       caller,
       blocker: null,
       outdated: null,
@@ -437,6 +444,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     if (effect.type === 'task') this.proceed(id, root, effect.task, effect.task.begin(this));
     else if (effect.type === 'position') this.fetch({ id, count: 0, group: null });
     else if (effect.type === 'leader') this.health.wait(id, effect.group, this);
+    else if (effect.type === 'turn') this.backlog.add(id, { root, group: effect.group, bytes: effect.bytes });
     else if (effect.type !== 'pause') this.links.begin(id, effect, this);
     else if (this.paused.set(id, effect.rounds).size === 1) this.setTimer('pause', PAUSE_MS.min, PAUSE_MS.max);
   }
@@ -498,7 +506,10 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
         isFirst = false;
       } else links.calls.delete(id);
       const waiting = this.findWaiter(id);
-      if (waiting !== null) this.rootTask(waiting.frame.root).hasCommandResult = true;
+      if (waiting !== null) {
+        this.rootTask(waiting.frame.root).hasCommandResult = true;
+        this.backlog.release(waiting.frame.root);
+      }
       if (result.type === 'refused' && result.behind === null) this.noteOutdated(id, group);
       this.knownRevision = Math.max(this.knownRevision, revisionInResult(result));
       this.settle(id, result);
@@ -554,6 +565,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     const { name, phase, blocker } = this.rootTask(root);
     this.named.delete(name);
     this.roots.delete(root);
+    this.backlog.release(root);
     if (phase === 'fencing') return this.fail(name, reply !== true, blocker);
     if (typeof name === 'number') return this.output({ type: 'answered', id: name, reply });
     this.leaseExpiry.onTaskEnded(name, reply, this, this.now());
@@ -573,15 +585,24 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     for (const blocked of findBlockedRequests(this, this.now())) this.onBlocked(blocked);
   }
 
-  /** Gives up the writes that have waited too long for credit, and that no group has seen. */
+  /** Gives up the writes that have waited too long for credit or for their turn, and that no group has seen. */
   private failThrottledWrites(): void {
-    for (const [id, { replyType }] of this.links.calls) {
-      const frame = replyType === 'credit' ? this.findWaiter(id)?.frame : undefined;
+    const waiting = this.backlog.listWaiting();
+    for (const [id, { replyType }] of this.links.calls) if (replyType === 'credit') waiting.push(id);
+    for (const id of waiting) {
+      const frame = this.findWaiter(id)?.frame;
       if (frame === undefined) continue;
-      const { name, deadlineMs, hasCommandResult, blocker } = this.rootTask(frame.root);
-      const waitMs = Math.min(CREDIT_WAIT_MAX.ms, CREDIT_WAIT_MAX.fraction * (deadlineMs - frame.sinceMs));
-      if (this.now() < frame.sinceMs + waitMs) continue;
-      if (hasCommandResult || blocker !== null || typeof name !== 'number') continue;
+      const root = this.rootTask(frame.root);
+      const { name, deadlineMs, hasCommandResult, blocker } = root;
+      if (hasCommandResult || blocker !== null || typeof name !== 'number') {
+        root.admitByMs = null;
+        continue;
+      }
+      // A write that waits for a handoff polls with short queries, which must not start the clock.
+      if (root.admitByMs === null && this.now() - frame.sinceMs < this.timing.heartbeatMs) continue;
+      root.admitByMs ??=
+        frame.sinceMs + Math.min(CREDIT_WAIT_MAX.ms, CREDIT_WAIT_MAX.fraction * (deadlineMs - frame.sinceMs));
+      if (this.now() < root.admitByMs) continue;
       this.stop(name);
       this.output({ type: 'unavailable', reason: 'overloaded', id: name });
     }
@@ -613,6 +634,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     const mayHaveExecuted = this.abandon(id) || this.rootTask(id).hasCommandResult;
     this.named.delete(name);
     this.roots.delete(id);
+    this.backlog.release(id);
     return mayHaveExecuted;
   }
 

@@ -32,6 +32,8 @@ export interface TaskContext {
   readonly responseBytesMax: number;
   /** Size of the writes that each group which is being copied has admitted in advance; see `write-credits.ts`. */
   readonly credits: Map<GroupId, number>;
+  /** The writes that wait for their turn after a copy has held them back; see `write-backlog.ts`. */
+  readonly backlog: { hasWaiting(group: GroupId): boolean };
   /** Returns a name that is unique across all routers and restarts. */
   uniqueName(): string;
   /**
@@ -67,6 +69,7 @@ export type Effect<Result> = { readonly result?: Result } & (
   | GroupCall
   | { readonly type: 'position' }
   | { readonly type: 'leader'; readonly group: GroupId }
+  | { readonly type: 'turn'; readonly group: GroupId; readonly bytes: number }
   | { readonly type: 'pause'; readonly rounds: number }
   | { readonly type: 'never' }
   | { readonly type: 'task'; readonly task: Task<unknown> }

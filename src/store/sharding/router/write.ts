@@ -5,6 +5,7 @@ import { LEASES, type Shard } from '../../api/shard.ts';
 import type { LeaseCondition } from '../../machine/auth/auth.ts';
 import { readsKeys, refusalIn } from '../../machine/outcome.ts';
 import { isOperation, needsSpace } from '../../machine/validate.ts';
+import { rowCostBytes } from '../limits.ts';
 import { shardsForSpan, successorsOf, uniqueInMapOrder } from '../map.ts';
 import type { Attempt, CommandResult, RequestId } from '../messages.ts';
 import { deleteLimit, hasRangeDelete } from '../txn/large-deletes.ts';
@@ -46,6 +47,8 @@ export class WriteTask extends Task<RouterReply> {
   hasAwaitedLeader = false;
   /** Whether the shards that are being copied have admitted the next attempt. */
   hasCredit = false;
+  /** The request's place in the router's backlog (`write-backlog.ts`), which it passes at most once. */
+  turn: 'optional' | 'required' | 'taken' = 'optional';
 
   constructor(
     request: StoreRequest,
@@ -99,6 +102,7 @@ export class WriteTask extends Task<RouterReply> {
     const shards = shardsForRequest(map, request);
     const throttled = this.hasCredit ? [] : findThrottled(context, shards);
     if (throttled.length > 0) {
+      if (this.turn === 'optional') this.turn = 'required';
       this.encoded ??= StoreRequest.encode(request);
       return this.after(subtask(new CreditTask(throttled, this.encoded.length)), 'onCredit');
     }
@@ -140,6 +144,10 @@ export class WriteTask extends Task<RouterReply> {
     this.hasAwaitedLeader = leader !== undefined;
     if (leader !== undefined) return this.after(leader, 'begin');
     this.encoded ??= StoreRequest.encode(request);
+    if (this.turn === 'required' || (this.turn === 'optional' && context.backlog.hasWaiting(group))) {
+      this.turn = 'taken';
+      return this.after({ type: 'turn', group, bytes: this.encoded.length + rowCostBytes(context.limits) }, 'onTurn');
+    }
     const write = { type: 'write', requestId, age, authRevision, epoch, rejection, body: this.encoded } as const;
     const command = hasRangeDelete(request) ? { ...write, ...deleteLimit(context) } : write;
     return this.after(sendCommand(group, command), 'onResult');
@@ -150,6 +158,10 @@ export class WriteTask extends Task<RouterReply> {
     return isAdmitted ? this.begin(context) : this.after(this.backOff(context), 'begin');
   }
 
+  onTurn(context: TaskContext): Continuation<RouterReply> {
+    return this.send(context);
+  }
+
   onResult(context: TaskContext, result: CommandResult): Continuation<RouterReply> {
     return this.onShardResult(context, { shard: this.target, result });
   }
@@ -158,6 +170,7 @@ export class WriteTask extends Task<RouterReply> {
     const { result } = shardResult;
     this.attempt = null;
     this.hasCredit = false;
+    this.turn = 'taken'; // the request can no longer be refused as not executed, so waiting would not help
     if (result.type === 'executed')
       return result.response === null ? this.respond(result.outcome) : done(result.response);
     if (result.type === 'unwanted') return this.after(NEVER, 'begin');

@@ -110,11 +110,19 @@ test('under overload, the writes that a split cannot admit in time are refused a
   load.start(300, 1_000);
   load.store.wait(1_000);
   assert.deepEqual(load.finish(), ['answered', 'overloaded']);
-  assert.equal(
-    load.store.map.shards.length,
-    1,
-    'this load times out even without a split, so the split must outlast it',
-  );
+  assert.equal(load.store.map.shards.length, 1, 'the split must outlast the load');
+});
+
+test('under overload, the writes that still wait when a split ends are executed or refused', () => {
+  const load = new Load([]);
+  load.start(8);
+  load.store.wait(300);
+  assert.equal(load.store.wish({ type: 'split', at: 'x' }), null);
+  load.store.until(() => load.store.replica('a', GROUP)?.machine.splitState.phase === 'held');
+  load.start(200, 1_000);
+  load.store.until(() => load.store.map.shards.length === 2);
+  load.store.wait(1_000);
+  assert.deepEqual(load.finish(), ['answered', 'overloaded']);
 });
 
 const MOVES = {
