@@ -79,6 +79,39 @@ test('the keys of a lost lease group expire unless their leases are kept alive',
   assert.equal(store.call({ type: 'leaseGrant', id: 7n, ttlSeconds: 5 }).type, 'leaseGrant');
 });
 
+test('the leases of a recreated lease group do not expire before it serves keep-alives', async () => {
+  const store = cluster(['de', 'abc', 'abc']);
+  store.call({ type: 'leaseGrant', id: 5n, ttlSeconds: 600 });
+  store.call(put(bytes('lock'), bytes('v'), { lease: 5n }));
+  lose(store, 'de');
+  const { send, sleep } = survivorsOf(store);
+  const stopBeforeServing = (node, step) => {
+    if (step.command?.type === 'resetShard') throw new Error('interrupted');
+    return send(node, step);
+  };
+  await assert.rejects(
+    recover({ send: stopBeforeServing, sleep }, await plan(store), NOW_MS, () => {}),
+    /interrupted/,
+  );
+  store.wait(15_000);
+  await recover(survivorsOf(store), await plan(store), NOW_MS, () => {});
+  store.wait(5_000);
+  assert.equal(keysOf(store), 'lock');
+  store.wait(7_000);
+  assert.equal(keysOf(store), '');
+});
+
+test('the plan of a resumed recovery says that it omits the groups that are already recreated', async () => {
+  const store = cluster(['abc', 'abc', 'de']);
+  lose(store, 'de');
+  assert.doesNotMatch(describeLosses(await plan(store)).join('\n'), /interrupted/);
+  await assert.rejects(
+    recover(survivorsOf(store, 'listLeases'), await plan(store), NOW_MS, () => {}),
+    /interrupted/,
+  );
+  assert.match(describeLosses(await plan(store)).join('\n'), /groups that the interrupted run has recreated/);
+});
+
 test('a replica with part of a snapshot of the lost group is discarded', async () => {
   const store = cluster(['abc', 'abc', 'de'], { voters: 'abc' });
   for (let key = 0; key < 8; key += 1) store.put(`x${key}`, 'v'.repeat(1_000_000));
@@ -167,7 +200,47 @@ for (const change of [cancelableSplit, merge]) {
     await recoverAndRepair(store);
     store.assertWhole();
   });
+
+  test(`a ${change.name} stays canceled if a survivor has an unchosen vote to finish it`, async (t) => {
+    const store = cluster(['bc', 'bc', 'bc']);
+    for (const key of 'bnx') store.put(key);
+    while (!store.coreAt('a').isLeader) {
+      const leader = store.coreAt('d').isLeader ? 'd' : 'e';
+      lose(store, leader);
+      store.simulation.restart(leader);
+      store.wait(2_000);
+    }
+    const cores = [...'abcde'].map((node) => store.coreAt(node));
+    store.begin({ type: 'order', group: 0, command: change(store, [...'bc']) });
+    store.until(() => [...'bc'].some((node) => store.replica(node, 4)?.machine.splitState.phase === 'settled'));
+    // Only the leader, a, votes to publish the new group. Then d and e elect a leader, which cancels the transfer.
+    store.cut(['a'], [...'de']);
+    for (const core of cores.slice(1, 3)) t.mock.method(core, 'onMessage', () => {});
+    store.until(() => cores.slice(3).some(({ isLeader }) => isLeader));
+    const leader = store.coreAt('d').isLeader ? 'd' : 'e';
+    store.reply(store.begin({ type: 'order', group: 0, command: { type: 'cancelTransfer', group: 4 } }, leader));
+    assert.equal(store.call(put(bytes('x'), bytes('later')), leader).type, 'put');
+    assert(!store.coreAt(leader).machine.state.map.groups.has(4));
+    store.written.set('x', 'later');
+    lose(store, 'de');
+    t.mock.restoreAll();
+    await recoverAndRepair(store);
+    store.assertWhole();
+  });
 }
+
+test('the plan says that the old groups of a lost merged group are deleted, and where their copies are', async () => {
+  const store = cluster(['ade', 'abc', 'ab'], { voters: 'abc' });
+  for (const key of 'bx') store.put(key);
+  store.begin({ type: 'order', group: 0, command: merge(store, [...'de']) });
+  store.until(() => store.map.shards.length === 1);
+  lose(store, 'de');
+  const losses = describeLosses(await plan(store)).join('\n');
+  await recoverAndRepair(store);
+  assert.equal(keysOf(store), '');
+  assert.match(losses, /^All keys of group 4 \([^)]*\)\.$/m);
+  assert.match(losses, /groups 2 and 3 on a, b, c, .* copy their data directories/);
+});
 
 test('the plan lists the keys that a restarted split has moved to a group that the core has lost', async (t) => {
   const store = cluster(['abc', 'abc', 'abc'], { voters: 'de' });

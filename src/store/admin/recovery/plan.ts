@@ -6,7 +6,7 @@ import { describeKeys } from '../../api/calls/blocker.ts';
 import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import type { NodeState, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
 import { isReshaping, transfersOf } from '../../sharding/disaster-recovery/commands.ts';
-import { CORE, isSplittingOrMerging, type StoreMap } from '../../sharding/map.ts';
+import { CORE, type StoreMap } from '../../sharding/map.ts';
 import { AdminError } from '../errors.ts';
 
 export interface GroupPlan {
@@ -203,7 +203,11 @@ export function describeLosses(plan: RecoveryPlan): string[] {
     .filter(({ mayLackKeys }) => mayLackKeys)
     .map(({ group, contents }) => `Any key of group ${group} (${contents}), because no survivor has all of them.`);
   return [
+    ...(plan.isResumed
+      ? ['The contents of any groups that the interrupted run has recreated. Only the plan of that run lists them all.']
+      : []),
     ...plan.missing.flatMap((group) => describeMissing(group, plan.map)),
+    ...plan.missing.flatMap((group) => describeMergeSources(group, plan)),
     ...plan.missing.flatMap(describeIncomplete),
     ...(plan.core.hasQuorum ? [] : ['The latest changes to users, roles, alarms, members and shard settings.']),
     ...writes,
@@ -228,11 +232,26 @@ function describeIncomplete({ group, incomplete }: MissingGroup): string[] {
   ];
 }
 
+/** Once the core has published a merge, finishing it deletes the sources without copying their keys again. */
+function describeMergeSources({ group, keys }: MissingGroup, { map, groups }: RecoveryPlan): string[] {
+  const merge = map.merges?.find(({ merged }) => merged.group === group);
+  if (merge === undefined || keys === null) return [];
+  const sources = groups.filter((other) => other.group === merge.left.group || other.group === merge.right.group);
+  if (sources.length === 0) return [];
+  const names = `${sources.length === 1 ? 'group' : 'groups'} ${sources.map((source) => source.group).join(' and ')}`;
+  const nodes = new Set(sources.flatMap(({ replicas }) => replicas.map(({ node }) => node)));
+  return [
+    `The replicas of ${names} on ${[...nodes].sort().join(', ')}, which hold keys of group ${group} as they were ` +
+      'before its merge. To keep them, first stop these nodes and copy their data directories.',
+  ];
+}
+
 function describeMissing({ group, keys }: MissingGroup, map: StoreMap): string[] {
   if (group === LEASES.group)
     return ['All leases. Every key with a lease or a TTL is deleted soon after the recovery, unless it is kept alive.'];
   if (keys === null) return [];
-  const copies = isSplittingOrMerging(map, group) || !map.shards.includes(keys);
+  const isSource = transfersOf(map).some(({ sources }) => sources.some((source) => source.group === group));
+  const copies = isSource || !map.shards.includes(keys);
   const exception = copies ? ', except for copies, possibly outdated, that an unfinished split or merge has left' : '';
   return [`All keys of group ${group} (${describeKeys(keys)})${exception}.`];
 }

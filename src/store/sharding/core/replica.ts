@@ -42,7 +42,7 @@ export class CoreReplica extends Replica {
   }
 
   override onMessage(from: Address, message: PaxosMessage | ForceQuorum): void {
-    if (message.type === 'forceQuorum') forceCoreQuorum(this, message);
+    if (message.type === 'forceQuorum') forceCoreQuorum(this, this.machine.state.map, message);
     else if (this.quarantine.admits(from, message, this)) super.onMessage(from, message);
     this.publishUpdate();
   }

@@ -1,13 +1,15 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import type { Ballot } from '../../../replication/ballot.ts';
+import { commandsOf } from '../../../replication/batch.ts';
 import { slotAfter } from '../../../replication/log.ts';
 import { everyone, type Membership } from '../../../replication/membership.ts';
-import type { Value } from '../../../replication/messages.ts';
+import type { Command, Value } from '../../../replication/messages.ts';
 import type { Replica } from '../../../replication/replica.ts';
 import type { GroupId } from '../../api/shard.ts';
+import { applyMapChange } from '../core/map-changes.ts';
 import { coreCommandV6, groupCommandV6, stampedV6 } from '../formats/requests.ts';
-import { CORE } from '../map.ts';
-import { encodeEnvelope } from '../messages.ts';
+import { CORE, type StoreMap } from '../map.ts';
+import { decodeEnvelope, encodeEnvelope } from '../messages.ts';
 import type { GroupMachine } from '../shard/machine.ts';
 
 /** Makes a replica the only voter of its group. Only the replica's own node can send this message. */
@@ -28,17 +30,34 @@ export interface ForceQuorum {
 }
 
 /** The core keeps the other survivors as learners, and records the lost nodes as removed so that they are refused. */
-export function forceCoreQuorum(replica: Replica, message: ForceQuorum): void {
+export function forceCoreQuorum(replica: Replica, map: StoreMap, message: ForceQuorum): void {
   const { revision, survivors, canceled } = message;
   const command = () =>
     encodeEnvelope(coreCommandV6, { type: 'beginRecovery', revision, ...(canceled && { canceled }) });
-  forceQuorum(replica, message, command, (before) => ({
+  const shrink = (before: Membership): Membership => ({
     ...before,
     learners: everyone(before).filter((node) => node !== replica.node && survivors.includes(node)),
     addresses: new Map([...before.addresses].filter(([node]) => survivors.includes(node))),
     joining: new Map(),
     removed: [...before.removed, ...everyone(before).filter((node) => !survivors.includes(node))],
-  }));
+  });
+  forceQuorum(replica, message, command, shrink, (value) => withoutCanceled(value, map, canceled ?? []));
+}
+
+/**
+ * Removes from a vote the commands that would finish a canceled split or merge. They cannot have taken effect, and
+ * would now give the keys to the new group's outdated copy before `beginRecovery` repeats the cancellation.
+ */
+function withoutCanceled(value: Value, map: StoreMap, canceled: readonly GroupId[]): Value {
+  if (value.type !== 'commands' && value.type !== 'packed') return value;
+  const finishesCanceled = (command: Command): boolean => {
+    const change = command.type === 'open' ? null : decodeEnvelope(coreCommandV6, command.body);
+    if (change?.type !== 'splitDone' && change?.type !== 'mergeServing') return false;
+    return applyMapChange(map, change).shards.some(({ group }) => canceled.includes(group));
+  };
+  const commands = commandsOf(value);
+  if (!commands.some(finishesCanceled)) return value;
+  return { type: 'commands', timeMs: value.timeMs, commands: commands.filter((command) => !finishesCanceled(command)) };
 }
 
 /** The group's other surviving replicas rejoin it through the move that the shard map has started. */
@@ -62,6 +81,7 @@ function forceQuorum(
   { round, lastSlot, group }: ForceQuorum,
   command: (ballot: Ballot) => Uint8Array,
   shrink: (before: Membership) => Membership,
+  amendVote: (value: Value) => Value = (value) => value,
 ): void {
   const { acceptor, catchUp, election, leader, learner, node } = replica;
   const { log } = acceptor;
@@ -78,7 +98,7 @@ function forceQuorum(
   };
   const end = Math.max(log.last, lastSlot);
   for (let slot = slotAfter(learner.chosen); slot <= end; slot = slotAfter(slot))
-    acceptor.vote({ slot, ballot, value: log.get(slot)?.value ?? { type: 'noop' } }, replica);
+    acceptor.vote({ slot, ballot, value: amendVote(log.get(slot)?.value ?? { type: 'noop' }) }, replica);
   executeLog();
 
   append({ type: 'due', timeMs: learner.timeMs, commands: [command(ballot)] });

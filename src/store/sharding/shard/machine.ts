@@ -357,10 +357,11 @@ export class GroupMachine implements StateMachine, CommandExecutor {
 
   /**
    * Returns the lease commands, such as expiries, that the leader should propose now. A new leader cannot renew leases
-   * until its first command has been executed, so it does not expire any before then.
+   * until its first command has been executed, so it does not expire any before then. Nor can a lease group
+   * that a disaster recovery is still filling, so its TTLs start only when it serves.
    */
   due(nowMs: number): Uint8Array[] {
-    if (isRestoring(this)) return [];
+    if (isRestoring(this) || this.splitState.phase === 'loading') return [];
     return compareBallots(this.state.ballot, this.leaderBallot) === 0 ? this.store.due(nowMs, this.clusterFormat) : [];
   }
 
