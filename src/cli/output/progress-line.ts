@@ -8,7 +8,8 @@ const PLAIN_INTERVAL_MS_MAX = 30_000;
 
 /**
  * Shows the progress of a long command on stderr. A terminal gets one line that is redrawn. Anything else, such as a
- * log, gets plain lines at growing intervals. With `isJson` those lines are JSON, like the errors.
+ * log, gets plain lines at growing intervals, without repeats. With `isJson` those lines are JSON, like the
+ * errors.
  */
 export class ProgressLine implements Disposable {
   readonly #terminal: Terminal;
@@ -16,6 +17,7 @@ export class ProgressLine implements Disposable {
   readonly #now: () => number;
   #intervalMs = PLAIN_INTERVAL_MS;
   #dueAtMs: number;
+  #lastPlainLine: string | null = null;
 
   constructor(terminal: Terminal, isJson: boolean, now: () => number = () => performance.now()) {
     this.#terminal = terminal;
@@ -35,6 +37,8 @@ export class ProgressLine implements Disposable {
     this.#intervalMs = Math.min(PLAIN_INTERVAL_MS_MAX, 1.5 * this.#intervalMs);
     this.#dueAtMs = nowMs + this.#intervalMs;
     const progress = describe();
+    if (progress === this.#lastPlainLine) return;
+    this.#lastPlainLine = progress;
     this.#terminal.warn(this.#isJson ? JSON.stringify({ progress }) : progress);
   }
 

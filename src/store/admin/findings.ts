@@ -259,5 +259,8 @@ function reachableAddress(members: readonly MemberReport[]): string {
 }
 
 function names(members: readonly { readonly name: string }[]): string {
-  return members.map(({ name }) => name).join(', ');
+  return members
+    .map(({ name }) => name)
+    .sort()
+    .join(', ');
 }

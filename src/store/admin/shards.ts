@@ -78,15 +78,19 @@ export class Shards implements AsyncDisposable {
   /**
    * Polls until a change is complete, and returns the final overview.
    * @param describeProgress  returns a progress message, or null if the change is complete
+   * @param selectObstacles  returns the obstacles that can delay the change. Default: all.
    */
-  async waitFor(describeProgress: (overview: Overview) => string | null): Promise<Overview> {
+  async waitFor(
+    describeProgress: (overview: Overview) => string | null,
+    selectObstacles = (overview: Overview): readonly string[] => overview.obstacles,
+  ): Promise<Overview> {
     const reported = new Set<string>();
     for (; ; await setTimeout(POLL_INTERVAL_MS)) {
       const overview = await this.#showWithRetries();
       const progress = describeProgress(overview);
       this.#observer.onProgress(progress);
       if (progress === null) return overview;
-      for (const obstacle of overview.obstacles.filter((each) => !reported.has(each))) {
+      for (const obstacle of selectObstacles(overview).filter((each) => !reported.has(each))) {
         reported.add(obstacle);
         this.#observer.onObstacle(obstacle);
       }

@@ -54,21 +54,23 @@ function table(members: readonly MemberReport[]): string {
       'VERSION',
       ...(hasCertificates ? ['CERTIFICATES EXPIRE'] : []),
     ],
-    ...members.map((member) => {
-      const row = [member.name, member.address || '?', roleOf(member)];
-      if (member.status === null) return row;
-      const { leader, round, revision, storageBytes, version, etcdVersion, certificates = [] } = member.status;
-      const expiry = certificates.map((certificate) => `${certificate.kind} ${expiryDate(certificate)}`).join(', ');
-      return [
-        ...row,
-        leader ?? 'none',
-        round,
-        revision,
-        formatBytes(storageBytes, 'MB'),
-        version ?? `etcd ${etcdVersion}`,
-        ...(expiry === '' ? [] : [expiry]),
-      ];
-    }),
+    ...members
+      .toSorted((a, b) => a.name.localeCompare(b.name))
+      .map((member) => {
+        const row = [member.name, member.address || '?', roleOf(member)];
+        if (member.status === null) return row;
+        const { leader, round, revision, storageBytes, version, etcdVersion, certificates = [] } = member.status;
+        const expiry = certificates.map((certificate) => `${certificate.kind} ${expiryDate(certificate)}`).join(', ');
+        return [
+          ...row,
+          leader ?? 'none',
+          round,
+          revision,
+          formatBytes(storageBytes, 'MB'),
+          version ?? `etcd ${etcdVersion}`,
+          ...(expiry === '' ? [] : [expiry]),
+        ];
+      }),
   ]);
 }
 

@@ -146,15 +146,39 @@ test('an operator cancels a split by any of its groups, and is told when there i
   let splits = splitInto(4);
   const canceled: number[] = [];
   t.mock.method(served.member, 'run', async ({ type, wish }) => {
-    if (type === 'overview') return { version: 9, groups: [{ group: 3 }], splits, merges: [] };
+    if (type === 'overview') return { version: 9, groups: [{ group: 1 }, { group: 3 }], splits, merges: [] };
     canceled.push(wish.group);
     splits = wish.group === 4 ? splitInto(5) : []; // the store has just restarted the split
     return null;
   });
   assert.equal((await at(served, 'shards cancel 3')).stdout, 'canceled the split at "x": group 3 keeps its range\n');
   assert.deepEqual(canceled, [4, 5]);
-  assert.match((await at(served, 'shards cancel 3')).stderr, /group 3 is not splitting or merging.*handed off/s);
+  assert.match(
+    (await at(served, 'shards cancel 3')).stderr,
+    /group 3 is not splitting or merging, so there is nothing/,
+  );
+  assert.match((await at(served, 'shards cancel 1')).stderr, /group 1 holds the leases/);
   assert.match((await at(served, 'shards cancel 7')).stderr, /group 7 does not exist/);
+});
+
+test('a blocked merge reports only what blocks it, and how it was canceled', async (t) => {
+  await using served = await serveMember();
+  await served.member.catchUp(LONG_TIMEOUT.timeoutMs);
+  const left = { group: 2, epoch: 1, from: '', to: 'm', partition: null };
+  const right = { ...left, group: 3, from: 'm', to: MAX_KEY };
+  const groups = [left, right].map((shard) => ({ group: shard.group, shard, replicas: [], move: null, bytes: 0 }));
+  const blockedTransfers = ['the merge is blocked'];
+  const overview = { version: 9, settings: DEFAULT_SETTINGS, nodes: [], groups, splits: [], blockedTransfers };
+  const merges = [];
+  t.mock.method(served.member, 'run', async ({ type }) => {
+    if (type === 'overview')
+      return { ...overview, merges: merges.splice(0), obstacles: ['moves are off', ...blockedTransfers] };
+    merges.push({ left, right, merged: { ...left, group: 4, to: MAX_KEY }, isAutomatic: false });
+    return null;
+  });
+  const { stderr } = await at(served, 'shards merge m');
+  assert.match(stderr, /waiting: the merge is blocked.*was canceled by an operator$/ms);
+  assert.doesNotMatch(stderr, /moves are off/);
 });
 
 describe('an operator of three members', () => {

@@ -3,7 +3,9 @@ import { printable } from '../../../kernel/printable.ts';
 import { formatBytes } from '../../../kernel/size.ts';
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import { describeKey } from '../../../store/api/calls/describe-key.ts';
+import { LEASES } from '../../../store/api/shard.ts';
 import { describeChanges } from '../../../store/server/describe-shards.ts';
+import { findFullGroups } from '../../../store/sharding/placement/disk-budget.ts';
 import type { GroupView, Overview } from '../../../store/sharding/placement/messages.ts';
 import { DEFAULT_MERGE_AFTER_MS, DEFAULT_SETTINGS, type Settings } from '../../../store/sharding/placement/settings.ts';
 import { type Arguments, wholeNumber } from '../../arguments.ts';
@@ -151,8 +153,8 @@ Example:
       const overview = await store.waitFor((now) => {
         if (newGroupIn(now) !== undefined) return null;
         if (now.splits.some(({ kept }) => kept.to === at)) return copied(now);
-        throw new CommandFailure(`the split at ${describeKey(at)} was canceled: see the log of the core's leader`);
-      });
+        throw new CommandFailure(`the split at ${describeKey(at)} was canceled by an operator`);
+      }, obstaclesToCopying);
       const { group, replicas = [] } = newGroupIn(overview) ?? {};
       return printResult(
         given,
@@ -185,10 +187,17 @@ Example:
       requireBoundary(before, at);
       const sources = before.groups.map(({ group }) => group);
       await store.change({ type: 'merge', at });
-      const overview = await store.waitFor((now) => describeMerge(now, at));
+      // The request may have joined a merge that the store had started, and which the store may cancel.
+      let isAutomatic = false;
+      const overview = await store.waitFor((now) => {
+        isAutomatic = now.merges?.findLast(({ right }) => right.from === at)?.isAutomatic ?? isAutomatic;
+        return describeMerge(now, at);
+      }, obstaclesToCopying);
       const { group, shard, replicas = [] } = findRange(overview, at) ?? {};
       if (shard?.from === at && group !== undefined && sources.includes(group))
-        throw new CommandFailure(`the merge at ${describeKey(at)} was canceled: see the log of the core's leader`);
+        throw new CommandFailure(
+          `the merge at ${describeKey(at)} was canceled by an operator${isAutomatic ? ', or by the store because it was blocked' : ''}`,
+        );
       return printResult(
         given,
         terminal,
@@ -302,7 +311,13 @@ function describeNothingToCancel({ version, groups }: Overview, group: number): 
   if (version === 0) return 'the store is not sharded, so there is no split or merge to cancel';
   if (groups.every((one) => one.group !== group))
     return `group ${group} does not exist: run 'coterie shards' to list the groups`;
-  return `group ${group} is not splitting or merging. A split or merge that has handed off its keys cannot be canceled: use 'coterie shards merge' or 'coterie shards split' to go back`;
+  if (group === LEASES.group) return `group ${group} holds the leases, and never splits or merges`;
+  return `group ${group} is not splitting or merging, so there is nothing to cancel`;
+}
+
+/** Only a group that is down or full delays a split or merge. The other obstacles concern moves. */
+function obstaclesToCopying(overview: Overview): readonly string[] {
+  return findFullGroups(overview).length > 0 ? overview.obstacles : (overview.blockedTransfers ?? []);
 }
 
 function findRange({ groups }: Overview, key: string): GroupView | undefined {

@@ -21,7 +21,9 @@ export function describeUnwritable({ unwritableGroups = [] }: MemberStatus, lack
   const cause = lack === 'space' ? 'low on disk space' : 'not responding';
   const listed = groups
     .slice(0, LISTED_GROUPS_MAX)
-    .map(({ group, nodes }) => `group ${group}${nodes.length === 0 ? '' : ` (${nodes.join(', ')} ${cause})`}`);
+    .map(
+      ({ group, nodes }) => `group ${group}${nodes.length === 0 ? '' : ` (${nodes.toSorted().join(', ')} ${cause})`}`,
+    );
   const more = groups.length - listed.length;
   return `${listed.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;
 }

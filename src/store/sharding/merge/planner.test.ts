@@ -85,5 +85,8 @@ test('hash partitions, and groups without a quorum, do not merge', () => {
   store.move(3, ['c']);
   store.simulation.crash('c');
   store.wait(3_000);
-  assert.match(store.wish({ type: 'merge', at: 'm' }) ?? '', /group 3 has no quorum/);
+  assert.match(
+    store.wish({ type: 'merge', at: 'm' }) ?? '',
+    /group 3 has no quorum, so it cannot merge: start c first/,
+  );
 });

@@ -120,7 +120,7 @@ function onMerge(at: string, map: StoreMap, view: ClusterView, facts: PlacerFact
   );
   if (down !== undefined)
     return denied(
-      `group ${down.group} has no quorum, so it cannot merge: start the nodes of its replicas (${down.replicas.join(', ')}) first`,
+      `group ${down.group} has no quorum, so it cannot merge: start ${layout.describeDown(down.replicas)} first`,
     );
   const replicas = layout.placeNewGroup(bytesIn(left.group, view) + bytesIn(right.group, view));
   return hasEnoughVoters(replicas, view)
@@ -143,9 +143,8 @@ function afterTransfers(
       ({ group, move, replicas }) => involved.includes(group) && !layout.hasQuorum(move?.from ?? replicas),
     );
     if (down !== undefined) {
-      const nodes = down.replicas.filter((node) => !layout.isLive(node));
       return denied(
-        `the ${name} must finish first, but group ${down.group} has no quorum: start ${nodes.join(' or ')}`,
+        `the ${name} must finish first, but group ${down.group} has no quorum: start ${layout.describeDown(down.replicas)}`,
       );
     }
     const waiting = blocked.find((other) => other.name === name);
@@ -261,7 +260,7 @@ export function checkRemoval(node: NodeId, view: ClusterView): string | null {
   );
   return endangered === undefined
     ? null
-    : `without ${node}, group ${endangered.group} could be left with no quorum: start the nodes of its replicas (${endangered.replicas.join(', ')}) first`;
+    : `without ${node}, group ${endangered.group} could be left with no quorum: start ${layout.describeDown(endangered.replicas)} first`;
 }
 
 function denied(why: string): AdminReply {

@@ -124,6 +124,12 @@ export class Layout {
     return this.nodes.get(node)?.health === 'live';
   }
 
+  /** Names the given nodes that are not live, as in "b or c". */
+  describeDown(nodes: readonly NodeId[]): string {
+    const down = nodes.filter((node) => !this.isLive(node));
+    return down.sort().join(' or ');
+  }
+
   isDraining(node: NodeId): boolean {
     return this.nodes.get(node)?.isDraining === true;
   }

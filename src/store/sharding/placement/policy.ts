@@ -291,10 +291,7 @@ export function describeObstacles(view: ClusterView): string[] {
   const few = `each group needs ${settings.replicas} replicas, but only ${open} of the nodes can host one: add a node, or lower the count with 'shards set --replicas ${Math.max(1, open)}'`;
   const cause = settings.movesMax === 0 ? AUTOMATIC_MOVES_OFF : open < settings.replicas && few;
   return [
-    ...stuck.map(
-      ({ group, replicas }) =>
-        `group ${group} has no quorum: start ${replicas.filter((node) => !layout.isLive(node)).join(' or ')}`,
-    ),
+    ...stuck.map(({ group, replicas }) => `group ${group} has no quorum: start ${layout.describeDown(replicas)}`),
     layout.isOutage &&
       `${layout.lost.length} nodes are unreachable at once, which suggests a network outage, so their replicas are not replaced: restore the nodes, or drain those that are permanently lost`,
     ...leaving.map((node) => cause && `the replicas on ${node} cannot be moved, because ${cause}`),
