@@ -79,8 +79,11 @@ test('three of five nodes recover with authentication on, and the lost two stop 
   assert.match(plan.stdout, /0 +the core.*partial.*Nothing was changed/s);
   assert.match(plan.stdout, /All keys of group 4 \(keys from "y"\)/);
   const [confirmed] = /recover --lost \w,\w --recreate 4 --confirm/.exec(plan.stdout);
-  assert.match((await run(confirmed.replace(/,\w/, ''))).stderr, /does not respond, but is not named in --lost/);
-  assert.match((await run(confirmed.replace(' --recreate 4', ''))).stderr, /is not named in --recreate/);
+  assert.match(
+    (await run(confirmed.replace(/,\w/, ''))).stderr,
+    /does not respond, but is not named in --lost\. Start every/,
+  );
+  assert.match((await run(confirmed.replace(' --recreate 4', ''))).stderr, /is not named in --recreate\. To accept/);
 
   const recovered = await run(`${confirmed} --json`);
   assert.equal(recovered.code, 0, recovered.stderr);

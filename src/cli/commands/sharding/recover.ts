@@ -70,10 +70,13 @@ Example:
     }
     if (!given.has('json')) await terminal.write(`${describePlan(plan)}\n`);
     const differences = findDifferences(plan, confirmation);
+    // Starting a node helps only if the plan gives up a node that the operator did not name.
+    const losesMore = plan.lost.some(({ node }) => !confirmation.lost.includes(node));
     if (differences.length > 0)
       throw new AdminError(
-        `nothing was changed, because ${differences.join('; ')}. Start every node that is not lost. ` +
-          `To accept the losses of the present plan instead, run: ${command}`,
+        `nothing was changed, because ${differences.join('; ')}. ` +
+          (losesMore ? 'Start every node that is not lost. ' : '') +
+          `To accept the losses of this plan instead, run: ${command}`,
       );
 
     let revision: number;
@@ -92,7 +95,7 @@ Example:
     warnOfStartRevision(given, terminal, revision, { isLongExpected: plan.highestRevision >= LONG_REVISION });
     const problems = [...(plan.isRestoring ? [RESTORE_AGAIN] : []), ...overview.obstacles];
     const lines = [
-      `recovered: the store ${plan.isRestoring ? 'continues' : 'serves again,'} above revision ${revision}`,
+      `recovered: the store ${plan.isRestoring ? 'continues' : 'is available again,'} above revision ${revision}`,
       ...plan.missing.map(({ group, contents, keys }) =>
         keys === null ? `recreated: group ${group} (${contents})` : `lost: ${describeKeys(keys)} (group ${group})`,
       ),
@@ -123,11 +126,11 @@ function confirmingCommand(plan: RecoveryPlan, given: Arguments): string {
 function describePlan(plan: RecoveryPlan): string {
   const rows = withoutQuorum(plan).map(({ group, contents, source: { node, voterSets } }) => {
     const [voters = []] = voterSets;
-    return [group, contents, voters.join(' '), voters.includes(node) ? node : `${node} (a learner)`];
+    return [group, contents, voters.toSorted().join(' '), voters.includes(node) ? node : `${node} (a learner)`];
   });
   for (const { group, contents, nodes } of plan.missing)
-    rows.push([group, contents, nodes.join(' '), 'nothing: no replica survives']);
-  const lost = plan.lost.map(({ node }) => node).join(', ') || 'none';
+    rows.push([group, contents, nodes.toSorted().join(' '), 'nothing: no replica survives']);
+  const lost = confirmationOf(plan).lost.join(', ') || 'none';
   return [
     ...(plan.isResumed ? ['An earlier recovery did not finish.\n'] : []),
     `Surviving nodes: ${printable(plan.survivors.join(', '))}\n`,

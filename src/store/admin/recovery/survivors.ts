@@ -83,7 +83,7 @@ export class SurvivorConnections implements Survivors, AsyncDisposable {
   /** @throws AdminError  if a node that the plan counts as lost shows any sign of running */
   async requireStopped({ lost }: RecoveryPlan): Promise<void> {
     const advice =
-      'If it can serve again, wait for it, or add its client address to --endpoints. Otherwise stop it for good';
+      'If it can become available again, wait for it, or add its client address to --endpoints. Otherwise stop it for good';
     const checks = lost.map(async ({ node, client, peer }) => {
       const witness = this.#states.find(({ connected }) => connected.includes(node));
       if (witness !== undefined)
