@@ -1,3 +1,5 @@
+import { namePrefix } from '../../store/api/queue-keys.ts';
+import type { Selection } from '../../store/client/kv/selection.ts';
 import type { Queue, QueueOptions } from '../../store/client/recipes/queue/queue.ts';
 import type { Store } from '../../store/client/store.ts';
 import type { Arguments } from '../arguments.ts';
@@ -15,6 +17,11 @@ export function parseDeadLetter(given: Arguments): QueueOptions {
   if (deadLetter === undefined) return {};
   if (deadLetter !== '' && deadLetter !== given.at(0)) return { deadLetter };
   throw new UsageError(`--dead-letter must be the name of another queue: got '${deadLetter}'`);
+}
+
+/** Selects all keys of the queue that the first argument names. */
+export function queueKeys(given: Arguments): Selection {
+  return { prefix: namePrefix('queue', given.at(0)) };
 }
 
 /** Connects to the store, and runs `use` on the queue that the first argument names. */

@@ -4,6 +4,7 @@ import { freePorts } from '../../../test/e2e/ports.ts';
 import { until } from '../../../test/e2e/until.ts';
 import { connect } from '../../store/client/index.ts';
 import { LONG_TIMEOUT, serveMember, serveMembers } from '../../store/server/served.fixture.ts';
+import { serveShardOutage } from '../../store/server/shard-outage.fixture.ts';
 import { runRecorded } from '../recorded-terminal.fixture.ts';
 
 function start(t, line: string, address: string) {
@@ -20,7 +21,7 @@ function start(t, line: string, address: string) {
       () => warnings.find((warning) => pattern.test(warning)),
       () => `${pattern} among ${warnings}`,
     );
-  return { ended, warned };
+  return { ended, warned, warnings };
 }
 
 describe('a command that waits', { concurrency: true }, () => {
@@ -49,5 +50,23 @@ describe('a command that waits', { concurrency: true }, () => {
     );
     await b[Symbol.asyncDispose]();
     for (const { warned } of commands) await warned(/no quorum: 1 of 2 members|has no leader/);
+  });
+
+  it('names the group of its keys while that is down, and ignores other groups', async (t) => {
+    await using cluster = await serveShardOutage();
+    await cluster.stopShard();
+    const unaffected = start(t, 'watch a --prefix', cluster.address);
+    const lines = [
+      'watch n --prefix',
+      'watch n --initial',
+      'watch a --range z',
+      'elect n --listen',
+      'queue result q id',
+    ];
+    const commands = [...lines, 'lock n --ttl 600 -- true'].map((line) => start(t, line, cluster.address));
+    for (const { warned } of commands) await warned(/waiting for the store: group 3 \(keys from "m" to "t"\)/);
+    await cluster.restartShard();
+    for (const { warned } of commands.slice(0, 4)) await warned(/available again/);
+    assert.deepEqual(unaffected.warnings, []);
   });
 });

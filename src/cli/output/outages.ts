@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { UnavailableError } from '../../store/client/kv/errors.ts';
+import type { Selection } from '../../store/client/kv/selection.ts';
 import type { Store } from '../../store/client/store.ts';
 import type { Arguments } from '../arguments.ts';
 import { parseConnectOptions, parseEndpoints } from '../flags/store-access.ts';
@@ -14,10 +15,10 @@ const CHECK_INTERVAL_MS = 2_000;
 const DIAGNOSIS_MS_MAX = 3_000;
 
 /**
- * For a command that waits, and whose client retries forever: reports on stderr when the store becomes unavailable, and
- * when it is back, until the result is disposed.
+ * For a command that waits, and whose client retries forever: reports on stderr when the store or a shard with some of
+ * `keys` becomes unavailable, and when it is back, until the result is disposed.
  */
-export function reportOutages(store: Store, given: Arguments, terminal: Terminal): Disposable {
+export function reportOutages(store: Store, keys: Selection, given: Arguments, terminal: Terminal): Disposable {
   const ended = new AbortController();
   const { signal } = ended;
   const report = (code: string, message: string): void => {
@@ -34,7 +35,7 @@ export function reportOutages(store: Store, given: Arguments, terminal: Terminal
     let hadLeader = true;
     for (let waitMs = FIRST_CHECK_MS; ; waitMs = CHECK_INTERVAL_MS) {
       await setTimeout(waitMs, undefined, { signal, ref: false });
-      const problem = await findProblem(store, signal);
+      const problem = await findProblem(store, keys, signal);
       signal.throwIfAborted();
       // An ordinary election is over by the next check.
       const mayBeElection = problem === NO_LEADER && hadLeader;
@@ -53,10 +54,14 @@ export function reportOutages(store: Store, given: Arguments, terminal: Terminal
 
 const NO_LEADER = new UnavailableError('the member in use has no leader');
 
-async function findProblem(store: Store, signal: AbortSignal): Promise<UnavailableError | null> {
+async function findProblem(store: Store, keys: Selection, signal: AbortSignal): Promise<UnavailableError | null> {
   try {
-    const { leader } = await store.status({ signal });
-    return leader === null ? NO_LEADER : null;
+    const { leader, leaderlessGroups = 0 } = await store.status({ signal });
+    if (leader === null) return NO_LEADER;
+    // The read fails only if it needs a group that is down, and names that group. A healthy store is spared the read,
+    // which would keep idle groups awake.
+    if (leaderlessGroups > 0) await store.count(keys, { signal });
+    return null;
   } catch (error) {
     // The command itself reports any other error, such as a wrong password.
     return error instanceof UnavailableError ? error : null;

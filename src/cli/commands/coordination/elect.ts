@@ -46,7 +46,7 @@ Example:
     };
     try {
       await withStore(given, terminal, async (store) => {
-        using _ = reportOutages(store, given, terminal);
+        using _ = reportOutages(store, { prefix: `${name}/` }, given, terminal);
         await (given.has('listen') ? listen : lead)(store);
       });
     } catch (error) {

@@ -41,8 +41,8 @@ Example:
       );
     const { signal } = interrupted;
     return withStore(given, terminal, async (store) => {
-      using _ = reportOutages(store, given, terminal);
       const name = given.at(0);
+      using _ = reportOutages(store, { prefix: `${name}/` }, given, terminal);
       const options = { ttlSeconds, signal };
       await using held = given.has('try')
         ? await store.lock(name, { ...options, ifAvailable: true })

@@ -5,7 +5,7 @@ import type { Queue } from '../../../store/client/recipes/queue/queue.ts';
 import type { Store } from '../../../store/client/store.ts';
 import type { Arguments } from '../../arguments.ts';
 import { type Command, EXIT, UsageError } from '../../command.ts';
-import { parseDeadLetter, TIMEOUT, withQueue } from '../../flags/queue-access.ts';
+import { parseDeadLetter, queueKeys, TIMEOUT, withQueue } from '../../flags/queue-access.ts';
 import { ENDPOINT_FLAGS } from '../../flags/store-access.ts';
 import { parseJobValue } from '../../input/job-value.ts';
 import { printResult, printWarning } from '../../output/json.ts';
@@ -53,7 +53,7 @@ Example:
         );
       }
       const duplicateIndexes = lastIndexesOf(duplicates, ids);
-      using _ = reportOutages(store, given, terminal);
+      using _ = reportOutages(store, queueKeys(given), given, terminal);
       for (const [index, id] of ids.entries()) {
         const job = { id, ...(duplicateIndexes.has(index) && { isDuplicate: true }) };
         if (given.has('wait')) await printJobResult(given, terminal, queue, job);
@@ -81,7 +81,7 @@ Example:
 `,
   run: (given, terminal) =>
     withQueue(given, terminal, async (queue, store) => {
-      using _ = reportOutages(store, given, terminal);
+      using _ = reportOutages(store, queueKeys(given), given, terminal);
       return await printJobResult(given, terminal, queue, { id: given.at(1) });
     }),
 };

@@ -7,7 +7,7 @@ import type { QueueOptions } from '../../../store/client/recipes/queue/queue.ts'
 import { isFatal } from '../../../store/client/recipes/queue/worker-errors.ts';
 import { type Arguments, wholeNumber } from '../../arguments.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
-import { parseDeadLetter, TIMEOUT, withQueue } from '../../flags/queue-access.ts';
+import { parseDeadLetter, queueKeys, TIMEOUT, withQueue } from '../../flags/queue-access.ts';
 import { ENDPOINT_FLAGS } from '../../flags/store-access.ts';
 import { parseTtlSeconds } from '../../flags/ttl.ts';
 import { parseJobValue } from '../../input/job-value.ts';
@@ -80,7 +80,7 @@ Example:
       terminal,
       async (queue, store) => {
         await queue.counts(); // fail fast if the store is unreachable; a worker would wait for it
-        using _ = reportOutages(store, given, terminal);
+        using _ = reportOutages(store, queueKeys(given), given, terminal);
         const commands = new Set<Promise<unknown>>();
         const worker = queue.work((job) => {
           const command = runJob(given, job, noRetryCode).finally(() => commands.delete(command));

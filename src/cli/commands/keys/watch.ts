@@ -32,8 +32,9 @@ Example:
     const revision = given.number('rev', { min: 1, max: Number.MAX_SAFE_INTEGER });
     const interrupted = new AbortController();
     void terminal.interrupted().then(() => interrupted.abort());
+    const failed = new AbortController();
     const options: WatchOptions = {
-      signal: interrupted.signal,
+      signal: AbortSignal.any([interrupted.signal, failed.signal]),
       initial: given.has('initial'),
       ...(revision === undefined ? {} : { revision }),
     };
@@ -41,10 +42,11 @@ Example:
       ? jsonLineOf
       : (change: Change) => dataLine(terminal, fieldsOf(change, given.has('hex')));
     await withStore(given, terminal, async (store) => {
-      using _ = reportOutages(store, given, terminal);
-      // A watch retries unreachable members forever. Fail now on a TLS error, which retrying cannot fix.
-      await store.status({ signal: interrupted.signal }).catch((error) => {
-        if (error instanceof UnavailableError && error.tlsFailure !== null) throw error;
+      using _ = reportOutages(store, keys, given, terminal);
+      // A watch retries unreachable members forever. Fail now on a TLS error, which retrying cannot fix. The watch
+      // does not wait for this check, which is slow while a shard is down, or it would miss the changes made meanwhile.
+      void store.status({ signal: interrupted.signal }).catch((error) => {
+        if (error instanceof UnavailableError && error.tlsFailure !== null) failed.abort(error);
       });
       try {
         for await (const change of store.watch(keys, options)) await terminal.write(line(change));

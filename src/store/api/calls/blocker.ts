@@ -8,7 +8,10 @@ import { describeKey } from './describe-key.ts';
 
 /** Whether the request is known to need the blocking group. */
 export function blocks({ shard, isBehindLock }: Blocker, request: StoreRequest): boolean {
-  return shard !== null && !isBehindLock && readWriteSetOf(request).keys.some(({ span }) => clip(span, shard) !== null);
+  if (shard === null || isBehindLock) return false;
+  // A transaction without compares never takes its failure branch.
+  const needed = request.type === 'txn' && request.compares.length === 0 ? { ...request, failure: [] } : request;
+  return readWriteSetOf(needed).keys.some(({ span }) => clip(span, shard) !== null);
 }
 
 export function describeBlocker({ group, shard, isBehindLock, isRestoring }: Blocker): string {

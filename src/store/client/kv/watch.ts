@@ -1,4 +1,4 @@
-import { RangeRequest } from '../../api/kv_pb.ts';
+import { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import { refuse } from '../../api/refusal.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { type Event, WatchCreate } from '../../api/watch_pb.ts';
@@ -49,14 +49,13 @@ async function* streamChanges(
 ): AsyncGenerator<Change, void> {
   const known: LastChanges = new Map();
   let next = revision;
+  let needsSnapshot = initial;
   let backoffMs = BACKOFF_MS_MIN;
   while (!signal.aborted) {
     try {
-      if (next === 0) {
-        const now = await currentRevision(backend, range, signal);
-        if (initial) yield* readSnapshot(store, range, now, known);
-        next = now + 1;
-      }
+      if (next === 0) next = (await currentRevision(backend, range, signal)) + 1;
+      if (needsSnapshot) yield* readSnapshot(store, range, next - 1, known);
+      needsSnapshot = false;
       const request = WatchCreate.of({ ...range, startRevision: next, previous, progressNotify: true });
       for await (const response of backend.watch(request, signal)) {
         backoffMs = BACKOFF_MS_MIN;
@@ -77,7 +76,7 @@ async function* streamChanges(
     } catch (error) {
       if (signal.aborted) return;
       if (error instanceof StoppedError) throw watchStopped(error.cause);
-      if (error instanceof RefusedError && error.code === 'compacted' && initial) next = 0;
+      if (error instanceof RefusedError && error.code === 'compacted' && initial) [next, needsSnapshot] = [0, true];
       else if (!(error instanceof UnavailableError)) throw error;
     }
     await store.clock.wait(backoffMs, signal).catch(() => {});
@@ -85,9 +84,14 @@ async function* streamChanges(
   }
 }
 
+/**
+ * Fetches the revision without reading a key, so that a watch gets its start revision even while its shard is down. The
+ * read in the failure branch never runs. It has the permission checked, and makes the transaction linearizable in etcd,
+ * which treats an empty one as serializable.
+ */
 async function currentRevision(backend: Backend, range: KeyRange, signal: AbortSignal): Promise<number> {
   const { key } = range;
-  const response = await backend.call(RangeRequest.of({ key, keysOnly: true }), signal);
+  const response = await backend.call(TxnRequest.of({ failure: [RangeRequest.of({ key, keysOnly: true })] }), signal);
   if (response.type === 'refused') throw new RefusedError(response.code, response.message);
   return response.revision;
 }

@@ -72,7 +72,8 @@ export class StoredTopic<T> implements Topic<T> {
 
   async *#messages(from: number | undefined, signal: AbortSignal | undefined): AsyncGenerator<Message<T>, never> {
     const keys = { prefix: this.#prefix };
-    let next = from ?? (await this.#store.commit({ success: [op.count(keys)] }, { signal })).revision + 1;
+    // As at the start of a watch, the read never runs, so the revision is available even while the topic's shard is down.
+    let next = from ?? (await this.#store.commit({ failure: [op.count(keys)] }, { signal })).revision + 1;
     for (;;) {
       try {
         for await (const { revision, kv } of this.#store.watch(keys, { revision: next, signal })) {
