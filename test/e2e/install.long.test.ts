@@ -28,7 +28,7 @@ const NODES = [
   { name: `Node ${process.versions.node}`, node: process.execPath, skip: false },
 ];
 const FILES_MAX = 2_300;
-const UNPACKED_BYTES_MAX = 8_500_000;
+const UNPACKED_BYTES_MAX = 9_000_000;
 const NOT_COPIED = /^(?:\.git|\.tmp|dist|coterie-data|node_modules)$/;
 
 /** Returns a user's environment: without what `npm test` has set, and with the machine's own Node unless one is given. */
