@@ -40,19 +40,23 @@ export function groupAndRetryCases(current: () => Store): void {
     const queue = current().queue<number>('wide-groups', { groupConcurrency: 2 });
     const ids = await queue.addMany(Array.from({ length: 120 }, (_, value) => ({ value, group: 'big' })));
     const started: number[] = [];
-    const [gate, third] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const gate = Promise.withResolvers<void>();
+    const [second, third] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const handler = async ({ value }) => {
       if (value < 0) return;
-      if (started.push(value) === 3) third.resolve();
+      started.push(value);
+      if (started.length === 2) second.resolve();
+      if (started.length === 3) third.resolve();
       await gate.promise;
     };
     await using _worker = queue.work(handler, { concurrency: 10 });
+    using _opened = { [Symbol.dispose]: gate.resolve }; // or a failed assertion would leave the worker closing forever
+    await second.promise;
     await queue.result(await queue.add(-1, { group: 'small' }));
     assert.deepEqual(started, [0, 1]);
     assert.equal(await queue.cancel(ids[0] ?? ''), true);
     await third.promise;
     assert.deepEqual(started, [0, 1, 2]);
-    gate.resolve();
   });
 
   it('a job that fails for good is added to the dead-letter queue', async () => {
