@@ -295,8 +295,8 @@ export const shards: readonly Command[] = [show, grow, set, split, merge, cancel
 
 /** Finds the group's split or merge. The new group of a merge that has handed off may be in a later one, which comes first. */
 function findTransfer({ splits, merges = [] }: Overview, group: number) {
-  const ofSplits = splits.flatMap(({ kept, heirs }) =>
-    heirs.map((heir) => ({ type: 'split', at: kept.to, sources: [kept.group], target: heir.group })),
+  const ofSplits = splits.flatMap(({ kept, heirs: targets }) =>
+    targets.map((target) => ({ type: 'split', at: kept.to, sources: [kept.group], target: target.group })),
   );
   const ofMerges = merges.toReversed().map(({ left, right, merged }) => ({
     type: 'merge',

@@ -79,7 +79,7 @@ export class LeaseQueryTask extends AuthorizedTask<LeaseQuery> {
 
   /**
    * The lease group holds the keep-alive of an expired lease until its keys are deleted, which needs their shards. That
-   * wait is bounded, because a client's other leases are renewed behind this one, on the same stream.
+   * wait is bounded, because a keep-alive that times out ends the stream on which the client renews its other leases.
    */
   onRenewal(context: TaskContext, [response]: (StoreResponse | null)[]): Continuation<RouterReply> {
     if (response) return this.onResponse(context, response);
