@@ -36,6 +36,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'runtimes/host': { ...ON_NODE, packages: ['lmdb'], folders: ['kernel'] },
   'runtimes/sim': { ...PURE, folders: ['kernel'] },
   'runtimes/check': { ...PURE, folders: ['kernel'] },
+  'runtimes/programs': { ...ON_NODE, folders: ['kernel'] },
   rpc: { ...ON_NODE, packages: PROTOBUF, folders: ['kernel', 'protocols', 'runtimes/host', 'store/migrations'] },
   'store/api': { ...PURE, folders: ['kernel'] },
   'store/machine': { ...PURE, folders: ['kernel', 'replication', 'store/api'] },
@@ -94,6 +95,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'store/client',
       'store/server',
       'runtimes/host',
+      'runtimes/programs',
+      'lab',
     ],
   },
   'store/adapters': {
@@ -455,9 +458,10 @@ const COMPUTES = ['croner', 'node:buffer', 'node:crypto', 'node:events', 'node:u
 
 /** Files that a simulation loads, and that may use the real machine. */
 const EXEMPT_FROM_SIMULATION = [
-  // They drive the simulation from the real event loop.
+  // They drive the simulation from the real event loop, and report on it.
   'src/store/simulated/simulate.ts',
-  'src/store/simulated/real-io.ts',
+  'src/store/simulated/report/',
+  'src/runtimes/programs/',
   // A `Store` can neither enable authentication nor take a backup, so their I/O never runs.
   'src/store/server/services/auth/passwords.ts',
   'src/store/server/maintenance/backup-file.ts',
@@ -467,12 +471,13 @@ const EXEMPT_FROM_SIMULATION = [
 
 /** Returns the files that `simulate()` runs, directly or not: the client, the member and the services among them. */
 function simulatedFiles(tree: SourceTree): Set<string> {
+  const isExempt = (path: string): boolean => EXEMPT_FROM_SIMULATION.some((prefix) => path.startsWith(prefix));
   const reached = new Set([...tree.keys()].filter((path) => folderOf(path) === 'store/simulated' && !isTest(path)));
   for (const path of reached) {
-    if (EXEMPT_FROM_SIMULATION.includes(path) && folderOf(path) !== 'store/simulated') continue;
+    if (isExempt(path) && folderOf(path) !== 'store/simulated') continue;
     for (const from of runtimeImports(tree, path)) if (from.startsWith('.')) reached.add(resolve(path, from));
   }
-  return reached.difference(new Set([...EXEMPT_FROM_SIMULATION, NODE_CHECK]));
+  return new Set([...reached].filter((path) => !isExempt(path) && path !== NODE_CHECK));
 }
 
 function runtimeImports(tree: SourceTree, path: string): string[] {

@@ -16,7 +16,7 @@ import { connectFrom } from './client.ts';
 import { Incarnation } from './incarnation.ts';
 import { HostingMachine, hostingNode } from './machine.ts';
 import { simulatedMember } from './member.ts';
-import { RealIoDetector } from './real-io.ts';
+import { RealIoDetector } from '../../runtimes/programs/real-io.ts';
 
 /** Options of `simulate`. */
 export interface SimulateOptions {

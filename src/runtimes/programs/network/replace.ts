@@ -1,0 +1,3 @@
+import type { Replacements } from '../replacements.ts';
+
+export function replaceNetwork(_replacements: Replacements): void {}

@@ -1,0 +1,40 @@
+/** Replaces the parts of Node that depend on the real world, for as long as any simulation runs in this process. */
+import { syncBuiltinESMExports } from 'node:module';
+import { replaceGlobals } from './modules/globals.ts';
+import { replaceNetwork } from './network/replace.ts';
+import { replaceProcess } from './process.ts';
+import { replaceRandomness } from './randomness.ts';
+import { Replacements } from './replacements.ts';
+import { replaceThreadPool } from './thread-pool.ts';
+import { replaceTime } from './time.ts';
+import { replaceUnsupported } from './unsupported.ts';
+
+const PARTS: readonly ((replacements: Replacements) => void)[] = [
+  replaceTime,
+  replaceThreadPool,
+  replaceRandomness,
+  replaceNetwork,
+  replaceProcess,
+  replaceUnsupported,
+  replaceGlobals,
+];
+
+const replacements = new Replacements();
+let userCount = 0;
+
+/** Installs the replacements until the result is disposed. Calls may overlap. */
+export function replacePlatform(): Disposable {
+  if (userCount === 0) {
+    for (const replace of PARTS) replace(replacements);
+    syncBuiltinESMExports();
+  }
+  userCount += 1;
+  return {
+    [Symbol.dispose]() {
+      userCount -= 1;
+      if (userCount > 0) return;
+      replacements.restore();
+      syncBuiltinESMExports();
+    },
+  };
+}

@@ -1,0 +1,3 @@
+import type { Replacements } from './replacements.ts';
+
+export function replaceRandomness(_replacements: Replacements): void {}

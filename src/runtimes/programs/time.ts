@@ -1,0 +1,3 @@
+import type { Replacements } from './replacements.ts';
+
+export function replaceTime(_replacements: Replacements): void {}

@@ -1,0 +1,61 @@
+/** What is known about one run of a simulation once it is over. */
+import type { NodeId } from '../../kernel/address.ts';
+import type { NetworkPacket } from '../../runtimes/programs/network/packet.ts';
+import type { TriggeredFault } from '../../runtimes/sim/aimed-faults.ts';
+import type { Fault } from '../../runtimes/sim/faults.ts';
+import type { Packet } from './connection.ts';
+
+/** Random loss, duplication and reordering of the packets between programs, for as long as faults last. */
+interface UnreliableNetwork {
+  readonly type: 'unreliableNetwork';
+  readonly loss: number;
+  readonly duplication: number;
+  readonly fifo: boolean;
+}
+
+/** The clocks of the machines start up to `skewMs` apart, and each drifts by up to `driftPpm`. */
+interface SkewedClocks {
+  readonly type: 'skewedClocks';
+  readonly skewMs: number;
+  readonly driftPpm: number;
+}
+
+/** A fault of a run. Its `id` is the same in every run of the seed, so that a later run can omit or shorten it. */
+export type PlannedFault = (Fault | TriggeredFault | UnreliableNetwork | SkewedClocks) & { readonly id: string };
+
+/** A packet that a program's machine sends or receives. The sender's and the receiver's events share the object. */
+export type AnyPacket = Packet | NetworkPacket;
+
+export type Happening = { readonly machine: NodeId } & (
+  | { readonly type: 'boot' | 'crash' }
+  | { readonly type: 'exit'; readonly code: number; readonly error: unknown }
+  /** One line, without its line break. */
+  | { readonly type: 'output'; readonly stream: 'stdout' | 'stderr'; readonly text: string }
+  | { readonly type: 'send'; readonly to: NodeId; readonly packet: AnyPacket }
+  | { readonly type: 'receive'; readonly from: NodeId; readonly packet: AnyPacket }
+);
+
+/** `atMs` is virtual time since the start of the run. The messages between members are not recorded. */
+export type RunEvent = { readonly atMs: number } & (
+  | Happening
+  /** A fault has started. Its targets are the names of machines. */
+  | { readonly type: 'fault'; readonly fault: PlannedFault }
+);
+
+export interface RunFailure {
+  readonly kind: 'threw' | 'exited' | 'unfinished' | 'unsupported';
+  /** What went wrong. It names neither the seed nor the time. */
+  readonly summary: string;
+  readonly cause: unknown;
+  readonly atMs: number;
+}
+
+export interface RunRecord {
+  readonly seed: number;
+  readonly members: readonly NodeId[];
+  /** All faults that were planned, including those whose time or trigger never came. */
+  readonly faults: readonly PlannedFault[];
+  readonly events: readonly RunEvent[];
+  /** Null if the run passed. */
+  readonly failure: RunFailure | null;
+}
