@@ -28,12 +28,12 @@ type CallResponse =
   /** `failure` is null for the status OK. */
   | { readonly type: 'end'; readonly failure: Pick<Failure, 'code' | 'details' | 'outcome'> | null };
 
-type ClientFrame =
+export type ClientFrame =
   | { readonly type: 'call'; readonly id: number; readonly request: CallRequest }
   | { readonly type: 'cancel'; readonly id: number }
   | { readonly type: 'ping' };
 
-type ServerFrame =
+export type ServerFrame =
   | { readonly type: 'response'; readonly id: number; readonly response: CallResponse }
   | { readonly type: 'pong' };
 

@@ -1,4 +1,15 @@
+/** Tells how a run came to fail: checks that it repeats, shrinks its faults, and lists what the machines did. */
+import { resolve } from 'node:path';
+import { printable } from '../../../kernel/printable.ts';
+import { shellWord } from '../../../kernel/shell.ts';
+import { counted } from '../../../runtimes/check/counted.ts';
 import type { PlannedFault, RunRecord } from '../run-record.ts';
+import { firstDifference } from './difference.ts';
+import { type DescribedFault, describeFaults } from './faults.ts';
+import { describeLastEvents, formatTime } from './last-events.ts';
+import { type Shrunk, shrinkFaults } from './shrink.ts';
+import { saveTemporaryTrace, saveTrace } from './trace.ts';
+import { transfersOf } from './transfers.ts';
 
 export interface ExplainOptions {
   /** Runs the seed again, with only these of its faults, or with all of them. */
@@ -9,7 +20,59 @@ export interface ExplainOptions {
   readonly tracePath: string | undefined;
 }
 
+const FAULTS_SHOWN_MAX = 10;
+
 /** Returns the lines that tell how a run came to fail. */
-export async function explainFailure(_run: RunRecord, _options: ExplainOptions): Promise<string[]> {
-  return [];
+export async function explainFailure(run: RunRecord, options: ExplainOptions): Promise<string[]> {
+  const { rerun, shrinkRunsMax, tracePath } = options;
+  const isRerun = run.failure?.kind !== 'unsupported';
+  const difference = isRerun ? firstDifference(run, await rerun()) : null;
+  const isShrunk = isRerun && difference === null && shrinkRunsMax > 0 && run.faults.length > 0;
+  const shrunk = isShrunk ? await shrinkFaults(run, rerun, shrinkRunsMax) : null;
+  const shown = shrunk?.run ?? run;
+  const transfers = transfersOf(shown);
+  const faults = describeFaults(shown, transfers);
+  return [
+    ...(difference === null ? [] : describeDifference(difference)),
+    ...(isRerun ? listFaults(run, faults, shrunk) : []),
+    ...describeOwnError(run, shown),
+    ...describeLastEvents(shown, transfers, faults),
+    await describeSavedTrace(shown, tracePath),
+  ].map(printable);
+}
+
+function describeDifference([first, second]: readonly [string, string]): string[] {
+  return [
+    'this run does not repeat: a second run of the same seed went differently, so its faults were not shrunk',
+    `  first run:  ${first}`,
+    `  second run: ${second}`,
+    "  Usual causes: state that is kept outside the test's function, or in a module that the test shares with a machine;",
+    '  or a function such as Math.random, Date.now or setTimeout that was captured before the simulation began.',
+  ];
+}
+
+function listFaults(original: RunRecord, faults: readonly DescribedFault[], shrunk: Shrunk | null): string[] {
+  const lines = faults.slice(-FAULTS_SHOWN_MAX).map(({ text }) => `  ${text}`);
+  if (faults.length > lines.length) lines.unshift(`  … ${counted(faults.length - lines.length, 'earlier fault')}`);
+  if (shrunk === null) return faults.length === 0 ? [] : ['faults:', ...lines];
+  const planned = counted(original.faults.length, 'fault');
+  if (faults.length === 0) return [`no fault is needed: the run also fails without its ${planned}`];
+  const result = `${faults.length} of ${planned}, after ${counted(shrunk.runs, 'run')}`;
+  if (shrunk.isComplete) return [`faults that matter (${result}):`, ...lines];
+  return [`faults (${result}; shrinking reached its limit, so some may not matter):`, ...lines];
+}
+
+function describeOwnError(original: RunRecord, { failure }: RunRecord): string[] {
+  if (failure === null || failure.summary === original.failure?.summary) return [];
+  const [first, ...rest] = failure.summary.trimEnd().split('\n');
+  return [`that run fails after ${formatTime(failure.atMs)}: ${first}`, ...rest.map((line) => `  ${line}`)];
+}
+
+async function describeSavedTrace(run: RunRecord, path: string | undefined): Promise<string> {
+  try {
+    if (path !== undefined) await saveTrace(run, path);
+    return `to view: npx coterie studio ${shellWord(path === undefined ? await saveTemporaryTrace(run) : resolve(path))}`;
+  } catch (error) {
+    return `the trace could not be saved: ${error instanceof Error ? error.message : error}`;
+  }
 }

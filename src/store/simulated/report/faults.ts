@@ -1,0 +1,62 @@
+/** Describes the faults of a run. */
+import type { NodeId } from '../../../kernel/address.ts';
+import { describeFault } from '../../../lab/scenarios/describe-fault.ts';
+import type { PlannedFault, RunRecord } from '../run-record.ts';
+import type { Transfer } from './transfer.ts';
+
+/** A fault that holds from the start of a run, and has neither a time nor a trigger. */
+type Condition = Extract<PlannedFault, { type: 'unreliableNetwork' | 'skewedClocks' }>;
+
+export interface DescribedFault {
+  readonly fault: PlannedFault;
+  /** Index of the event at which the fault started, or -1 if it holds from the start of the run. */
+  readonly startedIn: number;
+  readonly text: string;
+}
+
+export function isCondition(fault: PlannedFault): fault is Condition {
+  return fault.type === 'unreliableNetwork' || fault.type === 'skewedClocks';
+}
+
+/** Returns the machines that a fault targets, or whose links it targets. */
+export function machinesOf(fault: PlannedFault): readonly NodeId[] {
+  if (isCondition(fault)) return [];
+  return [...new Set('nodes' in fault ? fault.nodes : fault.links.flat())];
+}
+
+/** Returns the faults that have started, in order. */
+export function describeFaults({ faults, events }: RunRecord, transfers: readonly Transfer[]): DescribedFault[] {
+  const described: DescribedFault[] = faults
+    .filter(isCondition)
+    .map((fault) => ({ fault, startedIn: -1, text: describeCondition(fault) }));
+  for (const [startedIn, event] of events.entries()) {
+    if (event.type !== 'fault' || isCondition(event.fault)) continue;
+    const { fault, atMs } = event;
+    let text = describeFault({ ...fault, atMs });
+    if ('afterMessage' in fault) {
+      const { from, to } = fault.afterMessage;
+      const sent = transfers.findLast(
+        (each) => each.sentIn < startedIn && each.from === (from ?? each.from) && each.to === (to ?? each.to),
+      );
+      if (sent !== undefined) {
+        const when = events[sent.sentIn]?.atMs === atMs ? 'right after' : 'after';
+        text += `, ${when} ${sent.from} sent ${sent.text} to ${sent.to}`;
+      }
+    }
+    described.push({ fault, startedIn, text });
+  }
+  return described;
+}
+
+function describeCondition(fault: Condition): string {
+  if (fault.type === 'skewedClocks') {
+    return `clocks start up to ${fault.skewMs.toFixed(0)} ms apart, and drift by up to ${fault.driftPpm.toFixed(0)} ppm`;
+  }
+  const percent = (share: number): string => `${Number((100 * share).toPrecision(2))}% of packets`;
+  const effects = [
+    fault.loss > 0 && `loses ${percent(fault.loss)}`,
+    fault.duplication > 0 && `duplicates ${percent(fault.duplication)}`,
+    !fault.fifo && 'reorders packets',
+  ];
+  return `the network ${effects.filter(Boolean).join(', ') || 'is reliable'}`;
+}

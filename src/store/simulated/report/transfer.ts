@@ -1,0 +1,59 @@
+import { isUtf8 } from 'node:buffer';
+import type { NodeId } from '../../../kernel/address.ts';
+
+/** What a message says, in a form for people. */
+export interface Content {
+  /** A few words for an arrow in a diagram: `POST /charges`, `200 OK`. */
+  readonly label: string;
+  /** One line: `POST /charges {"order":7}`, `200`. */
+  readonly text: string;
+  /** Further plain data for the trace, such as headers and a body. */
+  readonly details: Readonly<Record<string, unknown>>;
+}
+
+/**
+ * A message as programs see it, such as an HTTP request, whatever number of packets carried it. Positions are indexes
+ * into the run's events.
+ */
+export interface Transfer extends Content {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly sentIn: number;
+  /** Null if the message never arrived in full. */
+  readonly receivedIn: number | null;
+  readonly role: 'request' | 'response' | 'message';
+  /** The response to a request, if one was sent. */
+  response?: Transfer;
+}
+
+const LABEL_LENGTH_MAX = 40;
+const TEXT_LENGTH_MAX = 70;
+const DETAIL_LENGTH_MAX = 2_000;
+const HEX_BYTES_MAX = 16;
+
+export function shorten(text: string, lengthMax: number): string {
+  return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).toWellFormed()}…`;
+}
+
+export function asLabel(text: string): string {
+  return shorten(text, LABEL_LENGTH_MAX);
+}
+
+export function asDetail(text: string): string {
+  return shorten(text, DETAIL_LENGTH_MAX);
+}
+
+/** Returns the start of the bytes as text if they are text, and otherwise in hex. */
+export function previewBytes(bytes: Uint8Array, lengthMax: number = TEXT_LENGTH_MAX): string {
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const text = buffer.toString('utf8', 0, 4 * lengthMax);
+  if (isUtf8(buffer) && !/[^\P{Cc}\t\r\n]/u.test(text)) return shorten(text, lengthMax);
+  const more = bytes.length > HEX_BYTES_MAX ? `… (${bytes.length} bytes)` : '';
+  return `0x${buffer.toString('hex', 0, HEX_BYTES_MAX)}${more}`;
+}
+
+/** Describes bytes that have no known structure. */
+export function contentOfBytes(kind: string, bytes: Uint8Array): Content {
+  const text = `${kind} ${previewBytes(bytes)}`;
+  return { label: asLabel(text), text, details: { data: previewBytes(bytes, DETAIL_LENGTH_MAX) } };
+}
