@@ -55,7 +55,7 @@ function explain(run: RunRecord, options: Partial<ExplainOptions> = {}): Promise
 
 test('a failure is shrunk to the faults that cause the same error, and told with requests and output', async () => {
   assert.deepEqual(await explain(charge()), [
-    'faults that matter (1 of 22 faults, after 4 runs):',
+    'faults that matter (1 of 22):',
     '  at 8 ms, for 1 ms: shop crashed, after shop sent POST /charges {"order":7} to bank',
     'that run fails after 1000.0 ms: Error: order 1 was charged twice',
     'shop:',
@@ -73,7 +73,7 @@ test('shrinking says when it reaches its limit, and when no fault is needed', as
   assert.match((await explain(charge(), { shrinkRunsMax: 1 })).join(), /shrinking reached its limit/);
   const always = (faults = FAULTS) => new RunBuilder().failed('Error: always', faults);
   const lines = await explain(always(), { rerun: async (faults) => always(faults) });
-  assert.equal(lines[0], 'no fault is needed: the run also fails without its 22 faults');
+  assert.equal(lines[0], 'no fault is needed: the run also fails without its scheduled faults');
 });
 
 test('a run that does not repeat is reported with its first difference, and is not shrunk', async () => {

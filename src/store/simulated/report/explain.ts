@@ -2,7 +2,6 @@
 import { resolve } from 'node:path';
 import { printable } from '../../../kernel/printable.ts';
 import { shellWord } from '../../../kernel/shell.ts';
-import { counted } from '../../../runtimes/check/counted.ts';
 import type { PlannedFault, RunRecord } from '../run-record.ts';
 import { firstDifference } from './difference.ts';
 import { type DescribedFault, describeFaults } from './faults.ts';
@@ -53,13 +52,12 @@ function describeDifference([first, second]: readonly [string, string]): string[
 
 function listFaults(original: RunRecord, faults: readonly DescribedFault[], shrunk: Shrunk | null): string[] {
   const lines = faults.slice(-FAULTS_SHOWN_MAX).map(({ text }) => `  ${text}`);
-  if (faults.length > lines.length) lines.unshift(`  … ${counted(faults.length - lines.length, 'earlier fault')}`);
+  if (faults.length > lines.length) lines.unshift(`  … ${faults.length - lines.length} earlier`);
   if (shrunk === null) return faults.length === 0 ? [] : ['faults:', ...lines];
-  const planned = counted(original.faults.length, 'fault');
-  if (faults.length === 0) return [`no fault is needed: the run also fails without its ${planned}`];
-  const result = `${faults.length} of ${planned}, after ${counted(shrunk.runs, 'run')}`;
+  if (faults.length === 0) return ['no fault is needed: the run also fails without its scheduled faults'];
+  const result = `${faults.length} of ${original.faults.length}`;
   if (shrunk.isComplete) return [`faults that matter (${result}):`, ...lines];
-  return [`faults (${result}; shrinking reached its limit, so some may not matter):`, ...lines];
+  return [`faults (${result}; shrinking reached its limit at run ${shrunk.runs}, so some may not matter):`, ...lines];
 }
 
 function describeOwnError(original: RunRecord, { failure }: RunRecord): string[] {
