@@ -36,7 +36,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'runtimes/host': { ...ON_NODE, packages: ['lmdb'], folders: ['kernel'] },
   'runtimes/sim': { ...PURE, folders: ['kernel'] },
   'runtimes/check': { ...PURE, folders: ['kernel'] },
-  'runtimes/programs': { ...ON_NODE, folders: ['kernel'] },
+  'runtimes/programs': { ...ON_NODE, packages: ['acorn', 'cjs-module-lexer'], folders: ['kernel'] },
   rpc: { ...ON_NODE, packages: PROTOBUF, folders: ['kernel', 'protocols', 'runtimes/host', 'store/migrations'] },
   'store/api': { ...PURE, folders: ['kernel'] },
   'store/machine': { ...PURE, folders: ['kernel', 'replication', 'store/api'] },

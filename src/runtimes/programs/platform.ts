@@ -1,6 +1,6 @@
 /** Replaces the parts of Node that depend on the real world, for as long as any simulation runs in this process. */
 import { syncBuiltinESMExports } from 'node:module';
-import { replaceGlobals } from './modules/globals.ts';
+import { replaceModules } from './modules/loader.ts';
 import { replaceNetwork } from './network/replace.ts';
 import { replaceProcess } from './process.ts';
 import { replaceRandomness } from './randomness.ts';
@@ -16,7 +16,7 @@ const PARTS: readonly ((replacements: Replacements) => void)[] = [
   replaceNetwork,
   replaceProcess,
   replaceUnsupported,
-  replaceGlobals,
+  replaceModules,
 ];
 
 const replacements = new Replacements();

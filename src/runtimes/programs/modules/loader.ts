@@ -1,4 +1,38 @@
+/**
+ * Loads a program from its entry file, with fresh state in all of its modules.
+ *
+ * Node never unloads an ES module, so its loader cannot do that in bounded memory. Each program has a `Registry` instead,
+ * which instantiates functions that are compiled once per process. Built-in modules and Coterie's own are shared.
+ */
+import Module from 'node:module';
+import type { EventLoop } from '../event-loop.ts';
 import type { Program } from '../program.ts';
+import type { Replacements } from '../replacements.ts';
+import { hasCode } from './errors.ts';
+import { ModuleFiles } from './files.ts';
+import { Registry } from './registry.ts';
+
+const filesBySimulation = new WeakMap<EventLoop, ModuleFiles>();
+const registries = new WeakMap<Program, Registry>();
 
 /** Evaluates an entry file with fresh module state. Call it as the program. Resolves after any top-level `await`. */
-export async function loadEntry(_program: Program, _path: string): Promise<void> {}
+export async function loadEntry(program: Program, path: string): Promise<void> {
+  const files = filesBySimulation.get(program.loop) ?? new ModuleFiles();
+  filesBySimulation.set(program.loop, files);
+  const registry = new Registry(program, files);
+  registries.set(program, registry);
+  try {
+    await registry.runMain(path);
+  } catch (error) {
+    if (!hasCode(error, 'ERR_DLOPEN_DISABLED')) throw error;
+    program.refuse(`the native addon ${Reflect.get(error, 'path')}`, 'use a package that is written in JavaScript');
+  }
+}
+
+/** Leads `process.getBuiltinModule` to the program's registry, as `require` and `import` are. */
+export function replaceModules(replacements: Replacements): void {
+  replacements.method(process, 'getBuiltinModule', ({ program, args: [id], real }) => {
+    const registry = registries.get(program);
+    return registry !== undefined && typeof id === 'string' && Module.isBuiltin(id) ? registry.builtIn(id) : real();
+  });
+}

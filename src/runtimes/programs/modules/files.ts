@@ -1,0 +1,49 @@
+/** The files of one simulation. Its programs share them, and a change on disk reaches only later simulations. */
+import { existsSync } from 'node:fs';
+import { isAbsolute } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { outsidePrograms } from '../program.ts';
+import { type Compiled, compileFile } from './compile.ts';
+import { type Requirer, resolveImport, resolveRequire } from './resolve.ts';
+
+/** By importer and specifier. Resolving costs more than running a compiled module, so all simulations share these. */
+const resolutions = new Map<string, Map<string, string>>();
+
+export class ModuleFiles {
+  readonly #compiled = new Map<string, Compiled>();
+  /** The resolved paths and URLs that still exist. */
+  readonly #found = new Set<string>();
+
+  compile(path: string): Compiled {
+    const compiled = this.#compiled.get(path) ?? compileFile(path);
+    this.#compiled.set(path, compiled);
+    return compiled;
+  }
+
+  resolveRequire(request: string, parent: Requirer): string {
+    return this.#resolve(request, `${parent.filename}`, () => resolveRequire(request, parent));
+  }
+
+  resolveImport(specifier: string, parentUrl: string): string {
+    // A query is often unique, to bypass the cache of modules.
+    if (specifier.includes('?') || parentUrl.includes('?')) return resolveImport(specifier, parentUrl);
+    return this.#resolve(specifier, parentUrl, () => resolveImport(specifier, parentUrl));
+  }
+
+  #resolve(specifier: string, parent: string, resolve: () => string): string {
+    const known = resolutions.get(parent) ?? new Map<string, string>();
+    const cached = known.get(specifier);
+    if (cached !== undefined && this.#exists(cached)) return cached;
+    const resolved = resolve();
+    resolutions.set(parent, known.set(specifier, resolved));
+    return resolved;
+  }
+
+  #exists(resolved: string): boolean {
+    if (this.#found.has(resolved)) return true;
+    const path = resolved.startsWith('file:') ? fileURLToPath(resolved) : resolved;
+    if (isAbsolute(path) && !outsidePrograms(() => existsSync(path))) return false;
+    this.#found.add(resolved);
+    return true;
+  }
+}

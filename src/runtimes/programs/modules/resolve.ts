@@ -1,0 +1,66 @@
+/** Finds modules with Node's own resolvers, so that export maps, conditions and symbolic links work as they do in Node. */
+import Module from 'node:module';
+import { join, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { outsidePrograms } from '../program.ts';
+
+/** What the CommonJS resolver reads from the requiring module. */
+export interface Requirer {
+  readonly id: string;
+  readonly filename: string | null;
+  readonly paths: readonly string[];
+}
+
+/** The undocumented functions of `node:module`, which tools have long relied on. */
+interface ModuleInternals {
+  _resolveFilename(request: string, parent: Requirer | null, isMain?: boolean, options?: unknown): string;
+  _nodeModulePaths(folder: string): string[];
+}
+
+const internals = Module as typeof Module & ModuleInternals;
+/** Coterie's `src/` or `dist/`. */
+const OWN_FOLDER = join(fileURLToPath(import.meta.url), '../../../..') + sep;
+
+/** Whether a file is one of Coterie's modules, which programs share with the test. */
+export function isShared(path: string): boolean {
+  return path.startsWith(OWN_FOLDER) && !path.includes('fixture', OWN_FOLDER.length);
+}
+
+export function lookupPaths(folder: string): string[] {
+  return internals._nodeModulePaths(folder);
+}
+
+export function resolveRequire(request: string, parent: Requirer | null, isMain?: boolean, options?: unknown): string {
+  return outsidePrograms(() => internals._resolveFilename(request, parent, isMain, options));
+}
+
+/**
+ * Returns a URL. `import.meta.resolve` accepts a parent only with a flag, so a hook that exists for one call supplies
+ * the parent.
+ */
+export function resolveImport(specifier: string, parentURL: string): string {
+  return outsidePrograms(() => {
+    let outcome: { url: string } | { error: unknown } = { error: new Error(`cannot resolve "${specifier}"`) };
+    const hooks = Module.registerHooks({
+      resolve(url, context, nextResolve) {
+        try {
+          outcome = nextResolve(specifier, { ...context, parentURL });
+        } catch (error) {
+          outcome = { error };
+        }
+        return { url, shortCircuit: true };
+      },
+    });
+    try {
+      import.meta.resolve('file:///');
+    } finally {
+      hooks.deregister();
+    }
+    return unwrap(outcome);
+  });
+}
+
+function unwrap(outcome: { url: string } | { error: unknown }): string {
+  if ('error' in outcome) throw outcome.error;
+  return outcome.url;
+}
