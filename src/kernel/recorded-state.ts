@@ -12,6 +12,9 @@ import type { StateUpdate, Trace } from './trace.ts';
 type Path = StateUpdate[0];
 type Fields = Readonly<Record<string, unknown>>;
 
+/** The timer of a step whose cause was not recorded, as when a simulated Node program sends a request. */
+export const UNKNOWN_CAUSE = '';
+
 /** Stands in for a process during a replay. It has no code, and takes its fields from the trace. */
 export class RecordedProcess extends Process<Message> {
   override onMessage(): void {}

@@ -1,7 +1,8 @@
 import { type NodeId, nodeOf } from '../kernel/address.ts';
 import { print } from '../kernel/data/print.ts';
 import type { Message, Timer } from '../kernel/process.ts';
-import type { TraceStep } from '../kernel/trace.ts';
+import { UNKNOWN_CAUSE } from '../kernel/recorded-state.ts';
+import type { ProcessStep, TraceStep } from '../kernel/trace.ts';
 import type { Run } from './run.ts';
 import { StepKind } from './timeline.ts';
 
@@ -130,7 +131,7 @@ export function briefOf(step: TraceStep): Brief {
       case 'message':
         return { node, what: event.message.type, from: nodeOf(event.from), contents: contentsOf(event.message) };
       case 'timer':
-        return { ...brief, node, what: nameOfTimer(event.timer) };
+        return { ...brief, node, what: event.timer === UNKNOWN_CAUSE ? describeSends(step) : nameOfTimer(event.timer) };
       default:
         return { ...brief, node, what: event.type === 'start' ? 'starts' : 'recovers a record' };
     }
@@ -154,6 +155,11 @@ const NODE_STEPS = {
   beginFlush: 'starts a flush',
   completeFlush: 'completes a flush',
 } as const;
+
+function describeSends({ effects }: ProcessStep): string {
+  const sends = effects.flatMap((effect) => (effect.type === 'send' ? [`${effect.message.type} to ${effect.to}`] : []));
+  return `sends ${sends.join(', ')}`;
+}
 
 function nameOfTimer(timer: Timer): string {
   return typeof timer === 'string' ? timer : timer.type;

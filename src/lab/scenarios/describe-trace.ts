@@ -4,6 +4,7 @@ import { print } from '../../kernel/data/print.ts';
 import { describeChoice, describeChoices } from '../../kernel/describe-choice.ts';
 import { printable } from '../../kernel/printable.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
+import { UNKNOWN_CAUSE } from '../../kernel/recorded-state.ts';
 import { type Repeated, type Replay, type ReplayResult, replayTrace } from '../../kernel/replay.ts';
 import { describeFrame, framesOf, type StackFrame } from '../../kernel/thrown.ts';
 import type { ProcessStep, Trace, TraceStep } from '../../kernel/trace.ts';
@@ -147,6 +148,7 @@ function describeEvent({ process, event, choices }: ProcessStep, values?: readon
     case 'message':
       return `${process} receives ${print(event.message)} from ${event.from}${chosen}`;
     case 'timer':
+      if (event.timer === UNKNOWN_CAUSE) return `${process} runs`;
       return `${describeTimer(event.timer)} fires at ${process}${chosen}`;
     default:
       return event satisfies never;

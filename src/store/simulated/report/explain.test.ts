@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { formatTrace, parseTrace } from '../../../kernel/trace.ts';
 import { RecordedStatesRun } from '../../../studio/recorded-states-run.ts';
+import { briefOf } from '../../../studio/step-rows.ts';
 import { MessageEnd } from '../../../studio/timeline.ts';
 import type { PlannedFault, RunRecord } from '../run-record.ts';
 import { type ExplainOptions, explainFailure } from './explain.ts';
@@ -104,6 +105,11 @@ test('the studio shows the trace with its requests, lost messages and failure', 
       ['200 OK', MessageEnd.lost],
     ],
   );
+  const briefs = run.branch.trace.steps.map(briefOf).map(({ what, contents }) => `${what} ${contents}`.trim());
+  assert.deepEqual(briefs.slice(2, 4), [
+    'sends POST /charges to bank',
+    'POST /charges body: {order: 7}, headers: {"content-length": "11"}',
+  ]);
   assert.match(run.moment(count).properties[0]?.reason ?? '', /charged twice/);
 });
 

@@ -1,5 +1,14 @@
 /** Finds the HTTP/1 messages (RFC 9112) and WebSocket frames (RFC 6455) in one direction of a TCP connection. */
-import { asDetail, asLabel, type Content, contentOfBytes, previewBytes, shorten, type Transfer } from './transfer.ts';
+import {
+  asDetail,
+  asLabel,
+  type Content,
+  contentOfBytes,
+  dataOf,
+  previewBytes,
+  shorten,
+  type Transfer,
+} from './transfer.ts';
 
 /** A message in the bytes from `start` up to `end` of a stream. */
 export interface StreamMessage extends Content {
@@ -99,6 +108,7 @@ function readHead(bytes: Buffer, start: number): Head | null {
     const colon = field.indexOf(':');
     const name = field.slice(0, colon).toLowerCase();
     const value = field.slice(colon + 1).trim();
+    if (name === '__proto__') continue; // a trace cannot hold this field
     headers.set(name, headers.has(name) ? `${headers.get(name)}, ${value}` : value);
   }
   return { line, headers, end: end + 4 };
@@ -139,7 +149,7 @@ function describe(bytes: Buffer, head: Head, body: Body, title: string, lead: st
     label,
     text: [lead, previewBytes(data), body.isComplete ? '' : '(incomplete)'].filter(Boolean).join(' '),
     details: {
-      ...(data.length > 0 && contentOfBytes('', data).details),
+      ...(data.length > 0 && { body: dataOf(data) }),
       ...(!body.isComplete && { incomplete: true }),
       ...(label !== title && { line: asDetail(head.line) }),
       headers,

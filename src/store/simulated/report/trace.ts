@@ -9,6 +9,7 @@ import { dirname, join } from 'node:path';
 import { address, type NodeId } from '../../../kernel/address.ts';
 import { printable } from '../../../kernel/printable.ts';
 import type { Effect, Event, Message } from '../../../kernel/process.ts';
+import { UNKNOWN_CAUSE } from '../../../kernel/recorded-state.ts';
 import { formatLine, formatTrace, type StateUpdate, type Trace, type TraceStep } from '../../../kernel/trace.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import type { DirectedLink } from '../../../runtimes/sim/faults.ts';
@@ -55,7 +56,8 @@ export function traceOf(run: RunRecord): Trace {
       origin: 'sim',
       subject: 'simulation',
       seed,
-      ...(failure !== null && { reason: asDetail(failure.summary) }),
+      // The studio takes the text before the first colon for the name of the violated property.
+      ...(failure !== null && { reason: `correctness: ${asDetail(failure.summary)}` }),
       hasStates: true,
     },
     steps: bounded(new StepWriter(run).write()),
@@ -114,7 +116,10 @@ class StepWriter {
       }
     }
     this.#healUntil(this.#endMs);
-    const text = failure === null ? 'the run passes' : `the run fails: ${printable(asDetail(failure.summary))}`;
+    const text =
+      failure === null
+        ? 'the run passes'
+        : `the run fails: ${printable(asDetail(failure.summary).replace(/\n.*/s, ''))}`;
     this.#steps.push({ at: this.#endMs, type: 'note', text });
     return this.#steps;
   }
@@ -137,7 +142,8 @@ class StepWriter {
     const { from, to, receivedIn } = transfer;
     const message = messageOf(transfer);
     const latest = this.#latest.get(from);
-    const effects = latest?.at === at ? latest.effects : this.#addStep(at, from, { type: 'timer', timer: 'sends' });
+    const effects =
+      latest?.at === at ? latest.effects : this.#addStep(at, from, { type: 'timer', timer: UNKNOWN_CAUSE });
     effects.push({ type: 'send', to: address(to), message, early: false });
     if (receivedIn === null && this.#endMs - at > IN_FLIGHT_MS_MAX) {
       this.#steps.push({ at, type: 'lost', from: address(from), to: address(to), message, reason: 'it never arrives' });

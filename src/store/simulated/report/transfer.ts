@@ -30,6 +30,8 @@ const LABEL_LENGTH_MAX = 40;
 const TEXT_LENGTH_MAX = 70;
 const DETAIL_LENGTH_MAX = 2_000;
 const HEX_BYTES_MAX = 16;
+/** Keeps parsed JSON within the depth that a trace allows. */
+const JSON_CONTAINERS_MAX = 32;
 
 export function shorten(text: string, lengthMax: number): string {
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).toWellFormed()}…`;
@@ -55,5 +57,17 @@ export function previewBytes(bytes: Uint8Array, lengthMax: number = TEXT_LENGTH_
 /** Describes bytes that have no known structure. */
 export function contentOfBytes(kind: string, bytes: Uint8Array): Content {
   const text = `${kind} ${previewBytes(bytes)}`;
-  return { label: asLabel(text), text, details: { data: previewBytes(bytes, DETAIL_LENGTH_MAX) } };
+  return { label: asLabel(text), text, details: { data: dataOf(bytes) } };
+}
+
+/** Returns bytes for a trace. Small JSON is parsed if that loses nothing, so that it is shown without escaped quotes. */
+export function dataOf(bytes: Uint8Array): unknown {
+  const text = previewBytes(bytes, DETAIL_LENGTH_MAX);
+  if (!/^[[{]/.test(text) || text.split(/[[{]/).length > JSON_CONTAINERS_MAX || text.includes('__proto__')) return text;
+  try {
+    const value: unknown = JSON.parse(text);
+    return JSON.stringify(value) === text ? value : text;
+  } catch {
+    return text;
+  }
 }
