@@ -1,4 +1,6 @@
+import { AsyncResource } from 'node:async_hooks';
 import { setImmediate } from 'node:timers';
+import { outsidePrograms } from './program.ts';
 import { RealIoDetector } from './real-io.ts';
 
 const realSetImmediate = setImmediate;
@@ -7,13 +9,25 @@ const realSetImmediate = setImmediate;
  * The event loop that the programs of one simulation share. Each turn runs one callback, and then all of the promise
  * continuations and `process.nextTick` callbacks that follow from it. Their order depends only on the code, so real
  * time and other simulations in the same process cannot affect a run.
+ *
+ * A turn is a real immediate. Node runs those in the order of their creation, so turns and the immediates of programs
+ * (also those that Node's internals start for them) form one queue. Virtual time advances only when it is empty.
  */
 export class EventLoop implements Disposable {
   readonly realIo: RealIoDetector = new RealIoDetector();
   /** The first thing that a program did which cannot be simulated. Its stack shows where. */
   failure: Error | null = null;
-  readonly #turns: (() => void)[] = [];
+  /** Number of callbacks in the chain that has led to the current turn, or 0 if it belongs to none: see `ChainStep`. */
+  chainLength = 0;
   readonly #wake: () => void;
+  /** The current call of `run`, or null if there is none. */
+  #run: { readonly context: AsyncResource; readonly reject: (error: unknown) => void } | null = null;
+  /** Turns that wait for a call of `run`. */
+  readonly #heldTurns: (() => void)[] = [];
+  /** See `whenIdle`. */
+  readonly #idleTasks: (() => Promise<void> | void)[] = [];
+  /** Whether an immediate is queued behind the next check for idleness. */
+  #isBusy = false;
 
   /** @param wake  called when a turn is queued, which must run before virtual time advances */
   constructor(wake: () => void) {
@@ -21,7 +35,21 @@ export class EventLoop implements Disposable {
   }
 
   enqueue(turn: () => void): void {
-    this.#turns.push(turn);
+    this.#schedule(turn);
+    this.#wake();
+  }
+
+  /** Keeps virtual time from advancing until a real immediate, which a program has just started, has run. */
+  awaitImmediate(): void {
+    this.#isBusy = true;
+  }
+
+  /**
+   * Runs a task once no turn is left, after the tasks given earlier. Nothing else happens until its promise resolves,
+   * so it may wait for real work of any duration without affecting the run.
+   */
+  whenIdle(task: () => Promise<void> | void): void {
+    this.#idleTasks.push(task);
     this.#wake();
   }
 
@@ -29,32 +57,58 @@ export class EventLoop implements Disposable {
     this.failure ??= error;
   }
 
-  /**
-   * Runs the queued turns, and calls `onIdle` whenever none is left, until that returns false or a failure is reported.
-   * Each turn starts from the real event loop, so that `process.nextTick` precedes promises as it does in Node.
-   */
+  /** Runs the queued turns, and calls `onIdle` whenever none is left, until that returns false or a failure is reported. */
   run(onIdle: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
-      const step = (): void => {
+      const context = outsidePrograms(() => new AsyncResource('EventLoop'));
+      const scheduleCheck = (): void => {
+        this.#isBusy = false;
+        context.runInAsyncScope(realSetImmediate, null, check);
+      };
+      const stop = (): void => {
+        this.#run = null;
+        resolve();
+      };
+      const fail = (error: unknown): void => {
+        this.#run = null;
+        reject(error);
+      };
+      const check = (): void => {
+        this.failure ??= this.realIo.firstCallback;
+        if (this.failure !== null || this.#run === null) return stop();
+        if (this.#isBusy) return scheduleCheck();
+        this.chainLength = 0;
         try {
-          if (this.#step(onIdle)) realSetImmediate(step);
-          else resolve();
+          const task = this.#idleTasks.shift();
+          if (task !== undefined) Promise.resolve(task()).then(scheduleCheck, fail);
+          else if (onIdle()) scheduleCheck();
+          else stop();
         } catch (error) {
-          reject(error);
+          fail(error);
         }
       };
-      realSetImmediate(step);
+      this.#run = { context, reject: fail };
+      for (const turn of this.#heldTurns.splice(0)) this.#schedule(turn);
+      scheduleCheck();
     });
   }
 
-  #step(onIdle: () => boolean): boolean {
-    this.failure ??= this.realIo.firstCallback;
-    if (this.failure !== null) return false;
-    const turn = this.#turns.shift();
-    if (turn === undefined) return onIdle();
-    turn();
-    return true;
+  #schedule(turn: () => void): void {
+    if (this.#run === null) return void this.#heldTurns.push(turn);
+    this.#isBusy = true;
+    this.#run.context.runInAsyncScope(realSetImmediate, null, this.#take, turn);
   }
+
+  readonly #take = (turn: () => void): void => {
+    if (this.#run === null) return void this.#heldTurns.push(turn);
+    if (this.failure !== null) return;
+    this.chainLength = 0;
+    try {
+      turn();
+    } catch (error) {
+      this.#run.reject(error);
+    }
+  };
 
   [Symbol.dispose](): void {
     this.realIo[Symbol.dispose]();

@@ -1,0 +1,50 @@
+import { AsyncResource } from 'node:async_hooks';
+import type { Program } from './program.ts';
+
+/** A chain of this many steps takes no virtual time. */
+const FREE_STEPS = 10_000;
+/** A longer chain waits for a millisecond after every so many further steps. */
+const STEPS_PER_MS = 20;
+
+/**
+ * A callback that normally takes no virtual time: an immediate, or the completion of work on the thread pool. If each
+ * such callback starts another, time would stand still for ever, so a long chain of them is slowed down.
+ */
+export class ChainStep {
+  readonly #program: Program;
+  readonly #position: number;
+  #isCancelled = false;
+
+  /** Create it when the program starts the operation. */
+  constructor(program: Program) {
+    this.#program = program;
+    this.#position = program.loop.chainLength + 1;
+  }
+
+  /** Whether `take` waits for virtual time. */
+  get isDelayed(): boolean {
+    return this.#position > FREE_STEPS && this.#position % STEPS_PER_MS === 0;
+  }
+
+  /** Calls back as the program, in the current async context. */
+  take(callback: () => void): void {
+    const program = this.#program;
+    const call = (): void => {
+      program.loop.chainLength = this.#position;
+      if (!this.#isCancelled) program.call(callback);
+    };
+    if (!this.isDelayed || !program.isAlive) return call();
+    const context = new AsyncResource('ChainStep');
+    const release = program.keepAlive();
+    program.host.setTimer(1, () =>
+      program.enqueue(() => {
+        release();
+        context.runInAsyncScope(call);
+      }),
+    );
+  }
+
+  cancel(): void {
+    this.#isCancelled = true;
+  }
+}

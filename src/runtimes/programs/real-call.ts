@@ -1,0 +1,17 @@
+import { captureStack, refusal, warnOnce } from './call-site.ts';
+import type { Program } from './program.ts';
+import { doReally, isInRealCall } from './real-io.ts';
+
+/**
+ * Handles a call that depends on the real world. A program that starts from a file is refused. One that starts from a
+ * function gets a warning, and the call happens; the run fails only if it calls back.
+ * @param advice  what to do instead
+ * @param isQuiet  whether to omit the warning
+ */
+export function refuseOrWarn<R>(program: Program, name: string, advice: string, call: () => R, isQuiet = false): R {
+  if (isInRealCall()) return call();
+  if (program.file !== null || !program.isAlive) return program.refuse(name, advice);
+  const captured = captureStack();
+  if (!isQuiet) warnOnce(program, name, `it really happens, so the run may not repeat; ${advice}`, captured);
+  return doReally(() => refusal(program.host.name, name, advice, captured), call);
+}
