@@ -1,7 +1,6 @@
 /** Finds the line of a program that has called into Node, for errors and warnings. */
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { outsidePrograms, type Program } from './program.ts';
 
 const STACK_FRAMES_MAX = 60;
 const SIMULATOR_DIRECTORY = dirname(fileURLToPath(import.meta.url));
@@ -45,17 +44,6 @@ export function errorAt(captured: Error, message: string): Error {
 export function refusal(machine: string, name: string, advice: string, captured: Error = captureStack()): Error {
   const call = `"${machine}" called it${describeCallSite(captured)}`;
   return errorAt(captured, `${name} cannot be simulated, and ${call}: ${advice}`);
-}
-
-const warnedOf = new Set<string>();
-
-/** Emits a process warning, once for each call site in the life of the process. */
-export function warnOnce(program: Program, name: string, consequence: string, captured: Error = captureStack()): void {
-  const site = describeCallSite(captured);
-  if (warnedOf.has(name + site)) return;
-  warnedOf.add(name + site);
-  const message = `${name} cannot be simulated, and "${program.host.name}" called it${site}: ${consequence}`;
-  outsidePrograms(() => process.emitWarning(message, 'Coterie'));
 }
 
 function framesOf(error: Error): string[] {

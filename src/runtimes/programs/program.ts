@@ -6,6 +6,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Random } from '../../kernel/random.ts';
+import { refusal } from './call-site.ts';
 import type { EventLoop } from './event-loop.ts';
 import type { NetworkStack } from './network/stack.ts';
 
@@ -169,7 +170,7 @@ export class Program {
    * @param advice  what to do instead
    */
   refuse(name: string, advice: string): never {
-    const error = new Error(`${name} cannot be simulated, and "${this.host.name}" called it: ${advice}`);
+    const error = refusal(this.host.name, name, advice);
     if (this.isAlive) this.loop.fail(error);
     throw error;
   }

@@ -1,5 +1,5 @@
-import { captureStack, refusal, warnOnce } from './call-site.ts';
-import type { Program } from './program.ts';
+import { captureStack, describeCallSite, refusal } from './call-site.ts';
+import { outsidePrograms, type Program } from './program.ts';
 import { doReally, isInRealCall } from './real-io.ts';
 
 /**
@@ -15,3 +15,15 @@ export function refuseOrWarn<R>(program: Program, name: string, advice: string, 
   if (!isQuiet) warnOnce(program, name, `it really happens, so the run may not repeat; ${advice}`, captured);
   return doReally(() => refusal(program.host.name, name, advice, captured), call);
 }
+
+const warnedOf = new Set<string>();
+
+/** Emits a process warning, once for each call site in the life of the process. */
+export function warnOnce(program: Program, name: string, consequence: string, captured: Error = captureStack()): void {
+  const site = describeCallSite(captured);
+  if (warnedOf.has(name + site)) return;
+  warnedOf.add(name + site);
+  const message = `${name} cannot be simulated, and "${program.host.name}" called it${site}: ${consequence}`;
+  outsidePrograms(() => process.emitWarning(message, 'Coterie'));
+}
+
