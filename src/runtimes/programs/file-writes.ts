@@ -76,7 +76,7 @@ export function replaceFileWrites(replacements: Replacements): void {
 
   /** Finishes a native call without making it, in the form in which it was made. */
   function succeed({ program, args }: Call, result?: number): unknown {
-    if (args.includes(binding.kUsePromises)) return completed(program, Promise.resolve(result));
+    if (args.includes(binding['kUsePromises'])) return completed(program, Promise.resolve(result));
     const request = args.find(isFileRequest);
     if (request === undefined) return result;
     program.loop.realIo.allow(request.getAsyncId());
@@ -96,7 +96,8 @@ function read(call: Call, label: string): unknown {
 }
 
 function open(call: Call, label: string, flags: unknown): unknown {
-  const writes = typeof flags === 'number' ? (flags & WRITING_FLAGS) !== 0 : typeof flags === 'string' && /[wa+]/.test(flags);
+  const writes =
+    typeof flags === 'number' ? (flags & WRITING_FLAGS) !== 0 : typeof flags === 'string' && /[wa+]/.test(flags);
   return writes && !isSink(call.args[0]) ? write(call, `${label} for writing`) : read(call, label);
 }
 
@@ -127,4 +128,3 @@ function pathOf(source: unknown): string {
   if (source instanceof URL) return source.pathname;
   return typeof source === 'string' || Buffer.isBuffer(source) ? source.toString() : '';
 }
-

@@ -1,5 +1,6 @@
 /** Replaces the parts of Node that depend on the real world, for as long as any simulation runs in this process. */
 import { syncBuiltinESMExports } from 'node:module';
+import { withoutFakeTimers } from './fake-timers.ts';
 import { replaceModules } from './modules/loader.ts';
 import { replaceNetwork } from './network/replace.ts';
 import { replaceProcess } from './process.ts';
@@ -26,7 +27,7 @@ let userCount = 0;
 export function replacePlatform(): Disposable {
   if (userCount === 0) {
     for (const replace of PARTS) replace(replacements);
-    syncBuiltinESMExports();
+    withoutFakeTimers(syncBuiltinESMExports);
   }
   userCount += 1;
   return {
@@ -34,7 +35,7 @@ export function replacePlatform(): Disposable {
       userCount -= 1;
       if (userCount > 0) return;
       replacements.restore();
-      syncBuiltinESMExports();
+      withoutFakeTimers(syncBuiltinESMExports);
     },
   };
 }

@@ -14,7 +14,10 @@ async function draw(): Promise<unknown[]> {
     ...[crypto.randomBytes(9), await promisify(crypto.randomBytes)(9), crypto.pseudoRandomBytes(9)],
     ...[crypto.randomFillSync(new Uint32Array(4)), await promisify(crypto.randomFill)(Buffer.alloc(9))],
     ...[crypto.getRandomValues(new Uint8Array(9)), globalThis.crypto.getRandomValues(new BigInt64Array(2))],
-    ...[crypto.generateKeySync('aes', { length: 128 }).export(), Buffer.from(await crypto.subtle.exportKey('raw', key))],
+    ...[
+      crypto.generateKeySync('aes', { length: 128 }).export(),
+      Buffer.from(await crypto.subtle.exportKey('raw', key)),
+    ],
   ];
 }
 

@@ -7,9 +7,9 @@ import crypto, { type KeyObject, type webcrypto } from 'node:crypto';
 import { types } from 'node:util';
 import type { Random } from '../../kernel/random.ts';
 import { bytesOf } from './bytes-of.ts';
-import { warnOnce } from './real-call.ts';
 import { complete } from './completion.ts';
 import { currentProgram, outsidePrograms, type Program } from './program.ts';
+import { warnOnce } from './real-call.ts';
 import type { ReplacedCall, Replacements } from './replacements.ts';
 import { replaceResourceUsage } from './resource-usage.ts';
 

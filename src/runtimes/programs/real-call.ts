@@ -26,4 +26,3 @@ export function warnOnce(program: Program, name: string, consequence: string, ca
   const message = `${name} cannot be simulated, and "${program.host.name}" called it${site}: ${consequence}`;
   outsidePrograms(() => process.emitWarning(message, 'Coterie'));
 }
-

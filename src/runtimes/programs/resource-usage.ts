@@ -60,7 +60,12 @@ function punctualHistogram(resolutionMs: number): object {
     histogram.record(resolutionMs * 1e6);
   };
   reset();
-  return Object.assign(histogram, { reset, enable: switchTo(true), disable: switchTo(false), [Symbol.dispose]: switchTo(false) });
+  return Object.assign(histogram, {
+    reset,
+    enable: switchTo(true),
+    disable: switchTo(false),
+    [Symbol.dispose]: switchTo(false),
+  });
 }
 
 function zeroed(measurements: unknown): Record<string, number> {

@@ -36,7 +36,9 @@ const OPERATIONS: Record<string, () => Promise<unknown>> = {
 async function runAll(): Promise<{ results: unknown[]; order: string[]; elapsedMs: number }> {
   const startMs = performance.now();
   const order: string[] = [];
-  const results = await Promise.all(Object.entries(OPERATIONS).map(([name, run]) => run().finally(() => order.push(name))));
+  const results = await Promise.all(
+    Object.entries(OPERATIONS).map(([name, run]) => run().finally(() => order.push(name))),
+  );
   return { results, order, elapsedMs: performance.now() - startMs };
 }
 
@@ -51,7 +53,11 @@ describe('the thread pool in a simulated program', () => {
   it('completes work in the order of its start, however long it takes', async () => {
     const order: number[] = [];
     await simulated(() =>
-      Promise.all([50_000, 1].map((rounds) => promisify(crypto.pbkdf2)('a', 'b', rounds, 8, 'sha256').then(() => order.push(rounds)))),
+      Promise.all(
+        [50_000, 1].map((rounds) =>
+          promisify(crypto.pbkdf2)('a', 'b', rounds, 8, 'sha256').then(() => order.push(rounds)),
+        ),
+      ),
     );
     assert.deepEqual(order, [50_000, 1]);
   });

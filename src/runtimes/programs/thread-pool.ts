@@ -36,7 +36,7 @@ const UNSEEN_REQUESTS: ReadonlySet<string> = new Set(['readFileAfterRead', 'read
 export function replaceThreadPool(replacements: Replacements): void {
   const binding = nodeBinding('fs');
   for (const name of FILE_OPERATIONS) replacements.method(binding, name, fileOperation);
-  replacements.method((binding.FileHandle as ObjectConstructor).prototype, 'close', fileOperation);
+  replacements.method((binding['FileHandle'] as ObjectConstructor).prototype, 'close', fileOperation);
   replacements.method(fs, 'openAsBlob', ({ args: [path, options], real }) => {
     real(); // validates the arguments
     return Promise.resolve(new Blob([fs.readFileSync(path as string)], options as { type?: string } | undefined));

@@ -58,13 +58,14 @@ describe('time in a simulated program', () => {
       (ms) => promisify(setTimeout)(ms),
       (ms) => timers.setTimeout(ms),
       (ms) => scheduler.wait(ms),
-      (ms) => assert.rejects(timers.setTimeout(HOUR_MS, 0, { signal: AbortSignal.timeout(ms) }), { name: 'AbortError' }),
+      (ms) =>
+        assert.rejects(timers.setTimeout(HOUR_MS, 0, { signal: AbortSignal.timeout(ms) }), { name: 'AbortError' }),
       async (ms) => {
         for await (const _ of timers.setInterval(ms)) break;
       },
     ];
     const read = (): number[] => [
-      ...[Date.now(), new Date().getTime(), performance.now(), process.uptime() * 1e3],
+      ...[Date.now(), Number(new Date()), performance.now(), process.uptime() * 1e3],
       ...[Number(process.hrtime.bigint()) / 1e6, process.hrtime()[0] * 1e3],
     ];
     await simulated(async ({ store }) => {
