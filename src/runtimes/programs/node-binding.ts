@@ -4,8 +4,8 @@ import { outsidePrograms } from './program.ts';
  * Returns the native functions behind one of Node's modules. Node looks them up at each call, so replacing them also
  * affects public functions that a library captured before the simulation began.
  */
-export function nodeBinding(name: 'fs' | 'spawn_sync'): Record<string, unknown> {
-  const { binding } = process as unknown as { binding(name: string): Record<string, unknown> };
+export function nodeBinding<T = Record<string, unknown>>(name: string): T {
+  const { binding } = process as unknown as { binding(name: string): T };
   return withoutWarnings(() => binding(name));
 }
 

@@ -3,8 +3,17 @@ interface Ports {
   readonly toPort: number;
 }
 
+export interface TcpHeader extends Ports {
+  /** A random number from the client, which tells this connection from earlier ones between the same ports. */
+  readonly connection: number;
+  /** Offset of the next byte that the sender expects. */
+  readonly acknowledged: number;
+  /** Offset of the first byte that the sender has no room for. */
+  readonly windowEnd: number;
+}
+
 /** A TCP segment with data: what one write sent, or a part of a large write. */
-export interface Segment extends Ports {
+export interface Segment extends TcpHeader {
   readonly type: 'segment';
   /** Offset of the first byte in the stream. A retransmission repeats it. */
   readonly sequence: number;
@@ -12,13 +21,20 @@ export interface Segment extends Ports {
 }
 
 /** A TCP segment without data. */
-export interface ControlSegment extends Ports {
+export interface ControlSegment extends TcpHeader {
   readonly type: 'control';
   readonly flag: 'syn' | 'synAck' | 'ack' | 'fin' | 'rst';
+  /** For `fin` and `rst`, the number of bytes sent before it. A `fin` occupies one offset. */
+  readonly sequence: number;
+  /** For `syn`, the address that the client dialled. */
+  readonly toAddress?: string;
+  /** Marks an `ack` that must be answered: a keep-alive probe or a window probe. */
+  readonly isProbe?: boolean;
 }
 
 export interface Datagram extends Ports {
   readonly type: 'datagram';
+  readonly toAddress: string;
   readonly bytes: Uint8Array;
 }
 
