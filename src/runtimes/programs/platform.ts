@@ -3,6 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { withoutFakeTimers } from './fake-timers.ts';
 import { replaceModules } from './modules/loader.ts';
 import { replaceNetwork } from './network/replace.ts';
+import { replaceOutput } from './output.ts';
 import { replaceProcess } from './process.ts';
 import { replaceRandomness } from './randomness.ts';
 import { Replacements } from './replacements.ts';
@@ -16,6 +17,7 @@ const PARTS: readonly ((replacements: Replacements) => void)[] = [
   replaceRandomness,
   replaceNetwork,
   replaceProcess,
+  replaceOutput,
   replaceUnsupported,
   replaceModules,
 ];
@@ -23,10 +25,13 @@ const PARTS: readonly ((replacements: Replacements) => void)[] = [
 const replacements = new Replacements();
 let userCount = 0;
 
-/** Installs the replacements until the result is disposed. Calls may overlap. */
-export function replacePlatform(): Disposable {
+/**
+ * Installs the replacements until the result is disposed. Calls may overlap.
+ * @param replaceMore  makes further replacements. It must be the same in every call
+ */
+export function replacePlatform(replaceMore: (replacements: Replacements) => void): Disposable {
   if (userCount === 0) {
-    for (const replace of PARTS) replace(replacements);
+    for (const replace of [...PARTS, replaceMore]) replace(replacements);
     withoutFakeTimers(syncBuiltinESMExports);
   }
   userCount += 1;

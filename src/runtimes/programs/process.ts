@@ -1,3 +1,199 @@
+/**
+ * The `process` of a program, and the ways in which a program ends. A program that starts from a file has an object of
+ * its own. One that starts from a function shares the test's, but its exit and its uncaught errors end only the program.
+ */
+import { EventEmitter } from 'node:events';
+import os from 'node:os';
+import realProcess from 'node:process';
+import { Readable } from 'node:stream';
+import { streamsOf } from './output.ts';
+import { currentProgram, outsidePrograms, type Program, type ProgramFile, perProgram } from './program.ts';
 import type { Replacements } from './replacements.ts';
 
-export function replaceProcess(_replacements: Replacements): void {}
+/** A process that a signal ends has this exit code plus the signal's number. */
+const SIGNAL_EXIT_BASE = 128;
+/** Node's exit code if the event loop empties while the entry file waits at a top-level `await`. */
+const UNSETTLED_AWAIT_EXIT = 13;
+const ERROR_EVENTS: readonly unknown[] = ['uncaughtException', 'unhandledRejection'];
+/** Warnings that a process emits only once. In a program's output they would make its first run differ from the others. */
+const ONCE_PER_PROCESS: readonly unknown[] = ['DeprecationWarning', 'ExperimentalWarning', 'unknownOption'];
+
+/** Returns the object that the program knows as `process`. */
+export function processOf(program: Program): NodeJS.Process {
+  return program.file === null ? realProcess : ownProcess(program);
+}
+
+const ownProcess = perProgram((program): NodeJS.Process => {
+  const { path, args, env } = program.file as ProgramFile;
+  const { _events, _eventsCount, send, connected, channel, disconnect, mainModule, ...shared } =
+    Object.getOwnPropertyDescriptors(realProcess as object as Record<string, unknown>);
+  const own = Object.getOwnPropertyDescriptors({
+    ...streamsOf(program),
+    stdin: Object.assign(Readable.from([]), { fd: 0 }),
+    env: createEnvironment(env),
+    argv: [realProcess.execPath, path, ...args],
+    execArgv: [],
+    title: 'node',
+    pid: program.pid,
+    ppid: 0,
+    exitCode: undefined,
+    emit: EventEmitter.prototype.emit,
+    emitWarning: (...given: unknown[]) => emitWarning(program, given),
+  });
+  const created: NodeJS.Process = Object.create(Object.getPrototypeOf(realProcess), { ...shared, ...own });
+  Reflect.apply(EventEmitter, created, []);
+  return created;
+});
+
+/** Like `process.env`, the result converts what is assigned to a string. */
+function createEnvironment(variables: ProgramFile['env']): NodeJS.ProcessEnv {
+  return new Proxy({ ...variables }, { set: (target, name, value) => Reflect.set(target, name, String(value)) });
+}
+
+function emitWarning(program: Program, given: readonly unknown[]): void {
+  const [warning, second, third] = given;
+  const {
+    type = 'Warning',
+    code,
+    detail,
+  } = typeof second === 'string' ? { type: second, code: third } : Object(second);
+  const error: Error & { code?: unknown } =
+    warning instanceof Error ? warning : Object.assign(new Error(String(warning)), { name: type, code, detail });
+  if (ONCE_PER_PROCESS.includes(error.name) || ONCE_PER_PROCESS.includes(error.code))
+    return outsidePrograms(() => realProcess.emitWarning(error));
+  program.print('stderr', `${error.name}: ${error.message}\n`);
+  realProcess.nextTick(() => ownProcess(program).emit('warning', error));
+}
+
+/** The listeners for uncaught errors that a program has added to the test's `process`. */
+const errorListeners = perProgram(() => new EventEmitter());
+
+function eventsOf(program: Program): EventEmitter {
+  return program.file === null ? errorListeners(program) : ownProcess(program);
+}
+
+/** Gives an error that nothing caught to the program's listeners. Without one, or if one throws, the program ends. */
+export function handleUncaught(program: Program, error: unknown, origin = 'uncaughtException'): void {
+  const events = eventsOf(program);
+  try {
+    events.emit('uncaughtExceptionMonitor', error, origin);
+    if (!events.emit('uncaughtException', error, origin)) throw error;
+  } catch (fatal) {
+    exit(program, 1, fatal ?? new Error(`${fatal} was thrown`));
+  }
+}
+
+const exiting = new WeakSet<Program>();
+
+function exit(program: Program, code: number, error?: unknown): void {
+  if (program.file !== null && program.isAlive && !exiting.has(program)) {
+    exiting.add(program);
+    const own = ownProcess(program);
+    own.exitCode = code;
+    program.call(() => own.emit('exit', code));
+    return program.exit(Number(own.exitCode ?? 0), error);
+  }
+  program.exit(code, error);
+}
+
+/** Ends a program from a file that has nothing left to wait for, unless a `beforeExit` listener starts more work. */
+export function exitIfDone(program: Program, isEvaluated: () => boolean): void {
+  const own = ownProcess(program);
+  program.enqueue(() => {
+    own.emit('beforeExit', Number(own.exitCode ?? 0));
+    program.enqueue(() => {
+      if (!program.isKeptAlive) exit(program, Number(own.exitCode ?? (isEvaluated() ? 0 : UNSETTLED_AWAIT_EXIT)));
+    });
+  });
+}
+
+/** Sends a signal. A program that does not listen for it ends. */
+export function sendSignal(program: Program, signal: NodeJS.Signals): void {
+  const number = os.constants.signals[signal];
+  if (number === undefined) throw new TypeError(`unknown signal "${signal}": expected a name such as SIGTERM`);
+  program.enqueue(() => {
+    if (signal === 'SIGKILL' || !eventsOf(program).emit(signal, signal, number))
+      program.exit(SIGNAL_EXIT_BASE + number);
+  });
+}
+
+export function replaceProcess(replacements: Replacements): void {
+  let outside: unknown = globalThis.process;
+  replacements.define(globalThis, 'process', {
+    get() {
+      const program = currentProgram();
+      return program?.file ? ownProcess(program) : outside;
+    },
+    set(value: unknown) {
+      outside = value;
+    },
+  });
+  replacements.method(os, 'hostname', ({ program }) => program.host.name);
+  replaceExits(replacements);
+  replaceErrorEvents(replacements);
+  // An error that reaches Node from these queues would postpone the callbacks behind it.
+  for (const [owner, name] of [
+    [realProcess, 'nextTick'],
+    [globalThis, 'queueMicrotask'],
+  ] as const) {
+    replacements.method<object>(owner, name, ({ program, args: [callback, ...rest], real }) =>
+      typeof callback === 'function' ? real([() => program.call(() => callback(...rest))]) : real(),
+    );
+  }
+}
+
+function replaceExits(replacements: Replacements): void {
+  const exitNow = (program: Program, code: number): never => {
+    exit(program, code);
+    // A function cannot be stopped, only unwound. Whatever catches this error belongs to an ended program.
+    throw new Error(`"${program.host.name}" has exited with code ${code}`);
+  };
+  for (const name of ['exit', 'reallyExit']) {
+    replacements.method(realProcess, name, ({ program, args: [code] }) =>
+      exitNow(program, Number(code ?? (program.file && ownProcess(program).exitCode) ?? 0)),
+    );
+  }
+  replacements.method(realProcess, 'abort', ({ program }) =>
+    exitNow(program, SIGNAL_EXIT_BASE + os.constants.signals.SIGABRT),
+  );
+  replacements.method(realProcess, 'kill', ({ program, args: [pid, signal = 'SIGTERM'], real }) => {
+    const isOwn = pid === processOf(program).pid;
+    if (!isOwn && program.file === null) return real();
+    if (!isOwn) throw Object.assign(new Error('kill ESRCH'), { code: 'ESRCH', syscall: 'kill' });
+    const named = Object.entries(os.constants.signals).find(([, number]) => number === signal)?.[0] ?? signal;
+    if (signal !== 0) sendSignal(program, named as NodeJS.Signals);
+    return true;
+  });
+}
+
+/** Node reports uncaught errors through `process.emit`, in the context of the code that caused them. */
+function replaceErrorEvents(replacements: Replacements): void {
+  replacements.method(realProcess, 'emit', ({ program, args: [event, error, detail], real }) => {
+    switch (event) {
+      case 'unhandledRejection':
+        program.call(() => {
+          if (!eventsOf(program).emit(event, error, detail)) handleUncaught(program, error, event);
+        });
+        return true;
+      case 'uncaughtException':
+        if (program.isAlive) handleUncaught(program, error);
+        return true;
+      case 'uncaughtExceptionMonitor':
+      case 'rejectionHandled':
+        return true;
+      default:
+        return outsidePrograms(real);
+    }
+  });
+  // `once` and `prependOnceListener` call these. A listener on the test's `process` must not outlive its program.
+  for (const name of ['on', 'addListener', 'prependListener'] as const) {
+    replacements.method(realProcess, name, ({ program, self, args, real }) => {
+      const [event, listener] = args as [string, () => void];
+      if (self !== realProcess) return real();
+      if (ERROR_EVENTS.includes(event)) errorListeners(program)[name](event, listener);
+      if (ERROR_EVENTS.includes(event) || !program.isAlive) return self;
+      if (String(event).startsWith('SIG')) program.onEnd(() => realProcess.off(event, listener));
+      return outsidePrograms(real);
+    });
+  }
+}

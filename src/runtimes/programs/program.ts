@@ -44,6 +44,7 @@ export interface ProgramOptions {
   /** Whether output also goes to the real standard output and error. */
   readonly echoes: boolean;
   readonly onOutput: (stream: 'stdout' | 'stderr', text: string) => void;
+  readonly onUncaughtError: (program: Program, error: unknown) => void;
   /** Called when the program ends by itself. `error` is its uncaught error, if it had one. */
   readonly onExit: (code: number, error?: unknown) => void;
 }
@@ -81,8 +82,6 @@ export class Program {
   readonly startedAtMs: number;
   /** False once the program has exited, its machine has crashed or the run is over. Its code must then have no effect. */
   isAlive = true;
-  /** Handles an error that nothing caught. `process.ts` replaces it with one that asks the program's listeners. */
-  onUncaughtError: (error: unknown) => void = (error) => this.exit(1, error);
   readonly #options: ProgramOptions;
   readonly #endListeners = new Set<() => void>();
   #keepAliveCount = 0;
@@ -115,7 +114,7 @@ export class Program {
       try {
         callback();
       } catch (error) {
-        if (this.isAlive) this.onUncaughtError(error);
+        if (this.isAlive) this.#options.onUncaughtError(this, error);
       }
     });
   }

@@ -87,7 +87,7 @@ export function startFault(world: Simulation, fault: Fault): void {
  * Resolves the names in a fault's targets to nodes. This happens only when the fault starts, because a role such as
  * `leader` can move between nodes during the run.
  */
-function named<F extends Fault>({ names }: Simulation, fault: F): F {
+export function named<F extends Fault>({ names }: Simulation, fault: F): F {
   return 'links' in fault
     ? { ...fault, links: names.links(fault.links) }
     : { ...fault, nodes: names.nodes(fault.nodes) };

@@ -22,6 +22,7 @@ import { localClock } from './kv/clock.ts';
 import { InvalidArgumentError } from './kv/errors.ts';
 import { positive } from './kv/operations.ts';
 import { type OptionNames, warnOfUnknownOptions } from './kv/unknown-options.ts';
+import { simulatedConnect } from './simulated-connect.ts';
 import type { Store } from './store.ts';
 
 export interface ConnectOptions extends TlsOptions {
@@ -87,7 +88,14 @@ const FRAME_BYTES_MAX = 2 ** 30;
  */
 export function connect(endpoints: string | readonly string[], options: ConnectOptions = {}): Store {
   warnOfUnknownOptions('connect', options, CONNECT_OPTIONS);
-  return new BackedStore(connectNatively(endpoints, options));
+  const connectInSimulation = simulatedConnect();
+  if (connectInSimulation === undefined) return new BackedStore(connectNatively(endpoints, options));
+  return connectInSimulation({
+    addresses: toEndpoints(endpoints).map(formatEndpoint),
+    discover: options.discover ?? true,
+    timeoutMs: positive(options.timeoutMs ?? CALL_TIMEOUT_MS, 'timeoutMs'),
+    user: parseUser(options),
+  });
 }
 
 /** Creates a backend that uses the native protocol, and falls back to gRPC if the endpoints do not support it. */

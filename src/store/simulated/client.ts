@@ -1,24 +1,31 @@
 import type { NodeId } from '../../kernel/address.ts';
-import { assert } from '../../kernel/assert.ts';
 import { BackedStore } from '../client/backed-store.ts';
 import { CALL_TIMEOUT_MS, NativeBackend } from '../client/backends/native.ts';
 import { RemoteBackend } from '../client/backends/remote.ts';
+import type { ConnectSettings } from '../client/simulated-connect.ts';
 import type { Store } from '../client/store.ts';
 import { SimulatedEndpoint } from './grpc-transport.ts';
 import type { Incarnation } from './incarnation.ts';
 import { clientAddress } from './member.ts';
 import { nativeTransport } from './native-transport.ts';
 
-/** Returns the client that `connect()` returns by default, on the clock and network of a simulated machine. */
-export function connectFrom(incarnation: Incarnation, members: readonly NodeId[]): Store {
+/** The host to which clients connect if there are no members. Their clocks work, and their errors name this host. */
+const NO_STORE = 'no-store-is-simulated';
+
+/** Returns the client that `connect()` returns, on the clock and network of a simulated machine. */
+export function connectFrom(
+  incarnation: Incarnation,
+  members: readonly NodeId[],
+  { addresses, discover, timeoutMs, user }: ConnectSettings = defaultSettings(members),
+): Store {
   const byAddress = new Map(members.map((member) => [clientAddress(member), member]));
-  const addresses = [...byAddress.keys()];
-  const createEndpoint = (at: string): SimulatedEndpoint => {
-    const member = byAddress.get(at);
-    assert(member !== undefined, `${at} must be the address of a simulated member`);
-    return new SimulatedEndpoint(at, member, incarnation);
-  };
-  const grpc = new RemoteBackend(addresses, createEndpoint, CALL_TIMEOUT_MS, incarnation.clock);
+  const createEndpoint = (at: string) => new SimulatedEndpoint(at, byAddress.get(at) ?? null, incarnation);
+  const grpc = new RemoteBackend(addresses, createEndpoint, timeoutMs, incarnation.clock, user);
   const transport = nativeTransport(incarnation, byAddress);
-  return new BackedStore(new NativeBackend({ addresses, discover: true, transport }, grpc, CALL_TIMEOUT_MS));
+  return new BackedStore(new NativeBackend({ addresses, discover, transport }, grpc, timeoutMs));
+}
+
+function defaultSettings(members: readonly NodeId[]): ConnectSettings {
+  const addresses = (members.length > 0 ? members : [NO_STORE]).map(clientAddress);
+  return { addresses, discover: true, timeoutMs: CALL_TIMEOUT_MS, user: null };
 }

@@ -70,7 +70,7 @@ export class Connection<Sent = unknown, Received = unknown> {
 
 /** The open connections of a node during one incarnation, that is, from one boot until the next crash. */
 export class Connections {
-  readonly #open = new Map<string, Pick<Connection, 'receive'>>();
+  readonly #open = new Map<string, Pick<Connection, 'receive' | 'close'>>();
   readonly #listeners = new Map<Protocol, (id: string, peer: NodeId) => void>();
   readonly #nextId: () => string;
   readonly #transmit: (to: NodeId, packet: Packet) => void;
@@ -91,6 +91,10 @@ export class Connections {
     const id = this.#nextId();
     this.#transmit(to, { type: 'open', connection: id, protocol });
     return this.#add(id, to);
+  }
+
+  closeAll(): void {
+    for (const connection of this.#open.values()) connection.close();
   }
 
   receive(from: NodeId, packet: Packet): void {

@@ -91,7 +91,8 @@ const CONNECTION_LOST: CallResponse = {
 /** A client's gRPC connection to one simulated member. It connects on first use, and again after losing the connection. */
 export class SimulatedEndpoint implements Endpoint {
   readonly address: string;
-  readonly #member: NodeId;
+  /** Null if no member has the address. */
+  readonly #member: NodeId | null;
   readonly #incarnation: Incarnation;
   /** The response listener of each open call. */
   readonly #calls = new Map<number, (response: CallResponse) => void>();
@@ -106,7 +107,7 @@ export class SimulatedEndpoint implements Endpoint {
   #isConnected = false;
   #isClosed = false;
 
-  constructor(address: string, member: NodeId, incarnation: Incarnation) {
+  constructor(address: string, member: NodeId | null, incarnation: Incarnation) {
     this.address = address;
     this.#member = member;
     this.#incarnation = incarnation;
@@ -124,7 +125,11 @@ export class SimulatedEndpoint implements Endpoint {
   async connected(waitMs: number): Promise<boolean> {
     if (this.#isConnected) return true;
     if (this.#isClosed) return false;
-    const connection = this.#connection ?? this.#dial();
+    if (this.#member === null) {
+      this.#backoffEndsAtMs = this.#incarnation.clock.now() + RECONNECT_BACKOFF_MS;
+      return false;
+    }
+    const connection = this.#connection ?? this.#dial(this.#member);
     // Close the connection on timeout. Its first packet may have been lost and is never retransmitted, so the next call
     // must dial again.
     const cancelTimeout = this.#incarnation.clock.after(waitMs, () => connection.close());
@@ -196,8 +201,8 @@ export class SimulatedEndpoint implements Endpoint {
     this.#connection?.close();
   }
 
-  #dial(): Connection<ClientFrame, ServerFrame> {
-    const connection = this.#incarnation.connections.dial<ClientFrame, ServerFrame>(this.#member, 'grpc');
+  #dial(member: NodeId): Connection<ClientFrame, ServerFrame> {
+    const connection = this.#incarnation.connections.dial<ClientFrame, ServerFrame>(member, 'grpc');
     const handshake = Promise.withResolvers<boolean>();
     connection.onMessage = (frame) => {
       this.#isConnected = true;

@@ -1,13 +1,19 @@
 import type { NodeId } from '../../kernel/address.ts';
 import { Random } from '../../kernel/random.ts';
+import { NetworkStack } from '../../runtimes/programs/network/stack.ts';
+import type { Program, ProgramHost } from '../../runtimes/programs/program.ts';
 import type { Simulation } from '../../runtimes/sim/simulation.ts';
 import type { Clock } from '../client/kv/clock.ts';
 import type { Environment } from '../server/environment.ts';
 import { Connections } from './connection.ts';
 import { type HostedCode, IO, type IoCommand, type IoEvent } from './machine.ts';
+import type { AnyPacket, Happening } from './run-record.ts';
 
 /** Wall-clock time at the start of every run. */
 const EPOCH_MS = Date.UTC(2026, 0, 1);
+
+/** Name of the fault-free machine on which the test's own code runs. */
+export const OBSERVER = 'observer';
 
 /**
  * The time, timers, randomness and network that asynchronous code (a member or a user's program) gets on a simulated
@@ -20,6 +26,14 @@ export class Incarnation implements HostedCode {
   /** The virtual time, timers and randomness that a member and its services on this node use. */
   readonly environment: Environment;
   readonly connections: Connections;
+  /** The clock, timers and TCP/IP stack that an ordinary Node program on this node uses. */
+  readonly host: ProgramHost;
+  /** The program to which the store clients on this node belong, or null on a member. They stop when it ends. */
+  program: Program | null = null;
+  /** Called for each packet that the node sends or receives. */
+  onPacket: (happening: Extract<Happening, { type: 'send' | 'receive' }>) => void = () => undefined;
+  /** Called when a store client on this node has sent a write. */
+  onStoreWrite: () => void = () => undefined;
   /**
    * Receives messages whose destination on this node is not a process, such as replies for a native client connection.
    * Default: drops them.
@@ -31,8 +45,6 @@ export class Incarnation implements HostedCode {
   readonly #wake: () => void;
   readonly #idPrefix: string;
   readonly #timers = new Map<string, () => void>();
-  /** Ids of the pending timers that were set through `clock`. */
-  readonly #clockTimers = new Set<string>();
   #idCount = 0;
 
   /** @param wake  called when hosted code may have promise continuations to run before virtual time advances */
@@ -43,17 +55,34 @@ export class Incarnation implements HostedCode {
     this.#idPrefix = `${node}/${incarnation}/`;
     const random = new Random(`${simulation.seed}/${node}/${incarnation}`);
     const now = (): number => simulation.clockMs(node);
-    const keepProcess = () => () => {};
+    const keepProcess = (): (() => void) => this.program?.keepAlive() ?? (() => {});
     this.connections = new Connections(
       () => this.#nextId(),
-      (to, packet) => this.#command({ type: 'transmit', to, packet }),
+      (to, packet) => {
+        if (packet.type === 'reset' || this.program?.isAlive !== false) this.#transmit(to, packet);
+      },
     );
+    const machine = {
+      name: node,
+      now,
+      setTimer: (delayMs: number, callback: () => void) => this.#setMachineTimer(delayMs, callback),
+    };
+    this.host = {
+      ...machine,
+      dateMs: () => EPOCH_MS + now(),
+      network: new NetworkStack({
+        ...machine,
+        random: random.fork('network'),
+        machines: () => [OBSERVER, ...simulation.nodes],
+        transmit: (to, packet) => this.#transmit(to, packet),
+      }),
+    };
     this.clock = {
       now,
       date: () => new Date(EPOCH_MS + now()),
       random: () => random.between(0, 1),
       wait: (ms, signal) => this.#wait(ms, signal),
-      after: (ms, call) => this.#setClockTimer(ms, call),
+      after: (ms, call) => this.#setTimer(ms, call),
       keepProcess,
       process: { host: node, pid: incarnation },
     };
@@ -70,14 +99,6 @@ export class Incarnation implements HostedCode {
     };
   }
 
-  /**
-   * Whether code on this node has a timer pending on `clock`, so that advancing virtual time can make it continue.
-   * Every pending store call and open watch has such a timer.
-   */
-  get isWaiting(): boolean {
-    return this.#clockTimers.size > 0;
-  }
-
   onOutput(_process: string, output: unknown): void {
     const event = output as IoEvent;
     this.#wake();
@@ -85,7 +106,7 @@ export class Incarnation implements HostedCode {
       case 'timer':
         return this.#fire(event.id);
       case 'packet':
-        return this.connections.receive(event.from, event.packet);
+        return this.#receive(event.from, event.packet);
       case 'external':
         return this.onExternalMessage(event);
       default:
@@ -98,25 +119,41 @@ export class Incarnation implements HostedCode {
     this.#timers.clear();
   }
 
-  #setTimer(delayMs: number, callback: () => void, id: string = this.#nextId()): () => void {
+  #transmit(to: NodeId, packet: AnyPacket): void {
+    if (this.isCrashed) return;
+    this.#command({ type: 'transmit', to, packet });
+    this.onPacket({ type: 'send', machine: this.#node, to, packet });
+  }
+
+  #receive(from: NodeId, packet: AnyPacket): void {
+    this.onPacket({ type: 'receive', machine: this.#node, from, packet });
+    if (packet.type === 'open' || packet.type === 'data' || packet.type === 'reset')
+      this.#call(() => this.connections.receive(from, packet));
+    else this.host.network.receive(from, packet);
+  }
+
+  /** Calls the code of a member or of a store client. */
+  #call(callback: () => void): void {
+    if (this.program === null) callback();
+    else this.program.call(callback);
+  }
+
+  #setTimer(delayMs: number, callback: () => void): () => void {
+    return this.#setMachineTimer(delayMs, () => this.#call(callback));
+  }
+
+  #setMachineTimer(delayMs: number, callback: () => void): () => void {
+    const id = this.#nextId();
     this.#timers.set(id, callback);
     this.#command({ type: 'setTimer', id, delayMs: Math.max(0, delayMs) });
     return () => {
-      this.#clockTimers.delete(id);
       if (this.#timers.delete(id)) this.#command({ type: 'cancelTimer', id });
     };
-  }
-
-  #setClockTimer(delayMs: number, callback: () => void): () => void {
-    const id = this.#nextId();
-    this.#clockTimers.add(id);
-    return this.#setTimer(delayMs, callback, id);
   }
 
   #fire(id: string): void {
     const callback = this.#timers.get(id);
     this.#timers.delete(id);
-    this.#clockTimers.delete(id);
     callback?.();
   }
 
@@ -132,11 +169,14 @@ export class Incarnation implements HostedCode {
   #wait(ms: number, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);
-      const cancel = this.#setClockTimer(ms, () => {
+      const release = this.clock.keepProcess();
+      const cancel = this.#setTimer(ms, () => {
+        release();
         signal?.removeEventListener('abort', abort);
         resolve();
       });
       const abort = (): void => {
+        release();
         cancel();
         reject(signal?.reason);
       };

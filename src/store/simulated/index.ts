@@ -1,5 +1,6 @@
-/** `coterie/testing`: runs a service against a simulated cluster in virtual time, through the same `Store` as in production. */
+/** `coterie/testing`: runs Node programs and the store on simulated machines, with faults and in virtual time. */
 import '../../../bin/check-node.cjs';
 
 export type { Fault } from '../../runtimes/sim/index.ts';
-export { type SimulatedCluster, type SimulateOptions, SimulationError, simulate } from './simulate.ts';
+export { SimulationError, simulate } from './simulate.ts';
+export type { OutputLine, SimulatedCluster, SimulatedProgram, SimulateOptions, StartOptions } from './types.ts';

@@ -18,7 +18,7 @@ import type { PendingTimer } from '../../kernel/timers.ts';
 import type { NodeClock } from '../../runtimes/sim/clock.ts';
 import type { Engine } from '../../runtimes/sim/engine.ts';
 import { Machine as SimulatedMachine } from '../../runtimes/sim/machine.ts';
-import type { Packet } from './connection.ts';
+import type { AnyPacket } from './run-record.ts';
 
 /** Name of the `IoProcess` on every node that hosts code. */
 export const IO = 'io';
@@ -30,7 +30,7 @@ export const IO = 'io';
 export type IoCommand =
   | { readonly type: 'setTimer'; readonly id: string; readonly delayMs: number }
   | { readonly type: 'cancelTimer'; readonly id: string }
-  | { readonly type: 'transmit'; readonly to: NodeId; readonly packet: Packet };
+  | { readonly type: 'transmit'; readonly to: NodeId; readonly packet: AnyPacket };
 
 /**
  * A message whose destination is not a process. For example, a member gives each native client connection an address of
@@ -46,11 +46,11 @@ interface ExternalMessage {
 /** An output of an `IoProcess` to its hosted code. */
 export type IoEvent =
   | { readonly type: 'timer'; readonly id: string }
-  | { readonly type: 'packet'; readonly from: NodeId; readonly packet: Packet }
+  | { readonly type: 'packet'; readonly from: NodeId; readonly packet: AnyPacket }
   | ExternalMessage;
 
-class IoProcess extends Process<IoCommand | Packet | ExternalMessage, string, never, IoEvent> {
-  override onMessage(from: Address, message: IoCommand | Packet | ExternalMessage): void {
+class IoProcess extends Process<IoCommand | AnyPacket | ExternalMessage, string, never, IoEvent> {
+  override onMessage(from: Address, message: IoCommand | AnyPacket | ExternalMessage): void {
     switch (message.type) {
       case 'setTimer':
         return this.setTimer(message.id, message.delayMs);
@@ -63,6 +63,9 @@ class IoProcess extends Process<IoCommand | Packet | ExternalMessage, string, ne
       case 'open':
       case 'data':
       case 'reset':
+      case 'segment':
+      case 'control':
+      case 'datagram':
         return this.output({ type: 'packet', from: nodeOf(from), packet: message });
       default:
         return message satisfies never;

@@ -8,10 +8,8 @@ import type { Connections } from './connection.ts';
 import type { Incarnation } from './incarnation.ts';
 
 /** @param members  member names by client address */
-export function nativeTransport(
-  { connections, environment }: Incarnation,
-  members: ReadonlyMap<string, NodeId>,
-): NativeTransport {
+export function nativeTransport(incarnation: Incarnation, members: ReadonlyMap<string, NodeId>): NativeTransport {
+  const { connections, environment } = incarnation;
   return {
     randomBytes: environment.randomBytes,
     afterInBackground: environment.setTimer,
@@ -23,7 +21,10 @@ export function nativeTransport(
       connection.onClosed = () => listener.onClosed(false);
       return {
         backlogBytes: 0,
-        send: (message) => connection.send([message]),
+        send(message) {
+          connection.send([message]);
+          if (message[0] === 'execute') incarnation.onStoreWrite();
+        },
         ping: () => connection.send([]),
         close: () => connection.close(),
       };

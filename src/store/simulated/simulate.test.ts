@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import { WatchCreate } from '../api/watch_pb.ts';
 import { op } from '../client/kv/operations.ts';
 import type { Store } from '../client/store.ts';
@@ -159,27 +158,13 @@ describe('a simulated cluster', () => {
       assert.equal(error.cause, mistake);
       assert.match(
         error.message,
-        /^seed 7, after [\d.]+ ms: Error: a mistake\n.*simulate\({seed: 7, faults: \[]}, …\)$/,
+        /^seed 7, after [\d.]+ ms: Error: a mistake\n.*\nto reproduce: simulate\({seed: 7, faults: \[]}, …\)$/s,
       );
       return true;
     });
   });
 
-  it('says so when a program waits for a timer of this machine, or for something that never comes', async () => {
-    const isReported = ({ message, cause }: Error): boolean => {
-      assert.match(message, /waits for something outside of the simulation/);
-      assert.match(String((cause as Error).stack), /real timer or I\/O operation \(Timeout\).*simulate\.test\.ts/s);
-      return true;
-    };
-    const waiting = simulate({ seed: 1, faults: [] }, async ({ store }) => {
-      await store.put('a', '1');
-      await setTimeout(60_000, undefined, { ref: false });
-    });
-    await assert.rejects(waiting, isReported);
-    const holding = simulate({ seed: 1, faults: [] }, async ({ store }) => {
-      await store.lock('l', () => setTimeout(1)); // the lock's own timers go on meanwhile
-    });
-    await assert.rejects(holding, isReported);
+  it('says so when a program waits for something that never comes', async () => {
     const forEver = simulate({ seed: 1, withinMs: 30_000 }, async ({ store }) => {
       for await (const _ of store.watch('never')) return;
     });

@@ -1,0 +1,253 @@
+/** One run of a simulation. */
+import type { NodeId } from '../../kernel/address.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
+import { Replica } from '../../replication/replica.ts';
+import { EventLoop } from '../../runtimes/programs/event-loop.ts';
+import { Simulation } from '../../runtimes/sim/simulation.ts';
+import { describe } from '../client/kv/bytes.ts';
+import { InvalidArgumentError } from '../client/kv/errors.ts';
+import type { Store } from '../client/store.ts';
+import { simulatedDiskSpace } from '../machine/node.ts';
+import { REPLICA } from '../machine/process-names.ts';
+import { FaultPlan, type MachineType, MEMBERS, PROGRAMS } from './fault-plan.ts';
+import { FileProgram } from './file-program.ts';
+import { Incarnation, OBSERVER } from './incarnation.ts';
+import { HostingMachine } from './machine.ts';
+import { clientAddress, simulatedMember } from './member.ts';
+import { errorText, exitError, ProgramMachine, type RunContext } from './program-machine.ts';
+import type { PlannedFault, RunEvent, RunFailure, RunRecord } from './run-record.ts';
+import type { OutputLine, SimulatedCluster, SimulatedProgram, SimulateOptions, StartOptions } from './types.ts';
+
+const WITHIN_MS = 600_000;
+/** Interval at which `start` and `healed` check whether a program is ready. */
+const READY_CHECK_MS = 10;
+
+export interface RunOptions extends SimulateOptions {
+  readonly seed: number;
+}
+
+/** How a run differs from the first run of its seed. */
+export interface Repetition {
+  /** The only faults to inject. Default: all. */
+  readonly faults: readonly PlannedFault[] | undefined;
+}
+
+export type TestFunction<R> = (cluster: SimulatedCluster) => Promise<R>;
+
+/** Runs a test once. Node's functions must have been replaced. `result` is undefined if the run has failed. */
+export async function runOnce<R>(
+  options: RunOptions,
+  test: TestFunction<R>,
+  repetition: Repetition | null,
+): Promise<{ readonly record: RunRecord; readonly result: R | undefined }> {
+  let result: R | undefined;
+  const record = await new Cluster(options, repetition).runTest(async (cluster) => {
+    result = await test(cluster);
+  });
+  return { record, result };
+}
+
+/**
+ * Alternates between the simulator and the asynchronous code that its nodes host. The simulator runs until an event
+ * reaches hosted code. Virtual time then stands still until the event loop is idle again.
+ */
+class Cluster implements SimulatedCluster {
+  readonly simulation: Simulation;
+  readonly store: Store;
+  readonly endpoints: string;
+  readonly #options: RunOptions;
+  readonly #context: RunContext;
+  readonly #observer: ProgramMachine;
+  readonly #machines = new Map<NodeId, ProgramMachine>();
+  readonly #filePrograms: FileProgram[] = [];
+  readonly #events: RunEvent[] = [];
+  #failure: RunFailure | null = null;
+  #isOver = false;
+  /** Virtual time at which the setup ended. */
+  #beganAtMs = 0;
+  /** Whether an event has reached hosted code since the simulator was last resumed. */
+  #isWoken = false;
+
+  constructor(options: RunOptions, repetition: Repetition | null) {
+    const members = Array.from({ length: options.members ?? 3 }, (_, index) => String.fromCharCode(97 + index));
+    const plan = new FaultPlan(options, members, repetition?.faults, (fault) => {
+      this.#events.push({ type: 'fault', atMs: this.simulation.nowMs, fault });
+    });
+    this.#options = options;
+    this.#observer = new ProgramMachine(OBSERVER, () => this.#context, {
+      file: null,
+      start: () => undefined,
+      onExit: (code, error) => this.#endTest(error ?? exitError(OBSERVER, code, undefined)),
+    });
+    this.#machines.set(OBSERVER, this.#observer);
+    this.simulation = new Simulation({
+      ...plan.environment,
+      seed: options.seed,
+      machine: HostingMachine,
+      nodes: new Map(members.map((name) => [name, this.#memberNode(name, members)])),
+      clients: new Map([[OBSERVER, this.#observer.definition]]),
+      domains: { [MEMBERS]: members },
+      roles: {
+        leader: (world) => world.all(Replica).flatMap(([, { isLeader, node }]) => (isLeader ? [node] : [])),
+        [PROGRAMS]: () => [...this.#machines.keys()].filter((name) => name !== OBSERVER),
+      },
+      paranoid: false,
+      checkDeterminism: false, // programs run outside the handlers, and the event loop watches them
+      onRoom: (node, hasSpace) => this.simulation.deliver(node, REPLICA, simulatedDiskSpace(hasSpace)),
+    });
+    this.#context = {
+      simulation: this.simulation,
+      loop: new EventLoop(this.#wake),
+      plan,
+      members,
+      isFirst: repetition === null,
+      wake: this.#wake,
+      record: (happening) => void this.#events.push({ ...happening, atMs: this.simulation.nowMs }),
+      asTest: (code) => this.#observer.program.run(code),
+    };
+    this.endpoints = members.map(clientAddress).join();
+    this.store = this.#observer.connect();
+  }
+
+  readonly connect = (name: string): Store => {
+    const machine = this.#machines.get(name);
+    return (machine ?? this.#add(new ProgramMachine(name, () => this.#context, this.#observer), 'client')).connect();
+  };
+
+  readonly run = <R>(name: string, service: (store: Store) => Promise<R>): Promise<R> =>
+    new Promise((resolve, reject) => {
+      if (typeof service !== 'function')
+        throw new InvalidArgumentError(`run() needs a function: got ${describe(service)}. For a file, use start()`);
+      let isSettled = false;
+      const settle = (finish: () => void): void => {
+        isSettled = true;
+        this.#context.asTest(finish);
+      };
+      const machine = new ProgramMachine(name, () => this.#context, {
+        file: null,
+        start: () =>
+          void (async () => service(machine.connect()))().then(
+            (result) => settle(() => resolve(result)),
+            (error: unknown) => settle(() => reject(error)),
+          ),
+        onExit: (code, error) => {
+          const failure = exitError(name, code, error);
+          if (!isSettled) settle(() => reject(failure));
+          else if (code !== 0) this.#fail('exited', failure.message, error ?? failure);
+        },
+      });
+      this.#add(machine, 'function');
+    });
+
+  readonly start = async (name: string, file: string | URL, options: StartOptions = {}): Promise<SimulatedProgram> => {
+    const program = new FileProgram(name, file, options, this.#context);
+    this.#add(program.machine, 'file');
+    this.#filePrograms.push(program);
+    await this.store.clock.wait(0);
+    while (!program.isReady) await this.store.clock.wait(READY_CHECK_MS);
+    return program;
+  };
+
+  readonly output = (name: string): OutputLine[] => {
+    if (!this.#machines.has(name))
+      throw new InvalidArgumentError(
+        `unknown machine "${name}"; expected one of: ${[...this.#machines.keys()].join(', ')}`,
+      );
+    return this.#events.flatMap((event) =>
+      event.type === 'output' && event.machine === name
+        ? [{ atMs: event.atMs, stream: event.stream, text: event.text }]
+        : [],
+    );
+  };
+
+  readonly healed = async (): Promise<void> => {
+    const { clock } = this.store;
+    const { plan } = this.#context;
+    while (clock.now() < plan.healedAtMs) await clock.wait(plan.healedAtMs - clock.now());
+    while (this.#filePrograms.some(({ port, isReady }) => port !== undefined && !isReady))
+      await clock.wait(READY_CHECK_MS);
+  };
+
+  async runTest(test: TestFunction<void>): Promise<RunRecord> {
+    const { plan, members } = this.#context;
+    using loop = this.#context.loop;
+    const { seed, setup } = this.#options;
+    const setUpAndTest = async (): Promise<void> => {
+      if (setup !== undefined) await setup(this);
+      this.#beganAtMs = this.simulation.nowMs;
+      plan.begin(this.simulation);
+      await test(this);
+    };
+    this.#observer.program.enqueue(() =>
+      setUpAndTest().then(
+        () => {
+          this.#isOver = true;
+        },
+        (error: unknown) => this.#endTest(error),
+      ),
+    );
+    try {
+      await loop.realIo.run(() => loop.run(() => this.#onIdle()));
+    } finally {
+      for (const machine of this.#machines.values()) machine.end();
+    }
+    return { seed, members, faults: plan.faults, events: this.#events, failure: this.#firstFailure() };
+  }
+
+  /** A call that cannot be simulated, or a program's exit, explains whatever else has failed since. */
+  #firstFailure(): RunFailure | null {
+    const { failure } = this.#context.loop;
+    if (failure !== null)
+      return { kind: 'unsupported', summary: failure.message, cause: failure, atMs: this.simulation.nowMs };
+    for (const event of this.#events) {
+      if (event.type !== 'exit') continue;
+      const error = this.#filePrograms.find(({ machine }) => machine.name === event.machine)?.unhandledFailure;
+      if (error) return { kind: 'exited', summary: error.message, cause: error.cause ?? error, atMs: event.atMs };
+    }
+    return this.#failure;
+  }
+
+  /** Advances virtual time until an event reaches hosted code. Returns false when the run is over. */
+  #onIdle(): boolean {
+    if (this.#isOver) return false;
+    this.#isWoken = false;
+    for (const program of this.#filePrograms) program.exitIfDone();
+    const { withinMs = WITHIN_MS } = this.#options;
+    const limits = { untilMs: this.#beganAtMs + withinMs, until: () => this.#isWoken };
+    // Callbacks that the test gives to the simulator are part of the test.
+    if (this.#observer.program.run(() => this.simulation.run(limits)) === 'condition') return true;
+    const unready = this.#filePrograms.filter(({ port, isReady }) => port !== undefined && !isReady);
+    const advice = [
+      ...unready.map(({ machine, port }) => `"${machine.name}" does not listen on port ${port}; `),
+      'look for a wait that never ends, or raise withinMs',
+    ].join('');
+    const summary = `the program is not done after ${withinMs} ms of virtual time: ${advice}`;
+    this.#fail('unfinished', summary, this.#context.loop.realIo.lastStarted);
+    return false;
+  }
+
+  #endTest(error: unknown): void {
+    this.#isOver = true;
+    this.#fail('threw', errorText(error), error);
+  }
+
+  #fail(kind: RunFailure['kind'], summary: string, cause: unknown): void {
+    this.#failure ??= { kind, summary, cause, atMs: this.simulation.nowMs };
+  }
+
+  readonly #wake = (): void => {
+    this.#isWoken = true;
+  };
+
+  #memberNode(name: NodeId, members: readonly NodeId[]): NodeDefinition {
+    const createIncarnation = (count: number) => new Incarnation(name, count, this.simulation, this.#wake);
+    return simulatedMember({ name, members, createIncarnation, wake: this.#wake });
+  }
+
+  #add(machine: ProgramMachine, type: MachineType): ProgramMachine {
+    this.simulation.add(machine.name, machine.definition);
+    this.#machines.set(machine.name, machine);
+    this.#context.plan.addMachine(machine.name, type);
+    return machine;
+  }
+}

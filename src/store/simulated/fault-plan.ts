@@ -1,0 +1,222 @@
+/**
+ * Draws the faults of a run from its seed, and injects them. Each machine's faults come from a random stream of its own,
+ * so adding a machine does not change those of the others.
+ */
+import type { NodeId } from '../../kernel/address.ts';
+import { Random } from '../../kernel/random.ts';
+import { DEFAULT_TIMING } from '../../replication/options.ts';
+import type { TriggeredFault } from '../../runtimes/sim/aimed-faults.ts';
+import { EVERY_NODE } from '../../runtimes/sim/domains.ts';
+import { type Fault, lastFaultEndsAtMs, named, startFault } from '../../runtimes/sim/faults.ts';
+import type { LinkOptions, LinkOverride, SimulationOptions } from '../../runtimes/sim/options.ts';
+import type { Simulation } from '../../runtimes/sim/simulation.ts';
+import { FAULT_KINDS, type FaultKind, logUniform, type Swarm, swarm, withoutKinds } from '../../runtimes/sim/swarm.ts';
+import type { PlannedFault } from './run-record.ts';
+import type { SimulateOptions } from './types.ts';
+
+/** Name of the failure domain that contains all members. A fault can use this name to target them. */
+export const MEMBERS = 'members';
+/** Name of the role of all other machines but the test's own. */
+export const PROGRAMS = 'programs';
+
+const FAULTS_UNTIL_MS = 20_000;
+const FAULT_MS_MAX = 5_000;
+/** Longer than most lease TTLs, so that a paused client can wake up believing that it still holds a lock. */
+const CLIENT_FAULT_MS_MAX = 15_000;
+const DRIFT_PPM = 2e6 * DEFAULT_TIMING.driftMax;
+const RELIABLE = { loss: 0, duplication: 0, fifo: true } as const;
+
+/** Maximum number of faults that are aimed at one machine's sends of one type. */
+const AIMED_COUNT_MAX = 3;
+/** Faults are aimed at a machine's first sends, and at ever fewer of the later ones, up to this one. */
+const AIMED_SEND_MAX = 100;
+const AIMED_MS_MIN = 100;
+/** Time from a send to the fault that is aimed at it. The packet has then left, and no reply can have arrived. */
+const AIMED_DELAY_MS = 0.002;
+
+/** A TCP write, a UDP datagram, or a write to the store. */
+export type SendType = 'segment' | 'datagram' | 'write';
+
+/** How a machine's code starts: from a file, from a function, or as a client that the test itself calls. */
+export type MachineType = 'file' | 'function' | 'client';
+
+type AimedFault = TriggeredFault & { readonly id: string };
+
+export class FaultPlan {
+  /** The faults of this run so far, including those that have not started. */
+  readonly faults: PlannedFault[] = [];
+  /** The network, disks and clocks with which to create the simulation. */
+  readonly environment: Pick<SimulationOptions, 'network' | 'disk' | 'clocks'>;
+  /** Virtual time by which the faults of the machines so far have ended. Omitting faults does not change it. */
+  healedAtMs = 0;
+  readonly #options: SimulateOptions & { readonly seed: number };
+  readonly #members: readonly NodeId[];
+  readonly #kinds: readonly FaultKind[];
+  /** The only faults to inject, by id, or null for all. */
+  readonly #selected: ReadonlyMap<string, PlannedFault> | null;
+  readonly #onFault: (fault: PlannedFault) => void;
+  readonly #drawn: Swarm;
+  /** The simulation reads these two again at each `configureNetwork`. */
+  readonly #memberLinks: LinkOverride = { from: MEMBERS, to: MEMBERS };
+  readonly #programLinks: LinkOverride = { from: PROGRAMS, to: PROGRAMS };
+  readonly #machines = new Map<NodeId, MachineType>();
+  /** The aimed faults by machine, type of send and number of the send. */
+  readonly #aimed = new Map<string, AimedFault>();
+  readonly #sendCounts = new Map<string, number>();
+  /** Null until the faults have begun. */
+  #simulation: Simulation | null = null;
+  #beganAtMs = 0;
+
+  constructor(
+    options: SimulateOptions & { readonly seed: number },
+    members: readonly NodeId[],
+    selected: readonly PlannedFault[] | undefined,
+    onFault: (fault: PlannedFault) => void,
+  ) {
+    this.#options = options;
+    this.#members = members;
+    this.#kinds = options.faultKinds ?? (options.faults === undefined ? FAULT_KINDS : []);
+    this.#selected = selected === undefined ? null : new Map(selected.map((fault) => [fault.id, fault]));
+    this.#onFault = onFault;
+    this.#drawn = this.#draw(members.length > 0 ? members : [MEMBERS]);
+    const { network, disk, clocks } = this.#drawn;
+    const links = [this.#memberLinks, this.#programLinks];
+    const { skewMs, driftPpm } = clocks;
+    const isSkewed =
+      skewMs + driftPpm > 0 && this.#select({ type: 'skewedClocks', skewMs, driftPpm }, 'clocks') !== null;
+    // Links between programs and members stay reliable, because their connections never retransmit: see `connection.ts`.
+    this.environment =
+      this.#kinds.length === 0
+        ? { network: { ...RELIABLE, links } }
+        : { network: { ...network, ...RELIABLE, links }, disk, ...(isSkewed && { clocks }) };
+  }
+
+  get #untilMs(): number {
+    return this.#beganAtMs + (this.#options.faultsUntilMs ?? FAULTS_UNTIL_MS);
+  }
+
+  /** Lets the faults begin. Their times count from now. */
+  begin(simulation: Simulation): void {
+    this.#simulation = simulation;
+    this.#beganAtMs = simulation.nowMs;
+    this.healedAtMs = simulation.nowMs;
+    this.#schedule(simulation, 'given', this.#options.faults ?? []);
+    if (this.#kinds.length === 0) return;
+    if (this.#members.length > 0) this.#schedule(simulation, MEMBERS, this.#drawn.faults);
+    const { loss = 0, duplication = 0, fifo = false } = this.#drawn.network;
+    const unreliable = { loss, duplication, fifo };
+    configure(simulation, this.#memberLinks, unreliable);
+    if ((loss + duplication > 0 || !fifo) && this.#select({ type: 'unreliableNetwork', ...unreliable }, 'network')) {
+      configure(simulation, this.#programLinks, unreliable);
+      simulation.at(this.#untilMs, () => configure(simulation, this.#programLinks, RELIABLE));
+    }
+    for (const [name, type] of this.#machines) this.#planMachine(simulation, name, type);
+  }
+
+  addMachine(name: NodeId, type: MachineType): void {
+    this.#machines.set(name, type);
+    if (this.#simulation !== null && this.#kinds.length > 0) this.#planMachine(this.#simulation, name, type);
+  }
+
+  /** Counts a machine's send, and starts the fault that is aimed at it. */
+  onSend(machine: NodeId, type: SendType): void {
+    const simulation = this.#simulation;
+    if (simulation === null) return;
+    const nth = (this.#sendCounts.get(`${machine} ${type}`) ?? 0) + 1;
+    this.#sendCounts.set(`${machine} ${type}`, nth);
+    const fault = this.#aimed.get(`${machine} ${type} ${nth}`);
+    if (fault === undefined || !('forMs' in fault)) return;
+    simulation.after(AIMED_DELAY_MS, () => {
+      const atMs = simulation.nowMs;
+      const forMs = Math.min(fault.forMs, this.#untilMs - atMs);
+      if (forMs > 0) this.#start(simulation, { ...fault, atMs, forMs });
+    });
+  }
+
+  #planMachine(simulation: Simulation, name: NodeId, type: MachineType): void {
+    const linkFaults = (others: readonly NodeId[], longestMs?: number): Fault[] =>
+      others.length === 0 ? [] : this.#draw([name, ...others], longestMs).faults.flatMap((f) => onLinksOf(name, f));
+    const own = this.#draw([name], CLIENT_FAULT_MS_MAX).faults.filter(
+      (fault) => type !== 'client' || (fault.type !== 'crash' && fault.type !== 'limitMemory'),
+    );
+    this.#schedule(simulation, name, [...own, ...linkFaults(this.#members)]);
+    if (type !== 'client') {
+      const names = [...this.#machines.keys()];
+      // Some cuts isolate the machine from all programs, and others from only some of them.
+      const cuts = [...linkFaults([PROGRAMS], CLIENT_FAULT_MS_MAX), ...linkFaults(names.slice(0, names.indexOf(name)))];
+      this.#schedule(simulation, `${name} links`, cuts);
+      this.#aim(name, 'segment', true);
+      this.#aim(name, 'datagram', true);
+    }
+    if (this.#options.aimAtWrites ?? type === 'file') this.#aim(name, 'write', type !== 'client');
+  }
+
+  /** Plans faults that strike between a send and its reply: the sender crashes, pauses, or hears nothing for a time. */
+  #aim(name: NodeId, type: SendType, mayCrash: boolean): void {
+    const random = new Random(`${this.#options.seed}/${name}/${type}`);
+    const nodes = [name];
+    const candidates = [
+      ...(mayCrash && this.#kinds.includes('crashes') ? [{ type: 'crash', nodes } as const] : []),
+      ...(this.#kinds.includes('pauses') ? [{ type: 'pause', nodes } as const] : []),
+      ...(this.#kinds.includes('partitions') ? [{ type: 'partition', links: [[EVERY_NODE, name]] } as const] : []),
+    ];
+    if (candidates.length === 0) return;
+    this.healedAtMs = Math.max(this.healedAtMs, this.#untilMs);
+    for (let left = random.integer(AIMED_COUNT_MAX + 1); left > 0; left -= 1) {
+      const nth = Math.floor(logUniform(random, 1, AIMED_SEND_MAX));
+      const forMs = Math.round(logUniform(random, AIMED_MS_MIN, CLIENT_FAULT_MS_MAX));
+      const fault = { ...random.pick(candidates), forMs, afterMessage: { from: name, type, nth } };
+      const selected = this.#select(fault, `${name} ${type} ${left}`);
+      if (selected !== null) this.#aimed.set(`${name} ${type} ${nth}`, selected);
+    }
+  }
+
+  #schedule(simulation: Simulation, group: string, faults: readonly Fault[]): void {
+    for (const [index, drawn] of faults.entries()) {
+      const shifted = { ...drawn, atMs: drawn.atMs + this.#beganAtMs };
+      if (group !== 'given' && shifted.atMs < simulation.nowMs) continue;
+      this.healedAtMs = Math.max(this.healedAtMs, lastFaultEndsAtMs([shifted]));
+      const fault = this.#select(shifted, `${group} ${index}`);
+      // Without the earlier faults, the setup may end at another time.
+      if (fault !== null) simulation.at(shifted.atMs, () => this.#start(simulation, { ...fault, atMs: shifted.atMs }));
+    }
+  }
+
+  #start(simulation: Simulation, fault: Fault & { readonly id: string }): void {
+    this.#onFault(named(simulation, fault));
+    startFault(simulation, fault);
+  }
+
+  /** Adds a fault to the plan, or the selected version of it. Returns null if this run omits the fault. */
+  #select<F extends { readonly type: PlannedFault['type'] }>(fault: F, id: string): (F & { id: string }) | null {
+    const selected = this.#selected === null ? { ...fault, id } : this.#selected.get(id);
+    if (selected === undefined) return null;
+    this.faults.push(selected as PlannedFault);
+    return selected as F & { id: string };
+  }
+
+  #draw(nodes: readonly NodeId[], longestMs = FAULT_MS_MAX): Swarm {
+    const { seed, faultsUntilMs = FAULTS_UNTIL_MS } = this.#options;
+    const all = swarm(new Random(`${seed}/${nodes.join()}`), { nodes, faultsUntilMs, longestMs, driftPpm: DRIFT_PPM });
+    const omitted = FAULT_KINDS.filter((kind) => !this.#kinds.includes(kind));
+    // A protocol that tolerates no loss gets no partitions from `withoutKinds`, but a test that asks for them does.
+    const faults = all.faults.flatMap((fault) =>
+      fault.type === 'partition' && this.#kinds.includes('partitions')
+        ? [fault]
+        : withoutKinds({ ...all, faults: [fault] }, omitted).faults,
+    );
+    return { ...withoutKinds(all, omitted), faults };
+  }
+}
+
+function configure(simulation: Simulation, links: LinkOverride, options: Partial<LinkOptions>): void {
+  Object.assign(links, options);
+  simulation.configureNetwork({});
+}
+
+/** Restricts a fault to the links from and to one node. Returns nothing if it affects none of them. */
+function onLinksOf(node: NodeId, fault: Fault): Fault[] {
+  if ('nodes' in fault) return [];
+  const links = fault.links.filter((link) => link.includes(node));
+  return links.length > 0 ? [{ ...fault, links }] : [];
+}

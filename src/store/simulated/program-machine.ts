@@ -1,0 +1,185 @@
+/** A machine that runs a test's code or a program, from one boot to the next. */
+import { inspect } from 'node:util';
+import type { NodeId } from '../../kernel/address.ts';
+import { assert } from '../../kernel/assert.ts';
+import type { NodeDefinition } from '../../kernel/process.ts';
+import { Random } from '../../kernel/random.ts';
+import type { EventLoop } from '../../runtimes/programs/event-loop.ts';
+import { handleUncaught } from '../../runtimes/programs/process.ts';
+import { Program, type ProgramFile } from '../../runtimes/programs/program.ts';
+import type { Simulation } from '../../runtimes/sim/simulation.ts';
+import type { SimulatedConnect } from '../client/simulated-connect.ts';
+import type { Store } from '../client/store.ts';
+import { connectFrom } from './client.ts';
+import type { FaultPlan } from './fault-plan.ts';
+import { Incarnation } from './incarnation.ts';
+import { hostingNode } from './machine.ts';
+import { clientAddress } from './member.ts';
+import type { Happening } from './run-record.ts';
+
+/** What the machines of one run share. */
+export interface RunContext {
+  readonly simulation: Simulation;
+  readonly loop: EventLoop;
+  readonly plan: FaultPlan;
+  readonly members: readonly NodeId[];
+  /** Whether this is the seed's first run, in which functions also print for real. */
+  readonly isFirst: boolean;
+  readonly wake: () => void;
+  readonly record: (happening: Happening) => void;
+  /** Runs code as the test, so that the test is charged with a rejection that nothing handles. */
+  readonly asTest: (code: () => void) => void;
+}
+
+export interface MachineCode {
+  readonly file: ProgramFile | null;
+  /** Called as the program, after every boot. */
+  readonly start: (program: Program) => void;
+  readonly onExit: (code: number, error: unknown) => void;
+}
+
+const connectors = new WeakMap<Program, SimulatedConnect>();
+
+/** Returns the `connect()` of a program. */
+export function connectOf(program: Program): SimulatedConnect | undefined {
+  return connectors.get(program);
+}
+
+export class ProgramMachine {
+  readonly name: NodeId;
+  readonly definition: NodeDefinition;
+  /** False once the program has exited, so that a reboot does not repeat its work. */
+  startsAtNextBoot = true;
+  readonly #context: () => RunContext;
+  readonly #code: MachineCode | ProgramMachine;
+  #incarnation: Incarnation | null = null;
+  /** Text after the last line break of each stream. */
+  readonly #unfinishedLines = { stdout: '', stderr: '' };
+
+  /** @param code  what the machine runs, or the machine whose program calls the store clients on this one */
+  constructor(name: NodeId, context: () => RunContext, code: MachineCode | ProgramMachine) {
+    this.name = name;
+    this.#context = context;
+    this.#code = code;
+    this.definition = hostingNode((machine) => {
+      if (machine.incarnation > 1) this.#incarnation = this.#createIncarnation(machine.incarnation);
+      const { incarnation } = this;
+      this.#boot();
+      return {
+        onOutput: (process, output) => incarnation.onOutput(process, output),
+        onCrash: () => {
+          incarnation.onCrash();
+          this.end();
+          context().record({ type: 'crash', machine: name });
+        },
+      };
+    });
+  }
+
+  /** The latest incarnation. The first is created on demand, as it can be used before the machine boots. */
+  get incarnation(): Incarnation {
+    this.#incarnation ??= this.#createIncarnation(1);
+    return this.#incarnation;
+  }
+
+  get program(): Program {
+    const { program } = this.incarnation;
+    assert(program !== null, `machine ${this.name} must have a program`);
+    return program;
+  }
+
+  /** Returns a client of all members. */
+  connect(): Store {
+    return connectFrom(this.incarnation, this.#context().members);
+  }
+
+  /** Ends the machine's own program without a report. */
+  end(): void {
+    this.#finishLines();
+    if (!(this.#code instanceof ProgramMachine)) this.program.end();
+  }
+
+  #boot(): void {
+    const { record, wake } = this.#context();
+    const code = this.#code;
+    const { program } = this;
+    record({ type: 'boot', machine: this.name });
+    wake();
+    if (code instanceof ProgramMachine) return;
+    if (this.startsAtNextBoot) program.enqueue(() => code.start(program));
+    else program.end();
+  }
+
+  #createIncarnation(count: number): Incarnation {
+    const { simulation, wake, record, plan } = this.#context();
+    const incarnation = new Incarnation(this.name, count, simulation, wake);
+    incarnation.onPacket = (happening) => {
+      record(happening);
+      const { type } = happening.packet;
+      if (happening.type === 'send' && (type === 'segment' || type === 'datagram')) plan.onSend(this.name, type);
+    };
+    incarnation.onStoreWrite = () => plan.onSend(this.name, 'write');
+    const code = this.#code;
+    incarnation.program = code instanceof ProgramMachine ? code.program : this.#createProgram(incarnation, count, code);
+    return incarnation;
+  }
+
+  #createProgram(incarnation: Incarnation, count: number, { file, onExit }: MachineCode): Program {
+    const { simulation, loop, members, isFirst, record } = this.#context();
+    const program = new Program({
+      host: incarnation.host,
+      loop,
+      random: new Random(`${simulation.seed}/${this.name}/${count}/program`),
+      pid: count,
+      file,
+      echoes: file === null && isFirst,
+      onOutput: (stream, text) => this.#print(stream, text),
+      onUncaughtError: handleUncaught,
+      onExit: (code, error) => {
+        this.startsAtNextBoot = false;
+        this.#finishLines();
+        incarnation.connections.closeAll();
+        record({ type: 'exit', machine: this.name, code, error });
+        onExit(code, error);
+      },
+    });
+    connectors.set(program, (settings) => {
+      const known = members.map(clientAddress);
+      const given = settings.addresses;
+      if (!given.some((at) => known.includes(at)))
+        program.print(
+          'stderr',
+          `no simulated member is at ${given.join()}; the endpoints are: ${known.join() || 'none'}\n`,
+        );
+      return connectFrom(incarnation, members, settings);
+    });
+    return program;
+  }
+
+  #print(stream: 'stdout' | 'stderr', text: string): void {
+    const lines = (this.#unfinishedLines[stream] + text).split(/\r?\n/);
+    this.#unfinishedLines[stream] = lines.pop() ?? '';
+    for (const line of lines) this.#context().record({ type: 'output', machine: this.name, stream, text: line });
+  }
+
+  #finishLines(): void {
+    for (const stream of ['stdout', 'stderr'] as const)
+      if (this.#unfinishedLines[stream] !== '') this.#print(stream, '\n');
+  }
+}
+
+/** Returns the error that reports a program's exit. */
+export function exitError(machine: NodeId, exitCode: number, cause: unknown): Error {
+  const error =
+    cause === undefined
+      ? new Error(`"${machine}" exited with code ${exitCode}`)
+      : new Error(`"${machine}" ended with an uncaught error: ${errorText(cause)}`, { cause });
+  return Object.assign(error, { exitCode });
+}
+
+/** Describes a thrown value, even one that cannot be converted to a string. */
+export function errorText(error: unknown): string {
+  return error instanceof Error || typeof error !== 'object'
+    ? String(error)
+    : inspect(error, { breakLength: Infinity });
+}

@@ -1,0 +1,88 @@
+/** The public types of `coterie/testing`. */
+import type { Fault } from '../../runtimes/sim/faults.ts';
+import type { Simulation } from '../../runtimes/sim/simulation.ts';
+import type { FaultKind } from '../../runtimes/sim/swarm.ts';
+import type { Store } from '../client/store.ts';
+
+/** Options of `simulate`. */
+export interface SimulateOptions {
+  /** The random seed, or the first of `seeds`. The same seed, options and program reproduce the same run. Default: 1. */
+  readonly seed?: number;
+  /** Number of consecutive seeds to run. Default: 50, or 1 if `seed` is given. */
+  readonly seeds?: number;
+  /** Number of members of the store. They are named `a`, `b`, `c` and so on. 0 runs no store. Default: 3. */
+  readonly members?: number;
+  /** Runs before the program and before any fault, to store data and start services. Times count from its end. */
+  readonly setup?: (cluster: SimulatedCluster) => unknown;
+  /** The faults to inject. Default: random faults, for the members and for the programs' machines. */
+  readonly faults?: readonly Fault[];
+  /** The kinds of random faults. Default: all kinds, or none if `faults` is given. */
+  readonly faultKinds?: readonly Exclude<FaultKind, 'corruptions'>[];
+  /** Virtual time by which the random faults have ended. Default: 20,000. */
+  readonly faultsUntilMs?: number;
+  /** Whether faults are also aimed at a machine's writes to the store. Default: only if it starts from a file. */
+  readonly aimAtWrites?: boolean;
+  /** Virtual time after which an unfinished program fails. Default: 600,000 (ten minutes). */
+  readonly withinMs?: number;
+  /** Whether a failing seed is run many times, to find the faults that matter. Default: true. */
+  readonly shrink?: boolean;
+  /** File to which the trace of the last run is saved. Default: only a failure's is saved, in a temporary directory. */
+  readonly trace?: string;
+}
+
+/** Options of `SimulatedCluster.start`. */
+export interface StartOptions {
+  /** The program's whole `process.env`. Default: no variables. */
+  readonly env?: Readonly<Record<string, string | number | undefined>>;
+  /** The program's arguments. Default: none. */
+  readonly args?: readonly string[];
+  /** Makes `start` and `healed` wait until the program listens on this TCP port. Default: they do not wait. */
+  readonly port?: number;
+  /** Starts the program again a second after each exit, as a supervisor does. No exit fails the run. Default: false. */
+  readonly restart?: boolean;
+}
+
+/** A program that `SimulatedCluster.start` has started. */
+export interface SimulatedProgram {
+  /**
+   * Settles at the program's next exit, or its last if it stays down. After an uncaught error or a code other than 0,
+   * it rejects with an error that has `exitCode`. Such an exit fails the run unless the test handles this promise.
+   */
+  readonly exited: Promise<void>;
+  /** Sends a signal, by default `SIGTERM`. An exit that the signal causes is no failure. */
+  kill(signal?: string): void;
+}
+
+/** A line that a program has printed. */
+export interface OutputLine {
+  /** Virtual time since the start of the run. */
+  readonly atMs: number;
+  readonly stream: 'stdout' | 'stderr';
+  readonly text: string;
+}
+
+/** A store and the machines of your programs, in virtual time. */
+export interface SimulatedCluster {
+  /** A client on the test's own machine, which has no faults. */
+  readonly store: Store;
+  /** The members' addresses, separated by commas, for a program to pass to `connect()`. */
+  readonly endpoints: string;
+  /**
+   * Starts a Node program on the named machine, with fresh module state, and again after each crash. The name is the
+   * machine's host name. A relative path starts at the working directory.
+   */
+  start(machine: string, file: string | URL, options?: StartOptions): Promise<SimulatedProgram>;
+  /**
+   * Runs a function on the named machine, which may also crash. A crash abandons the function wherever it is waiting, and
+   * the function is called again when the machine restarts. Resolves with the result of the first call that returns.
+   */
+  run<R>(machine: string, service: (store: Store) => Promise<R>): Promise<R>;
+  /** Returns a client on the named machine. Random faults may pause, partition or slow it, but never crash it. */
+  connect(machine: string): Store;
+  /** Returns what a machine has printed so far. */
+  output(machine: string): OutputLine[];
+  /** Resolves when all scheduled faults have ended, and the programs that were given a `port` listen on it. */
+  healed(): Promise<void>;
+  /** The simulator, for injecting faults by hand and for statistics. */
+  readonly simulation: Simulation;
+}
