@@ -50,6 +50,7 @@ export class Registry {
   builtIn(id: string): object {
     const name = id.replace(/^node:/, '');
     if (name === 'module') return this.commonJs;
+    if (name === 'process') return processOf(this.program);
     const shared = requireShared(id);
     return typeof shared === 'function' || ALIASED_BUILT_IN.test(name) ? shared : viewOf(this.program, shared);
   }
