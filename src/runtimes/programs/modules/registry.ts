@@ -1,6 +1,7 @@
 /** The module instances of one program. Nothing else refers to them, so they are collected with the program. */
 import { dirname, extname } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { processOf } from '../process.ts';
 import { outsidePrograms, type Program } from '../program.ts';
 import { type CommonJsLoader, createCommonJsLoader, requireShared } from './commonjs.ts';
 import { type CompiledModule, compileModule, type DynamicImport, parseJson } from './compile.ts';
@@ -13,7 +14,7 @@ import { isShared, lookupPaths, resolveRequire } from './resolve.ts';
 import type { ModuleRequest } from './rewrite.ts';
 
 /** Built-in modules that programs also reach as globals or as properties, and that must be the same object there. */
-const ALIASED_BUILT_IN = /^(?:process|console|cluster|path)$|\//;
+const ALIASED_BUILT_IN = /^(?:console|cluster|path)$|\//;
 const IMPORTABLE_EXTENSION = /^(?:\.[cm]?[jt]s|\.json|)$/;
 const DATA_URL = /^data:(?:(?:text|application)\/javascript|(application\/json))[^,]*?(;base64)?,(.*)$/s;
 /** Since Node 23.1, the namespace of a CommonJS module has this export too. */
