@@ -7,7 +7,7 @@ import { ownerOf } from '../../src/runtimes/host/directory/directory.ts';
 import { connect, type Store } from '../../src/store/client/index.ts';
 import { TestNode } from './cluster.ts';
 import { freePorts } from './ports.ts';
-import { until } from './until.ts';
+import { PATIENCE_MS, until } from './until.ts';
 
 describe('the members of a cluster', () => {
   let directory: string;
@@ -34,7 +34,10 @@ describe('the members of a cluster', () => {
   async function during<T>(members: readonly TestNode[], use: (store: Store) => Promise<T>): Promise<T> {
     try {
       await Promise.all(members.map((one) => one.start()));
-      await using store = connect(members.map(({ client }) => client));
+      await using store = connect(
+        members.map(({ client }) => client),
+        { timeoutMs: PATIENCE_MS },
+      );
       return await use(store);
     } finally {
       await Promise.all(members.map((one) => one.kill()));
@@ -64,7 +67,7 @@ describe('the members of a cluster', () => {
     await during(longer, async (store) => {
       await assert.rejects(
         newcomer.start(),
-        /coterie: member "d" has stopped: peer "[abc]" in --cluster belongs to another cluster, and "d" does not/,
+        /member "d" has stopped: it was started for a new cluster "a,b,c,d", but peer "[abc]" in --cluster belongs to another cluster/,
       );
       assert.equal((await store.get('key'))?.valueText, 'value');
       const { clusterId, members: found } = await store.status();
@@ -80,8 +83,18 @@ describe('the members of a cluster', () => {
     const others = [...'abc'].map((name) => member(name, 'abc', 'second'));
     await during(others, (store) => store.put('key', 'other').then(() => identified(others)));
     const stranger = member('c', 'abc', 'second');
-    await during([member('a', 'abc'), member('b', 'abc')], async () => {
-      await assert.rejects(stranger.start(), /cluster "a,b,c" \([1-9a-f]{15}\), but this node belongs to another/);
+    const { clusterId } = (await ownerOf(stranger.directory)) ?? assert.fail('the stranger has data');
+    const own = [member('a', 'abc'), member('b', 'abc')];
+    await during(own, async (store) => {
+      await store.put('key', 'own');
+      await identified(own); // they are new if this test runs alone
+      await assert.rejects(
+        stranger.start(),
+        new RegExp(
+          `member "c" has stopped: it has the data of cluster "a,b,c" \\(${clusterId}\\), but peer "[ab]" in --cluster belongs to another cluster`,
+        ),
+      );
+      assert.equal((await store.get('key'))?.valueText, 'own');
     });
   });
 });

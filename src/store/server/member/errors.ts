@@ -66,10 +66,12 @@ export function salvageAdvice(directory: string): string {
 export class ForeignClusterError extends Error {
   readonly code = 'foreignCluster';
 
-  constructor(member: NodeId, peer: NodeId, peerCluster: string) {
+  /** @param isNew  whether the member has no cluster id yet */
+  constructor(member: NodeId, ownCluster: string, isNew: boolean, peer: NodeId, peerCluster: string) {
+    const own = isNew ? `was started for a new ${ownCluster}` : `has the data of ${ownCluster}`;
     super(
-      `member "${member}" has stopped: peer "${peer}" in --cluster belongs to ${peerCluster}, and "${member}" does not. ` +
-        `To join that cluster, start "${member}" on an empty directory, with --join in place of --cluster`,
+      `member "${member}" has stopped: it ${own}, but peer "${peer}" in --cluster belongs to ${peerCluster}. ` +
+        `Check --data and --cluster. To join the cluster of "${peer}", start "${member}" on an empty directory, with --join in place of --cluster`,
     );
   }
 }

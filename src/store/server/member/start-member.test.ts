@@ -165,6 +165,22 @@ describe('starting members', { concurrency: true }, () => {
     await write(b);
   });
 
+  test("a member whose log does not yet show its cluster's id stops only for a majority of foreign peers", async (t) => {
+    const { root, clusterId, start, listenAs } = await stoppedCluster(t);
+    const directory = join(root, 'empty');
+    // A crash leaves this state if it comes before the log has recorded that the first slot is chosen.
+    const founder = await start('c', { directory });
+    founder.node.identify(clusterId);
+    await founder.close();
+    await listenAs('a', refuseAsRemoved('f00'));
+    await (await start('c', { directory })).close();
+    await listenAs('b', refuseAsRemoved('f00'));
+    await assert.rejects(start('c', { directory }), {
+      code: 'foreignCluster',
+      message: new RegExp(`has the data of cluster "a,b,c" \\(${clusterId}\\), but peer "[ab]" .* "a,b,c" \\(f00\\)`),
+    });
+  });
+
   test('a removed member does not start until it is added again', async (t) => {
     const { cluster, start } = await stoppedCluster(t);
     const failed = Promise.withResolvers<Error>();

@@ -64,9 +64,10 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
     rejected ??= remember().then(() => lifecycle.fail(error));
   };
   const foreignPeers = new Set<NodeId>();
+  const label = clusterLabel(clusterToken === undefined ? voters : [...voters, `token=${clusterToken}`]);
   const host = await Host.open({
     node: name,
-    cluster: clusterLabel(clusterToken === undefined ? voters : [...voters, `token=${clusterToken}`]),
+    cluster: label,
     leaves: options.forceNewCluster ?? false,
     directory,
     definition: defineMemberNode(options, clusterExists),
@@ -94,8 +95,9 @@ export async function startMember(options: MemberOptions): Promise<HostedMember>
       reject(new RemovedError(name), () => removal.save({ clusterId: clusterId(), by }));
     },
     onForeign: (peer, names, at) => {
-      if (member === null || !isInWrongCluster(member, options, foreignPeers, { peer, names, at })) return;
-      reject(new ForeignClusterError(name, peer, describeCluster(names)));
+      const own = { cluster: label, clusterId: clusterId() };
+      if (member === null || !isInWrongCluster(member, options, own, foreignPeers, { peer, names, at })) return;
+      reject(new ForeignClusterError(name, describeCluster(own), own.clusterId === '', peer, describeCluster(names)));
     },
     ...(options.joins === undefined ? {} : { clusterId: options.joins }),
     ...(options.clientAddress === undefined ? {} : { door: options.clientAddress }),
@@ -183,11 +185,13 @@ interface ForeignPeer {
  * are given all of those addresses and must not see two different stores, so one side has to stop. This member stops if
  * it has no cluster id yet, or if a majority of its voters turn out to belong to another cluster. Otherwise the peer
  * has to stop.
+ * @param own  this member's cluster. After a crash, its id may be known although the membership does not show it yet
  * @param foreignPeers  the peers found so far to belong to another cluster; updated by this call
  */
 function isInWrongCluster(
   { node: host, core }: HostedMember,
   { cluster }: MemberOptions,
+  own: ClusterNames,
   foreignPeers: Set<NodeId>,
   { peer, names, at }: ForeignPeer,
 ): boolean {
@@ -200,5 +204,5 @@ function isInWrongCluster(
   for (const node of foreignPeers) if (host.isConnected(node)) foreignPeers.delete(node);
   foreignPeers.add(peer);
   const foreignVoters = membership.voters.filter((node) => foreignPeers.has(node));
-  return membership.cluster === '' || 2 * foreignVoters.length > membership.voters.length;
+  return own.clusterId === '' || 2 * foreignVoters.length > membership.voters.length;
 }
