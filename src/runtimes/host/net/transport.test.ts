@@ -47,6 +47,14 @@ test('small messages arrive in order, and wait for one large message at most', a
   assert.deepEqual(received[numbers.indexOf(5)]?.message.bytes, new Uint8Array(5_000_000).fill(5));
 });
 
+test('a stall of this process does not use up the time that a contacted peer has to answer', async (t) => {
+  const b = node(t, 'b');
+  const a = node(t, 'a', { peers: new Map([['b', await b.transport.listen(LOCAL)]]) });
+  const accepting = a.transport.contactPeers(300);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 310);
+  assert.deepEqual(await accepting, new Set(['b']));
+});
+
 test('a message that may wait leaves before the next, or by itself', async (t) => {
   const b = node(t, 'b');
   const peers = new Map([['b', await b.transport.listen(LOCAL)]]);

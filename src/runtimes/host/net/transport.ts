@@ -125,6 +125,11 @@ const RETRY_MS_MAX = 2_000;
 const ECHO_CHARACTERS_MAX = 64;
 const CHECK_INTERVAL_MS = 1_000;
 /**
+ * The timeout of `contactPeers` is counted in this many steps, so that a stall of this process uses up only one. A single
+ * timer would fire after the stall, before the peers' answers have been read.
+ */
+const CONTACT_STEPS = 20;
+/**
  * Of two peers, the one whose name sorts first dials. If that peer has not connected for this long, this node dials it
  * instead, to find out whether this node has been removed from the cluster.
  */
@@ -267,12 +272,14 @@ export class Transport {
       }
       if (await answer.promise) accepting.add(peer.node);
     };
-    const giveUp = (): void => {
-      for (const peer of peers) settle(peer, false);
+    let timeout: Timeout | undefined;
+    const wait = (stepsLeft: number): void => {
+      if (stepsLeft > 0) timeout = new Timeout(timeoutMs / CONTACT_STEPS, () => wait(stepsLeft - 1), true);
+      else for (const peer of peers) settle(peer, false);
     };
-    const timeout = new Timeout(timeoutMs, giveUp, true);
+    wait(CONTACT_STEPS);
     await Promise.all(peers.map(contact));
-    timeout.cancel();
+    timeout?.cancel();
     return accepting;
   }
 
