@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect, type Store } from '../../src/store/client/index.ts';
 import { TestCluster, type TestNode } from './cluster.ts';
-import { until } from './until.ts';
+import { PATIENCE_MS, until } from './until.ts';
 
 const KEY = 'needle';
 const NEEDLE = 'a value that is nowhere else';
+const WITHOUT_CHECK = join(import.meta.dirname, 'without-consistency-check.ts');
+
 async function text(store: Store, key = KEY): Promise<string> {
   return Buffer.from((await store.get(key))?.value ?? []).toString();
 }
@@ -26,8 +28,8 @@ function* placesOf(what: 'value' | 'index', bytes: Buffer): Iterable<number> {
   }
 }
 
-/** Changes a letter on the disk of a member, as soon as it is there, and starts the member again. */
-async function restartDamaged(node: TestNode, what: 'value' | 'index' = 'value'): Promise<void> {
+/** Stops a member as soon as the key is on its disk, and changes a letter there. */
+async function stopAndDamage(node: TestNode, what: 'value' | 'index' = 'value'): Promise<void> {
   await until(
     async () => (await filesOf(node)).some(([, bytes]) => bytes.includes(NEEDLE)) || undefined,
     () => `${node.name} has not flushed`,
@@ -37,7 +39,6 @@ async function restartDamaged(node: TestNode, what: 'value' | 'index' = 'value')
     for (const at of placesOf(what, bytes)) bytes[at] = 0x41;
     await writeFile(file, bytes);
   }
-  await node.start();
 }
 
 test('a member of a cluster names a damaged row, and receives it from the others', async (t) => {
@@ -47,8 +48,10 @@ test('a member of a cluster names a damaged row, and receives it from the others
   await using store = connect(cluster.endpoints);
   await store.put(KEY, NEEDLE);
   await store.put('other', 'whole');
-  await restartDamaged(damaged);
-  await using own = connect(damaged.client, { discover: false });
+  await stopAndDamage(damaged);
+  damaged.program = WITHOUT_CHECK;
+  await damaged.start();
+  await using own = connect(damaged.client, { discover: false, timeoutMs: PATIENCE_MS });
   await assert.rejects(own.get(KEY), {
     code: 'unavailable',
     message: /key "needle", revision 2: .*storage\//,
@@ -59,13 +62,29 @@ test('a member of a cluster names a damaged row, and receives it from the others
   assert.equal(await text(own, 'other'), 'whole');
 });
 
+test('the consistency check heals a damaged row that no client reads', async (t) => {
+  const cluster = await TestCluster.start();
+  t.after(() => cluster.close());
+  const damaged = await cluster.follower();
+  await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
+  await store.put(KEY, NEEDLE);
+  await stopAndDamage(damaged);
+  await damaged.start();
+  await damaged.complaint(/found row 6b[0-9a-f]* \(revision 2\) damaged in storage\//);
+  await damaged.complaint(/has received the missing state/);
+  await using own = connect(damaged.client, { discover: false, timeoutMs: PATIENCE_MS });
+  assert.equal(await text(own), NEEDLE);
+});
+
 test('a follower heals a damaged row that many clients read at once', async (t) => {
   const cluster = await TestCluster.start();
   t.after(() => cluster.close());
   const damaged = await cluster.follower();
   await using store = connect(cluster.endpoints);
   await store.put(KEY, NEEDLE);
-  await restartDamaged(damaged);
+  await stopAndDamage(damaged);
+  damaged.program = WITHOUT_CHECK;
+  await damaged.start();
   await using own = connect(damaged.client, { discover: false });
   const readUntilAnswered = () =>
     until(
@@ -84,7 +103,8 @@ test('a store of one names a damaged value to whoever needs it, and goes on with
   await using store = connect(node.client);
   await store.put(KEY, NEEDLE);
   await store.put('other', 'whole');
-  await restartDamaged(node);
+  await stopAndDamage(node);
+  await node.start();
   const isNamed = { code: 'damagedRow', message: /key "needle", revision 2: .*storage\// };
   await assert.rejects(store.get(KEY), isNamed);
   assert.equal(await text(store, 'other'), 'whole');
@@ -101,7 +121,8 @@ test('a store of one makes a damaged index again, and says so', async (t) => {
   await using store = connect(node.client);
   await store.put(KEY, NEEDLE);
   await store.put('other', 'whole');
-  await restartDamaged(node, 'index');
+  await stopAndDamage(node, 'index');
+  await node.start();
   assert.equal(await text(store), NEEDLE);
   await node.complaint(/found the key index damaged in storage\/ and rebuilt it/);
   assert.equal(await text(store, 'other'), 'whole');
