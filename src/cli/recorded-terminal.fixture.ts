@@ -15,6 +15,7 @@ export async function runRecorded(typed: readonly string[], changes: Partial<Ter
   const terminal: Terminal = {
     env: {},
     isTty: false,
+    isStderrTty: true, // otherwise a command that takes over two seconds would add progress lines to `stderr`
     write: async (chunk) => void stdout.push(Buffer.from(chunk)),
     warn: (line) => {
       stderr += `${line}\n`;

@@ -37,7 +37,7 @@ test('restore --into loads a backup with history into an empty sharded store, an
   await source.member.call(remove(bytes('b')), LONG_TIMEOUT);
   await enableAuth(source, 'old');
   const shown = [];
-  const terminal = { isStderrTty: true, progress: (line) => void shown.push(line) };
+  const terminal = { progress: (line) => void shown.push(line) };
   await runRecorded(['backup', file, '--endpoints', source.address, '--user', 'root:old'], terminal);
   assert.match(shown[0], /^saving: /);
   assert.equal(shown.at(-1), null);
