@@ -66,6 +66,12 @@ test('three of five nodes recover with authentication on, and the lost two stop 
   // Without a revision, a watch that a slow machine creates only after the recovery would wait for ever.
   const watched = Array.fromAsync(store.watch({ prefix: '' }, { revision: revision + 1 })).catch(({ code }) => code);
   await store.get('x');
+  // The two nodes that will be lost are a quorum, so the surviving replica of "b" may receive the write later.
+  await using holder = connect(survivors[1].client, { ...ROOT, discover: false });
+  await until(
+    async () => (await holder.get('b', { consistency: 'stale' })) ?? undefined,
+    () => 'the write of "b" does not reach its survivor',
+  );
   lost[0].pause();
   await lost[1].kill();
   reachable = survivors.slice(0, 1);

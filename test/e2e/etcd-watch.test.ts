@@ -12,8 +12,8 @@ import { FakeMember } from '../../src/store/server/member/fake-member.fixture.ts
 import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { Etcd, isEtcdMissing } from './etcd.ts';
 
-/** etcd looks ten times a second for watches that begin in the past. */
-const SILENCE_MS = 500;
+/** etcd looks ten times a second for watches that begin in the past. On a busy machine, a silence may be a stall. */
+const SILENCES_MS = [500, 4_000, 30_000];
 const METHODS = { ...kvService, delete: kvService.deleteRange };
 
 function bytes(text: string): Buffer {
@@ -52,6 +52,18 @@ describe('watches, beside a real etcd', { skip: isEtcdMissing }, () => {
     return answer;
   }
 
+  /** Compares the responses to watch requests, and listens for longer if some seem to be missing. */
+  async function agreeOn(requests: readonly WatchRequest[], watchCount: number): Promise<void> {
+    for (const silenceMs of SILENCES_MS) {
+      try {
+        const said = await agree((address) => converse(address, requests, silenceMs));
+        return assert.equal((said as ReadonlyMap<bigint, unknown>).size, watchCount);
+      } catch (error) {
+        if (silenceMs === SILENCES_MS.at(-1)) throw error;
+      }
+    }
+  }
+
   it('returns the same results at past and current revisions', async () => {
     const all = { key: bytes('\0'), end: bytes('\0') };
     const creates: Partial<WatchCreate>[] = [
@@ -66,20 +78,13 @@ describe('watches, beside a real etcd', { skip: isEtcdMissing }, () => {
       { startRevision: 2 },
       { key: bytes('none'), startRevision: 100 },
     ];
-    const said = await agree((address) => converse(address, creates.map(WatchCreate.of)));
-    assert.equal((said as ReadonlyMap<bigint, unknown>).size, 9, 'eight watches, and refusals');
+    await agreeOn(creates.map(WatchCreate.of), 9); // eight watches, and refusals
   });
 
   it('returns the same responses for cancelled watches', async () => {
     const key = bytes('a/1');
-    await agree((address) =>
-      converse(address, [
-        WatchCreate.of({ key }),
-        { type: 'cancel', watchId: 5n },
-        { type: 'cancel', watchId: 0n },
-        WatchCreate.of({ key }),
-      ]),
-    );
+    const create = WatchCreate.of({ key });
+    await agreeOn([create, { type: 'cancel', watchId: 5n }, { type: 'cancel', watchId: 0n }, create], 2);
   });
 
   const watches: readonly (readonly string[])[] = [
@@ -111,13 +116,13 @@ describe('watches, beside a real etcd', { skip: isEtcdMissing }, () => {
 });
 
 /** Sends requests one by one, and returns each watch's responses in order once all are idle. */
-async function converse(address: string, requests: readonly WatchRequest[]): Promise<unknown> {
+async function converse(address: string, requests: readonly WatchRequest[], silenceMs: number): Promise<unknown> {
   using client = new TestClient(address);
   const { path, request, response } = watchService.watch;
   const encode = (asked: WatchRequest): Buffer => Buffer.from(request.encode(asked));
   const call = client.grpc.makeBidiStreamRequest(path, encode, response.decode);
   for (const asked of requests) call.write(asked);
-  const silence = setTimeout(() => call.cancel(), SILENCE_MS);
+  const silence = setTimeout(() => call.cancel(), silenceMs);
   const told = new Map<bigint, object[]>();
   call.on('data', (answer: WatchResponse) => {
     silence.refresh();

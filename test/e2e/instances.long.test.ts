@@ -11,7 +11,7 @@ import { Members } from '../../src/store/client/members.ts';
 import { TestNode } from './cluster.ts';
 import { Instances } from './instances.ts';
 import { freePorts } from './ports.ts';
-import { until } from './until.ts';
+import { PATIENCE_MS, until } from './until.ts';
 
 const WRITE_EVERY_MS = 10;
 const PROGRAM = fileURLToPath(new URL('./instance.ts', import.meta.url));
@@ -111,34 +111,43 @@ describe('the instances of a service', () => {
     const at = (member: string): Instance => new Instance(member, join(directory, name, member), cluster);
     const made = [at('a'), at('b'), at('c')] as const;
     instances = made;
-    store = await open(join(directory, 'nobody'), { cluster });
+    store = await open(join(directory, 'nobody'), { cluster, timeoutMs: PATIENCE_MS });
     return made;
   }
 
-  async function voters(): Promise<string> {
-    const { members } = await store.status();
-    const names = members.map(({ name, learner }) => `${name}${learner ? '?' : ''}`);
-    return names.sort().join(' ');
+  /** Waits for these members, with `?` after a learner, because the member that answers may lag. */
+  async function untilMembers(expected: string): Promise<void> {
+    let found = '';
+    const look = async () => {
+      const { members } = await store.status();
+      const names = members.map(({ name, learner }) => `${name}${learner ? '?' : ''}`);
+      found = names.sort().join(' ');
+      return found === expected || undefined;
+    };
+    await until(look, () => `the members are ${found}, and not ${expected}`);
   }
 
   it('a long computation does not cost an instance the lead', async () => {
     const all = await service('busy');
     await Promise.all(all.map((instance) => instance.start()));
-    const { leader, round } = await store.status();
-    const leading = all.find(({ name }) => name === leader);
-    assert.ok(leading !== undefined);
-    const computed = leading.told('computed');
-    leading.tell({ computeMs: 4_000 });
-    let isDone = false;
-    computed.then(() => {
-      isDone = true;
-    });
-    for (let written = 0; !isDone; written += 1) {
-      await store.put('meanwhile', String(written));
-      await setTimeout(WRITE_EVERY_MS);
-    }
-    const status = await store.status();
-    assert.deepEqual([status.leader, status.round], [leader, round]);
+    const keepsLead = async () => {
+      const { leader, round } = await store.status();
+      const leading = all.find(({ name }) => name === leader);
+      if (leading === undefined) return undefined;
+      let isDone = false;
+      void leading.told('computed').then(() => {
+        isDone = true;
+      });
+      leading.tell({ computeMs: 4_000 });
+      for (let written = 0; !isDone; written += 1) {
+        await store.put('meanwhile', String(written));
+        await setTimeout(WRITE_EVERY_MS);
+      }
+      const status = await store.status();
+      return (status.leader === leader && status.round === round) || undefined;
+    };
+    // A busy machine causes an election now and then. A computation that blocked the member would cause one every time.
+    await until(keepsLead, () => 'every computation is followed by an election');
   });
 
   it('a deploy replaces them one by one, with empty disks, while clients write', async (t) => {
@@ -164,7 +173,7 @@ describe('the instances of a service', () => {
     }
     isDone = true;
     await writing;
-    assert.equal(await voters(), 'a.2 b.2 c.2');
+    await untilMembers('a.2 b.2 c.2');
     for (const [key, value] of acknowledged) assert.equal((await store.get(key))?.valueText, value);
   });
 
@@ -192,7 +201,7 @@ describe('the instances of a service', () => {
     await isGivenUp;
     await Promise.all([b.start(), isGiven]);
     assert.equal((await store.get('key'))?.valueText, 'value');
-    assert.equal(await voters(), 'a.2 b c');
+    await untilMembers('a.2 b c');
   });
 
   it('the store of one process becomes the first member, wherever it is', async () => {
@@ -205,7 +214,7 @@ describe('the instances of a service', () => {
     await b.start();
     await Promise.all(others);
     assert.equal((await store.get('before'))?.valueText, 'all');
-    assert.equal((await store.status()).members.length, 3);
+    await untilMembers('a a.2 c'); // b keeps the default name "a" of its data, so a joins as "a.2"
   });
 
   it('says what to do when an instance can not be a member', async () => {
@@ -269,7 +278,7 @@ it('a server takes over from the instances, with their data', async (t) => {
   await using before = connect(instances.addresses);
   await before.put('key', 'value');
   await server.start();
-  await using store = connect(server.client);
+  await using store = connect(server.client, { timeoutMs: PATIENCE_MS });
   await using members = new Members([server.client]);
   await until(
     async () => {

@@ -7,6 +7,7 @@ import { PATIENCE_MS } from './until.ts';
 
 const KEYS = [...'abcdefghijklmnop'];
 
+// A stall of a real process can cause an election, so only `test/simulation/link-cut.ts` checks that the leaders stay.
 test('a sharded store serves every key while a link is a black hole, also after a restart', async (t) => {
   const cluster = await TestCluster.start(3);
   t.after(() => cluster.close());
@@ -18,7 +19,7 @@ test('a sharded store serves every key while a link is a black hole, also after 
       await using store = connect(client, { timeoutMs: PATIENCE_MS });
       await Promise.all(KEYS.map((key) => store.put(key, value)));
     }
-    await using store = connect(cluster.endpoints);
+    await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
     for (const key of KEYS) assert.equal((await store.get(key))?.valueText, value);
     t.diagnostic(`${value}: ${Math.round(performance.now() - startMs)} ms`);
   };
@@ -33,7 +34,6 @@ test('a sharded store serves every key while a link is a black hole, also after 
   await other.kill();
   await other.start();
   await useEveryMember('restarted');
-  assert.equal(await cluster.leader(), leader);
   await other.complaint(/messages to it go through/); // a node that has not begun to relay would never stop
   cluster.rejoin(other);
   await other.complaint(/stopped relaying/);

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { type ConnectOptions, compare, connect, op, type Store } from '../../src/store/client/index.ts';
 import { pace } from './pace.ts';
-import { until } from './until.ts';
+import { PATIENCE_MS, until } from './until.ts';
 
 /**
  * Writers that each put keys of their own, once each, and increment one counter together, until they are told to stop.
@@ -65,7 +65,7 @@ export class Load {
 
   /** Every acknowledged write is there, none was executed twice, and nothing is there that nobody wrote. */
   async verify(endpoints: readonly string[], options: ConnectOptions = {}): Promise<void> {
-    await using store = connect(endpoints, { ...options, discover: false });
+    await using store = connect(endpoints, { timeoutMs: PATIENCE_MS, ...options, discover: false });
     const versions = new Map<string, number>();
     for await (const { keyText, version } of store.range({ prefix: `${this.prefix}w` }, { keysOnly: true })) {
       versions.set(keyText, version);

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { connect } from '../../src/store/client/index.ts';
 import { TestCluster } from './cluster.ts';
+import { PATIENCE_MS } from './until.ts';
 
 /** Members keep less of their log in memory for one that is a little behind. */
 const MEGABYTES = 100;
@@ -36,13 +37,13 @@ describe('the log of a member says', () => {
     t.after(() => cluster.close());
     const away = await cluster.follower();
     await away.kill();
-    await using store = connect(cluster.endpoints);
+    await using store = connect(cluster.endpoints, { timeoutMs: PATIENCE_MS });
     const value = new Uint8Array(1_000_000).fill(7);
     for (let index = 0; index < MEGABYTES; index += 1) await store.put(`key/${index}`, value);
     await away.start();
     await away.complaint(/ lags too far to catch up from the log/);
     await away.complaint(/ has received the missing state/);
-    await using own = connect(away.client, { discover: false });
+    await using own = connect(away.client, { discover: false, timeoutMs: PATIENCE_MS });
     assert.deepEqual((await own.get('key/0'))?.value, value);
   });
 });

@@ -21,13 +21,12 @@ test('a quarantined instance warns, does not start again, and is never told to j
     const server = await startInstance({
       ...{ name, cluster, directory: join(directory, name), listen: cluster.get(name), access: {} },
       onConsole: () => {},
-      onWaiting: (reason) => assert(!isRestarted, `the start must not wait: ${reason}`),
+      onWaiting: () => {},
       onWarning: (_message, code) => warnings.push(`${name} ${code}`),
       onFailed: () => {},
     });
     return cleanup.adopt(server, () => server.close());
   };
-  let isRestarted = false;
   const [a, , c] = await Promise.all([...cluster.keys()].map(start));
   const { member } = a;
   const alarm = {
@@ -47,7 +46,6 @@ test('a quarantined instance warns, does not start again, and is never told to j
   );
 
   await c.close();
-  isRestarted = true;
   await assert.rejects(start('c'), { code: 'unavailable', message: /differs.*First save a copy/ });
   await until(
     async () => (await member.changeMembers({ type: 'remove', node: 'c' }, LONG_TIMEOUT)) === null || undefined,

@@ -172,10 +172,13 @@ describe('the consistency check', { concurrency: true }, () => {
 
     await store.compact((await store.put('other', '')).revision); // removes the wrong version
     await until(
-      async () => ((await alarmsAt(a, 'disarm')).length === 0 ? true : undefined),
+      async () => {
+        await alarmsAt(a, 'disarm'); // a comparison that began before the compaction may raise it once more
+        const isCleared = (await alarmsAt(a, 'list')).length === 0;
+        return (isCleared && (await get(a, '/readyz/data_corruption')).status === 200) || undefined;
+      },
       () => 'the alarm stays',
     );
-    assert.equal((await get(a, '/readyz/data_corruption')).status, 200);
   });
 
   test('in a sharded store only the differing replica stops, and its node serves that shard from the others', async () => {
@@ -249,13 +252,14 @@ describe('the consistency check', { concurrency: true }, () => {
       let quiet = { requests: -1, samples: 0, slot: 0 };
       await until(
         () => {
-          if (requests() !== quiet.requests)
-            quiet = { requests: requests(), samples: monitor.samples.length, slot: member.core.learner.chosen };
-          return monitor.samples.length - quiet.samples >= 7 || undefined;
+          const slot = member.core.learner.chosen;
+          // Without a lease the log must stand still too, though an election on a busy machine may restart the wait.
+          if (requests() !== quiet.requests || (!hasLease && slot > quiet.slot))
+            quiet = { requests: requests(), samples: monitor.samples.length, slot };
+          return (monitor.samples.length - quiet.samples >= 7 && slot > quiet.slot === hasLease) || undefined;
         },
         () => 'the checks of an idle store go on',
       );
-      assert.equal(member.core.learner.chosen > quiet.slot, hasLease);
     });
   }
 });
