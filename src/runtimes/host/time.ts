@@ -45,6 +45,14 @@ interface Source {
   readonly startMs: number;
 }
 
+/** Node's own method. A simulation replaces it, and a single reading of virtual time would move this clock for good. */
+const inheritedNow: (() => number) | undefined = Object.getPrototypeOf(performance)?.now;
+
+/** A test's mock is an own property, and is followed. */
+function readPerformance(clock: typeof performance): number {
+  return inheritedNow === undefined || Object.hasOwn(clock, 'now') ? clock.now() : inheritedNow.call(clock);
+}
+
 function currentSource(): Source {
   const globals = { setTimeout, clearTimeout, performance, isFake: isFake(setTimeout) };
   const { clock }: TimerFunction = setTimeout;
@@ -52,7 +60,7 @@ function currentSource(): Source {
   if (elapsed !== undefined) return { ...globals, read: () => elapsed.now(), startMs: 0 };
   // node:test does not fake `performance`, so read its fake `Date` instead.
   const date = Date;
-  const read = globals.isFake ? () => clock?.now ?? date.now() : () => globals.performance.now();
+  const read = globals.isFake ? () => clock?.now ?? date.now() : () => readPerformance(globals.performance);
   return { ...globals, read, startMs: read() };
 }
 

@@ -1,9 +1,9 @@
 /** Closes the files that a program leaves open, as the kernel does when a process ends. */
 import fs from 'node:fs';
-import { outsidePrograms, perProgram } from './program.ts';
+import { outsidePrograms, type Program, perProgram } from './program.ts';
 import type { Replacements } from './replacements.ts';
 
-/** Functions that close a file, by its descriptor. */
+/** Functions that close a file, by its descriptor or handle. */
 const openFilesOf = perProgram((program) => {
   const files = new Map<unknown, () => void>();
   program.onEnd(() => {
@@ -24,17 +24,16 @@ export function closeFilesAtEnd(replacements: Replacements): void {
       return handle;
     });
   });
-  const track = (files: Map<unknown, () => void>, fd: number): void => void files.set(fd, () => fs.close(fd, () => {}));
   replacements.method(fs, 'openSync', ({ program, real }) => {
     const fd = real() as number;
-    if (program.file !== null) track(openFilesOf(program), fd);
+    if (program.file !== null) track(program, fd);
     return fd;
   });
   replacements.method(fs, 'open', ({ program, args, real }) => {
     const callback = args.at(-1);
     if (program.file === null || typeof callback !== 'function') return real();
     const onOpened = (...results: [Error | null, number]): void => {
-      if (results[0] === null) track(openFilesOf(program), results[1]);
+      if (results[0] === null) track(program, results[1]);
       callback(...results);
     };
     return real([...args.slice(0, -1), onOpened]);
@@ -45,4 +44,14 @@ export function closeFilesAtEnd(replacements: Replacements): void {
       return real();
     });
   }
+}
+
+function track(program: Program, fd: number): void {
+  openFilesOf(program).set(fd, () => {
+    try {
+      fs.closeSync(fd);
+    } catch {
+      // The program has closed it in a way that is not tracked.
+    }
+  });
 }

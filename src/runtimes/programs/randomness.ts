@@ -31,14 +31,24 @@ export function replaceRandomness(replacements: Replacements): void {
   replaceIdentifiers(replacements);
   replaceSecretKeys(replacements);
   replaceResourceUsage(replacements);
+  warnOfUnseededValues(replacements);
+}
 
+function warnOfUnseededValues(replacements: Replacements): void {
+  const warn = (program: Program, name: string, advice: string): void =>
+    warnOnce(program, name, `the result differs between runs of one seed; ${advice}`);
+  for (const { prototype, name } of [crypto.ECDH, crypto.DiffieHellman, crypto.DiffieHellmanGroup]) {
+    replacements.method(prototype, 'generateKeys', ({ program, real }) => {
+      warn(program, `crypto.${name}.generateKeys`, 'use a fixed key');
+      return real();
+    });
+  }
   const hook = createHook({
     trackPromises: false,
     init(_id, type) {
       const unseeded = UNSEEDED.get(type);
       const program = unseeded && currentProgram();
-      if (unseeded === undefined || program === undefined) return;
-      warnOnce(program, unseeded[0], `the result differs between runs of one seed; ${unseeded[1]}`);
+      if (unseeded !== undefined && program !== undefined) warn(program, ...unseeded);
     },
   }).enable();
   replacements.onRestore(() => hook.disable());

@@ -3,6 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { describe, it } from 'node:test';
 import timers, { scheduler } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { monotonicNow } from '../host/time.ts';
 import { simulated } from './platform.fixture.ts';
 
 const { setTimeout: capturedSetTimeout } = globalThis;
@@ -140,6 +141,15 @@ describe('time in a simulated program', () => {
     });
     assert.equal(ticks, 2);
     assert.equal(countTimers(), before);
+  });
+
+  it('does not move the clock of real stores', async () => {
+    const before = monotonicNow();
+    await simulated(async () => {
+      await sleep(500_000);
+      monotonicNow();
+    });
+    assert.ok(monotonicNow() - before < 500_000);
   });
 
   it("ignores the test's fake timers, and leaves them installed", async (t) => {

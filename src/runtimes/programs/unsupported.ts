@@ -35,13 +35,15 @@ export function replaceUnsupported(replacements: Replacements): void {
   functions(fs.promises, 'fs.promises', ['watch'], WATCH_ADVICE);
   functions(v8, 'v8', ['writeHeapSnapshot'], FAKE_ADVICE);
   functions(process.report, 'process.report', ['writeReport'], FAKE_ADVICE);
+  functions(loadIfAvailable('node:inspector') ?? {}, 'inspector', ['open'], FAKE_ADVICE);
+  functions(Reflect.get(workerThreads, 'locks') ?? {}, 'navigator.locks', ['query', 'request'], FAKE_ADVICE);
   functions(Atomics, 'Atomics', ['wait', 'waitAsync'], 'wait with a timer');
 
   replaceClass(replacements, workerThreads, 'Worker', 'worker_threads.Worker', THREAD_ADVICE);
   for (const key of ['MessageChannel', 'BroadcastChannel']) {
     replacements.value(globalThis, key, replaceClass(replacements, workerThreads, key, key, CHANNEL_ADVICE));
   }
-  const sqlite = withoutWarnings(loadSqlite);
+  const sqlite = loadIfAvailable('node:sqlite');
   if (sqlite !== undefined) replaceClass(replacements, sqlite, 'DatabaseSync', 'node:sqlite', FAKE_ADVICE);
   replaceFileWrites(replacements);
 }
@@ -59,10 +61,10 @@ function replaceClass(replacements: Replacements, owner: object, key: string, na
   return replacement;
 }
 
-/** Returns undefined if Node was built or started without SQLite. */
-function loadSqlite(): object | undefined {
+/** Returns undefined if Node was built or started without the module. */
+function loadIfAvailable(name: string): object | undefined {
   try {
-    return process.getBuiltinModule('node:sqlite');
+    return withoutWarnings(() => process.getBuiltinModule(name));
   } catch {
     return undefined;
   }

@@ -1,5 +1,5 @@
 /** Gives each program its own performance timeline, in virtual time. Node's is shared and reads the real clock. */
-import { type PerformanceEntry, performance } from 'node:perf_hooks';
+import { type PerformanceEntry, PerformanceObserver, performance } from 'node:perf_hooks';
 import { type Program, perProgram } from './program.ts';
 import type { Replacements } from './replacements.ts';
 
@@ -52,6 +52,16 @@ export function replaceUserTiming(replacements: Replacements): void {
   replacements.method(prototype, 'getEntriesByType', ({ program, args, real }) =>
     args.length === 0 ? real() : find(program, undefined, String(args[0])),
   );
+
+  // Other entries, such as those of garbage collections, come from the real process.
+  replacements.method(PerformanceObserver.prototype, 'observe', ({ program, self, args, real }) => {
+    const { type, entryTypes = [type] } = (args[0] ?? {}) as { type?: unknown; entryTypes?: unknown };
+    if (!Array.isArray(entryTypes) || entryTypes.includes(undefined)) return real(); // throws
+    const simulated = entryTypes.filter((entryType) => entryType === 'mark' || entryType === 'measure');
+    if (simulated.length === 0) return undefined;
+    program.onEnd(() => self.disconnect());
+    return type === undefined ? real([{ entryTypes: simulated }]) : real();
+  });
 }
 
 /** Returns options in which marks and the default end are numbers, or null for arguments that Node rejects. */
