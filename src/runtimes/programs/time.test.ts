@@ -66,7 +66,7 @@ describe('time in a simulated program', () => {
       },
     ];
     const read = (): number[] => [
-      ...[Date.now(), Number(new Date()), performance.now(), process.uptime() * 1e3],
+      ...[Date.now(), Date.parse(new Date().toISOString()), performance.now(), process.uptime() * 1e3],
       ...[Number(process.hrtime.bigint()) / 1e6, process.hrtime()[0] * 1e3],
     ];
     await simulated(async ({ store }) => {

@@ -86,7 +86,7 @@ describe('calls that depend on the real world', () => {
       await (await start('web', path)).exited;
       return output('web').map(({ stream, text }) => `${stream} ${text}`);
     });
-    assert.deepEqual(printed, ['stdout a', 'stderr b', 'stdout c', 'stdout d']);
+    assert.deepEqual(printed, ['stdout acd', 'stderr b']);
   });
 
   it('leave no file open', async () => {
