@@ -75,6 +75,8 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>
       (async () => {
         for (const id of ['./absent', 'node:absent', '', 1, './waits.mjs', './whole.mjs', './cycle.mjs']) await attempt(() => require(id));
         console.log({ ...require('./detected.js') }, (await import('./detected.js')).named);
+        console.log((await new Function('id', 'return import(id)')('./detected.js')).named, (await eval('import("./detected.js")')).named);
+        console.log(process.mainModule === module, require('node:process') === process, require('node:console') === console);
       })();
       return;`,
     'other.js':
@@ -141,5 +143,19 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>
       console.log(os.arch(), arch() === process.arch, EOL);
       syncBuiltinESMExports();
       console.log(arch());`,
+  },
+  'patches of shared objects do not accumulate': {
+    'main.cjs': `const { log } = console, { cwd } = process, { EventEmitter } = require('node:events'), { emit } = EventEmitter.prototype;
+      log(typeof implicit, typeof BigInt.prototype.toJSON, cwd.name === 'patched');
+      implicit = 1;
+      BigInt.prototype.toJSON = function () { return this + 'n'; };
+      console.log = (...values) => log('>', ...values);
+      process.cwd = function patched() { return cwd(); };
+      EventEmitter.prototype.emit = function (name) { if (name === 'mine') console.log(name); return emit.apply(this, arguments); };
+      setImmediate(() => {
+        console.log(implicit, globalThis.implicit, JSON.stringify(1n), process.cwd.name);
+        Object.assign(new EventEmitter(), { emit() {} }).emit('mine');
+        new EventEmitter().emit('mine');
+      });`,
   },
 };

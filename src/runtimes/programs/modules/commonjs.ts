@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { outsidePrograms } from '../program.ts';
 import { type CompiledCommonJs, compileCommonJs, parseJson } from './compile.ts';
 import { codedError } from './errors.ts';
+import { isolatePatches } from './patches.ts';
 import type { Registry } from './registry.ts';
 import { isShared, lookupPaths, resolveRequire } from './resolve.ts';
 
@@ -117,10 +118,13 @@ export function createCommonJsLoader(registry: Registry): CommonJsLoader {
       if (NodeModule.isBuiltin(filename)) return registry.builtIn(filename);
       if (isShared(filename) && !isMain) return requireShared(filename);
       const module = new Module(filename, parent);
-      if (isMain) main = Object.assign(module, { id: '.' });
+      if (isMain) {
+        main = Object.assign(module, { id: '.' });
+        Reflect.set(registry.builtIn('process'), 'mainModule', main);
+      }
       Module._cache[filename] = module;
       try {
-        module.load(filename);
+        isolatePatches(registry.program, () => module.load(filename));
       } finally {
         // Without a `catch`, an uncaught error still shows where it was thrown.
         if (!module.loaded) {

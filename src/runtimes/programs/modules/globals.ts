@@ -17,36 +17,46 @@ interface Diversion {
 }
 
 const diversions = new WeakMap<object, Map<Key, Diversion>>();
+const divertingGetters = new WeakSet<object>();
 
 function sharedProperty(shared: object, key: Key): PropertyDescriptor | undefined {
   const diversion = diversions.get(shared)?.get(key);
   return diversion === undefined ? Reflect.getOwnPropertyDescriptor(shared, key) : diversion.original;
 }
 
-function sharedValue(shared: object, key: Key): unknown {
+/** Whether a property is one of the accessors that answer by program. */
+export function isDiversion(property: PropertyDescriptor): boolean {
+  return property.get !== undefined && divertingGetters.has(property.get);
+}
+
+function sharedValue(shared: object, key: Key, receiver: unknown = shared): unknown {
   const diversion = diversions.get(shared)?.get(key);
   if (diversion === undefined) return Reflect.get(shared, key);
-  return diversion.original?.get ? diversion.original.get.call(shared) : diversion.original?.value;
+  return diversion.original?.get ? diversion.original.get.call(receiver) : diversion.original?.value;
 }
 
 function divert(shared: object, key: Key): Diversion {
   // Some of Node's properties are lazy, and redefine themselves when they are first read.
   outsidePrograms(() => Reflect.get(shared, key));
   const diversion: Diversion = { original: Reflect.getOwnPropertyDescriptor(shared, key), views: new Map() };
+  function get(this: unknown): unknown {
+    const view = diversion.views.get(currentProgram());
+    return view === undefined ? sharedValue(shared, key, this) : Reflect.get(view, key, this);
+  }
+  function set(this: object, value: unknown): void {
+    const program = currentProgram();
+    if (this !== shared && shared !== globalThis)
+      Reflect.defineProperty(this, key, dataProperty(value)); // inherited
+    else if (program?.file) Reflect.set(viewOf(program, shared), key, value);
+    else if (diversion.original?.set) diversion.original.set.call(shared, value);
+    else diversion.original = { ...dataProperty(value), enumerable: diversion.original?.enumerable ?? true };
+  }
+  divertingGetters.add(get);
   Object.defineProperty(shared, key, {
+    get,
+    set,
     configurable: true,
     enumerable: diversion.original?.enumerable ?? false,
-    get() {
-      const view = diversion.views.get(currentProgram());
-      return view === undefined ? sharedValue(shared, key) : Reflect.get(view, key);
-    },
-    set(value) {
-      const program = currentProgram();
-      const view = program && viewsByProgram.get(program)?.get(shared);
-      if (view !== undefined) Reflect.set(view, key, value);
-      else if (diversion.original?.set) diversion.original.set.call(shared, value);
-      else diversion.original = { ...dataProperty(value), enumerable: diversion.original?.enumerable ?? true };
-    },
   });
   return diversion;
 }
@@ -54,7 +64,7 @@ function divert(shared: object, key: Key): Diversion {
 /** Makes the shared object answer with the program's own property until the program ends. */
 function expose(shared: object, key: Key, program: Program, view: object): void {
   const property = sharedProperty(shared, key);
-  const isReachable = property === undefined ? shared === globalThis && typeof key === 'string' : property.configurable;
+  const isReachable = property === undefined ? typeof key === 'string' : property.configurable;
   if (!program.isAlive || !isReachable) return;
   const diverted = diversions.get(shared) ?? new Map<Key, Diversion>();
   const diversion = diverted.get(key) ?? divert(shared, key);
@@ -100,7 +110,8 @@ function createView(program: Program, shared: object): object {
     get(own, key, receiver) {
       if (Object.hasOwn(own, key) || deleted.has(key)) return Reflect.get(own, key, receiver);
       const value = sharedValue(shared, key);
-      return value === shared ? view : value;
+      // The package reflect-metadata keeps all metadata in a property of `Reflect` that cannot be deleted.
+      return value === shared || value === Reflect ? viewOf(program, value as object) : value;
     },
     set(own, key, value, receiver) {
       const property = describe(own, key);

@@ -9,9 +9,10 @@ import { codedError } from './errors.ts';
 import { Evaluator } from './evaluate.ts';
 import type { ModuleFiles } from './files.ts';
 import { viewOf } from './globals.ts';
+import { isolatePatches } from './patches.ts';
 import { link, type ModuleRecord, SourceRecord, SyntheticRecord } from './record.ts';
 import { isShared, lookupPaths, resolveRequire } from './resolve.ts';
-import type { ModuleRequest } from './rewrite.ts';
+import { type ModuleRequest, withFunctionConstructor } from './rewrite.ts';
 
 /** Built-in modules that programs also reach as globals or as properties, and that must be the same object there. */
 const ALIASED_BUILT_IN = /^(?:console|cluster|path)$|\//;
@@ -62,12 +63,12 @@ export class Registry {
 
   /** Returns the `import()` of the module at a path or URL. It settles in microtasks, and waits for no I/O. */
   dynamicImport(parent: string): DynamicImport {
-    return async (specifier, options) => {
+    return withFunctionConstructor<DynamicImport>(async (specifier, options) => {
       const request = { specifier: `${specifier}`, attributes: attributesOf(options) };
       const record = this.#load(request, /^(?:file|data):/.test(parent) ? parent : pathToFileURL(parent).href);
       await this.#import(record);
       return record.getNamespace();
-    };
+    });
   }
 
   /** Returns what `require` returns for an ES module. */
@@ -94,7 +95,8 @@ export class Registry {
 
   async #import(record: ModuleRecord): Promise<void> {
     await Promise.all(this.#link(record).flatMap((linked) => (linked.hasTopLevelAwait ? [linked.paused] : [])));
-    await (this.program.isAlive ? this.#evaluator.evaluate(record) : new Promise(() => {}));
+    if (!this.program.isAlive) await new Promise(() => {});
+    await isolatePatches(this.program, () => this.#evaluator.evaluate(record));
   }
 
   #link(record: ModuleRecord): SourceRecord[] {

@@ -82,7 +82,7 @@ export function rewriteCommonJs(source: string): string {
   if (!MAY_IMPORT.test(source)) return source;
   const text = new EditedText(source);
   const visit = (node: AnyNode): void => {
-    if (node.type === 'ImportExpression') redirectImport(text, node);
+    redirectImport(text, node);
     for (const child of childrenOf(node)) visit(child);
   };
   try {
@@ -93,8 +93,31 @@ export function rewriteCommonJs(source: string): string {
   return text.toString();
 }
 
+/**
+ * Redirects `import()`, also in a string literal that is passed to `eval` or `Function`. Code that is compiled to
+ * CommonJS hides the call there from its compiler.
+ */
 function redirectImport(text: EditedText, node: AnyNode): void {
-  text.replace(node.start, node.start + 'import'.length, DYNAMIC_IMPORT);
+  const redirect = (start: number): void => text.replace(start, start + 'import'.length, DYNAMIC_IMPORT);
+  if (node.type === 'ImportExpression') redirect(node.start);
+  if (node.type !== 'CallExpression' && node.type !== 'NewExpression') return;
+  const { callee } = node;
+  if (callee.type !== 'Identifier' || (callee.name !== 'eval' && callee.name !== 'Function')) return;
+  const last = node.arguments.at(-1);
+  const code = last?.type === 'TemplateLiteral' ? last.quasis[0] : last;
+  if (code?.type !== 'Literal' && code?.type !== 'TemplateElement') return;
+  const offset = text.original.slice(code.start, code.end).search(/(?<![\w$.])import\(/);
+  if (offset === -1) return;
+  redirect(code.start + offset);
+  if (callee.name === 'Function') text.replace(callee.start, callee.end, `${DYNAMIC_IMPORT}.Function`);
+}
+
+/** Gives a module's `import()` the `Function` constructor that rewritten code calls. */
+export function withFunctionConstructor<Load extends object>(load: Load): Load {
+  function construct(...source: string[]): unknown {
+    return new Function(DYNAMIC_IMPORT, `return ${new Function(...source)}`)(load);
+  }
+  return Object.assign(load, { Function: construct });
 }
 
 /** Returns the body of a function that returns the generator function. */
@@ -222,7 +245,7 @@ class ModuleRewriter {
       if (outer.has(node.name) && !this.#assigned.has(node)) this.#callGetter(node, parent);
       return;
     }
-    if (node.type === 'ImportExpression') redirectImport(this.#text, node);
+    redirectImport(this.#text, node);
     if (node.type === 'MetaProperty' && node.meta.name === 'import') {
       this.#text.replace(node.start, node.end, IMPORT_META);
     }
