@@ -1,0 +1,276 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '../client/index.ts';
+import { type SimulatedCluster, simulate } from './index.ts';
+
+const CALM = { seed: 1, members: 0, faults: [] } as const;
+const CLIENT = JSON.stringify(new URL('../client/index.ts', import.meta.url).href);
+const directory = mkdtempSync(join(tmpdir(), 'coterie-programs-'));
+const trace = join(directory, 'failure.trace');
+let fileCount = 0;
+after(() => rmSync(directory, { recursive: true }));
+
+function file(source: string): string {
+  fileCount += 1;
+  const path = join(directory, `${fileCount}.mjs`);
+  writeFileSync(path, source);
+  return path;
+}
+
+function texts({ output }: SimulatedCluster, machine: string): string[] {
+  return output(machine).map(({ text }) => text);
+}
+
+describe('a program that starts from a file', () => {
+  it('has its own environment, arguments, host name and output', async () => {
+    const path = file(`
+      import imported, { env } from 'node:process';
+      import { hostname } from 'node:os';
+      process.env.COUNT = 1;
+      console.log(JSON.stringify([env, process.argv.slice(2), hostname(), imported === process]));
+      setTimeout(() => { process.stderr.write('one '); process.stderr.write('line\\nrest'); }, 1500);
+    `);
+    await simulate(CALM, async ({ start, output }) => {
+      const program = await start('web', path, { env: { PORT: 80, UNSET: undefined }, args: ['--x'] });
+      await program.exited;
+      assert.deepEqual(
+        output('web').map(({ atMs, stream, text }) => [Math.round(atMs), stream, text]),
+        [
+          [0, 'stdout', '[{"PORT":"80","COUNT":"1"},["--x"],"web",true]'],
+          [1500, 'stderr', 'one line'],
+          [1500, 'stderr', 'rest'],
+        ],
+      );
+    });
+    assert.equal(process.env.COUNT, undefined);
+  });
+
+  it('loses its timers and memory in a crash, and starts again', async () => {
+    const path = file('let count = 0; setInterval(() => console.log(++count), 1000);');
+    const faults = [{ type: 'crash', atMs: 2_500, forMs: 5_000, nodes: ['web'] }] as const;
+    await simulate({ ...CALM, faults }, async (cluster) => {
+      await cluster.start('web', path);
+      await sleep(9_000);
+      assert.deepEqual(texts(cluster, 'web'), ['1', '2', '1']);
+    });
+  });
+
+  for (const [how, source, exitCode] of [
+    ['a throw while it loads', 'throw new Error("boom")', 1],
+    ['a throw in a timer', 'setTimeout(() => { throw new Error("boom") }, 5)', 1],
+    ['a throw in nextTick', 'process.nextTick(() => { throw new Error("boom") })', 1],
+    ['a throw in a microtask', 'queueMicrotask(() => { throw new Error("boom") })', 1],
+    ['an unhandled rejection', 'setTimeout(async () => { await null; throw new Error("boom") }, 5)', 1],
+    ['process.exit', 'try { process.exit(3) } finally { console.log("late") }', 3],
+    ['process.exitCode', 'process.exitCode = 4', 4],
+    ['an await that never settles', 'await new Promise(() => {})', 13],
+  ] as const) {
+    it(`ends alone at ${how}, which fails the run unless the test handles it`, async () => {
+      const path = file(source);
+      const message = exitCode === 1 ? /"web" ended with an uncaught error: Error: boom/ : /"web" exited with code/;
+      await simulate(CALM, async (cluster) => {
+        await assert.rejects((await cluster.start('web', path)).exited, { exitCode, message });
+        assert.deepEqual(texts(cluster, 'web'), []);
+      });
+      let hasFinished = false;
+      const ignoring = simulate({ ...CALM, trace }, async ({ start }) => {
+        await start('web', path);
+        await sleep(100);
+        hasFinished = true;
+      });
+      await assert.rejects(ignoring, { code: 'simulationFailed', message });
+      assert.ok(hasFinished);
+      assert.equal(process.exitCode, undefined);
+    });
+  }
+
+  it('may handle its uncaught errors and its exit', async () => {
+    const path = file(`
+      process.on('uncaughtException', (error) => console.log('caught', error.message));
+      process.on('unhandledRejection', (error) => console.log('rejected', error.message));
+      process.once('beforeExit', () => setTimeout(() => console.log('more work'), 5));
+      process.on('exit', (code) => console.log('exit', code));
+      setTimeout(() => { throw new Error('a') }, 1);
+      setTimeout(() => Promise.reject(new Error('b')), 2);
+      setInterval(() => {}, 1).unref();
+    `);
+    await simulate(CALM, async (cluster) => {
+      await (await cluster.start('web', path)).exited;
+      assert.deepEqual(texts(cluster, 'web'), ['caught a', 'rejected b', 'more work', 'exit 0']);
+    });
+  });
+
+  it('receives signals, and is started again only with the option restart', async () => {
+    const graceful = file(`
+      const timer = setInterval(() => {}, 1000);
+      process.on('SIGTERM', () => { console.log('closing'); clearInterval(timer); });
+      console.log('up');
+    `);
+    await simulate(CALM, async (cluster) => {
+      const [once, again] = [
+        await cluster.start('once', graceful),
+        await cluster.start('again', graceful, { restart: true }),
+      ];
+      once.kill('SIGKILL');
+      again.kill();
+      await Promise.all([once.exited, again.exited]);
+      cluster.simulation.crash('once');
+      cluster.simulation.restart('once');
+      await sleep(2_000);
+      assert.deepEqual([texts(cluster, 'once'), texts(cluster, 'again')], [['up'], ['up', 'closing', 'up']]);
+    });
+  });
+
+  it('connects to the store, and its lock is released when it exits', async () => {
+    const path = file(`
+      import { connect } from ${CLIENT};
+      const store = connect(process.env.ENDPOINTS.split(',')[1]);
+      await store.lock('only', { ttlSeconds: 2 });
+      await store.put('key', 'value');
+    `);
+    await simulate({ seed: 1, faults: [] }, async ({ start, store, endpoints }) => {
+      await (await start('web', path, { env: { ENDPOINTS: endpoints } })).exited;
+      await using _ = await store.lock('only');
+      assert.equal((await store.get('key'))?.valueText, 'value');
+    });
+  });
+
+  it('is waited for until it listens on its port', async () => {
+    const path = file(`
+      import { createServer } from 'node:http';
+      setTimeout(() => createServer((_, response) => response.end('hello')).listen(80), 3000);
+    `);
+    const faults = [{ type: 'crash', atMs: 4_000, forMs: 1_000, nodes: ['web'] }] as const;
+    await simulate({ ...CALM, faults }, async ({ start, healed }) => {
+      await start('web', path, { port: 80 });
+      assert.equal(await (await fetch('http://web')).text(), 'hello');
+      await healed();
+      assert.equal(await (await fetch('http://web')).text(), 'hello');
+    });
+    const wrongPort = simulate({ ...CALM, trace, withinMs: 9_000 }, ({ start }) => start('web', path, { port: 81 }));
+    await assert.rejects(wrongPort, /"web" does not listen on port 81/);
+  });
+});
+
+describe('a machine that starts from a function', () => {
+  it('has a Date that agrees with the clock of its store, and differs from that of others', async () => {
+    const offsets = new Set<number>();
+    await simulate({ seeds: 12, members: 0, faultKinds: ['clocks'] }, async ({ run }) => {
+      const read = async ({ clock }) => {
+        await sleep(1_234);
+        assert.equal(Date.now(), clock.date().getTime());
+        return Date.now();
+      };
+      const [first, second] = await Promise.all([run('first', read), run('second', read)]);
+      offsets.add(first - second);
+    });
+    assert.ok(offsets.size > 2, [...offsets].join());
+  });
+
+  it('rejects run at a throw, an uncaught error or an exit', async () => {
+    const error = new Error('boom');
+    await simulate(CALM, async ({ run }) => {
+      await assert.rejects(
+        run('throws', () => Promise.reject(error)),
+        (thrown) => thrown === error,
+      );
+      await assert.rejects(
+        run('rejects', () => new Promise(() => void Promise.reject(error))),
+        { cause: error },
+      );
+      await assert.rejects(
+        run('exits', async () => process.exit(2)),
+        { exitCode: 2 },
+      );
+    });
+    const late = simulate({ ...CALM, trace }, async ({ run }) => {
+      await run('late', async () => void setTimeout(() => assert.fail('too late'), 10));
+      await sleep(100);
+    });
+    await assert.rejects(late, /"late" ended with an uncaught error: .*too late/);
+  });
+
+  it('is told where the members are if it connects to another address', async () => {
+    await simulate({ seed: 1, faults: [] }, async ({ run, endpoints, output }) => {
+      await run('right', () => connect(endpoints).put('key', 'value'));
+      const wrong = run('wrong', () => connect('store:2379', { timeoutMs: 500 }).get('key'));
+      await assert.rejects(wrong, { code: 'unavailable' });
+      assert.match(output('wrong')[0]?.text ?? '', /the endpoints are: a:2379,b:2379,c:2379/);
+    });
+  });
+
+  it('leaves no signal listener behind', async () => {
+    const before = process.listenerCount('SIGTERM');
+    await simulate(CALM, ({ run }) => run('web', async () => void process.once('SIGTERM', () => {})));
+    assert.equal(process.listenerCount('SIGTERM'), before);
+  });
+});
+
+describe('the faults of a simulation', () => {
+  it('begin after the setup', async () => {
+    const put = ({ store }: SimulatedCluster) => store.put('key', 'value');
+    await simulate({ seed: 1, seeds: 12, setup: put }, async ({ simulation }) => {
+      const { crashes, pauses, lost, fullDisks } = simulation.statistics;
+      assert.equal(crashes + pauses + lost + fullDisks, 0);
+    });
+    const faults = [{ type: 'crash', atMs: 1_000, forMs: 1_000, nodes: ['a'] }] as const;
+    await simulate({ seed: 1, faults, setup: () => sleep(5_000) }, async ({ simulation }) => {
+      await sleep(1_500);
+      assert.equal(simulation.isUp('a'), false);
+    });
+  });
+
+  it('are only of the chosen kinds', async () => {
+    const totals = async (faultKinds) => {
+      const sums = { crashes: 0, pauses: 0, cut: 0, fullDisks: 0 };
+      await simulate({ seeds: 6, members: 2, faultKinds, faultsUntilMs: 3_000 }, async ({ healed, simulation }) => {
+        await healed();
+        for (const name of Object.keys(sums)) sums[name] += simulation.statistics[name];
+      });
+      return Object.keys(sums).filter((name) => sums[name] > 0);
+    };
+    assert.deepEqual(await totals(['crashes']), ['crashes']);
+    assert.deepEqual(await totals(['partitions']), ['cut']);
+    assert.deepEqual(await totals([]), []);
+  });
+
+  it('strike between a write and its reply', async () => {
+    const unanswered = async (aimAtWrites: boolean): Promise<number> => {
+      let count = 0;
+      const setup = ({ store }: SimulatedCluster) => store.put('ready', '');
+      await simulate(
+        { seeds: 10, members: 1, faultKinds: ['crashes'], aimAtWrites, setup },
+        async ({ run, simulation }) => {
+          let isWriting = false;
+          await run('writer', async (own) => {
+            if (isWriting) count += 1;
+            for (let left = 5; left > 0 && simulation.nowMs < 1_000; left -= 1) {
+              isWriting = true;
+              await own.put('key', 'value').catch(() => null);
+              isWriting = false;
+            }
+          });
+        },
+      );
+      return count;
+    };
+    assert.ok((await unanswered(true)) > (await unanswered(false)) + 1);
+  });
+});
+
+it('simulate refuses bad arguments by name', async () => {
+  const test = async () => {};
+  await assert.rejects(simulate({ seeds: 0 }, test), /seeds must be/);
+  await assert.rejects(simulate({ members: -1 }, test), /members must be/);
+  await assert.rejects(simulate({ faultKinds: ['crash'] }, test), /faultKinds must be a list of crashes/);
+  await simulate(CALM, async ({ start, run, output }) => {
+    await assert.rejects(start('web', join(directory, 'absent.js')), /absent\.js" is not a file/);
+    await assert.rejects(start('web', test), /For a function, use run/);
+    await assert.rejects(run('web', 'web.js'), /For a file, use start/);
+    assert.throws(() => output('web'), /unknown machine "web"/);
+  });
+});
