@@ -11,6 +11,7 @@ import { simulatedDiskSpace } from '../machine/node.ts';
 import { REPLICA } from '../machine/process-names.ts';
 import { FaultPlan, type MachineType, MEMBERS, PROGRAMS } from './fault-plan.ts';
 import { FileProgram } from './file-program.ts';
+import { Histories } from './history.ts';
 import { Incarnation, OBSERVER } from './incarnation.ts';
 import { HostingMachine } from './machine.ts';
 import { clientAddress, simulatedMember } from './member.ts';
@@ -61,6 +62,7 @@ class Cluster implements SimulatedCluster {
   readonly #machines = new Map<NodeId, ProgramMachine>();
   readonly #filePrograms: FileProgram[] = [];
   readonly #events: RunEvent[] = [];
+  readonly #histories = new Histories(() => this.simulation.nowMs);
   #failure: RunFailure | null = null;
   #isOver = false;
   /** Virtual time at which the setup ended. */
@@ -160,6 +162,8 @@ class Cluster implements SimulatedCluster {
     );
   };
 
+  readonly recordHistory: SimulatedCluster['recordHistory'] = (model) => this.#histories.add(model);
+
   readonly healed = async (): Promise<void> => {
     const { clock } = this.store;
     const { plan } = this.#context;
@@ -177,6 +181,7 @@ class Cluster implements SimulatedCluster {
       this.#beganAtMs = this.simulation.nowMs;
       plan.begin(this.simulation);
       await test(this);
+      this.#histories.check();
     };
     this.#observer.program.enqueue(() =>
       setUpAndTest().then(
@@ -240,7 +245,16 @@ class Cluster implements SimulatedCluster {
   };
 
   #memberNode(name: NodeId, members: readonly NodeId[]): NodeDefinition {
-    const createIncarnation = (count: number) => new Incarnation(name, count, this.simulation, this.#wake);
+    const createIncarnation = (count: number): Incarnation => {
+      const { record } = this.#context;
+      const incarnation = new Incarnation(name, count, this.simulation, this.#wake);
+      incarnation.onPacket = (happening) => {
+        if (!members.includes(happening.type === 'send' ? happening.to : happening.from)) record(happening);
+      };
+      incarnation.afterCrash = () => record({ type: 'crash', machine: name });
+      record({ type: 'boot', machine: name });
+      return incarnation;
+    };
     return simulatedMember({ name, members, createIncarnation, wake: this.#wake });
   }
 

@@ -32,6 +32,8 @@ export class Incarnation implements HostedCode {
   program: Program | null = null;
   /** Called for each packet that the node sends or receives. */
   onPacket: (happening: Extract<Happening, { type: 'send' | 'receive' }>) => void = () => undefined;
+  /** Called when the node crashes. */
+  afterCrash: () => void = () => undefined;
   /** Called when a store client on this node has sent a write. */
   onStoreWrite: () => void = () => undefined;
   /**
@@ -117,6 +119,7 @@ export class Incarnation implements HostedCode {
   onCrash(): void {
     this.isCrashed = true;
     this.#timers.clear();
+    this.afterCrash();
   }
 
   #transmit(to: NodeId, packet: AnyPacket): void {

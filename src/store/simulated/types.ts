@@ -1,4 +1,5 @@
 /** The public types of `coterie/testing`. */
+import type { SequentialModel } from '../../lab/histories/sequential-model.ts';
 import type { Fault } from '../../runtimes/sim/faults.ts';
 import type { Simulation } from '../../runtimes/sim/simulation.ts';
 import type { FaultKind } from '../../runtimes/sim/swarm.ts';
@@ -81,6 +82,14 @@ export interface SimulatedCluster {
   connect(machine: string): Store;
   /** Returns what a machine has printed so far. */
   output(machine: string): OutputLine[];
+  /**
+   * Starts a history of operations on one object, and returns a function that performs an operation and records it. An
+   * operation that throws or never ends is indeterminate. When the test's function returns, the run fails unless the
+   * history is linearizable with respect to `model`, such as `register` or `keyValue` from `coterie/check`.
+   */
+  recordHistory<S, I, O>(
+    model: SequentialModel<S, I, O>,
+  ): <R extends O>(client: string, input: I, perform: () => R | Promise<R>) => Promise<R>;
   /** Resolves when all scheduled faults have ended, and the programs that were given a `port` listen on it. */
   healed(): Promise<void>;
   /** The simulator, for injecting faults by hand and for statistics. */

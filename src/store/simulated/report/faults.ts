@@ -1,6 +1,7 @@
 /** Describes the faults of a run. */
 import type { NodeId } from '../../../kernel/address.ts';
 import { describeFault } from '../../../lab/scenarios/describe-fault.ts';
+import type { DirectedLink } from '../../../runtimes/sim/faults.ts';
 import type { PlannedFault, RunRecord } from '../run-record.ts';
 import type { Transfer } from './transfer.ts';
 
@@ -14,6 +15,9 @@ export interface DescribedFault {
   readonly text: string;
 }
 
+/** A fault that starts within this time of a send strikes before any reply can arrive. */
+const AT_ONCE_MS = 0.01;
+
 export function isCondition(fault: PlannedFault): fault is Condition {
   return fault.type === 'unreliableNetwork' || fault.type === 'skewedClocks';
 }
@@ -25,27 +29,44 @@ export function machinesOf(fault: PlannedFault): readonly NodeId[] {
 }
 
 /** Returns the faults that have started, in order. */
-export function describeFaults({ faults, events }: RunRecord, transfers: readonly Transfer[]): DescribedFault[] {
+export function describeFaults(
+  { faults, events, members }: RunRecord,
+  transfers: readonly Transfer[],
+): DescribedFault[] {
   const described: DescribedFault[] = faults
     .filter(isCondition)
     .map((fault) => ({ fault, startedIn: -1, text: describeCondition(fault) }));
   for (const [startedIn, event] of events.entries()) {
     if (event.type !== 'fault' || isCondition(event.fault)) continue;
     const { fault, atMs } = event;
-    let text = describeFault({ ...fault, atMs });
+    const targets = 'links' in fault && { links: grouped(fault.links) };
+    let text = describeFault({ ...fault, ...targets, atMs });
     if ('afterMessage' in fault) {
-      const { from, to } = fault.afterMessage;
+      const { from, type } = fault.afterMessage;
       const sent = transfers.findLast(
-        (each) => each.sentIn < startedIn && each.from === (from ?? each.from) && each.to === (to ?? each.to),
+        (each) => each.sentIn < startedIn && each.from === from && members.includes(each.to) === (type === 'write'),
       );
       if (sent !== undefined) {
-        const when = events[sent.sentIn]?.atMs === atMs ? 'right after' : 'after';
-        text += `, ${when} ${sent.from} sent ${sent.text} to ${sent.to}`;
+        const when = atMs - (events[sent.sentIn]?.atMs ?? 0) < AT_ONCE_MS ? 'right after' : 'after';
+        text += `, ${when} ${from} sent ${sent.text} to ${type === 'write' ? 'the store' : sent.to}`;
       }
     }
     described.push({ fault, startedIn, text });
   }
   return described;
+}
+
+/** Merges links for display: `{a, b} -> c` stands for `a -> c, b -> c`. */
+function grouped(links: readonly DirectedLink[]): DirectedLink[] {
+  const join = (names: readonly string[]): string => (names.length > 1 ? `{${names.join(', ')}}` : names.join());
+  const bySender = Array.from(
+    Map.groupBy(links, ([from]) => from),
+    ([from, own]): DirectedLink => [from, join(own.map(([, to]) => to))],
+  );
+  return Array.from(
+    Map.groupBy(bySender, ([, to]) => to),
+    ([to, own]): DirectedLink => [join(own.map(([from]) => from)), to],
+  );
 }
 
 function describeCondition(fault: Condition): string {

@@ -1,4 +1,4 @@
-import type { NetworkPacket } from '../../../runtimes/programs/network/packet.ts';
+import type { NetworkPacket, TcpHeader } from '../../../runtimes/programs/network/packet.ts';
 import type { Happening, PlannedFault, RunEvent, RunRecord } from '../run-record.ts';
 
 const CLIENT_PORT = 50_000;
@@ -11,8 +11,8 @@ export class RunBuilder {
 
   constructor() {
     this.add({ type: 'boot', machine: 'shop' }).add({ type: 'boot', machine: 'bank' });
-    this.#transmit('shop', { type: 'control', flag: 'syn', ...portsFrom('shop') });
-    this.#transmit('bank', { type: 'control', flag: 'synAck', ...portsFrom('bank') });
+    this.#transmit('shop', { type: 'control', flag: 'syn', sequence: 0, ...headerFrom('shop') });
+    this.#transmit('bank', { type: 'control', flag: 'synAck', sequence: 0, ...headerFrom('bank') });
   }
 
   add(event: Happening | { readonly type: 'fault'; readonly fault: PlannedFault }): this {
@@ -22,7 +22,7 @@ export class RunBuilder {
 
   /** @param arrivals  whether each transmission of the segment arrives */
   write(from: 'shop' | 'bank', data: string | Uint8Array, arrivals: readonly boolean[] = [true]): this {
-    const segment = { sequence: this.#sentBytes[from], bytes: Buffer.from(data), ...portsFrom(from) };
+    const segment = { sequence: this.#sentBytes[from], bytes: Buffer.from(data), ...headerFrom(from) };
     this.#sentBytes[from] += segment.bytes.length;
     for (const arrives of arrivals) this.#transmit(from, { type: 'segment', ...segment }, arrives);
     return this;
@@ -40,8 +40,7 @@ export class RunBuilder {
   }
 }
 
-function portsFrom(machine: string): { readonly fromPort: number; readonly toPort: number } {
-  return machine === 'shop'
-    ? { fromPort: CLIENT_PORT, toPort: SERVER_PORT }
-    : { fromPort: SERVER_PORT, toPort: CLIENT_PORT };
+function headerFrom(machine: string): TcpHeader {
+  const [fromPort, toPort] = machine === 'shop' ? [CLIENT_PORT, SERVER_PORT] : [SERVER_PORT, CLIENT_PORT];
+  return { fromPort, toPort, connection: 1, acknowledged: 0, windowEnd: 65_536 };
 }

@@ -120,7 +120,7 @@ function plain(text: string, title: string = text): Content {
 
 function ofRequest(bytes: Uint8Array, decoder: Decoder<StoreRequest>): Content {
   const request = decoder.decode(bytes);
-  return plain(describeRequest(request), 'key' in request ? `${request.type} ${keysOf(request)}` : request.type);
+  return plain(describeRequest(request), titleOf(request));
 }
 
 function describeRequest(request: StoreRequest): string {
@@ -128,7 +128,12 @@ function describeRequest(request: StoreRequest): string {
   if (request.type === 'txn') {
     return `txn [${(request.success.length > 0 ? request.success : request.failure).map(describeRequest).join(', ')}]`;
   }
-  return 'key' in request ? `${request.type} ${keysOf(request)}` : request.type;
+  return titleOf(request);
+}
+
+function titleOf(request: StoreRequest): string {
+  if (!('key' in request)) return request.type;
+  return `${request.type === 'range' && request.end.length === 0 ? 'get' : request.type} ${keysOf(request)}`;
 }
 
 function keysOf({ key, end }: { readonly key: Uint8Array; readonly end?: Uint8Array }): string {

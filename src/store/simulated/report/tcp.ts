@@ -32,13 +32,9 @@ class Stream {
     return Buffer.concat(this.#chunks);
   }
 
-  has(flag: ControlSegment['flag']): boolean {
-    return this.#controls.has(flag);
-  }
-
   onSend(segment: Segment | ControlSegment, event: number): void {
     if (segment.type === 'control') {
-      if (!this.has(segment.flag)) this.#controls.set(segment.flag, { sentIn: event, receivedIn: null });
+      if (!this.#controls.has(segment.flag)) this.#controls.set(segment.flag, { sentIn: event, receivedIn: null });
       return;
     }
     const length = lengthOf(this.#sent);
@@ -106,12 +102,10 @@ export function tcpTransfers(events: readonly RunEvent[]): Transfer[] {
       streamOfSegment.get(packet)?.onReceive(packet, index);
       continue;
     }
-    const local = `${machine}:${packet.fromPort}`;
-    const remote = `${event.to}:${packet.toPort}`;
+    const local = `${machine}:${packet.fromPort}/${packet.connection}`;
+    const remote = `${event.to}:${packet.toPort}/${packet.connection}`;
     let stream = streams.get(`${local} ${remote}`);
-    const isSyn = packet.type === 'control' && packet.flag === 'syn';
-    // A client acknowledges the handshake, so a later SYN is no retransmission: it reuses the port.
-    if (isSyn && (stream === undefined || stream.has('ack') || stream.bytes.length > 0)) {
+    if (stream === undefined && packet.type === 'control' && packet.flag === 'syn') {
       stream = new Stream(machine, event.to);
       const server = new Stream(event.to, machine);
       streams.set(`${local} ${remote}`, stream).set(`${remote} ${local}`, server);
