@@ -144,6 +144,10 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>
       syncBuiltinESMExports();
       console.log(arch());`,
   },
+  'a package may probe TLSSocket while it loads, as a dependency of got does': {
+    'main.cjs': `const { TLSSocket } = require('node:tls'), { PassThrough } = require('node:stream');
+      console.log(new TLSSocket(new PassThrough())._handle._parentWrap.constructor.name);`,
+  },
   'patches of shared objects do not accumulate': {
     'main.cjs': `const { log } = console, { cwd } = process, { EventEmitter } = require('node:events'), { emit } = EventEmitter.prototype;
       log(typeof implicit, typeof BigInt.prototype.toJSON, cwd.name === 'patched');

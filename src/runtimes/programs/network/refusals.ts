@@ -1,5 +1,6 @@
 /** The parts of Node's network that are not simulated, and the last barrier before a real socket. */
 import http2 from 'node:http2';
+import { PassThrough } from 'node:stream';
 import tls from 'node:tls';
 import { nodeBinding } from '../node-binding.ts';
 import type { Replacements } from '../replacements.ts';
@@ -27,7 +28,10 @@ export function refuseRealNetwork(replacements: Replacements): void {
     replacements.method(owner, key, ({ program }) => program.refuse(name, advice));
 
   refuse(tls, 'connect', 'tls.connect', USE_HTTP);
-  refuse(tls.TLSSocket.prototype, '_wrapHandle', 'tls.TLSSocket', USE_HTTP);
+  // While it loads, http2-wrapper (which got imports) wraps a stream that leads nowhere, to find one of Node's classes.
+  replacements.method(tls.TLSSocket.prototype, '_wrapHandle', ({ program, args: [wrap], real }) =>
+    Object(wrap).stream instanceof PassThrough ? real() : program.refuse('tls.TLSSocket', USE_HTTP),
+  );
   for (const key of ['connect', 'createServer', 'createSecureServer', 'performServerHandshake']) {
     refuse(http2, key, `http2.${key}`, USE_HTTP_1);
   }
