@@ -56,7 +56,7 @@ function warnOfUnseededValues(replacements: Replacements): void {
 
 function replaceBytes(replacements: Replacements): void {
   replacements.method(crypto, 'randomBytes', (call) =>
-    withOptionalCallback(call, ([size]) => fill(call.program, unseeded(randomBytes, [size]) as Buffer)),
+    withOptionalCallback(call, (args) => fill(call.program, unseeded(randomBytes, args) as Buffer)),
   );
   for (const alias of ['prng', 'pseudoRandomBytes', 'rng']) replacements.value(crypto, alias, crypto.randomBytes);
 
@@ -114,8 +114,8 @@ function replaceSecretKeys(replacements: Replacements): void {
   replacements.method(Object.getPrototypeOf(subtle), 'generateKey', async ({ program, real }) => {
     const key = (await real()) as webcrypto.CryptoKey | webcrypto.CryptoKeyPair;
     if (!types.isCryptoKey(key) || !/^(?:AES-(?!OCB)|HMAC)/.test(key.algorithm.name)) return key;
-    const bytes = fill(program, crypto.KeyObject.from(key).export());
-    return subtle.importKey('raw', new Uint8Array(bytes), key.algorithm, key.extractable, key.usages);
+    const bytes = fill(program, new Uint8Array(Math.ceil((key.algorithm as webcrypto.AesKeyAlgorithm).length / 8)));
+    return subtle.importKey('raw', bytes, key.algorithm, key.extractable, key.usages);
   });
 }
 

@@ -46,11 +46,13 @@ function replaceTimers(replacements: Replacements): void {
       realClearImmediate(immediate);
     });
   }
-  replacements.method(AbortSignal, 'timeout', ({ args, real }) => {
-    const signal = real();
-    // Node clears the signal's timer if the signal is garbage collected, which must not affect a run.
-    realSetTimeout(() => signal, Number(args[0])).unref();
-    return signal;
+  // Node's own version clears its timer when the signal is garbage collected, which must not affect a run.
+  replacements.method(AbortSignal, 'timeout', ({ args: [delayMs], real }) => {
+    if (typeof delayMs !== 'number' || delayMs >>> 0 !== delayMs) return real(); // throws
+    const controller = new AbortController();
+    const abort = (): void => controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError'));
+    realSetTimeout(abort, delayMs).unref();
+    return controller.signal;
   });
 }
 
