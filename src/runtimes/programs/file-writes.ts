@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { bytesOf } from './bytes-of.ts';
 import { complete, completed } from './completion.ts';
 import { nodeBinding } from './node-binding.ts';
-import type { Program } from './program.ts';
+import { outsidePrograms, type Program } from './program.ts';
 import { refuseOrWarn } from './real-call.ts';
 import type { ReplacedCall, Replacements } from './replacements.ts';
 import { isFileRequest } from './thread-pool.ts';
@@ -68,7 +68,7 @@ export function replaceFileWrites(replacements: Replacements): void {
       const [target] = call.args;
       if (!isSink(target) && !isNullDevice(target)) return write(call, 'fs.write');
       const data = dataOf(call.args);
-      if (isOutput(target)) call.program.print(target === 1 ? 'stdout' : 'stderr', data.toString());
+      if (isOutput(target)) print(call.program, target, data);
       return succeed(call, data.length);
     });
   }
@@ -105,7 +105,12 @@ function isTest(program: Program): boolean {
   return program.file === null && program.host.name === OBSERVER;
 }
 
-function isOutput(target: unknown): boolean {
+function print(program: Program, fd: 1 | 2, data: Buffer): void {
+  program.print(fd === 1 ? 'stdout' : 'stderr', data.toString());
+  if (program.echoes && program.isAlive) outsidePrograms(() => fs.writeSync(fd, data));
+}
+
+function isOutput(target: unknown): target is 1 | 2 {
   return target === 1 || target === 2;
 }
 

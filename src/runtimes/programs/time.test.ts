@@ -59,6 +59,7 @@ describe('time in a simulated program', () => {
       (ms) => promisify(setTimeout)(ms),
       (ms) => timers.setTimeout(ms),
       (ms) => scheduler.wait(ms),
+      (ms) => Array.fromAsync([ms / 2, ms / 2], sleep),
       (ms) =>
         assert.rejects(timers.setTimeout(HOUR_MS, 0, { signal: AbortSignal.timeout(ms) }), { name: 'AbortError' }),
       async (ms) => {

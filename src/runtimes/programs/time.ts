@@ -3,6 +3,7 @@ import { createHook } from 'node:async_hooks';
 import os from 'node:os';
 import { performance } from 'node:perf_hooks';
 import timers, { clearImmediate, setTimeout } from 'node:timers';
+import { replaceArrayFromAsync } from './array-from-async.ts';
 import { clockOf } from './clock.ts';
 import { hideFakeTimers, showToPrograms } from './fake-timers.ts';
 import { adoptImmediate, cancelDelayedImmediate, type NodeImmediate } from './immediates.ts';
@@ -21,6 +22,7 @@ const BOOT_US = 60_000_000;
 export function replaceTime(replacements: Replacements): void {
   hideFakeTimers(replacements);
   replaceTimers(replacements);
+  replaceArrayFromAsync(replacements);
   replaceDate(replacements);
   replaceDateTimeFormat(replacements);
   replaceMonotonicClocks(replacements);

@@ -222,12 +222,14 @@ class Cluster implements SimulatedCluster {
     // Callbacks that the test gives to the simulator are part of the test.
     if (this.#observer.program.run(() => this.simulation.run(limits)) === 'condition') return true;
     const unready = this.#filePrograms.filter(({ port, isReady }) => port !== undefined && !isReady);
+    const { lastStarted } = this.#context.loop.realIo;
     const advice = [
+      lastStarted === undefined ? '' : `${lastStarted.message}; or `,
       ...unready.map(({ machine, port }) => `"${machine.name}" does not listen on port ${port}; `),
       'look for a wait that never ends, or raise withinMs',
     ].join('');
     const summary = `the program is not done after ${withinMs} ms of virtual time: ${advice}`;
-    this.#fail('unfinished', summary, this.#context.loop.realIo.lastStarted);
+    this.#fail('unfinished', summary, lastStarted);
     return false;
   }
 
