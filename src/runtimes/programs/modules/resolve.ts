@@ -52,7 +52,7 @@ export function resolveImport(specifier: string, parentURL: string): string {
       },
     });
     try {
-      import.meta.resolve('file:///');
+      import.meta.resolve(import.meta.url);
     } finally {
       hooks.deregister();
     }
