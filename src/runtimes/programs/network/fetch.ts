@@ -2,9 +2,10 @@
  * Gives each program its own instance of undici, the library behind Node's `fetch`, `WebSocket` and `EventSource`.
  *
  * Node's instance keeps state for the whole process: the connection pool, a coarse clock for its timeouts, and a supply of
- * random bytes for WebSocket masks. It also cancels an unread response when the garbage collector finds it. So a program
- * evaluates the source that Node has built in, when it first uses one of these globals.
+ * random bytes for WebSocket masks. So a program evaluates the source that Node has built in, when it first uses one of
+ * these globals.
  */
+import http from 'node:http';
 import { createRequire } from 'node:module';
 import { compileFunction } from 'node:vm';
 import { viewOf } from '../modules/globals.ts';
@@ -35,7 +36,7 @@ interface Wasm {
 }
 
 // Load Node's instance now. Inside a program it would capture replaced functions, and start real work.
-void globalThis.Response;
+for (const name of CLASSES) Reflect.get(globalThis, name);
 
 const require = createRequire(import.meta.url);
 let evaluate: ReturnType<typeof compileFunction> | undefined;
@@ -56,14 +57,9 @@ function synchronousWasm(): object {
   };
 }
 
-class InertFinalizationRegistry {
-  register(): void {}
-  unregister(): void {}
-}
-
 /** Evaluates undici. It gets a `globalThis` on which it installs its default dispatcher, and then finds the current one. */
 const undiciOf = perProgram((program) => {
-  const parameters = ['module', 'exports', 'require', 'globalThis', 'WebAssembly', 'FinalizationRegistry'];
+  const parameters = ['module', 'exports', 'require', 'globalThis', 'WebAssembly'];
   evaluate ??= compileFunction(nodeBinding<Record<string, string>>('natives')[MODULE_ID] ?? '', parameters, {
     filename: `node:${MODULE_ID}`,
   });
@@ -75,7 +71,7 @@ const undiciOf = perProgram((program) => {
     },
   });
   const module = { exports: {} as Undici };
-  evaluate(module, module.exports, require, global, synchronousWasm(), InertFinalizationRegistry);
+  evaluate(module, module.exports, require, global, synchronousWasm());
   return { undici: module.exports, dispatchers };
 });
 
@@ -107,11 +103,11 @@ function fetchAs(program: Program, input: unknown, init: RequestInit | undefined
 }
 
 /** Gives each program the class of its own instance of undici, until it assigns another. */
-function replaceClass(replacements: Replacements, name: string): void {
-  const real: { value?: unknown } = { value: Reflect.get(globalThis, name) };
+function replaceClass(replacements: Replacements, owner: object, name: string): void {
+  const real: { value?: unknown } = { value: Reflect.get(owner, name) };
   const assignedBy = perProgram((): typeof real => ({}));
-  replacements.define(globalThis, name, {
-    enumerable: false,
+  replacements.define(owner, name, {
+    enumerable: Object.getOwnPropertyDescriptor(owner, name)?.enumerable ?? false,
     get() {
       const program = currentProgram();
       return program === undefined ? real.value : (assignedBy(program).value ?? undiciOf(program).undici[name]);
@@ -151,9 +147,13 @@ function routeDispatcher(replacements: Replacements, key: PropertyKey): void {
 }
 
 export function replaceFetch(replacements: Replacements): void {
-  replacements.method(globalThis, 'fetch', ({ program, args }) => fetchAs(program, args[0], args[1] as RequestInit));
-  for (const name of CLASSES) {
-    if (name in globalThis) replaceClass(replacements, name);
-  }
+  // Every copy of undici would cancel an unread response when the garbage collector finds it. Finalizers need never run.
+  replacements.method(FinalizationRegistry.prototype, 'register', () => undefined);
   for (const key of DISPATCHER_KEYS) routeDispatcher(replacements, key);
+  // A test's own stub stays in place, and so do the classes that it works with.
+  if (!String(globalThis.fetch).includes('fetchImpl')) return;
+  replacements.method(globalThis, 'fetch', ({ program, args }) => fetchAs(program, args[0], args[1] as RequestInit));
+  for (const owner of [globalThis, http]) {
+    for (const name of CLASSES) if (name in owner) replaceClass(replacements, owner, name);
+  }
 }

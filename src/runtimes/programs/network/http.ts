@@ -14,6 +14,7 @@ interface Parser {
   [callback: number]: Callback | null;
   initialize(...args: unknown[]): void;
   remove(): void;
+  free(): void;
   close(): void;
 }
 
@@ -23,7 +24,7 @@ const CONNECTIONS_ARGUMENT = 4;
 const require = createRequire(import.meta.url);
 const agents: { globalAgent: http.Agent } = require('node:_http_agent');
 const common: {
-  readonly parsers: { ctor(): Parser };
+  readonly parsers: { readonly list: Parser[]; ctor(): Parser };
   readonly HTTPParser: Record<'kOnMessageBegin' | 'kOnHeadersComplete' | 'kOnMessageComplete', number>;
 } = require('node:_http_common');
 const kOutHeaders = symbolOf(new http.OutgoingMessage(), 'kOutHeaders');
@@ -33,7 +34,7 @@ const realSetImmediate = setImmediate;
 function createParser(program: Program): Parser {
   const { kOnMessageBegin, kOnHeadersComplete, kOnMessageComplete } = common.HTTPParser;
   const parser = common.parsers.ctor();
-  const { initialize, remove, [kOnHeadersComplete]: onHeaders, [kOnMessageComplete]: onComplete } = parser;
+  const { initialize, remove, free, [kOnHeadersComplete]: onHeaders, [kOnMessageComplete]: onComplete } = parser;
   let list: ConnectionList | null = null;
   parser.initialize = (...args) => {
     const native = args[CONNECTIONS_ARGUMENT];
@@ -55,6 +56,11 @@ function createParser(program: Program): Parser {
     list?.remove(parser);
     list = null;
     remove.call(parser);
+  };
+  parser.free = () => {
+    // If code outside the program has ended the connection, Node has just put the parser into its own pool.
+    if (common.parsers.list.at(-1) === parser) common.parsers.list.pop();
+    free.call(parser);
   };
   return parser;
 }

@@ -34,6 +34,13 @@ export function replaceSockets(replacements: Replacements): void {
     return real();
   });
 
+  // A program may change these defaults of the process.
+  const [isAutomatic, attemptMs] = [net.getDefaultAutoSelectFamily(), net.getDefaultAutoSelectFamilyAttemptTimeout()];
+  replacements.onRestore(() => {
+    net.setDefaultAutoSelectFamily(isAutomatic);
+    net.setDefaultAutoSelectFamilyAttemptTimeout(attemptMs);
+  });
+
   // Node's version accepts only a native handle.
   replacements.method(prototype, 'resetAndDestroy', ({ self, real }) => {
     if (!(self._handle instanceof StreamHandle)) return real();

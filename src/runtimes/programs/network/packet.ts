@@ -6,6 +6,8 @@ interface Ports {
 export interface TcpHeader extends Ports {
   /** A random number from the client, which tells this connection from earlier ones between the same ports. */
   readonly connection: number;
+  /** A random number from the server, which tells its answers to two copies of a `syn` apart. Absent until it is known. */
+  readonly acceptance?: number | undefined;
   /** Offset of the next byte that the sender expects. */
   readonly acknowledged: number;
   /** Offset of the first byte that the sender has no room for. */

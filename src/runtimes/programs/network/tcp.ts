@@ -61,6 +61,7 @@ export class TcpConnection {
   onChange: () => void = () => undefined;
   readonly #host: NetworkHost;
   readonly #forget: () => void;
+  #acceptance: number | undefined;
 
   readonly #unsent: Piece[] = [];
   readonly #unacknowledged: Piece[] = [];
@@ -95,6 +96,7 @@ export class TcpConnection {
     this.route = route;
     this.state = state;
     this.#forget = forget;
+    if (state === 'synReceived') this.#acceptance = host.random.next();
     this.#retransmission = new Deadline(host, () => this.#onRetransmissionTimeout());
     this.#keepAliveDeadline = new Deadline(host, () => this.#onKeepAliveTimeout());
     this.#retransmit();
@@ -165,6 +167,9 @@ export class TcpConnection {
     const flag = packet.type === 'control' ? packet.flag : null;
     if (flag === 'rst') return this.#onReset(packet.sequence);
     if (flag === 'syn') return this.state === 'synReceived' ? this.#control('synAck') : undefined;
+    this.#acceptance ??= packet.acceptance;
+    // A late copy of the `syn` has opened a second connection at the server, which must never be established.
+    if (packet.acceptance !== this.#acceptance) return this.state === 'synReceived' ? this.#finish() : undefined;
     if (this.state !== 'established') {
       this.state = 'established';
       this.#timeoutCount = 0;
@@ -289,6 +294,7 @@ export class TcpConnection {
       fromPort: this.route.local.port,
       toPort: this.route.remote.port,
       connection: this.route.id,
+      acceptance: this.#acceptance,
       acknowledged: this.#expected,
       windowEnd: this.#advertisedWindowEnd,
     };
