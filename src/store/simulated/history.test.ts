@@ -13,7 +13,7 @@ test('the operations of clients of the store are linearizable under faults', asy
       for (let round = 0; round < 5; round += 1) {
         const value = `${client} ${round}`;
         await record(client, { type: 'put', key: 'x', value }, () => store.put('x', value)).catch(() => undefined);
-        const get = async () => (await store.get('x'))?.value ?? null;
+        const get = () => store.get('x').then((entry) => entry && Buffer.from(entry.value).toString());
         await record(client, { type: 'get', key: 'x' }, get).catch(() => undefined);
       }
     };

@@ -17,14 +17,22 @@ export function firstDifference(first: RunRecord, second: RunRecord): readonly [
   while (index < count && isDeepStrictEqual(comparable(first.events[index]), comparable(second.events[index]))) {
     index += 1;
   }
-  const [firstLead, firstText] = describeAt(first, index);
-  const [secondLead, secondText] = describeAt(second, index);
-  if (index === count && firstLead === secondLead && firstText === secondText) return null;
+  const asPackets = [describeAt(first, index), describeAt(second, index)] as const;
+  if (index === count && isDeepStrictEqual(...asPackets)) return null;
+  const [[firstLead, firstBytes], [secondLead, secondBytes]] = asPackets;
+  const calls = [storeCallAt(first, index) ?? firstBytes, storeCallAt(second, index) ?? secondBytes] as const;
+  const [firstText, secondText] = calls[0] === calls[1] ? [firstBytes, secondBytes] : calls;
   let shared = 0;
   while (shared < firstText.length && firstText[shared] === secondText[shared]) shared += 1;
   const start = shared < firstText.length || shared < secondText.length ? Math.max(0, shared - CONTEXT_LENGTH) : 0;
   const excerpt = (text: string): string => shorten(start > 0 ? `…${text.slice(start)}` : text, SHOWN_LENGTH_MAX);
   return [`${firstLead} ${excerpt(firstText)}`.trim(), `${secondLead} ${excerpt(secondText)}`.trim()];
+}
+
+function storeCallAt(run: RunRecord, index: number): string | undefined {
+  const event = run.events[index];
+  if (event?.type !== 'send' || event.packet.type !== 'data') return undefined;
+  return transfersOf(run).find(({ sentIn }) => sentIn === index)?.text;
 }
 
 function comparable(event: RunEvent | undefined): unknown {
@@ -52,13 +60,8 @@ function describeAt(run: RunRecord, index: number): readonly [lead: string, text
       return [`${at} ${event.machine}`, describeExit(event)];
     case 'output':
       return [`${at} ${event.machine} printed:`, event.text];
-    case 'send': {
-      const call = event.packet.type === 'data' ? transfersOf(run).find(({ sentIn }) => sentIn === index) : undefined;
-      return [
-        `${at} ${event.machine} sent to ${event.to}:`,
-        [call?.text, describePacket(event.packet)].join(' ').trim(),
-      ];
-    }
+    case 'send':
+      return [`${at} ${event.machine} sent to ${event.to}:`, describePacket(event.packet)];
     case 'receive':
       return [`${at} ${event.machine} received from ${event.from}:`, describePacket(event.packet)];
     default:

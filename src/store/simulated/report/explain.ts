@@ -20,6 +20,7 @@ export interface ExplainOptions {
 }
 
 const FAULTS_SHOWN_MAX = 10;
+const ERROR_LINES_MAX = 25;
 
 /** Returns the lines that tell how a run came to fail. */
 export async function explainFailure(run: RunRecord, options: ExplainOptions): Promise<string[]> {
@@ -62,7 +63,7 @@ function listFaults(original: RunRecord, faults: readonly DescribedFault[], shru
 
 function describeOwnError(original: RunRecord, { failure }: RunRecord): string[] {
   if (failure === null || failure.summary === original.failure?.summary) return [];
-  const [first, ...rest] = failure.summary.trimEnd().split('\n');
+  const [first, ...rest] = failure.summary.split(/\n+/, ERROR_LINES_MAX).filter(Boolean);
   return [`that run fails after ${formatTime(failure.atMs)}: ${first}`, ...rest.map((line) => `  ${line}`)];
 }
 

@@ -96,7 +96,11 @@ function readResponse(
     }),
   );
   const content = describe(bytes, head, isEventStream ? noBody : body, title, status);
-  return { messages: [{ ...content, start, role: 'response' }, ...events], end: body.end, upgrade };
+  return {
+    messages: [{ ...content, start, role: 'response', isError: status >= '500' }, ...events],
+    end: body.end,
+    upgrade,
+  };
 }
 
 function readHead(bytes: Buffer, start: number): Head | null {

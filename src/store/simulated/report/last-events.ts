@@ -9,14 +9,18 @@ interface Line {
   readonly position: number;
   readonly text: string;
   readonly kind: 'life' | 'output' | 'network' | 'store';
+  /** Whether the line shows that something went wrong, such as a request without a response. */
+  readonly isTrouble: boolean;
   /** How often the line occurred in a row. `position` is that of the last time. */
   readonly count: number;
 }
 
 /** The machines share this many lines of their last events. */
-const LINES_TOTAL = 24;
+const LINES_TOTAL = 20;
+const LINE_KINDS = 4;
+const TROUBLE_LINES = 5;
 const LINES_PER_MACHINE_MIN = 4;
-const LINES_PER_MACHINE_MAX = 10;
+const LINES_PER_MACHINE_MAX = 8;
 const MACHINES_MAX = 10;
 /** With more faults than this, the events around them are not shown. */
 const FAULTS_WITH_CONTEXT_MAX = 3;
@@ -43,31 +47,41 @@ export function describeLastEvents(
   const count = Math.max(LINES_PER_MACHINE_MIN, Math.min(LINES_PER_MACHINE_MAX, share));
   const timeWidth = formatTime(run.events.at(-1)?.atMs ?? 0).length;
   const report = shown.flatMap(([machine, lines]) => {
-    const own = faults.filter(({ fault }) => machinesOf(fault).includes(machine));
-    const selected = select(lines, count, faults.length > FAULTS_WITH_CONTEXT_MAX ? [] : own);
-    const texts = selected.map(({ position, text, count }) => {
-      const time = formatTime(run.events[position]?.atMs ?? 0).padStart(timeWidth);
-      return `  ${time}  ${shorten(text, TEXT_LENGTH_MAX)}${count > 1 ? ` (${count} times)` : ''}`;
+    const selected = new Set(lastLines(lines, count));
+    if (faults.length <= FAULTS_WITH_CONTEXT_MAX) {
+      for (const line of faults.flatMap((fault) => linesAround(fault, machine, lines))) selected.add(line);
+    }
+    const texts = lines.flatMap((line, index) => {
+      if (!selected.has(line)) return [];
+      const previous = lines[index - 1];
+      const gap = previous === undefined || selected.has(previous) ? ' ' : '…';
+      const time = formatTime(run.events[line.position]?.atMs ?? 0).padStart(timeWidth);
+      return `${gap} ${time}  ${shorten(line.text, TEXT_LENGTH_MAX)}${line.count > 1 ? ` (${line.count} times)` : ''}`;
     });
-    const total = selected.length < lines.length ? ` (${selected.length} of ${lines.length} events)` : '';
-    return [`${machine}${total}:`, ...texts];
+    return [`${machine}:`, ...texts];
   });
   if (shown.length < machines.length) report.push(`… and ${machines.length - shown.length} more machines`);
   return report;
 }
 
-/** Selects the last lines of each kind in turn, so that frequent store calls do not crowd out requests and output. */
-function select(lines: readonly Line[], count: number, faults: readonly DescribedFault[]): Line[] {
-  const selected = new Set<Line>();
-  const byKind = [...Map.groupBy(lines.toReversed(), ({ kind }) => kind).values()];
-  for (let back = 0; back < count; back += 1) {
-    for (const { [back]: line } of byKind) if (line !== undefined && selected.size < count) selected.add(line);
-  }
-  for (const { startedIn } of faults) {
-    const before = lines.findLastIndex(({ position }) => position < startedIn);
-    for (const line of lines.slice(Math.max(0, before - 1), before + 3)) selected.add(line);
-  }
-  return lines.filter((line) => selected.has(line));
+/** Returns the last lines. No kind of line, such as polls of the store, may crowd out the last lines of another. */
+function lastLines(lines: readonly Line[], count: number): Line[] {
+  const byKind = [...Map.groupBy(lines, ({ kind }) => kind).values()];
+  const reserved = byKind.flatMap((own) => own.slice(-Math.floor(count / LINE_KINDS)));
+  return [...new Set([...reserved, ...lines.toReversed()])].slice(0, count);
+}
+
+/** Returns what a machine did as a fault struck it, and its first trouble after the fault with what it did next. */
+function linesAround({ fault, startedIn }: DescribedFault, machine: NodeId, lines: readonly Line[]): Line[] {
+  const last = Math.max(
+    0,
+    lines.findLastIndex(({ position }) => position < startedIn),
+  );
+  const trouble = lines.findIndex(({ isTrouble }, index) => index >= last && isTrouble);
+  return [
+    ...(machinesOf(fault).includes(machine) ? lines.slice(last, last + 2) : []),
+    ...(trouble === -1 ? [] : lines.slice(trouble, trouble + TROUBLE_LINES)),
+  ];
 }
 
 function linesByMachine({ events, members }: RunRecord, transfers: readonly Transfer[]): Map<NodeId, Line[]> {
@@ -76,7 +90,8 @@ function linesByMachine({ events, members }: RunRecord, transfers: readonly Tran
   for (const [position, event] of events.entries()) {
     if (event.type === 'fault') continue;
     const { machine } = event;
-    const add = (kind: Line['kind'], text: string): void => void all.push({ machine, position, kind, text });
+    const isTrouble = event.type === 'crash' || (event.type === 'output' && event.stream === 'stderr');
+    const add = (kind: Line['kind'], text: string): void => void all.push({ machine, position, kind, text, isTrouble });
     if (event.type === 'output') add('output', `${event.stream}: ${event.text}`);
     else if (event.type === 'exit') add('life', describeExit(event));
     else if (event.type === 'crash') add('life', 'crashed');
@@ -88,10 +103,12 @@ function linesByMachine({ events, members }: RunRecord, transfers: readonly Tran
     if (role === 'response') continue;
     const kind = members.includes(from) || members.includes(to) ? 'store' : 'network';
     const name = (machine: NodeId): string => (members.includes(machine) ? 'store' : machine);
-    all.push({ machine: from, position: sentIn, kind, text: `to ${name(to)}: ${text}${outcomeForSender(transfer)}` });
+    const isTrouble = receivedIn === null || (role === 'request' && !isSuccess(response));
+    const sent = `to ${name(to)}: ${text}${outcomeForSender(transfer)}`;
+    all.push({ machine: from, position: sentIn, kind, text: sent, isTrouble });
     if (receivedIn === null || from === to) continue;
     const outcome = role === 'request' ? ` → ${response?.text ?? 'no response'}` : '';
-    all.push({ machine: to, position: receivedIn, kind, text: `from ${name(from)}: ${text}${outcome}` });
+    all.push({ machine: to, position: receivedIn, kind, text: `from ${name(from)}: ${text}${outcome}`, isTrouble });
   }
   const machines = new Map<NodeId, Line[]>(Array.from(booted, (machine) => [machine, []]));
   for (const { machine, ...line } of all.sort((a, b) => a.position - b.position)) {
@@ -101,6 +118,10 @@ function linesByMachine({ events, members }: RunRecord, transfers: readonly Tran
     machines.set(machine, lines);
   }
   return new Map([...machines].filter(([machine, lines]) => !members.includes(machine) && lines.length > 0));
+}
+
+function isSuccess(response: Transfer | undefined): boolean {
+  return response !== undefined && response.receivedIn !== null && response.isError !== true;
 }
 
 function outcomeForSender({ role, receivedIn, response }: Transfer): string {

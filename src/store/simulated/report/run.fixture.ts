@@ -28,6 +28,11 @@ export class RunBuilder {
     return this;
   }
 
+  close(from: 'shop' | 'bank'): this {
+    this.#transmit(from, { type: 'control', flag: 'fin', sequence: this.#sentBytes[from], ...headerFrom(from) });
+    return this;
+  }
+
   failed(summary: string | null, faults: readonly PlannedFault[] = []): RunRecord {
     const failure = summary === null ? null : { kind: 'threw' as const, summary, cause: undefined, atMs: 1_000 };
     return { seed: 7, members: [], faults, events: this.events, failure };

@@ -13,6 +13,9 @@ import { asLabel, type Content, previewBytes, shorten, type Transfer } from './t
 
 type Route = Pick<Transfer, 'from' | 'to' | 'sentIn' | 'receivedIn'>;
 
+/** A few words for the result of a call, or why the call failed. */
+type Outcome = string | { readonly error: string };
+
 interface Decoder<T> {
   decode(bytes: Uint8Array): T;
 }
@@ -65,7 +68,7 @@ export class StoreCalls {
         if (refusal.type !== 'refused') return;
         const command = `${connection} ${refusal.session} ${refusal.of}`;
         const call = this.#requests.has(command) ? command : `${connection} ${refusal.of}`;
-        return this.#respond(call, `refused: ${refusal.reason}`, route);
+        return this.#respond(call, { error: refusal.reason }, route);
       }
       default:
         return;
@@ -87,7 +90,7 @@ export class StoreCalls {
     }
     const { response } = frame;
     if (response.type === 'end') {
-      if (response.failure !== null) this.#respond(call, `failed: ${response.failure.details}`, route);
+      if (response.failure !== null) this.#respond(call, { error: response.failure.details }, route);
       return;
     }
     const events = isWatch ? WatchResponse.decode(response.body).events : [];
@@ -104,11 +107,13 @@ export class StoreCalls {
     this.transfers.push(request);
   }
 
-  #respond(call: string, text: string, route: Route): void {
+  #respond(call: string, outcome: Outcome, route: Route): void {
     const request = this.#requests.get(call);
     // A refusal that is not definite may be followed by the reply.
-    if (request === undefined || request.response?.text.startsWith('refused') === false) return;
-    request.response = { ...route, ...plain(text), role: 'response' };
+    if (request === undefined || (request.response !== undefined && !request.response.isError)) return;
+    const isError = typeof outcome !== 'string';
+    const text = isError ? `failed: ${outcome.error}` : outcome;
+    request.response = { ...route, ...plain(text), role: 'response', isError };
     this.transfers.push(request.response);
   }
 }
@@ -140,14 +145,14 @@ function keysOf({ key, end }: { readonly key: Uint8Array; readonly end?: Uint8Ar
   return `${describeKey(toByteString(key))}${end !== undefined && end.length > 0 ? '…' : ''}`;
 }
 
-function describeReply(reply: NativeReply): string {
+function describeReply(reply: NativeReply): Outcome {
   return reply instanceof Uint8Array ? describeResponse(StoreResponse.decode(reply)) : 'ok';
 }
 
-function describeResponse(response: StoreResponse): string {
+function describeResponse(response: StoreResponse): Outcome {
   switch (response.type) {
     case 'refused':
-      return `failed: ${response.message}`;
+      return { error: response.message };
     case 'range': {
       const [first, second] = response.kvs;
       if (first === undefined) return response.count > 0 ? `count ${response.count}` : 'no keys';

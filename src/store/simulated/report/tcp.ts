@@ -15,6 +15,8 @@ interface Progress {
 class Stream {
   readonly from: NodeId;
   readonly to: NodeId;
+  /** False once the receiver has reset the connection or lost it in a crash. It then discards what arrives. */
+  isReceiving = true;
   readonly #chunks: Uint8Array[] = [];
   readonly #sent: Progress[] = [];
   /** Counts only the bytes that have arrived without a gap before them. */
@@ -49,6 +51,7 @@ class Stream {
       if (control !== undefined) control.receivedIn ??= event;
       return;
     }
+    if (!this.isReceiving) return;
     let length = lengthOf(this.#received);
     this.#afterGap.push(segment);
     if (segment.sequence > length) return;
@@ -80,7 +83,10 @@ class Stream {
   /** Returns a control segment as a message, or nothing if the stream has none with this flag. */
   control(flag: ControlSegment['flag'], label: string, role: Transfer['role']): Transfer[] {
     const control = this.#controls.get(flag);
-    return control ? [{ from: this.from, to: this.to, ...control, label, text: label, details: {}, role }] : [];
+    const isError = flag === 'rst';
+    return control
+      ? [{ from: this.from, to: this.to, ...control, label, text: label, details: {}, role, isError }]
+      : [];
   }
 }
 
@@ -93,8 +99,14 @@ interface TcpConnection {
 export function tcpTransfers(events: readonly RunEvent[]): Transfer[] {
   const connections: TcpConnection[] = [];
   const streams = new Map<string, Stream>();
+  /** The streams for which each machine has had a socket since its last boot. */
+  const receivedBy = new Map<NodeId, Set<Stream>>();
   const streamOfSegment = new Map<object, Stream>();
   for (const [index, event] of events.entries()) {
+    if (event.type === 'crash' || event.type === 'exit') {
+      for (const stream of receivedBy.get(event.machine) ?? []) stream.isReceiving = false;
+      receivedBy.delete(event.machine);
+    }
     if (event.type !== 'send' && event.type !== 'receive') continue;
     const { packet, machine } = event;
     if (packet.type !== 'segment' && packet.type !== 'control') continue;
@@ -111,14 +123,17 @@ export function tcpTransfers(events: readonly RunEvent[]): Transfer[] {
       streams.set(`${local} ${remote}`, stream).set(`${remote} ${local}`, server);
       connections.push({ port: packet.toPort, client: stream, server });
     }
-    if (stream === undefined) continue;
+    const incoming = streams.get(`${remote} ${local}`);
+    if (stream === undefined || incoming === undefined) continue;
+    if (packet.type === 'control' && packet.flag === 'rst') incoming.isReceiving = false;
+    receivedBy.set(machine, (receivedBy.get(machine) ?? new Set()).add(incoming));
     streamOfSegment.set(packet, stream);
     stream.onSend(packet, index);
   }
-  return connections.flatMap(transfersOf);
+  return connections.flatMap((connection) => transfersOf(connection, events));
 }
 
-function transfersOf({ port, client, server }: TcpConnection): Transfer[] {
+function transfersOf({ port, client, server }: TcpConnection, events: readonly RunEvent[]): Transfer[] {
   const [accepted] = server.control('synAck', 'accepted', 'response');
   if (accepted === undefined || accepted.receivedIn === null) {
     const requests = client.control('syn', `connect to port ${port}`, 'request');
@@ -127,10 +142,22 @@ function transfersOf({ port, client, server }: TcpConnection): Transfer[] {
   const clientBytes = client.bytes;
   const serverBytes = server.bytes;
   const [requests, responses] = parseHttp(clientBytes, serverBytes);
-  return [
-    ...paired(client.transfers(requests, clientBytes), server.transfers(responses, serverBytes)),
-    ...[client, server].flatMap((stream) => stream.control('rst', 'connection reset', 'message')),
-  ];
+  const fromClient = client.transfers(requests, clientBytes);
+  // A client that closes the connection while it waits has given up. One that closes it with its request has not.
+  const [close] = client.control('fin', 'close', 'message');
+  const hasGivenUp = close !== undefined && events[close.sentIn]?.atMs !== events[fromClient.at(-1)?.sentIn ?? 0]?.atMs;
+  const fromServer = server.transfers(responses, serverBytes).map((transfer) => {
+    const isLate = hasGivenUp && transfer.role === 'response' && (transfer.receivedIn ?? 0) > close.sentIn;
+    return isLate ? { ...transfer, receivedIn: null } : transfer;
+  });
+  const transfers = paired(fromClient, fromServer);
+  // The reset of an idle HTTP connection explains nothing.
+  if (transfers.every(isAnswered)) return transfers;
+  return [...transfers, ...[client, server].flatMap((stream) => stream.control('rst', 'connection reset', 'message'))];
+}
+
+function isAnswered({ role, response }: Transfer): boolean {
+  return role === 'response' || (response !== undefined && response.receivedIn !== null);
 }
 
 /** Gives each request its response. A server responds in the order of the requests. */

@@ -9,6 +9,8 @@ export interface Content {
   readonly text: string;
   /** Further plain data for the trace, such as headers and a body. */
   readonly details: Readonly<Record<string, unknown>>;
+  /** True for a response that reports a failure. */
+  readonly isError?: boolean;
 }
 
 /**

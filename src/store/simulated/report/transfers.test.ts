@@ -46,3 +46,11 @@ test('each server-sent event is a message', () => {
     .write('bank', '6\r\ndata:2\r\n', [false]);
   assert.deepEqual(textsOf(run), ['GET /news', '200', 'event data:1', 'lost: event data:2']);
 });
+
+test('a response has not arrived if its client has given up or has restarted', () => {
+  const waiting = () => new RunBuilder().write('shop', 'GET / HTTP/1.1\r\n\r\n');
+  const restarted = waiting().add({ type: 'crash', machine: 'shop' }).add({ type: 'boot', machine: 'shop' });
+  for (const run of [waiting().close('shop'), restarted]) {
+    assert.deepEqual(textsOf(run.write('bank', 'HTTP/1.1 204 No Content\r\n\r\n')), ['GET /', 'lost: 204']);
+  }
+});

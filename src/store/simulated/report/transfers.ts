@@ -1,14 +1,12 @@
-import type { RunRecord } from '../run-record.ts';
+import type { NodeId } from '../../../kernel/address.ts';
+import type { AnyPacket, RunEvent, RunRecord } from '../run-record.ts';
 import { StoreCalls } from './store-calls.ts';
 import { tcpTransfers } from './tcp.ts';
 import { contentOfBytes, type Transfer } from './transfer.ts';
 
 /** Returns the messages that the packets of a run carried, in the order in which they were sent. */
 export function transfersOf({ events }: RunRecord): Transfer[] {
-  const firstArrivals = new Map<object, number>();
-  for (const [index, event] of events.entries()) {
-    if (event.type === 'receive' && !firstArrivals.has(event.packet)) firstArrivals.set(event.packet, index);
-  }
+  const firstArrivals = firstArrivalsOf(events);
   const calls = new StoreCalls();
   const datagrams: Transfer[] = [];
   for (const [sentIn, event] of events.entries()) {
@@ -20,4 +18,30 @@ export function transfersOf({ events }: RunRecord): Transfer[] {
       datagrams.push({ ...route, ...contentOfBytes('udp', packet.bytes), role: 'message' });
   }
   return [...tcpTransfers(events), ...datagrams, ...calls.transfers].sort((a, b) => a.sentIn - b.sentIn);
+}
+
+/**
+ * Returns the event at which each datagram and each packet of a store connection was first accepted. A machine accepts
+ * only the next packet of a connection that it has open.
+ */
+function firstArrivalsOf(events: readonly RunEvent[]): ReadonlyMap<AnyPacket, number> {
+  const arrivals = new Map<AnyPacket, number>();
+  /** The next sequence number by machine and connection. */
+  const expected = new Map<NodeId, Map<string, number>>();
+  for (const [index, event] of events.entries()) {
+    if (event.type === 'crash' || event.type === 'exit') expected.delete(event.machine);
+    if (event.type !== 'send' && event.type !== 'receive') continue;
+    const { packet, machine } = event;
+    const open = expected.get(machine) ?? new Map<string, number>();
+    expected.set(machine, open);
+    if (packet.type === 'open') open.set(packet.connection, 0);
+    if (packet.type === 'reset') open.delete(packet.connection);
+    if (event.type === 'send') continue;
+    if (packet.type === 'datagram' && !arrivals.has(packet)) arrivals.set(packet, index);
+    if (packet.type === 'data' && open.get(packet.connection) === packet.sequence) {
+      open.set(packet.connection, packet.sequence + 1);
+      arrivals.set(packet, index);
+    }
+  }
+  return arrivals;
 }
