@@ -14,6 +14,6 @@ export function replaceArrayFromAsync(replacements: Replacements): void {
     for await (const value of isIterable ? (source as Iterable<unknown>) : Array.from(source as ArrayLike<unknown>)) {
       values.push(map === undefined ? value : await map.call(mapThis, value, values.length));
     }
-    return Array.from.call(self, values);
+    return Reflect.apply(Array.from, self, [values]);
   });
 }

@@ -14,7 +14,7 @@ const REAL_MODULES: readonly (readonly [owner: object, real: Record<string, unkn
   [timers, namedExports(timerExports)],
   [promises, namedExports(promiseExports)],
 ];
-const REAL_GLOBALS = { ...namedExports(timerExports), performance };
+const REAL_GLOBALS = { ...namedExports(timerExports), performance, Intl };
 
 export function hideFakeTimers(replacements: Replacements): void {
   for (const [owner, real] of [...REAL_MODULES, [globalThis, REAL_GLOBALS] as const]) {
@@ -27,14 +27,18 @@ export function hideFakeTimers(replacements: Replacements): void {
 /** Gives a property another value for programs. The test may still assign or redefine it, as it does to remove fakes. */
 export function showToPrograms(replacements: Replacements, owner: object, key: string, value: unknown): void {
   const before = Object.getOwnPropertyDescriptor(owner, key);
-  const fake: unknown = Reflect.get(owner, key);
-  const get = (): unknown => (currentProgram() === undefined ? fake : value);
-  const set = (assigned: unknown): void => void Object.defineProperty(owner, key, { value: assigned, writable: true });
+  const initial: unknown = Reflect.get(owner, key);
+  let outside = initial;
+  const get = (): unknown => (currentProgram() === undefined ? outside : value);
+  // Vitest swaps the timer functions and puts them back whenever it talks to its main process.
+  const set = (assigned: unknown): void => {
+    if (currentProgram() === undefined || assigned !== value) outside = assigned;
+  };
   Object.defineProperty(owner, key, { get, set, configurable: true });
   replacements.onRestore(() => {
-    if (before !== undefined && Object.getOwnPropertyDescriptor(owner, key)?.get === get) {
-      Object.defineProperty(owner, key, before);
-    }
+    if (before === undefined || Object.getOwnPropertyDescriptor(owner, key)?.get !== get) return;
+    Object.defineProperty(owner, key, before);
+    if (outside !== initial) Reflect.set(owner, key, outside);
   });
 }
 

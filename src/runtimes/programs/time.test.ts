@@ -5,6 +5,7 @@ import timers, { scheduler } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { monotonicNow } from '../host/time.ts';
 import { simulated } from './platform.fixture.ts';
+import { outsidePrograms } from './program.ts';
 
 const { setTimeout: capturedSetTimeout } = globalThis;
 const HOUR_MS = 3_600_000;
@@ -157,6 +158,7 @@ describe('time in a simulated program', () => {
     t.mock.timers.enable({ now: 5 });
     const fake = setTimeout;
     const year = await simulated(async () => {
+      outsidePrograms(() => Object.assign(globalThis, { setTimeout })); // as Vitest does around its own timers
       await sleep(1_000);
       await timers.setTimeout(1_000);
       return new Date().getUTCFullYear();

@@ -16,6 +16,7 @@ const realSetTimeout = setTimeout;
 const realClearImmediate = clearImmediate;
 /** The global may already be a test's fake. */
 const RealDate = structuredClone(new Date(0)).constructor as DateConstructor;
+const RealDateTimeFormat = Intl.DateTimeFormat;
 /** How long a machine has been up when its program starts. */
 const BOOT_US = 60_000_000;
 
@@ -52,7 +53,8 @@ function replaceTimers(replacements: Replacements): void {
   replacements.method(AbortSignal, 'timeout', ({ args: [delayMs], real }) => {
     if (typeof delayMs !== 'number' || delayMs >>> 0 !== delayMs) return real(); // throws
     const controller = new AbortController();
-    const abort = (): void => controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError'));
+    const abort = (): void =>
+      controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError'));
     realSetTimeout(abort, delayMs).unref();
     return controller.signal;
   });
@@ -84,7 +86,7 @@ function replaceDate(replacements: Replacements): void {
 }
 
 function replaceDateTimeFormat(replacements: Replacements): void {
-  const { prototype } = Intl.DateTimeFormat;
+  const { prototype } = RealDateTimeFormat;
   const orNow = (date: unknown): unknown => {
     const program = currentProgram();
     return date === undefined && program !== undefined ? clockOf(program).dateMs() : date;
