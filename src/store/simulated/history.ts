@@ -63,7 +63,9 @@ export class Histories {
     try {
       return clone(value);
     } catch (error) {
-      return this.#reject(`the input and output of a recorded operation must be plain data: ${error}`);
+      return this.#reject(
+        `a recorded operation's input and result must be plain data, such as the value it read: ${error}`,
+      );
     }
   }
 

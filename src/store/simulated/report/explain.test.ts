@@ -88,9 +88,18 @@ test('a run that does not repeat is reported with its first difference, and is n
   assert.equal(passing[2], '  second run: the run passed');
 });
 
-test('a trace that cannot be saved does not hide the failure', async () => {
+test("Node's own stack frames in a program's output are no difference", async () => {
+  const printing = (text: string) => new RunBuilder().add({ type: 'output', machine: 'shop', stream: 'stderr', text });
+  const rerun = async () => printing('    at runNextTicks (node:internal/process/task_queues:65:5)').failed('Error');
+  const lines = await explain(printing('    at node:internal/timers:541:9').failed('Error'), { rerun });
+  assert.doesNotMatch(lines.join(), /does not repeat|node:internal/);
+});
+
+test('a trace that cannot be saved, or a repetition that throws, does not hide the failure', async () => {
   const lines = await explain(charge(), { tracePath: directory });
   assert.match(lines.join('\n'), /shop crashed.*the trace could not be saved: EISDIR/s);
+  const rerun = () => Promise.reject(new Error('broken'));
+  assert.deepEqual(await explain(charge(), { rerun }), ['the failure could not be explained: Error: broken']);
 });
 
 test('the studio shows the trace with its requests, lost messages and failure', async () => {

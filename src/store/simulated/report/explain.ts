@@ -7,6 +7,7 @@ import { firstDifference } from './difference.ts';
 import { type DescribedFault, describeFaults } from './faults.ts';
 import { describeLastEvents, formatTime } from './last-events.ts';
 import { type Shrunk, shrinkFaults } from './shrink.ts';
+import { withoutInternalFrames } from './stack-frames.ts';
 import { saveTemporaryTrace, saveTrace } from './trace.ts';
 import { transfersOf } from './transfers.ts';
 
@@ -22,9 +23,16 @@ export interface ExplainOptions {
 const FAULTS_SHOWN_MAX = 10;
 const ERROR_LINES_MAX = 25;
 
-/** Returns the lines that tell how a run came to fail. */
+/** Returns the lines that tell how a run came to fail. It never throws, which would hide the failure itself. */
 export async function explainFailure(run: RunRecord, options: ExplainOptions): Promise<string[]> {
-  const { rerun, shrinkRunsMax, tracePath } = options;
+  const rerun: ExplainOptions['rerun'] = (faults) => options.rerun(faults).then(withoutInternalFrames);
+  const lines = await explain(withoutInternalFrames(run), { ...options, rerun }).catch((error: unknown) => [
+    `the failure could not be explained: ${error}`,
+  ]);
+  return lines.map(printable);
+}
+
+async function explain(run: RunRecord, { rerun, shrinkRunsMax, tracePath }: ExplainOptions): Promise<string[]> {
   const isRerun = run.failure?.kind !== 'unsupported';
   const difference = isRerun ? firstDifference(run, await rerun()) : null;
   const isShrunk = isRerun && difference === null && shrinkRunsMax > 0 && run.faults.length > 0;
@@ -38,7 +46,7 @@ export async function explainFailure(run: RunRecord, options: ExplainOptions): P
     ...describeOwnError(run, shown),
     ...describeLastEvents(shown, transfers, faults),
     await describeSavedTrace(shown, tracePath),
-  ].map(printable);
+  ];
 }
 
 function describeDifference([first, second]: readonly [string, string]): string[] {

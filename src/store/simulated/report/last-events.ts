@@ -88,7 +88,7 @@ function linesByMachine({ events, members }: RunRecord, transfers: readonly Tran
   const all: (Omit<Line, 'count'> & { readonly machine: NodeId })[] = [];
   const booted = new Set<NodeId>();
   for (const [position, event] of events.entries()) {
-    if (event.type === 'fault') continue;
+    if (event.type === 'fault' || (isStackFrame(event) && isStackFrame(events[position - 1]))) continue;
     const { machine } = event;
     const isTrouble = event.type === 'crash' || (event.type === 'output' && event.stream === 'stderr');
     const add = (kind: Line['kind'], text: string): void => void all.push({ machine, position, kind, text, isTrouble });
@@ -118,6 +118,11 @@ function linesByMachine({ events, members }: RunRecord, transfers: readonly Tran
     machines.set(machine, lines);
   }
   return new Map([...machines].filter(([machine, lines]) => !members.includes(machine) && lines.length > 0));
+}
+
+/** Only the first frame of a printed stack trace is listed. */
+function isStackFrame(event: RunEvent | undefined): boolean {
+  return event?.type === 'output' && /^\s+at \S/.test(event.text);
 }
 
 function isSuccess(response: Transfer | undefined): boolean {

@@ -15,7 +15,7 @@ export interface Shrunk {
   /** The run with the fewest faults that fails in the same way. */
   readonly run: RunRecord;
   readonly runs: number;
-  /** False if the budget ended the search. */
+  /** False if the budget ended before no more faults could be removed. */
   readonly isComplete: boolean;
 }
 
@@ -40,6 +40,7 @@ class Search implements Shrunk {
   readonly #rejected = new Set<string>();
   #faults: Faults;
   #work = 0;
+  #isExhausted = false;
 
   constructor(run: RunRecord, rerun: Rerun, runsMax: number) {
     this.run = run;
@@ -50,7 +51,7 @@ class Search implements Shrunk {
   }
 
   async shrink(): Promise<void> {
-    if (this.#faults.length === 0 || (await this.#try([]))) return;
+    if (await this.#try([])) return;
     await this.#dropUnstarted();
     for (const group of this.#groupedBy(({ type }) => type)) if (await this.#try(group)) break;
     for (let before: Faults = []; before !== this.#faults; ) {
@@ -61,6 +62,7 @@ class Search implements Shrunk {
       await this.#dropUnstarted();
       await this.#drive(fewer(this.#faults), (faults) => faults);
     }
+    this.isComplete = !this.#isExhausted;
     const conditions = this.#faults.filter(isCondition);
     const others = this.#faults.filter((fault) => !isCondition(fault));
     await this.#drive(fewerFaults(others), (faults) => [...conditions, ...faults]);
@@ -85,15 +87,15 @@ class Search implements Shrunk {
 
   async #drive<T>(search: Minimisation<T>, faultsOf: (candidate: T) => Faults): Promise<void> {
     let next = search.next();
-    while (!next.done && this.isComplete) next = search.next(await this.#try(faultsOf(next.value)));
+    while (!next.done && !this.#isExhausted) next = search.next(await this.#try(faultsOf(next.value)));
   }
 
   /** Returns whether the run fails in the same way with these faults, and keeps them if so. */
   async #try(faults: Faults): Promise<boolean> {
     const key = JSON.stringify(faults);
     if (this.#rejected.has(key)) return false;
-    if (this.runs >= this.#runsMax || this.#work >= WORK_MAX) this.isComplete = false;
-    if (!this.isComplete) return false;
+    if (this.runs >= this.#runsMax || this.#work >= WORK_MAX) this.#isExhausted = true;
+    if (this.#isExhausted) return false;
     const run = await this.#rerun(faults);
     this.runs += 1;
     this.#work += workOf(run);

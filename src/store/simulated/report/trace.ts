@@ -16,6 +16,7 @@ import type { DirectedLink } from '../../../runtimes/sim/faults.ts';
 import type { RunEvent, RunRecord } from '../run-record.ts';
 import { type DescribedFault, describeFaults } from './faults.ts';
 import { describeExit } from './last-events.ts';
+import { withoutInternalFrames } from './stack-frames.ts';
 import { asDetail, asLabel, type Transfer } from './transfer.ts';
 import { transfersOf } from './transfers.ts';
 
@@ -60,7 +61,7 @@ export function traceOf(run: RunRecord): Trace {
       ...(failure !== null && { reason: `correctness: ${asDetail(failure.summary)}` }),
       hasStates: true,
     },
-    steps: bounded(new StepWriter(run).write()),
+    steps: bounded(new StepWriter(withoutInternalFrames(run)).write()),
   };
 }
 
