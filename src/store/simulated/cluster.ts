@@ -3,6 +3,7 @@ import type { NodeId } from '../../kernel/address.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
 import { Replica } from '../../replication/replica.ts';
 import { EventLoop } from '../../runtimes/programs/event-loop.ts';
+import type { DirectedLink } from '../../runtimes/sim/faults.ts';
 import { Simulation } from '../../runtimes/sim/simulation.ts';
 import { describe } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
@@ -48,6 +49,16 @@ export async function runOnce<R>(
   return { record, result };
 }
 
+/** A `disconnect` loses only the packets in flight, which TCP would send again, so the machines must be told of it. */
+class ResettingSimulation extends Simulation {
+  onDisconnect: (link: DirectedLink) => void = () => undefined;
+
+  override disconnect(links: readonly DirectedLink[]): void {
+    super.disconnect(links);
+    for (const link of links) this.onDisconnect(link);
+  }
+}
+
 /**
  * Alternates between the simulator and the asynchronous code that its nodes host. The simulator runs until an event
  * reaches hosted code. Virtual time then stands still until the event loop is idle again.
@@ -82,7 +93,7 @@ class Cluster implements SimulatedCluster {
       onExit: (code, error) => this.#endTest(error ?? exitError(OBSERVER, code, undefined)),
     });
     this.#machines.set(OBSERVER, this.#observer);
-    this.simulation = new Simulation({
+    const simulation = new ResettingSimulation({
       ...plan.environment,
       seed: options.seed,
       machine: HostingMachine,
@@ -97,8 +108,13 @@ class Cluster implements SimulatedCluster {
       checkDeterminism: false, // programs run outside the handlers, and the event loop watches them
       onRoom: (node, hasSpace) => this.simulation.deliver(node, REPLICA, simulatedDiskSpace(hasSpace)),
     });
+    simulation.onDisconnect = ([from, to]) => {
+      const host = this.#machines.get(to)?.incarnation.host;
+      host?.setTimer(0, () => host.network.disconnect(from));
+    };
+    this.simulation = simulation;
     this.#context = {
-      simulation: this.simulation,
+      simulation,
       loop: new EventLoop(this.#wake),
       plan,
       members,

@@ -24,6 +24,7 @@ const FAULT_MS_MAX = 5_000;
 /** Longer than most lease TTLs, so that a paused client can wake up believing that it still holds a lock. */
 const CLIENT_FAULT_MS_MAX = 15_000;
 const DRIFT_PPM = 2e6 * DEFAULT_TIMING.driftMax;
+const FAULT_SHARE_MIN = 0.03;
 const RELIABLE = { loss: 0, duplication: 0, fifo: true } as const;
 
 /** Maximum number of faults that are aimed at one machine's sends of one type. */
@@ -139,16 +140,29 @@ export class FaultPlan {
     const own = this.#draw([name], CLIENT_FAULT_MS_MAX).faults.filter(
       (fault) => type !== 'client' || (fault.type !== 'crash' && fault.type !== 'limitMemory'),
     );
-    this.#schedule(simulation, name, [...own, ...linkFaults(this.#members)]);
+    const faults = [...own, ...linkFaults(this.#members)];
+    // Simulations that were written for an earlier release keep the faults of their functions and clients.
+    this.#schedule(simulation, name, type === 'file' ? this.#thin(name, faults) : faults);
     if (type !== 'client') {
       const names = [...this.#machines.keys()];
       // Some cuts isolate the machine from all programs, and others from only some of them.
       const cuts = [...linkFaults([PROGRAMS], CLIENT_FAULT_MS_MAX), ...linkFaults(names.slice(0, names.indexOf(name)))];
-      this.#schedule(simulation, `${name} links`, cuts);
+      this.#schedule(simulation, `${name} links`, this.#thin(`${name} links`, cuts));
       this.#aim(name, 'segment', true);
       this.#aim(name, 'datagram', true);
     }
     if (this.#options.aimAtWrites ?? type === 'file') this.#aim(name, 'write', type !== 'client');
+  }
+
+  /**
+   * Keeps a random share of some faults, which is the same throughout a run. With all the faults of several machines,
+   * few requests would get far enough to meet one at an interesting moment.
+   */
+  #thin(group: string, faults: readonly Fault[]): Fault[] {
+    const random = new Random(`${this.#options.seed}/share`);
+    const share = logUniform(random, FAULT_SHARE_MIN, 1);
+    const own = random.fork(group);
+    return faults.filter(() => own.chance(share));
   }
 
   /** Plans faults that strike between a send and its reply: the sender crashes, pauses, or hears nothing for a time. */

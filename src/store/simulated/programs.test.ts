@@ -238,6 +238,27 @@ describe('the faults of a simulation', () => {
     assert.deepEqual(await totals([]), []);
   });
 
+  it('reset TCP connections at both ends, and only those between the named machines', async () => {
+    const server = file(`
+      import { createServer } from 'node:net';
+      createServer((socket) => socket.on('error', ({ code }) => console.log(code))).listen(80);
+    `);
+    const client = file(`
+      import { connect } from 'node:net';
+      connect(80, 'server').on('error', ({ code }) => console.log(code));
+    `);
+    const faults = [{ type: 'disconnect', atMs: 1_000, links: [['first', 'server']] }] as const;
+    await simulate({ ...CALM, faults }, async (cluster) => {
+      await cluster.start('server', server);
+      for (const name of ['first', 'second']) await cluster.start(name, client);
+      await sleep(2_000);
+      assert.deepEqual(
+        ['server', 'first', 'second'].map((name) => texts(cluster, name)),
+        [['ECONNRESET'], ['ECONNRESET'], []],
+      );
+    });
+  });
+
   it('strike between a write and its reply', async () => {
     const unanswered = async (aimAtWrites: boolean): Promise<number> => {
       let count = 0;

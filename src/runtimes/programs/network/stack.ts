@@ -95,6 +95,11 @@ export class NetworkStack {
     return this.#open({ peer, id: this.host.random.next(), local, remote }, 'synSent');
   }
 
+  /** Resets all connections with another machine. */
+  disconnect(peer: string): void {
+    for (const connection of this.#connections.values()) if (connection.route.peer === peer) connection.break();
+  }
+
   /** Sends a datagram. Returns false if no machine has the address. */
   send(datagram: Datagram): boolean {
     const { toAddress } = datagram;

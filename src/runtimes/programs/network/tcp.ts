@@ -157,6 +157,13 @@ export class TcpConnection {
     this.#finish();
   }
 
+  /** Breaks the connection at both ends, as a proxy or firewall between them does. */
+  break(): void {
+    if (this.state !== 'established') return;
+    this.#control('rst', { sequence: this.#sent });
+    this.#fail('ECONNRESET');
+  }
+
   setKeepAlive(keepAlive: KeepAlive | null): void {
     this.#keepAlive = keepAlive;
     if (keepAlive === null) this.#keepAliveDeadline.clear();
