@@ -75,7 +75,7 @@ const PAGES: Readonly<Record<string, Page>> = {
   },
   testing: {
     entries: ['coterie/testing'],
-    intro: 'Tests a service against a [simulated cluster](../../guide/testing.md).',
+    intro: 'Runs Node programs and the store on [simulated machines](../../guide/testing.md).',
     first: ['simulate', 'SimulateOptions', 'SimulatedCluster'],
   },
   console: {
