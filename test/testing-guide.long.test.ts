@@ -16,14 +16,16 @@ test('the files of the testing guide do what it shows', async (t) => {
   await symlink(ROOT, join(cwd, 'node_modules/coterie'));
   for (const [, name, code] of guide.matchAll(/```js\n\/\/ (\S+)\n(.*?)```/gs)) await writeFile(join(cwd, name), code);
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined, TMPDIR: cwd };
-  const run = (file: string) => promisify(execFile)(process.execPath, ['--conditions=coterie-source', file], { cwd, env });
+  const run = (file: string) =>
+    promisify(execFile)(process.execPath, ['--conditions=coterie-source', file], { cwd, env });
 
   await run('history.test.mjs');
   const [, shown = ''] = /```text\n(.*?)```/s.exec(guide) ?? [];
   // Times and the trace's name change with every detail of the simulator.
   const outline = (text: string) => text.replaceAll(/\S+\.trace|[\d.]+|\s+/g, '');
   await assert.rejects(run('deposit.test.mjs'), ({ stdout }) => {
-    for (const line of shown.trim().split('\n')) assert.ok(outline(stdout).includes(outline(line)), `${line}\n${stdout}`);
+    for (const line of shown.trim().split('\n'))
+      assert.ok(outline(stdout).includes(outline(line)), `${line}\n${stdout}`);
     return true;
   });
 });

@@ -24,10 +24,6 @@ const WITHIN_MS = 600_000;
 /** Interval at which `start` and `healed` check whether a program is ready. */
 const READY_CHECK_MS = 10;
 
-export interface RunOptions extends SimulateOptions {
-  readonly seed: number;
-}
-
 /** How a run differs from the first run of its seed. */
 export interface Repetition {
   /** The only faults to inject. Default: all. */
@@ -38,7 +34,7 @@ export type TestFunction<R> = (cluster: SimulatedCluster) => Promise<R>;
 
 /** Runs a test once. Node's functions must have been replaced. `result` is undefined if the run has failed. */
 export async function runOnce<R>(
-  options: RunOptions,
+  options: SimulateOptions,
   test: TestFunction<R>,
   repetition: Repetition | null,
 ): Promise<{ readonly record: RunRecord; readonly result: R | undefined }> {
@@ -67,7 +63,7 @@ class Cluster implements SimulatedCluster {
   readonly simulation: Simulation;
   readonly store: Store;
   readonly endpoints: string;
-  readonly #options: RunOptions;
+  readonly #options: SimulateOptions;
   readonly #context: RunContext;
   readonly #observer: ProgramMachine;
   readonly #machines = new Map<NodeId, ProgramMachine>();
@@ -81,7 +77,7 @@ class Cluster implements SimulatedCluster {
   /** Whether an event has reached hosted code since the simulator was last resumed. */
   #isWoken = false;
 
-  constructor(options: RunOptions, repetition: Repetition | null) {
+  constructor(options: SimulateOptions, repetition: Repetition | null) {
     const members = Array.from({ length: options.members ?? 3 }, (_, index) => String.fromCharCode(97 + index));
     const plan = new FaultPlan(options, members, repetition?.faults, (fault) => {
       this.#events.push({ type: 'fault', atMs: this.simulation.nowMs, fault });

@@ -50,7 +50,7 @@ export class FaultPlan {
   readonly environment: Pick<SimulationOptions, 'network' | 'disk' | 'clocks'>;
   /** Virtual time by which the faults of the machines so far have ended. Omitting faults does not change it. */
   healedAtMs = 0;
-  readonly #options: SimulateOptions & { readonly seed: number };
+  readonly #options: SimulateOptions;
   readonly #members: readonly NodeId[];
   readonly #kinds: readonly FaultKind[];
   /** The only faults to inject, by id, or null for all. */
@@ -69,7 +69,7 @@ export class FaultPlan {
   #beganAtMs = 0;
 
   constructor(
-    options: SimulateOptions & { readonly seed: number },
+    options: SimulateOptions,
     members: readonly NodeId[],
     selected: readonly PlannedFault[] | undefined,
     onFault: (fault: PlannedFault) => void,

@@ -6,7 +6,7 @@ import { describe } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../client/kv/unknown-options.ts';
 import { SIMULATED_CONNECT } from '../client/simulated-connect.ts';
-import { type Repetition, type RunOptions, runOnce } from './cluster.ts';
+import { type Repetition, runOnce } from './cluster.ts';
 import { connectOf } from './program-machine.ts';
 import { explainFailure } from './report/explain.ts';
 import { saveTrace } from './report/trace.ts';
@@ -39,7 +39,7 @@ export class SimulationError extends Error {
     const { setup, seeds: _, ...printable } = options;
     const call = setup === undefined ? print(printable) : print(printable).replace(/}$/, ', setup}');
     super(`${what}\nto reproduce: simulate(${call}, …)`, { cause });
-    this.seed = options.seed ?? 1;
+    this.seed = options.seed;
   }
 }
 
@@ -63,7 +63,7 @@ export class SimulationError extends Error {
  * ```
  */
 export async function simulate<R>(
-  options: SimulateOptions,
+  options: Partial<SimulateOptions>,
   program: (cluster: SimulatedCluster) => Promise<R>,
 ): Promise<R> {
   checkArguments(options, program);
@@ -73,7 +73,7 @@ export async function simulate<R>(
   return result;
 }
 
-async function runSeed<R>(options: RunOptions, program: (cluster: SimulatedCluster) => Promise<R>): Promise<R> {
+async function runSeed<R>(options: SimulateOptions, program: (cluster: SimulatedCluster) => Promise<R>): Promise<R> {
   const run = async (repetition: Repetition | null) => {
     using _platform = replacePlatform((replacements) => {
       const get = () => {
@@ -99,7 +99,7 @@ async function runSeed<R>(options: RunOptions, program: (cluster: SimulatedClust
   throw new SimulationError([headline, ...story].join('\n'), options, failure.cause);
 }
 
-function checkArguments(options: SimulateOptions, program: unknown): void {
+function checkArguments(options: Partial<SimulateOptions>, program: unknown): void {
   if (typeof options !== 'object' || options === null || typeof program !== 'function')
     throw new InvalidArgumentError('simulate() needs options and a function, as in simulate({}, async (cluster) => …)');
   warnOfUnknownOptions('simulate', options, SIMULATE_OPTIONS);

@@ -5,10 +5,10 @@ import type { Simulation } from '../../runtimes/sim/simulation.ts';
 import type { FaultKind } from '../../runtimes/sim/swarm.ts';
 import type { Store } from '../client/store.ts';
 
-/** Options of `simulate`. */
+/** Options of `simulate`, which lets you omit `seed` too. */
 export interface SimulateOptions {
   /** The random seed, or the first of `seeds`. The same seed, options and program reproduce the same run. Default: 1. */
-  readonly seed?: number;
+  readonly seed: number;
   /** Number of consecutive seeds to run. Default: 50, or 1 if `seed` is given. */
   readonly seeds?: number;
   /** Number of members of the store. They are named `a`, `b`, `c` and so on. 0 runs no store. Default: 3. */
