@@ -26,7 +26,7 @@ async function under<R>(
   program: (cluster: SimulatedCluster) => Promise<R>,
   given: Pick<SimulateOptions, 'faults'> = {},
 ): Promise<R> {
-  return simulate({ seed, faultsUntilMs: FAULTS_UNTIL_MS, withinMs: DONE_WITHIN_MS, ...given }, program);
+  return simulate({ seed, faultsUntilMs: FAULTS_UNTIL_MS, withinMs: DONE_WITHIN_MS, shrink: false, ...given }, program);
 }
 
 const EXPECTED: readonly string[] = ['unavailable', 'unknownOutcome', 'leaseLost', 'leaseNotFound', 'noSpace'];

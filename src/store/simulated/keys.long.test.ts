@@ -17,7 +17,7 @@ function faultCode(error: { code?: string }): string {
 }
 
 async function underFaults(check: (cluster: SimulatedCluster) => Promise<void>): Promise<void> {
-  for (const seed of SEEDS) await simulate({ seed, faultsUntilMs: FAULTS_UNTIL_MS }, check);
+  for (const seed of SEEDS) await simulate({ seed, faultsUntilMs: FAULTS_UNTIL_MS, shrink: false }, check);
 }
 
 /** Repeats `step` on each client, with pauses, until the faults have ended. */

@@ -30,7 +30,7 @@ export async function simulateQueue(seed: number): Promise<void> {
   const random = new Random(`queue/${seed}`);
   const plan = drawPlan(random);
   using faults = new RequestFaults(random, plan.requestFaults, plan.requestFaultShare);
-  const options = { seed, members: plan.members, faultsUntilMs: FAULTS_MS, withinMs: 1_800_000 };
+  const options = { seed, members: plan.members, faultsUntilMs: FAULTS_MS, withinMs: 1_800_000, shrink: false };
   const limits = { ...LIMITS };
   Object.assign(LIMITS, plan.limits);
   try {

@@ -14,7 +14,8 @@ const JOBS = 24;
 const SERVICES = ['ann', 'bob', 'cyd'];
 const QUIET = { ttlSeconds: 2, concurrency: 2, onError: () => {} };
 
-const underFaults = (seed, program) => simulate({ seed, faultsUntilMs: 15_000, withinMs: 300_000 }, program);
+const underFaults = (seed, program) =>
+  simulate({ seed, faultsUntilMs: 15_000, withinMs: 300_000, shrink: false }, program);
 const insist = (store, call) => retryTransient(store.clock, undefined, call);
 
 async function isDrained(store) {
