@@ -227,56 +227,59 @@ function nextMapChange(simulation: Simulation, bounds: Bounds): MapChange | null
  * @param bounds  how to shard the store while the clients run, or null to keep a single group
  */
 export function simulateDishonestClient(seed: number, bounds: Bounds | null): Promise<void> {
-  return simulate({ seed, faultsUntilMs: FAULTS_UNTIL_MS }, async ({ store, connect, healed, simulation }) => {
-    const { clock } = store;
-    const history = new History<KeyValueInput>();
-    const record = async (name: string, client: Store, input: KeyValueInput): Promise<boolean> => {
-      const id = history.invoke(name, input, simulation.nowMs);
-      try {
-        history.complete(id, await perform(client, input), simulation.nowMs);
-        return true;
-      } catch (error) {
-        const { code } = Object(error);
-        if (code === 'unavailable' || code === 'noSpace') history.fail(id);
-        else if (code === 'unknownOutcome') history.lose(id);
-        else throw error;
-        return false;
-      }
-    };
-    const dishonest = new DishonestClient(simulation, seed);
-    const honest = ['one', 'two'].map(async (name, index) => {
-      const [client, random] = [connect(name), new Random(`${seed}/${name}`)];
-      for (let count = 1; !dishonest.isStopped; count += 1) {
-        const key = HONEST_KEYS[random.integer(HONEST_KEYS.length)] ?? '';
-        const inputs: KeyValueInput[] = [
-          { type: 'put', key, value: 1_000 * (2 * count + index) },
-          { type: 'increment', key, by: 1 },
-        ];
-        await record(name, client, inputs[random.integer(3)] ?? { type: 'get', key });
-        await clock.wait(2 * PAUSE_MS);
-      }
-    });
-    const driver = async (): Promise<void> => {
-      for (let attempt = 1; bounds !== null; attempt += 1) {
-        await clock.wait(500);
-        const command = nextMapChange(simulation, bounds);
-        if (command === null) break;
-        runJob(simulation, 'a', -attempt, { type: 'order', group: CORE, command });
-      }
-      await healed();
-      await clock.wait(3_000);
-      dishonest.isStopped = true;
-    };
-    await Promise.all([driver(), ...honest]);
-    for (const key of HONEST_KEYS) while (!(await record('last', store, { type: 'increment', key, by: 1 })));
-    while (!isSettled(simulation)) await clock.wait(PAUSE_MS);
+  return simulate(
+    { seed, faultsUntilMs: FAULTS_UNTIL_MS, shrink: false },
+    async ({ store, connect, healed, simulation }) => {
+      const { clock } = store;
+      const history = new History<KeyValueInput>();
+      const record = async (name: string, client: Store, input: KeyValueInput): Promise<boolean> => {
+        const id = history.invoke(name, input, simulation.nowMs);
+        try {
+          history.complete(id, await perform(client, input), simulation.nowMs);
+          return true;
+        } catch (error) {
+          const { code } = Object(error);
+          if (code === 'unavailable' || code === 'noSpace') history.fail(id);
+          else if (code === 'unknownOutcome') history.lose(id);
+          else throw error;
+          return false;
+        }
+      };
+      const dishonest = new DishonestClient(simulation, seed);
+      const honest = ['one', 'two'].map(async (name, index) => {
+        const [client, random] = [connect(name), new Random(`${seed}/${name}`)];
+        for (let count = 1; !dishonest.isStopped; count += 1) {
+          const key = HONEST_KEYS[random.integer(HONEST_KEYS.length)] ?? '';
+          const inputs: KeyValueInput[] = [
+            { type: 'put', key, value: 1_000 * (2 * count + index) },
+            { type: 'increment', key, by: 1 },
+          ];
+          await record(name, client, inputs[random.integer(3)] ?? { type: 'get', key });
+          await clock.wait(2 * PAUSE_MS);
+        }
+      });
+      const driver = async (): Promise<void> => {
+        for (let attempt = 1; bounds !== null; attempt += 1) {
+          await clock.wait(500);
+          const command = nextMapChange(simulation, bounds);
+          if (command === null) break;
+          runJob(simulation, 'a', -attempt, { type: 'order', group: CORE, command });
+        }
+        await healed();
+        await clock.wait(3_000);
+        dishonest.isStopped = true;
+      };
+      await Promise.all([driver(), ...honest]);
+      for (const key of HONEST_KEYS) while (!(await record('last', store, { type: 'increment', key, by: 1 })));
+      while (!isSettled(simulation)) await clock.wait(PAUSE_MS);
 
-    assert.equal(
-      checkLinearizability(history.operations, keyValue).linearizable,
-      true,
-      'the history must be linearizable',
-    );
-    assertReplicasEqual(simulation);
-    assert.ok(dishonest.replies > 0 && dishonest.bypasses > 0, 'the dishonest client must have been served');
-  });
+      assert.equal(
+        checkLinearizability(history.operations, keyValue).linearizable,
+        true,
+        'the history must be linearizable',
+      );
+      assertReplicasEqual(simulation);
+      assert.ok(dishonest.replies > 0 && dishonest.bypasses > 0, 'the dishonest client must have been served');
+    },
+  );
 }
