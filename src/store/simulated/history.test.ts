@@ -33,7 +33,10 @@ test('a stale read fails the run, even at the same virtual time as the write', a
 test('an operation that throws or is cut off by a crash may take effect later', async () => {
   await simulate(CALM, async ({ recordHistory, run, simulation, store }) => {
     const record = recordHistory(register);
-    await assert.rejects(record('alice', { type: 'write', value: 1 }, () => Promise.reject(new Error('timeout'))));
+    await assert.rejects(
+      record('alice', { type: 'write', value: 1 }, () => Promise.reject(new Error('timeout'))),
+      /timeout/,
+    );
     void run('bob', ({ clock }) => record('bob', { type: 'write', value: 2 }, () => clock.wait(100)));
     await store.clock.wait(50);
     simulation.crash('bob');
