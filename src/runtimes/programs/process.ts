@@ -37,6 +37,7 @@ const ownProcess = perProgram((program): NodeJS.Process => {
     pid: program.pid,
     ppid: 0,
     exitCode: undefined,
+    nextTick: realProcess.nextTick,
     emit: EventEmitter.prototype.emit,
     emitWarning: (...given: unknown[]) => emitWarning(program, given),
   });
@@ -131,6 +132,7 @@ export function replaceProcess(replacements: Replacements): void {
   replacements.method(os, 'hostname', ({ program }) => program.host.name);
   replaceExits(replacements);
   replaceErrorEvents(replacements);
+  const realNextTick = realProcess.nextTick;
   // An error that reaches Node from these queues would postpone the callbacks behind it.
   for (const [owner, name] of [
     [realProcess, 'nextTick'],
@@ -140,6 +142,19 @@ export function replaceProcess(replacements: Replacements): void {
       typeof callback === 'function' ? real([() => program.call(() => callback(...rest))]) : real(),
     );
   }
+  keepNextTickReplaced(replacements, realNextTick);
+}
+
+/** Vitest assigns the real `process.nextTick` whenever it talks to its main process. That must not undo the replacement. */
+function keepNextTickReplaced(replacements: Replacements, real: unknown): void {
+  const replacement: unknown = realProcess.nextTick;
+  let current = replacement;
+  replacements.define(realProcess, 'nextTick', {
+    get: () => current,
+    set(assigned: unknown) {
+      current = assigned === real ? replacement : assigned;
+    },
+  });
 }
 
 function replaceExits(replacements: Replacements): void {
