@@ -28,10 +28,10 @@ export class Project {
   }
 
   /** Runs Node in the project, and returns its exit code and all that it printed. */
-  node(args: readonly string[], variables = {}): { status: number | null; output: string } {
+  node(args: readonly string[], variables = {}, node = process.execPath): { status: number | null; output: string } {
     const env = { ...process.env, NODE_OPTIONS: '', ...variables };
     const options = { cwd: this.path, env, encoding: 'utf8', timeout: 120_000 } as const;
-    const { status, stdout, stderr } = spawnSync(process.execPath, args, options);
+    const { status, stdout, stderr } = spawnSync(node, args, options);
     return { status, output: stdout + stderr };
   }
 

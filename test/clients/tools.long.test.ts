@@ -6,6 +6,7 @@ import { after, before, describe, it } from 'node:test';
 import { promisify } from 'node:util';
 import { TestCluster } from '../e2e/cluster.ts';
 import { Etcd, isEtcdMissing } from '../e2e/etcd.ts';
+import { NODES } from '../e2e/nodes.ts';
 import { freePorts } from '../e2e/ports.ts';
 import { lacksPackages, Project } from './project.ts';
 
@@ -217,4 +218,36 @@ describe("in a user's project", { skip: lacksPackages || isEtcdMissing }, () => 
     assert.equal(status, 0, output);
     assert.match(output, /7 passed/);
   });
+
+  for (const { name, node, skip } of NODES) {
+    describe(`simulations on ${name}`, { skip }, () => {
+      before(() => {
+        const directory = join(project.path, 'simulated');
+        cpSync(join(import.meta.dirname, '../simulation/programs'), directory, { recursive: true });
+        cpSync(join(import.meta.dirname, 'simulated/vitest.js'), join(directory, 'simulation.test.js'));
+        project.write('simulated/package.json', '{ "type": "module" }');
+      });
+
+      it('pass, fail, and leave the process as they found it', () => {
+        const { output } = project.node(['simulated/print-changes.js'], {}, node);
+        assert.equal(output, 'passed: true\nfailed: simulationFailed, SyntaxError\n');
+      });
+
+      it('give the same trace each time', () => {
+        const { output } = project.node(['simulated/print-traces.js', '--disturb', '2', '2', '2'], {}, node);
+        assert.match(output, /^(2 \w{64}\n)\1\1$/);
+      });
+
+      for (const pool of ['forks', 'threads']) {
+        it(`pass and fail under Vitest, in its pool "${pool}"`, () => {
+          const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'simulation.test', `--pool=${pool}`];
+          const { status, output } = project.node(vitest, { NO_COLOR: '1' }, node);
+          assert.equal(status, 1, output);
+          assert.match(output, /Tests +1 failed \| 8 passed/);
+          assert.match(output, /SimulationError: seed 1, .*expected 'one' to be 'other'.*to reproduce: simulate/s);
+          assert.doesNotMatch(output, /Unhandled|Warning/);
+        });
+      }
+    });
+  }
 });

@@ -11,22 +11,13 @@ import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
+import { NODES } from './nodes.ts';
 import { freePorts } from './ports.ts';
 import { CHROMIUM, skip as skipBrowser, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from './until.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const { engines, version } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'));
-const OLDEST_VERSION = `${engines.node.replace('>=', '')}.0`;
-const OLDEST_NODE = join(ROOT, '.tmp/oldest-node/node_modules/node/bin/node');
-const skipOldest =
-  !existsSync(OLDEST_NODE) && process.env['CI'] !== 'true'
-    ? `Node ${OLDEST_VERSION} is missing: npm install --prefix .tmp/oldest-node node@${OLDEST_VERSION}`
-    : false;
-const NODES = [
-  { name: `Node ${OLDEST_VERSION}`, node: OLDEST_NODE, skip: skipOldest },
-  { name: `Node ${process.versions.node}`, node: process.execPath, skip: false },
-];
+const { version } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'));
 const FILES_MAX = 2_300;
 const UNPACKED_BYTES_MAX = 9_000_000;
 const NOT_COPIED = /^(?:\.git|\.tmp|dist|coterie-data|node_modules)$/;
