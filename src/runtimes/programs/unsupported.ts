@@ -4,9 +4,10 @@ import cluster from 'node:cluster';
 import fs from 'node:fs';
 import v8 from 'node:v8';
 import workerThreads from 'node:worker_threads';
+import { openBroadcastChannel, replaceBroadcastChannel } from './broadcast-channel.ts';
 import { replaceFileWrites } from './file-writes.ts';
 import { nodeBinding, withoutWarnings } from './node-binding.ts';
-import { currentProgram } from './program.ts';
+import { currentProgram, type Program } from './program.ts';
 import { refuseOrWarn } from './real-call.ts';
 import type { Replacements } from './replacements.ts';
 
@@ -39,22 +40,36 @@ export function replaceUnsupported(replacements: Replacements): void {
   functions(Reflect.get(workerThreads, 'locks') ?? {}, 'navigator.locks', ['query', 'request'], FAKE_ADVICE);
   functions(Atomics, 'Atomics', ['wait', 'waitAsync'], 'wait with a timer');
 
-  replaceClass(replacements, workerThreads, 'Worker', 'worker_threads.Worker', THREAD_ADVICE);
-  for (const key of ['MessageChannel', 'BroadcastChannel']) {
-    replacements.value(globalThis, key, replaceClass(replacements, workerThreads, key, key, CHANNEL_ADVICE));
+  replaceClass(replacements, workerThreads, 'Worker', refusing('worker_threads.Worker', THREAD_ADVICE));
+  const channels: Record<string, Construction> = {
+    MessageChannel: refusing('MessageChannel', CHANNEL_ADVICE),
+    // Machines that start from functions share their modules, and so may share a real channel.
+    BroadcastChannel: (program, real) =>
+      (program.file === null ? refusing('BroadcastChannel', CHANNEL_ADVICE) : openBroadcastChannel)(program, real),
+  };
+  for (const [key, construct] of Object.entries(channels)) {
+    replacements.value(globalThis, key, replaceClass(replacements, workerThreads, key, construct));
   }
+  replaceBroadcastChannel(replacements);
   const sqlite = loadIfAvailable('node:sqlite');
-  if (sqlite !== undefined) replaceClass(replacements, sqlite, 'DatabaseSync', 'node:sqlite', FAKE_ADVICE);
+  if (sqlite !== undefined) replaceClass(replacements, sqlite, 'DatabaseSync', refusing('node:sqlite', FAKE_ADVICE));
   replaceFileWrites(replacements);
 }
 
+/** What `new` does in a program. `real` calls the real constructor. */
+type Construction = (program: Program, real: () => object) => object;
+
+function refusing(name: string, advice: string): Construction {
+  return (program, real) => refuseOrWarn(program, name, advice, real);
+}
+
 /** Returns the replacement. */
-function replaceClass(replacements: Replacements, owner: object, key: string, name: string, advice: string): object {
+function replaceClass(replacements: Replacements, owner: object, key: string, construct: Construction): object {
   const replacement: ObjectConstructor = new Proxy(Reflect.get(owner, key) as ObjectConstructor, {
     construct(target, args, newTarget) {
       const program = currentProgram();
-      const construct = (): object => Reflect.construct(target, args, newTarget === replacement ? target : newTarget);
-      return program === undefined ? construct() : refuseOrWarn(program, name, advice, construct);
+      const real = (): object => Reflect.construct(target, args, newTarget === replacement ? target : newTarget);
+      return program === undefined ? real() : construct(program, real);
     },
   });
   replacements.value(owner, key, replacement);
