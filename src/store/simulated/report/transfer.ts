@@ -50,7 +50,8 @@ export function asDetail(text: string): string {
 /** Returns the start of the bytes as text if they are text, and otherwise in hex. */
 export function previewBytes(bytes: Uint8Array, lengthMax: number = TEXT_LENGTH_MAX): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  const text = buffer.toString('utf8', 0, 4 * lengthMax);
+  // The record separator joins the messages of Socket.IO and of JSON text sequences (RFC 7464).
+  const text = buffer.toString('utf8', 0, 4 * lengthMax).replaceAll('\x1e', '␞');
   if (isUtf8(buffer) && !/[^\P{Cc}\t\r\n]/u.test(text)) return shorten(text, lengthMax);
   const more = bytes.length > HEX_BYTES_MAX ? `… (${bytes.length} bytes)` : '';
   return `0x${buffer.toString('hex', 0, HEX_BYTES_MAX)}${more}`;

@@ -29,6 +29,10 @@ test('a message has not arrived while a gap precedes it', () => {
   assert.deepEqual(textsOf(run), ['lost: tcp PING\r\n', 'lost: tcp 0x00ff']);
 });
 
+test('text with record separators is shown as text', () => {
+  assert.deepEqual(textsOf(new RunBuilder().write('shop', '2\x1e3')), ['tcp 2␞3']);
+});
+
 test('WebSocket frames are unmasked, and pings are left out', () => {
   const run = new RunBuilder()
     .write('shop', 'GET /chat HTTP/1.1\r\nUpgrade: websocket\r\n\r\n')
