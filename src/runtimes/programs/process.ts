@@ -3,9 +3,11 @@
  * its own. One that starts from a function shares the test's, but its exit and its uncaught errors end only the program.
  */
 import { EventEmitter } from 'node:events';
+import { readFileSync } from 'node:fs';
 import os from 'node:os';
 import realProcess from 'node:process';
 import { Readable } from 'node:stream';
+import { parseEnv } from 'node:util';
 import { streamsOf } from './output.ts';
 import { currentProgram, outsidePrograms, type Program, type ProgramFile, perProgram } from './program.ts';
 import type { Replacements } from './replacements.ts';
@@ -15,6 +17,8 @@ const SIGNAL_EXIT_BASE = 128;
 /** Node's exit code if the event loop empties while the entry file waits at a top-level `await`. */
 const UNSETTLED_AWAIT_EXIT = 13;
 const ERROR_EVENTS: readonly unknown[] = ['uncaughtException', 'unhandledRejection'];
+/** Node's own listeners for these events print, or watch real signals, which they must do outside any program. */
+const NODE_EVENTS: readonly unknown[] = ['warning', 'newListener', 'removeListener'];
 /** Warnings that a process emits only once. In a program's output they would make its first run differ from the others. */
 const ONCE_PER_PROCESS: readonly unknown[] = ['DeprecationWarning', 'ExperimentalWarning', 'unknownOption'];
 
@@ -66,19 +70,24 @@ function emitWarning(program: Program, given: readonly unknown[]): void {
   realProcess.nextTick(() => ownProcess(program).emit('warning', error));
 }
 
-/** The listeners for uncaught errors that a program has added to the test's `process`. */
-const errorListeners = perProgram(() => new EventEmitter());
+/** The listeners for uncaught errors and signals that a program has added to the test's `process`. */
+const addedListeners = perProgram(() => new EventEmitter());
 
 function eventsOf(program: Program): EventEmitter {
-  return program.file === null ? errorListeners(program) : ownProcess(program);
+  return program.file === null ? addedListeners(program) : ownProcess(program);
+}
+
+/** Returns whether a listener has received the error: one of the program's, or else one of its parent's. */
+function emitError(program: Program, event: string, ...args: unknown[]): boolean {
+  const { parent } = program;
+  return eventsOf(program).emit(event, ...args) || (parent !== undefined && eventsOf(parent).emit(event, ...args));
 }
 
 /** Gives an error that nothing caught to the program's listeners. Without one, or if one throws, the program ends. */
 export function handleUncaught(program: Program, error: unknown, origin = 'uncaughtException'): void {
-  const events = eventsOf(program);
   try {
-    events.emit('uncaughtExceptionMonitor', error, origin);
-    if (!events.emit('uncaughtException', error, origin)) throw error;
+    eventsOf(program).emit('uncaughtExceptionMonitor', error, origin);
+    if (!emitError(program, 'uncaughtException', error, origin)) throw error;
   } catch (fatal) {
     exit(program, 1, fatal ?? new Error(`${fatal} was thrown`));
   }
@@ -112,9 +121,14 @@ export function exitIfDone(program: Program, isEvaluated: () => boolean): void {
 export function sendSignal(program: Program, signal: NodeJS.Signals): void {
   const number = os.constants.signals[signal];
   if (number === undefined) throw new TypeError(`unknown signal "${signal}": expected a name such as SIGTERM`);
-  program.enqueue(() => {
-    if (signal === 'SIGKILL' || !eventsOf(program).emit(signal, signal, number))
-      program.exit(SIGNAL_EXIT_BASE + number);
+  const events = eventsOf(program);
+  if (signal === 'SIGKILL' || events.listenerCount(signal) === 0)
+    return program.enqueue(() => program.exit(SIGNAL_EXIT_BASE + number));
+  // The machine's timer makes the listeners wait for the end of a pause.
+  const release = program.keepAlive();
+  program.host.setTimer(0, () => {
+    release();
+    program.enqueue(() => events.emit(signal, signal, number));
   });
 }
 
@@ -130,6 +144,12 @@ export function replaceProcess(replacements: Replacements): void {
     },
   });
   replacements.method(os, 'hostname', ({ program }) => program.host.name);
+  replacements.method(realProcess, 'loadEnvFile', ({ program, args: [path = '.env'], real }) => {
+    if (program.file === null) return real();
+    const { env } = ownProcess(program);
+    for (const [name, value] of Object.entries(parseEnv(readFileSync(path as string, 'utf8')))) env[name] ??= value;
+    return undefined;
+  });
   replaceExits(replacements);
   replaceErrorEvents(replacements);
   const realNextTick = realProcess.nextTick;
@@ -157,11 +177,22 @@ function keepNextTickReplaced(replacements: Replacements, real: unknown): void {
   });
 }
 
+/** The errors that `process.exit` has thrown. */
+const unwindings = new WeakMap<Program, Error>();
+
+/** Throws again if the program has called `process.exit`. The loader puts a call at the start of `catch` blocks. */
+export function continueUnwinding(program: Program): void {
+  const error = unwindings.get(program);
+  if (error !== undefined) throw error;
+}
+
 function replaceExits(replacements: Replacements): void {
   const exitNow = (program: Program, code: number): never => {
     exit(program, code);
     // A function cannot be stopped, only unwound. Whatever catches this error belongs to an ended program.
-    throw new Error(`"${program.host.name}" has exited with code ${code}`);
+    const error = new Error(`"${program.host.name}" has exited with code ${code}`);
+    unwindings.set(program, error);
+    throw error;
   };
   for (const name of ['exit', 'reallyExit']) {
     replacements.method(realProcess, name, ({ program, args: [code] }) =>
@@ -187,7 +218,7 @@ function replaceErrorEvents(replacements: Replacements): void {
     switch (event) {
       case 'unhandledRejection':
         program.call(() => {
-          if (!eventsOf(program).emit(event, error, detail)) handleUncaught(program, error, event);
+          if (!emitError(program, event, error, detail)) handleUncaught(program, error, event);
         });
         return true;
       case 'uncaughtException':
@@ -197,7 +228,7 @@ function replaceErrorEvents(replacements: Replacements): void {
       case 'rejectionHandled':
         return true;
       default:
-        return outsidePrograms(real);
+        return NODE_EVENTS.includes(event) ? outsidePrograms(real) : real();
     }
   });
   // `once` and `prependOnceListener` call these. A listener on the test's `process` must not outlive its program.
@@ -205,9 +236,18 @@ function replaceErrorEvents(replacements: Replacements): void {
     replacements.method(realProcess, name, ({ program, self, args, real }) => {
       const [event, listener] = args as [string, () => void];
       if (self !== realProcess) return real();
-      if (ERROR_EVENTS.includes(event)) errorListeners(program)[name](event, listener);
+      const isSignal = String(event).startsWith('SIG');
+      if (isSignal || ERROR_EVENTS.includes(event)) addedListeners(program)[name](event, listener);
       if (ERROR_EVENTS.includes(event) || !program.isAlive) return self;
-      if (String(event).startsWith('SIG')) program.onEnd(() => realProcess.off(event, listener));
+      if (isSignal) program.onEnd(() => outsidePrograms(() => realProcess.off(event, listener)));
+      return outsidePrograms(real);
+    });
+  }
+  for (const name of ['off', 'removeListener', 'removeAllListeners'] as const) {
+    replacements.method(realProcess, name, ({ program, self, args, real }) => {
+      if (self !== realProcess) return real();
+      for (const owner of [program, program.parent])
+        if (owner !== undefined) Reflect.apply(EventEmitter.prototype[name], addedListeners(owner), args);
       return outsidePrograms(real);
     });
   }

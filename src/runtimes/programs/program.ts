@@ -41,6 +41,8 @@ export interface ProgramOptions {
   readonly pid: number;
   /** Null for a program that starts from a function, and so shares modules and `process` with the test. */
   readonly file: ProgramFile | null;
+  /** The test's own program, if this one shares its `process` and so its listeners for uncaught errors. */
+  readonly parent?: Program | undefined;
   /** Whether output also goes to the real standard output and error. */
   readonly echoes: boolean;
   readonly onOutput: (stream: 'stdout' | 'stderr', text: string) => void;
@@ -77,6 +79,7 @@ export class Program {
   readonly random: Random;
   readonly pid: number;
   readonly file: ProgramFile | null;
+  readonly parent: Program | undefined;
   readonly echoes: boolean;
   /** The reading of `host.now()` at the program's start. */
   readonly startedAtMs: number;
@@ -93,6 +96,7 @@ export class Program {
     this.random = options.random;
     this.pid = options.pid;
     this.file = options.file;
+    this.parent = options.parent;
     this.echoes = options.echoes;
     this.startedAtMs = options.host.now();
   }

@@ -139,6 +139,7 @@ class Cluster implements SimulatedCluster {
       };
       const machine = new ProgramMachine(name, () => this.#context, {
         file: null,
+        parent: this.#observer.program,
         start: () =>
           void (async () => service(machine.connect()))().then(
             (result) => settle(() => resolve(result)),
@@ -180,8 +181,7 @@ class Cluster implements SimulatedCluster {
     const { clock } = this.store;
     const { plan } = this.#context;
     while (clock.now() < plan.healedAtMs) await clock.wait(plan.healedAtMs - clock.now());
-    while (this.#filePrograms.some(({ port, isReady }) => port !== undefined && !isReady))
-      await clock.wait(READY_CHECK_MS);
+    while (this.#filePrograms.some(({ isReady }) => !isReady)) await clock.wait(READY_CHECK_MS);
   };
 
   async runTest(test: TestFunction<void>): Promise<RunRecord> {

@@ -142,12 +142,14 @@ export class FaultPlan {
     );
     const faults = [...own, ...linkFaults(this.#members)];
     // Simulations that were written for an earlier release keep the faults of their functions and clients.
-    this.#schedule(simulation, name, type === 'file' ? this.#thin(name, faults) : faults);
+    this.#schedule(simulation, `${name} own`, type === 'file' ? this.#thin(name, faults) : faults);
     if (type !== 'client') {
       const names = [...this.#machines.keys()];
       // Some cuts isolate the machine from all programs, and others from only some of them.
       const cuts = [...linkFaults([PROGRAMS], CLIENT_FAULT_MS_MAX), ...linkFaults(names.slice(0, names.indexOf(name)))];
       this.#schedule(simulation, `${name} links`, this.#thin(`${name} links`, cuts));
+      // Packets between programs may be lost until then.
+      this.healedAtMs = Math.max(this.healedAtMs, this.#untilMs);
       this.#aim(name, 'segment', true);
       this.#aim(name, 'datagram', true);
     }

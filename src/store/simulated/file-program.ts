@@ -15,6 +15,7 @@ import type { SimulatedProgram, StartOptions } from './types.ts';
 const START_OPTIONS: OptionNames<StartOptions> = { env: true, args: true, port: true, restart: true };
 const RESTART_DELAY_MS = 1_000;
 const SIGNAL_EXIT_MIN = 129;
+const PORT_MAX = 65_535;
 
 export class FileProgram implements SimulatedProgram {
   readonly machine: ProgramMachine;
@@ -30,6 +31,9 @@ export class FileProgram implements SimulatedProgram {
 
   constructor(name: NodeId, file: string | URL, options: StartOptions, context: RunContext) {
     warnOfUnknownOptions('start', options, START_OPTIONS);
+    const { port } = options;
+    if (port !== undefined && !(Number.isInteger(port) && port > 0 && port <= PORT_MAX))
+      throw new InvalidArgumentError(`port must be a number from 1 to ${PORT_MAX}: got ${describe(port)}`);
     this.#context = context;
     this.#options = options;
     this.machine = new ProgramMachine(name, () => context, {
@@ -53,13 +57,13 @@ export class FileProgram implements SimulatedProgram {
     return this.#exit === null ? this.#failure : null;
   }
 
-  /** Whether the program is running and listens on its port, or has ended for good. */
+  /** Whether the program listens on its port, or has ended for good. Without a port, whether it has ever started. */
   get isReady(): boolean {
     const { program } = this.machine;
     const { port } = this.#options;
     if (this.#isOver) return true;
-    if (this.#started !== program || !program.isAlive) return false;
-    return port === undefined || program.host.network.listeners.find((each) => each.port === port) !== undefined;
+    if (port === undefined) return this.#started !== null;
+    return program.isAlive && program.host.network.listeners.find((each) => each.port === port) !== undefined;
   }
 
   get port(): number | undefined {
@@ -70,10 +74,10 @@ export class FileProgram implements SimulatedProgram {
     return !this.machine.startsAtNextBoot;
   }
 
-  kill(signal = 'SIGTERM'): void {
+  readonly kill = (signal = 'SIGTERM'): void => {
     this.#signalled = this.machine.program;
     sendSignal(this.#signalled, signal as NodeJS.Signals);
-  }
+  };
 
   /** Lets the program exit if it has nothing left to wait for. Call it when the event loop is idle. */
   exitIfDone(): void {

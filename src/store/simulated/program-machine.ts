@@ -33,6 +33,8 @@ export interface RunContext {
 
 export interface MachineCode {
   readonly file: ProgramFile | null;
+  /** See `ProgramOptions.parent`. */
+  readonly parent?: Program;
   /** Called as the program, after every boot. */
   readonly start: (program: Program) => void;
   readonly onExit: (code: number, error: unknown) => void;
@@ -124,7 +126,7 @@ export class ProgramMachine {
     return incarnation;
   }
 
-  #createProgram(incarnation: Incarnation, count: number, { file, onExit }: MachineCode): Program {
+  #createProgram(incarnation: Incarnation, count: number, { file, parent, onExit }: MachineCode): Program {
     const { simulation, loop, members, isFirst, record } = this.#context();
     const program = new Program({
       host: incarnation.host,
@@ -132,6 +134,7 @@ export class ProgramMachine {
       random: new Random(`${simulation.seed}/${this.name}/${count}/program`),
       pid: count,
       file,
+      parent,
       echoes: file === null && isFirst,
       onOutput: (stream, text) => this.#print(stream, text),
       onUncaughtError: handleUncaught,

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { createSocket } from 'node:dgram';
+import { EventEmitter } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,9 +16,9 @@ const trace = join(directory, 'failure.trace');
 let fileCount = 0;
 after(() => rmSync(directory, { recursive: true }));
 
-function file(source: string): string {
+function file(source: string, extension = 'mjs'): string {
   fileCount += 1;
-  const path = join(directory, `${fileCount}.mjs`);
+  const path = join(directory, `${fileCount}.${extension}`);
   writeFileSync(path, source);
   return path;
 }
@@ -88,6 +90,16 @@ describe('a program that starts from a file', () => {
     });
   }
 
+  it('cannot catch its own exit, which would keep a loop running', async () => {
+    const source = 'for (let left = 3; left > 0; left -= 1) try { process.exit(0) } catch {counts.caught += 1}';
+    const counts = { caught: 0 };
+    Reflect.set(globalThis, 'counts', counts);
+    await simulate(CALM, async ({ start }) => {
+      for (const extension of ['mjs', 'cjs']) await (await start(extension, file(source, extension))).exited;
+    }).finally(() => Reflect.deleteProperty(globalThis, 'counts'));
+    assert.equal(counts.caught, 0);
+  });
+
   it('may handle its uncaught errors and its exit', async () => {
     const path = file(`
       process.on('uncaughtException', (error) => console.log('caught', error.message));
@@ -123,6 +135,42 @@ describe('a program that starts from a file', () => {
       await sleep(2_000);
       assert.deepEqual([texts(cluster, 'once'), texts(cluster, 'again')], [['up'], ['up', 'closing', 'up']]);
     });
+  });
+
+  it('counts as started even if it exits at once after every restart', async () => {
+    await simulate({ ...CALM, trace, withinMs: 9_000 }, async (cluster) => {
+      await cluster.start('job', file('console.log("ran")'), { restart: true });
+      await sleep(1_500);
+      assert.deepEqual(texts(cluster, 'job'), ['ran', 'ran']);
+    });
+  });
+
+  it('handles a signal only after its pause', async () => {
+    const path = file(`setInterval(() => {}, 1000); process.on('SIGTERM', () => process.exit());`);
+    await simulate({ ...CALM, trace }, async ({ start, simulation }) => {
+      const { kill, exited } = await start('web', path);
+      simulation.pause('web', 5_000);
+      kill();
+      await exited;
+      assert.equal(Math.round(simulation.nowMs), 5_000);
+    });
+  });
+
+  it("keeps an environment file and its settings of Node out of the test's process", async () => {
+    const variables = JSON.stringify(file('GIVEN=file\nONLY_IN_FILE=file'));
+    const path = file(`
+      import { EventEmitter } from 'node:events';
+      process.loadEnvFile(${variables});
+      console.log(process.env.GIVEN, process.env.ONLY_IN_FILE);
+      Error.stackTraceLimit = EventEmitter.defaultMaxListeners = 77;
+    `);
+    const settings = () => [process.env.ONLY_IN_FILE, Error.stackTraceLimit, EventEmitter.defaultMaxListeners];
+    const before = settings();
+    await simulate({ ...CALM, trace }, async (cluster) => {
+      await cluster.start('web', path, { env: { GIVEN: 'test' } });
+      assert.deepEqual(texts(cluster, 'web'), ['test file']);
+    });
+    assert.deepEqual(settings(), before);
   });
 
   it('connects to the store, and its lock is released when it exits', async () => {
@@ -203,6 +251,36 @@ describe('a machine that starts from a function', () => {
     });
   });
 
+  it("gives its uncaught errors to the test's listener, but not to one that has been removed", async () => {
+    const stray = async () => {
+      void Promise.reject(new Error('boom'));
+      await sleep(1);
+    };
+    await simulate({ ...CALM, trace }, async ({ run }) => {
+      process.once('unhandledRejection', () => {});
+      await run('handled', stray);
+      await assert.rejects(run('second', stray), /boom/);
+      const removes = run('removes', () => {
+        process.on('unhandledRejection', stray).off('unhandledRejection', stray);
+        return stray();
+      });
+      await assert.rejects(removes, /boom/);
+    });
+  });
+
+  it('handles its own signals, in virtual time', async () => {
+    await simulate({ ...CALM, trace }, async ({ run }) => {
+      const senders = { kills: () => process.kill(process.pid, 'SIGHUP'), emits: () => process.emit('SIGHUP') };
+      for (const [name, send] of Object.entries(senders)) {
+        await run(name, async ({ clock }) => {
+          const handled = new Promise((resolve) => process.once('SIGHUP', () => resolve(Date.now())));
+          send();
+          assert.equal(await handled, clock.date().getTime());
+        });
+      }
+    });
+  });
+
   it('leaves no signal listener behind', async () => {
     const before = process.listenerCount('SIGTERM');
     await simulate(CALM, ({ run }) => run('web', async () => void process.once('SIGTERM', () => {})));
@@ -221,6 +299,27 @@ describe('the faults of a simulation', () => {
     await simulate({ seed: 1, faults, setup: () => sleep(5_000) }, async ({ simulation }) => {
       await sleep(1_500);
       assert.equal(simulation.isUp('a'), false);
+    });
+  });
+
+  it('skip what is past for a machine of any name', async () => {
+    await simulate({ seeds: 3, members: 0, trace }, async ({ run }) => {
+      await sleep(20_000);
+      for (const name of ['given', 'members', 'programs']) await run(name, async () => {});
+    });
+  });
+
+  it('lose no packet once they have healed', async () => {
+    await simulate({ seeds: 8, members: 0, faultKinds: ['drops'], trace }, async ({ run, healed, simulation }) => {
+      await run('receiver', async () => void createSocket('udp4').bind(53));
+      await run('sender', async () => {
+        const socket = createSocket('udp4');
+        setInterval(() => socket.send('x', 53, 'receiver'), 100);
+      });
+      await healed();
+      const { lost } = simulation.statistics;
+      await sleep(10_000);
+      assert.equal(simulation.statistics.lost, lost);
     });
   });
 
@@ -291,6 +390,7 @@ it('simulate refuses bad arguments by name', async () => {
   await simulate(CALM, async ({ start, run, output }) => {
     await assert.rejects(start('web', join(directory, 'absent.js')), /absent\.js" is not a file/);
     await assert.rejects(start('web', test), /For a function, use run/);
+    await assert.rejects(start('web', file(''), { port: '80' }), /port must be/);
     await assert.rejects(run('web', 'web.js'), /For a file, use start/);
     assert.throws(() => output('web'), /unknown machine "web"/);
   });

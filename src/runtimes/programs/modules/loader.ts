@@ -10,6 +10,7 @@ import type { Program } from '../program.ts';
 import type { Replacements } from '../replacements.ts';
 import { hasCode } from './errors.ts';
 import { ModuleFiles } from './files.ts';
+import { restoreSettingsLater } from './patches.ts';
 import { Registry } from './registry.ts';
 
 const filesBySimulation = new WeakMap<EventLoop, ModuleFiles>();
@@ -31,6 +32,7 @@ export async function loadEntry(program: Program, path: string): Promise<void> {
 
 /** Leads `process.getBuiltinModule` to the program's registry, as `require` and `import` are. */
 export function replaceModules(replacements: Replacements): void {
+  restoreSettingsLater(replacements);
   replacements.method(process, 'getBuiltinModule', ({ program, args: [id], real }) => {
     const registry = registries.get(program);
     return registry !== undefined && typeof id === 'string' && Module.isBuiltin(id) ? registry.builtIn(id) : real();

@@ -8,6 +8,7 @@ import { EventEmitter } from 'node:events';
 import { ClientRequest, Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import { Server, Socket } from 'node:net';
 import type { Program } from '../program.ts';
+import type { Replacements } from '../replacements.ts';
 import { isDiversion, viewOf } from './globals.ts';
 
 const CLASSES = [
@@ -46,6 +47,16 @@ export function isolatePatches<R>(program: Program, evaluate: () => R): R {
       }
     }
   }
+}
+
+/** Node reads these settings where no accessor can answer by program, so they are only restored after the run. */
+export function restoreSettingsLater(replacements: Replacements): void {
+  const { stackTraceLimit } = Error;
+  const { defaultMaxListeners } = EventEmitter;
+  replacements.onRestore(() => {
+    Error.stackTraceLimit = stackTraceLimit;
+    EventEmitter.defaultMaxListeners = defaultMaxListeners;
+  });
 }
 
 function isPatch(before: PropertyDescriptor | undefined, after: PropertyDescriptor): boolean {

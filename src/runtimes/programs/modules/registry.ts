@@ -1,7 +1,7 @@
 /** The module instances of one program. Nothing else refers to them, so they are collected with the program. */
 import { dirname, extname } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { processOf } from '../process.ts';
+import { continueUnwinding, processOf } from '../process.ts';
 import { outsidePrograms, type Program } from '../program.ts';
 import { type CommonJsLoader, createCommonJsLoader, requireShared } from './commonjs.ts';
 import { type CompiledModule, compileModule, type DynamicImport, parseJson } from './compile.ts';
@@ -12,7 +12,7 @@ import { viewOf } from './globals.ts';
 import { isolatePatches } from './patches.ts';
 import { link, type ModuleRecord, SourceRecord, SyntheticRecord } from './record.ts';
 import { isShared, lookupPaths, resolveRequire } from './resolve.ts';
-import { type ModuleRequest, withFunctionConstructor } from './rewrite.ts';
+import { type ModuleRequest, withHelpers } from './rewrite.ts';
 
 /** Built-in modules that programs also reach as globals or as properties, and that must be the same object there. */
 const ALIASED_BUILT_IN = /^(?:console|cluster|path)$|\//;
@@ -63,12 +63,13 @@ export class Registry {
 
   /** Returns the `import()` of the module at a path or URL. It settles in microtasks, and waits for no I/O. */
   dynamicImport(parent: string): DynamicImport {
-    return withFunctionConstructor<DynamicImport>(async (specifier, options) => {
+    const load: DynamicImport = async (specifier, options) => {
       const request = { specifier: `${specifier}`, attributes: attributesOf(options) };
       const record = this.#load(request, /^(?:file|data):/.test(parent) ? parent : pathToFileURL(parent).href);
       await this.#import(record);
       return record.getNamespace();
-    });
+    };
+    return withHelpers(load, () => continueUnwinding(this.program));
   }
 
   /** Returns what `require` returns for an ES module. */

@@ -20,6 +20,7 @@ const EXPORT_DEFAULT = new RegExp(String.raw`export(?:${COMMENT}|\s)*default`, '
 const UP_TO_PARAMETERS = new RegExp(`(?:${COMMENT}|[^(])*`, 'y');
 /** Skips the lines of comments, in which JSDoc types often have `import()`. */
 const MAY_IMPORT = /^(?![ \t]*(?:\* |\/\/)).*\bimport\s*[(/]/m;
+const EXIT_CALL = 'process.exit(';
 
 export interface ModuleRequest {
   readonly specifier: string;
@@ -48,10 +49,12 @@ export interface ModuleInterface {
 
 class EditedText {
   readonly original: string;
+  readonly mayExit: boolean;
   readonly #edits: { start: number; end: number; text: string }[] = [];
 
   constructor(original: string) {
     this.original = original;
+    this.mayExit = original.includes(EXIT_CALL);
   }
 
   /** Keeps the line breaks of the replaced text, and its length if the new text is not longer. */
@@ -77,12 +80,13 @@ class EditedText {
   }
 }
 
-/** Redirects the `import()` calls of a CommonJS module. */
+/** Redirects the `import()` calls of a CommonJS module, and guards its `catch` blocks. */
 export function rewriteCommonJs(source: string): string {
-  if (!MAY_IMPORT.test(source)) return source;
   const text = new EditedText(source);
+  if (!text.mayExit && !MAY_IMPORT.test(source)) return source;
   const visit = (node: AnyNode): void => {
     redirectImport(text, node);
+    guardCatch(text, node);
     for (const child of childrenOf(node)) visit(child);
   };
   try {
@@ -112,12 +116,19 @@ function redirectImport(text: EditedText, node: AnyNode): void {
   if (callee.name === 'Function') text.replace(callee.start, callee.end, `${DYNAMIC_IMPORT}.Function`);
 }
 
-/** Gives a module's `import()` the `Function` constructor that rewritten code calls. */
-export function withFunctionConstructor<Load extends object>(load: Load): Load {
+/** A simulated `process.exit` throws. A loop that caught the error would call it again, and block the test forever. */
+function guardCatch(text: EditedText, node: AnyNode): void {
+  if (node.type !== 'CatchClause' || !text.mayExit) return;
+  const inside = node.body.start + 1;
+  text.replace(inside, inside, `${DYNAMIC_IMPORT}.onCatch();`);
+}
+
+/** Gives a module's `import()` the other functions that rewritten code calls. */
+export function withHelpers<Load extends object>(load: Load, onCatch: () => void): Load {
   function construct(...source: string[]): unknown {
     return new Function(DYNAMIC_IMPORT, `return ${new Function(...source)}`)(load);
   }
-  return Object.assign(load, { Function: construct });
+  return Object.assign(load, { Function: construct, onCatch });
 }
 
 /** Returns the body of a function that returns the generator function. */
@@ -246,6 +257,7 @@ class ModuleRewriter {
       return;
     }
     redirectImport(this.#text, node);
+    guardCatch(this.#text, node);
     if (node.type === 'MetaProperty' && node.meta.name === 'import') {
       this.#text.replace(node.start, node.end, IMPORT_META);
     }
