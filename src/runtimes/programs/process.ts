@@ -10,12 +10,15 @@ import { Readable } from 'node:stream';
 import { parseEnv } from 'node:util';
 import { streamsOf } from './output.ts';
 import { currentProgram, outsidePrograms, type Program, type ProgramFile, perProgram } from './program.ts';
+import { refuseOrWarn } from './real-call.ts';
 import type { Replacements } from './replacements.ts';
 
 /** A process that a signal ends has this exit code plus the signal's number. */
 const SIGNAL_EXIT_BASE = 128;
 /** Node's exit code if the event loop empties while the entry file waits at a top-level `await`. */
 const UNSETTLED_AWAIT_EXIT = 13;
+/** Signals that do not end a Node process, even if it has no listener for them. */
+const IGNORED_SIGNALS: readonly unknown[] = ['SIGCHLD', 'SIGCONT', 'SIGPIPE', 'SIGURG', 'SIGUSR1', 'SIGWINCH'];
 const ERROR_EVENTS: readonly unknown[] = ['uncaughtException', 'unhandledRejection'];
 /** Node's own listeners for these events print, or watch real signals, which they must do outside any program. */
 const NODE_EVENTS: readonly unknown[] = ['warning', 'newListener', 'removeListener'];
@@ -117,12 +120,12 @@ export function exitIfDone(program: Program, isEvaluated: () => boolean): void {
   });
 }
 
-/** Sends a signal. A program that does not listen for it ends. */
+/** Sends a signal. Most signals end a program that does not listen for them. */
 export function sendSignal(program: Program, signal: NodeJS.Signals): void {
   const number = os.constants.signals[signal];
   if (number === undefined) throw new TypeError(`unknown signal "${signal}": expected a name such as SIGTERM`);
   const events = eventsOf(program);
-  if (signal === 'SIGKILL' || events.listenerCount(signal) === 0)
+  if (signal === 'SIGKILL' || (events.listenerCount(signal) === 0 && !IGNORED_SIGNALS.includes(signal)))
     return program.enqueue(() => program.exit(SIGNAL_EXIT_BASE + number));
   // The machine's timer makes the listeners wait for the end of a pause.
   const release = program.keepAlive();
@@ -150,6 +153,12 @@ export function replaceProcess(replacements: Replacements): void {
     for (const [name, value] of Object.entries(parseEnv(readFileSync(path as string, 'utf8')))) env[name] ??= value;
     return undefined;
   });
+  // A program that starts from a file creates no files, so its mask has no effect.
+  replacements.method(realProcess, 'umask', ({ program, real }) => (program.file === null ? real() : real([])));
+  const capture = 'setUncaughtExceptionCaptureCallback';
+  replacements.method(realProcess, capture, ({ program, real }) =>
+    refuseOrWarn(program, `process.${capture}`, 'listen for "uncaughtException"', real),
+  );
   replaceExits(replacements);
   replaceErrorEvents(replacements);
   const realNextTick = realProcess.nextTick;

@@ -143,7 +143,11 @@ class Cluster implements SimulatedCluster {
         start: () =>
           void (async () => service(machine.connect()))().then(
             (result) => settle(() => resolve(result)),
-            (error: unknown) => settle(() => reject(error)),
+            (error: unknown) => {
+              if (isSettled)
+                machine.program.print('stderr', `the function threw after a restart: ${errorText(error)}\n`);
+              else settle(() => reject(error));
+            },
           ),
         onExit: (code, error) => {
           const failure = exitError(name, code, error);

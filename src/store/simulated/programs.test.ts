@@ -150,6 +150,7 @@ describe('a program that starts from a file', () => {
     await simulate({ ...CALM, trace }, async ({ start, simulation }) => {
       const { kill, exited } = await start('web', path);
       simulation.pause('web', 5_000);
+      kill('SIGWINCH');
       kill();
       await exited;
       assert.equal(Math.round(simulation.nowMs), 5_000);
@@ -163,14 +164,25 @@ describe('a program that starts from a file', () => {
       process.loadEnvFile(${variables});
       console.log(process.env.GIVEN, process.env.ONLY_IN_FILE);
       Error.stackTraceLimit = EventEmitter.defaultMaxListeners = 77;
+      process.umask(0o123);
     `);
-    const settings = () => [process.env.ONLY_IN_FILE, Error.stackTraceLimit, EventEmitter.defaultMaxListeners];
+    const settings = () => [
+      process.env.ONLY_IN_FILE,
+      Error.stackTraceLimit,
+      EventEmitter.defaultMaxListeners,
+      process.umask(),
+    ];
     const before = settings();
     await simulate({ ...CALM, trace }, async (cluster) => {
       await cluster.start('web', path, { env: { GIVEN: 'test' } });
       assert.deepEqual(texts(cluster, 'web'), ['test file']);
     });
     assert.deepEqual(settings(), before);
+    const captures = file('process.setUncaughtExceptionCaptureCallback(() => {})');
+    await assert.rejects(
+      simulate({ ...CALM, trace }, ({ start }) => start('web', captures)),
+      /CaptureCallback/,
+    );
   });
 
   it('connects to the store, and its lock is released when it exits', async () => {
@@ -240,6 +252,17 @@ describe('a machine that starts from a function', () => {
       await sleep(100);
     });
     await assert.rejects(late, /"late" ended with an uncaught error: .*too late/);
+  });
+
+  it('prints a throw that comes after a restart, too late to reject run', async () => {
+    await simulate(CALM, async (cluster) => {
+      const { run, simulation } = cluster;
+      await run('web', async () => assert.ok(simulation.life('web') === 1, 'boom'));
+      simulation.crash('web');
+      simulation.restart('web');
+      await sleep(1);
+      assert.match(texts(cluster, 'web').join(), /threw after a restart: .*boom/);
+    });
   });
 
   it('is told where the members are if it connects to another address', async () => {
