@@ -1,4 +1,5 @@
 import type { Span } from '../../api/span.ts';
+import { covers } from '../../machine/auth/permissions.ts';
 import type { BackedStore } from '../backed-store.ts';
 import { InvalidArgumentError, RefusedError } from '../kv/errors.ts';
 import type { Store } from '../store.ts';
@@ -17,7 +18,14 @@ export interface Viewer {
    * reads that will succeed.
    */
   readonly readable: readonly Span[] | null;
+  /** The keys that the viewer may write, like `readable`. It only decides which actions are offered. Default: null. */
+  readonly writable?: readonly Span[] | null;
   readonly allowWrites: boolean;
+}
+
+/** Returns whether to offer an action that reads and writes the keys of `span`, such as `prefixSpan('queue/mail/')`. */
+export function mayWrite({ allowWrites, readable, writable = null }: Viewer, span: Span): boolean {
+  return allowWrites && [readable, writable].every((spans) => spans === null || covers(spans, span));
 }
 
 export interface PageContext extends Viewer {

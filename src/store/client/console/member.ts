@@ -2,7 +2,7 @@
 import { MAX_KEY } from '../../../kernel/storage.ts';
 import type { ConsoleMode } from '../../api/console.ts';
 import type { Span } from '../../api/span.ts';
-import { mergePermissions } from '../../machine/auth/permissions.ts';
+import { type Access, mergePermissions } from '../../machine/auth/permissions.ts';
 import { parsePrincipal } from '../../machine/auth/principal.ts';
 import { ROOT } from '../../machine/auth/users.ts';
 import type { Member, MemberConsole } from '../../server/index.ts';
@@ -21,7 +21,8 @@ export function memberConsole(mode?: ConsoleMode): MemberConsole | undefined {
       const viewer = {
         store: new BackedStore(backendFor(member, principal)),
         user,
-        readable: user === null ? null : readableKeys(member, user),
+        readable: user === null ? null : permittedKeys(member, user, 'read'),
+        writable: user === null ? null : permittedKeys(member, user, 'write'),
         allowWrites: mode === 'write',
       };
       return respond(viewer, method, url.pathname.slice(1), url.searchParams);
@@ -42,10 +43,10 @@ function backendFor(member: Member, principal: string): Backend {
   };
 }
 
-/** Returns null if the user may read every key. */
-function readableKeys({ auth: { state } }: Member, user: string): readonly Span[] | null {
+/** Returns null if the user has this access to every key. */
+function permittedKeys({ auth: { state } }: Member, user: string, access: Access): readonly Span[] | null {
   const roles = state.users.get(user)?.roles ?? [];
   if (roles.includes(ROOT)) return null;
-  const { read } = mergePermissions(roles.flatMap((role) => state.roles.get(role) ?? []));
-  return read.some(({ from, to }) => from <= '\0' && to === MAX_KEY) ? null : read;
+  const spans = mergePermissions(roles.flatMap((role) => state.roles.get(role) ?? []))[access];
+  return spans.some(({ from, to }) => from <= '\0' && to === MAX_KEY) ? null : spans;
 }

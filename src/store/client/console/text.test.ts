@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { url } from './html.ts';
-import { block, escapeBytes, inline, unescapeBytes } from './text.ts';
+import { block, escapeBytes, formatJson, inline, unescapeBytes, valueBlock } from './text.ts';
 
 const pieces = fc.oneof(
   fc.uint8Array({ maxLength: 4 }),
@@ -29,4 +29,23 @@ test('markup, control, bidirectional and invalid characters are shown as text', 
 
 test('long text is cut between characters', () => {
   assert.match(block('€'.repeat(1_000), 7).markup, />\n€€<\/pre>.*3\.0 kB more/);
+});
+
+test('JSON is indented, and nothing but its white space changes', () => {
+  const format = (text: string): string => Buffer.from(formatJson(Buffer.from(text))).toString();
+  assert.equal(
+    format('{"a":12345678901234567890,"a":[ ],"1":[1.0,"\\u0041\\",{ "]}'),
+    '{\n  "a": 12345678901234567890,\n  "a": [],\n  "1": [\n    1.0,\n    "\\u0041\\",{ "\n  ]\n}',
+  );
+  for (const text of ['{"a":1', '[1] [2]', '\ufeff[1]', ' 1 ', '['.repeat(5_000) + ']'.repeat(5_000)])
+    assert.equal(format(text), text);
+  fc.assert(
+    fc.property(fc.array(fc.jsonValue({ maxDepth: 2 })), (value) => {
+      assert.equal(format(JSON.stringify(value)), JSON.stringify(value, null, 2));
+    }),
+  );
+  assert.equal(
+    valueBlock('["<\u202e"]', 8).markup,
+    '<pre class="data">\n[\n  &quot;&lt;<span class="escape">\\u202e</span>&quot;\n]</pre>',
+  );
 });

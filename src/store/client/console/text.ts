@@ -3,6 +3,7 @@
  * `\n` or `\u202e`. The same escapes are read from URLs and search fields, so every key can be named.
  */
 
+import { isUtf8 } from 'node:buffer';
 import { type Content, type Html, html } from '../../../kernel/html/template.ts';
 import { printable } from '../../../kernel/printable.ts';
 import { formatBytes } from '../../../kernel/size.ts';
@@ -17,6 +18,11 @@ const HIDDEN = /((?:(?!(?<=[\p{Extended_Pictographic}\p{Emoji_Modifier}]\ufe0f?)
 const ESCAPE = /\\(?:x[\da-f]{2}|u[\da-f]{4}|[\\nrt])/gi;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '\\': '\\' };
 const NAME_BYTES_MAX = 200;
+/** A string, an empty object or array, a punctuation mark, or a number or literal. Only valid JSON is matched against it. */
+const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[{]\s*[\]}]|[[\]{},:]|[^\s"[\]{},:]+/g;
+const JSON_BYTES_MAX = 256 << 10;
+/** Indentation grows with the square of the depth, so JSON that would grow more than this is not formatted. */
+const JSON_GROWTH_MAX = 8;
 
 interface Part {
   readonly text: string;
@@ -80,6 +86,42 @@ export function block(content: Bytes, bytesMax: number): Html {
   const parts = lines.map((line, at) => (at % 2 === 0 ? marked(Buffer.from(line, 'latin1')) : line));
   // The parser drops a newline that directly follows <pre>.
   return html`<pre class="data">\n${parts}</pre>${rest > 0 && html`<p class="quiet">${formatBytes(rest)} more not shown.</p>`}`;
+}
+
+/** Renders a value like `block`, and indents it if it is JSON. A value of up to `bytesMax` is shown whole. */
+export function valueBlock(content: Bytes, bytesMax: number): Html {
+  const bytes = typeof content === 'string' ? Buffer.from(content) : content;
+  const formatted = formatJson(bytes);
+  return block(formatted, bytes.length <= bytesMax ? formatted.length : bytesMax);
+}
+
+/**
+ * Indents a JSON object or array, and returns anything else as it is. Only white space between tokens changes, so big
+ * numbers, duplicate keys, the order of keys and escapes stay as they are stored.
+ */
+export function formatJson(bytes: Uint8Array): Uint8Array {
+  if (bytes.length > JSON_BYTES_MAX || !isUtf8(bytes)) return bytes;
+  const text = Buffer.from(bytes).toString();
+  if (!/^\s*[[{]/.test(text)) return bytes;
+  try {
+    JSON.parse(text);
+  } catch {
+    return bytes;
+  }
+  let [formatted, newline] = ['', '\n'];
+  for (const [token] of text.matchAll(JSON_TOKEN)) {
+    if (token === '{' || token === '[') {
+      newline += '  ';
+      formatted += token + newline;
+    } else if (token === '}' || token === ']') {
+      newline = newline.slice(0, -2);
+      formatted += newline + token;
+    } else if (token === ',') formatted += token + newline;
+    else if (token === ':') formatted += ': ';
+    else formatted += /^[[{]/.test(token) ? token.replace(/\s/g, '') : token;
+    if (formatted.length > JSON_GROWTH_MAX * text.length) return bytes;
+  }
+  return Buffer.from(formatted);
 }
 
 function marked(bytes: Uint8Array): Content {

@@ -54,7 +54,8 @@ export function permits(rights: Rights, request: StoreRequest, leased: LeaseChec
   }
 }
 
-function covers(spans: readonly Span[], { from, to }: Span): boolean {
+/** @param spans  must neither overlap nor touch */
+export function covers(spans: readonly Span[], { from, to }: Span): boolean {
   return spans.some((span) => includes(span, from) && to <= span.to);
 }
 
