@@ -4,10 +4,12 @@ import { createSocket } from 'node:dgram';
 import dns from 'node:dns';
 import { lookup, resolve4, reverse } from 'node:dns/promises';
 import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
 import http2 from 'node:http2';
 import https from 'node:https';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { networkInterfaces } from 'node:os';
+import { networkInterfaces, tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -255,6 +257,7 @@ test('TLS, HTTP/2 and real sockets are refused by name', async () => {
   const [real, peer] = await pair();
   for (const [name, call] of [
     [/tls\.connect/, () => tls.connect(443, 'observer')],
+    [/tls\.connect to pay:443 \(TLS or HTTPS\)/, () => fetch('https://pay/').catch(() => {})],
     [/tls\.TLSSocket/, () => capturedTlsConnect(443, 'observer')],
     [/https\.request/, () => https.get('https://observer/')],
     [/HTTPS server/, () => https.createServer().listen(443)],
@@ -262,10 +265,42 @@ test('TLS, HTTP/2 and real sockets are refused by name', async () => {
     [/real TCP socket/, () => real.write('x')],
   ] as const) {
     await assert.rejects(
-      simulateSeed(async () => void call()),
+      simulateSeed(async () => void (await call())),
       name,
     );
   }
   real.destroy();
   assert.equal(await text(peer), '');
+});
+
+test('a connection that the test opened before the simulation carries nothing for a program', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'coterie-net-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const unixServer = createServer().listen(join(directory, 'socket'));
+  const unix = connect(join(directory, 'socket'));
+  const [unixPeer] = await once(unixServer, 'connection');
+  const [tcp, tcpPeer] = await pair();
+  const [underTls, tlsPeer] = await pair();
+  const secure = new tls.TLSSocket(underTls);
+  const http2Server = http2.createServer();
+  const session = http2.connect(`http://127.0.0.1:${await listen(http2Server)}`);
+  await once(session, 'connect');
+  t.after(() => {
+    for (const each of [unix, unixPeer, tcp, tcpPeer, secure, tlsPeer, session]) each.destroy();
+    for (const server of [unixServer, http2Server]) server.close();
+  });
+  for (const [name, call] of [
+    [/write on a real Unix socket/, () => unix.write('x')],
+    [/end on a real TCP socket/, () => tcp.end()],
+    [/write on a real TCP socket/, () => secure.write('x')],
+    [/request on a real HTTP\/2 session/, () => session.request()],
+  ] as const) {
+    await assert.rejects(
+      simulateSeed(async () => void call()),
+      name,
+    );
+  }
+  unix.end('from the test');
+  tcp.end('from the test');
+  assert.deepEqual([await text(unixPeer), await text(tcpPeer)], ['from the test', 'from the test']);
 });
