@@ -10,11 +10,13 @@ import { Replacements } from './replacements.ts';
 import { replaceThreadPool } from './thread-pool.ts';
 import { replaceTime } from './time.ts';
 import { replaceUnsupported } from './unsupported.ts';
+import { replaceInContexts } from './vm-contexts.ts';
 
 const PARTS: readonly ((replacements: Replacements) => void)[] = [
   replaceTime,
   replaceThreadPool,
   replaceRandomness,
+  replaceInContexts,
   replaceNetwork,
   replaceProcess,
   replaceOutput,

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import crypto from 'node:crypto';
+import { globSync } from 'node:fs';
 import os from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { describe, it } from 'node:test';
 import { promisify } from 'node:util';
+import { getHeapSpaceStatistics } from 'node:v8';
+import { createContext, runInContext } from 'node:vm';
 import { simulated } from './platform.fixture.ts';
 
 async function draw(): Promise<unknown[]> {
@@ -28,6 +31,22 @@ describe('randomness in a simulated program', () => {
     for (const [index, value] of first.entries()) assert.notDeepEqual(other[index], value);
   });
 
+  it('is the same when Node first loads one of its own libraries', async () => {
+    const afterGlob = async (): Promise<unknown[]> => [globSync('no-such-{file,folder}'), Math.random()];
+    assert.deepEqual(await simulated(afterGlob), await simulated(afterGlob));
+  });
+
+  it('reaches into a vm context, as time does', async () => {
+    const context = createContext();
+    const read = (): string => runInContext('[Math.random(), Date.now(), +new Date()].join()', context);
+    const first = await simulated(async () => read());
+    assert.equal(await simulated(async () => read()), first);
+    assert.match(first, /,1767225600000,1767225600000$/);
+    assert.notEqual(read(), read());
+    assert.deepEqual(Object.keys(context), []);
+    assert.equal(runInContext('new Date().constructor === Date', context), true);
+  });
+
   it("respects ranges and formats, and throws Node's errors", async () => {
     await simulated(async () => {
       const [before, filled, after] = crypto.randomFillSync(new Uint32Array(3), 1, 1);
@@ -42,7 +61,7 @@ describe('randomness in a simulated program', () => {
   it('measures the same idle machine in every run', async () => {
     const measure = async (): Promise<unknown[]> => [
       ...[process.memoryUsage(), process.memoryUsage.rss(), process.cpuUsage(), os.freemem(), os.loadavg(), os.cpus()],
-      ...[performance.eventLoopUtilization(), monitorEventLoopDelay().mean],
+      ...[performance.eventLoopUtilization(), monitorEventLoopDelay().mean, getHeapSpaceStatistics()],
     ];
     assert.deepEqual(await simulated(measure), await simulated(measure));
   });

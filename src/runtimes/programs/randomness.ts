@@ -4,10 +4,12 @@
  */
 import { createHook } from 'node:async_hooks';
 import crypto, { type KeyObject, type webcrypto } from 'node:crypto';
+import { matchesGlob } from 'node:path';
 import { types } from 'node:util';
 import type { Random } from '../../kernel/random.ts';
 import { bytesOf } from './bytes-of.ts';
 import { complete } from './completion.ts';
+import { withoutWarnings } from './node-binding.ts';
 import { currentProgram, outsidePrograms, type Program } from './program.ts';
 import { warnOnce } from './real-call.ts';
 import type { ReplacedCall, Replacements } from './replacements.ts';
@@ -25,8 +27,15 @@ const UNSEEDED: ReadonlyMap<string, readonly [name: string, advice: string]> = n
   ],
 ]);
 
+// Node's glob library draws random numbers as it loads. In a program, that would shift the values of only the first run.
+withoutWarnings(() => matchesGlob('a', '*'));
+
+export function replaceMathRandom(replacements: Replacements, math: Math): void {
+  replacements.method(math, 'random', ({ program }) => bits53(program.random) / 2 ** 53);
+}
+
 export function replaceRandomness(replacements: Replacements): void {
-  replacements.method(Math, 'random', ({ program }) => bits53(program.random) / 2 ** 53);
+  replaceMathRandom(replacements, Math);
   replaceBytes(replacements);
   replaceIdentifiers(replacements);
   replaceSecretKeys(replacements);

@@ -23,6 +23,9 @@ export function replaceResourceUsage(replacements: Replacements): void {
   replacements.method(os, 'cpus', ({ real }) =>
     (real() as os.CpuInfo[]).map(({ model, times }) => ({ model, speed: 0, times: zeroed(times) })),
   );
+  replacements.method(v8, 'getHeapSpaceStatistics', ({ real }) =>
+    (real() as v8.HeapSpaceInfo[]).map((space) => ({ ...zeroed(space), space_name: space.space_name })),
+  );
   replacements.method(v8, 'getHeapStatistics', ({ real }) => ({
     ...zeroed(real()),
     total_heap_size: MEMORY.heapTotal,

@@ -154,6 +154,18 @@ describe('time in a simulated program', () => {
     assert.ok(monotonicNow() - before < 500_000);
   });
 
+  it('stamps events and files with virtual time', async () => {
+    await simulated(async () => {
+      await sleep(HOUR_MS / 10);
+      const event = new Event('tick');
+      const [stamp, nowMs] = [event.timeStamp, performance.now()];
+      assert.equal(new File([], 'a', { type: 'text/plain' }).lastModified, Date.now());
+      assert.equal(new File([], 'a', { lastModified: 5 }).lastModified, 5);
+      await sleep(10);
+      assert.deepEqual([stamp, event.timeStamp], [nowMs, nowMs]);
+    });
+  });
+
   it("ignores the test's fake timers, and leaves them installed", async (t) => {
     t.mock.timers.enable({ now: 5 });
     const fake = setTimeout;

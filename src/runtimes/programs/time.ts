@@ -1,5 +1,6 @@
 /** Gives programs the timers and clocks of their machines. */
 import { createHook } from 'node:async_hooks';
+import buffer from 'node:buffer';
 import os from 'node:os';
 import { performance } from 'node:perf_hooks';
 import timers, { clearImmediate, setTimeout } from 'node:timers';
@@ -24,7 +25,10 @@ export function replaceTime(replacements: Replacements): void {
   hideFakeTimers(replacements);
   replaceTimers(replacements);
   replaceArrayFromAsync(replacements);
-  replaceDate(replacements);
+  const SimulatedDate = replaceDate(replacements, RealDate);
+  if (Date === RealDate) replacements.value(globalThis, 'Date', SimulatedDate);
+  else showToPrograms(replacements, globalThis, 'Date', SimulatedDate);
+  replaceTimestamps(replacements);
   replaceDateTimeFormat(replacements);
   replaceMonotonicClocks(replacements);
   replaceUserTiming(replacements);
@@ -66,8 +70,11 @@ function resetsHttpDate(timeout: object): boolean {
   return _onTimeout?.name === 'resetCache' && _idleTimeout <= 1_000 && String(_onTimeout).includes('utcCache');
 }
 
-/** The replacement shares the real prototype, so a date is the same kind of object in programs and outside them. */
-function replaceDate(replacements: Replacements): void {
+/**
+ * Returns the replacement for a realm's `Date`. It shares the real prototype, so a date is the same kind of object in
+ * programs and outside them.
+ */
+export function replaceDate(replacements: Replacements, RealDate: DateConstructor): DateConstructor {
   const SimulatedDate: DateConstructor = new Proxy(RealDate, {
     apply() {
       const program = currentProgram();
@@ -81,8 +88,31 @@ function replaceDate(replacements: Replacements): void {
   });
   replacements.method(RealDate, 'now', ({ program }) => clockOf(program).dateMs());
   replacements.value(RealDate.prototype, 'constructor', SimulatedDate);
-  if (Date === RealDate) replacements.value(globalThis, 'Date', SimulatedDate);
-  else showToPrograms(replacements, globalThis, 'Date', SimulatedDate);
+  return SimulatedDate;
+}
+
+/** Node stamps events and files from clocks of its own. An event's stamp becomes the time at which it is first read. */
+function replaceTimestamps(replacements: Replacements): void {
+  const stampsMs = new WeakMap<Event, number>();
+  const getTimeStamp = Object.getOwnPropertyDescriptor(Event.prototype, 'timeStamp')?.get;
+  replacements.define(Event.prototype, 'timeStamp', {
+    get(this: Event) {
+      if (!stampsMs.has(this) && currentProgram() !== undefined) stampsMs.set(this, performance.now());
+      return stampsMs.get(this) ?? getTimeStamp?.call(this);
+    },
+  });
+
+  const SimulatedFile: typeof buffer.File = new Proxy(buffer.File, {
+    construct(RealFile, args, newTarget) {
+      const [parts, name, options] = args;
+      const needsTime = currentProgram() !== undefined && args.length >= 2 && options?.lastModified === undefined;
+      const given = needsTime ? [parts, name, { ...options, lastModified: RealDate.now() }] : args;
+      return Reflect.construct(RealFile, given, newTarget === SimulatedFile ? RealFile : newTarget);
+    },
+  });
+  if (globalThis.File === buffer.File) replacements.value(globalThis, 'File', SimulatedFile);
+  replacements.value(buffer.File.prototype, 'constructor', SimulatedFile);
+  replacements.value(buffer, 'File', SimulatedFile);
 }
 
 function replaceDateTimeFormat(replacements: Replacements): void {

@@ -1,0 +1,27 @@
+/** Gives programs their time and randomness also in a context of `node:vm`, which has its own `Date` and `Math`. */
+import { Script } from 'node:vm';
+import { replaceMathRandom } from './randomness.ts';
+import type { Replacements } from './replacements.ts';
+import { replaceDate } from './time.ts';
+
+const GLOBAL_OBJECT = new Script('this');
+
+export function replaceInContexts(replacements: Replacements): void {
+  const replaced = new WeakSet<object>();
+  const { runInContext } = Script.prototype;
+  // `vm.runInContext` and `runInNewContext` call this method too.
+  replacements.method(Script.prototype, 'runInContext', ({ args: [context], real }) => {
+    const global: typeof globalThis = runInContext.call(GLOBAL_OBJECT, context as object);
+    if (replaced.has(global)) return real();
+    replaced.add(global);
+    const { Date: date, Math: math } = global;
+    if (isOfOtherRealm(math)) replaceMathRandom(replacements, math);
+    if (isOfOtherRealm(date)) replacements.value(global, 'Date', replaceDate(replacements, date));
+    return real();
+  });
+}
+
+/** Tells a context's own object from one that the program has given to it. */
+function isOfOtherRealm(value: unknown): boolean {
+  return Object(value) === value && !(value instanceof Object);
+}
