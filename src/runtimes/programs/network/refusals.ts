@@ -4,7 +4,6 @@ import net from 'node:net';
 import { PassThrough } from 'node:stream';
 import tls from 'node:tls';
 import { nodeBinding } from '../node-binding.ts';
-import { outsidePrograms } from '../program.ts';
 import type { Replacements } from '../replacements.ts';
 
 export const USE_HTTP = 'use plain TCP or http:// in the simulation, for example through an environment variable';
@@ -28,12 +27,13 @@ const NATIVE_SOCKETS = [
 const { Pipe } = nodeBinding<{ Pipe: ObjectConstructor }>('pipe_wrap');
 const { TCP } = nodeBinding<{ TCP: ObjectConstructor }>('tcp_wrap');
 
-/** Node does not export the class of an HTTP/2 client, so it is taken from a session over a stream that leads nowhere. */
-const HTTP2_CLIENT: object = outsidePrograms(() => {
-  const session = http2.connect('http://localhost', { createConnection: () => new PassThrough() });
-  session.destroy();
-  return Object.getPrototypeOf(session);
-});
+/** Node does not export the class of an HTTP/2 client, so it is taken from a session whose socket never connects. */
+const HTTP2_CLIENT: object = Object.getPrototypeOf(
+  http2.connect('http://localhost', {
+    createConnection: () =>
+      Object.assign(new net.Socket(), { _handle: { isStreamBase: true, setNoDelay() {} }, connecting: true }),
+  }),
+);
 
 /** Returns the kind of real connection under a socket, or null if there is none. Standard output and error are none. */
 function realConnectionOf(socket: net.Socket): 'TCP' | 'Unix' | null {
