@@ -1,4 +1,5 @@
 /** One run of a simulation. */
+import { isIP } from 'node:net';
 import type { NodeId } from '../../kernel/address.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
 import { Replica } from '../../replication/replica.ts';
@@ -23,6 +24,9 @@ import type { OutputLine, SimulatedCluster, SimulatedProgram, SimulateOptions, S
 const WITHIN_MS = 600_000;
 /** Interval at which `start` and `healed` check whether a program is ready. */
 const READY_CHECK_MS = 10;
+/** After this time a program will probably never be ready, so it is checked less often. */
+const READY_SOON_MS = 60_000;
+const READY_LATE_CHECK_MS = 1_000;
 
 /** How a run differs from the first run of its seed. */
 export interface Repetition {
@@ -163,7 +167,7 @@ class Cluster implements SimulatedCluster {
     this.#add(program.machine, 'file');
     this.#filePrograms.push(program);
     await this.store.clock.wait(0);
-    while (!program.isReady) await this.store.clock.wait(READY_CHECK_MS);
+    await this.#untilReady([program]);
     return program;
   };
 
@@ -185,8 +189,15 @@ class Cluster implements SimulatedCluster {
     const { clock } = this.store;
     const { plan } = this.#context;
     while (clock.now() < plan.healedAtMs) await clock.wait(plan.healedAtMs - clock.now());
-    while (this.#filePrograms.some(({ isReady }) => !isReady)) await clock.wait(READY_CHECK_MS);
+    await this.#untilReady(this.#filePrograms);
   };
+
+  async #untilReady(programs: readonly FileProgram[]): Promise<void> {
+    const { clock } = this.store;
+    const lateAtMs = clock.now() + READY_SOON_MS;
+    while (programs.some(({ isReady }) => !isReady))
+      await clock.wait(clock.now() < lateAtMs ? READY_CHECK_MS : READY_LATE_CHECK_MS);
+  }
 
   async runTest(test: TestFunction<void>): Promise<RunRecord> {
     const { plan, members } = this.#context;
@@ -241,7 +252,10 @@ class Cluster implements SimulatedCluster {
     const { lastStarted } = this.#context.loop.realIo;
     const advice = [
       lastStarted === undefined ? '' : `${lastStarted.message}; or `,
-      ...unready.map(({ machine, port }) => `"${machine.name}" does not listen on port ${port}; `),
+      ...unready.map(({ machine, port }) => {
+        const other = machine.program.host.network.listeners.find(({ address }) => isIP(address) !== 0);
+        return `"${machine.name}" does not listen on port ${port}${other ? `, but on ${other.port}` : ''}; `;
+      }),
       'look for a wait that never ends, or raise withinMs',
     ].join('');
     const summary = `the program is not done after ${withinMs} ms of virtual time: ${advice}`;

@@ -182,6 +182,8 @@ export function exitError(machine: NodeId, exitCode: number, cause: unknown): Er
 
 /** Describes a thrown value, even one that cannot be converted to a string. */
 export function errorText(error: unknown): string {
+  // `fetch` tells why it has failed only in the cause.
+  if (error instanceof TypeError && error.cause instanceof Error) return `${error} (caused by ${error.cause})`;
   return error instanceof Error || typeof error !== 'object'
     ? String(error)
     : inspect(error, { breakLength: Infinity });

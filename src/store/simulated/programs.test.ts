@@ -212,7 +212,7 @@ describe('a program that starts from a file', () => {
       assert.equal(await (await fetch('http://web')).text(), 'hello');
     });
     const wrongPort = simulate({ ...CALM, trace, withinMs: 9_000 }, ({ start }) => start('web', path, { port: 81 }));
-    await assert.rejects(wrongPort, /"web" does not listen on port 81/);
+    await assert.rejects(wrongPort, /"web" does not listen on port 81, but on 80;/);
   });
 });
 

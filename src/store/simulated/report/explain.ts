@@ -22,6 +22,7 @@ export interface ExplainOptions {
 
 const FAULTS_SHOWN_MAX = 10;
 const ERROR_LINES_MAX = 25;
+const RESTART_ADVICE = 'if a supervisor would restart the program after this exit, pass restart: true to start()';
 
 /** Returns the lines that tell how a run came to fail. It never throws, which would hide the failure itself. */
 export async function explainFailure(run: RunRecord, options: ExplainOptions): Promise<string[]> {
@@ -44,6 +45,7 @@ async function explain(run: RunRecord, { rerun, shrinkRunsMax, tracePath }: Expl
     ...(difference === null ? [] : describeDifference(difference)),
     ...(isRerun ? listFaults(run, faults, shrunk) : []),
     ...describeOwnError(run, shown),
+    ...(run.failure?.kind === 'exited' && faults.length > 0 ? [RESTART_ADVICE] : []),
     ...describeLastEvents(shown, transfers, faults),
     await describeSavedTrace(shown, tracePath),
   ];

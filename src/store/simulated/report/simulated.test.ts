@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -57,4 +57,20 @@ test('a simulation that keeps state between runs is reported', async () => {
   });
   await assert.rejects(running, /does not repeat.*\n.*observer sent to .: put "runs" = 1\n.*put "runs" = 2\n/);
   assert.equal(runs, 2);
+});
+
+test('a failed fetch shows its cause', async () => {
+  const running = simulate({ seed: 1, members: 0, faults: [], trace }, () => fetch('http://typo/'));
+  await assert.rejects(running, /TypeError: fetch failed \(caused by Error: getaddrinfo ENOTFOUND typo\)/);
+});
+
+test('a program that a fault has made exit comes with advice about restarts', async () => {
+  const path = join(directory, 'impatient.mjs');
+  await writeFile(path, 'setTimeout(() => process.exit(performance.now() > 500 ? 1 : 0), 100);');
+  const faults: Fault[] = [{ type: 'pause', nodes: ['web'], atMs: 50, forMs: 1_000 }];
+  const running = simulate({ seed: 1, members: 0, faults, trace, shrink: false }, async ({ start, store }) => {
+    await start('web', path);
+    await store.clock.wait(2_000);
+  });
+  await assert.rejects(running, /"web" exited with code 1.*restart: true/s);
 });
