@@ -29,6 +29,8 @@ export function recordedNodes({ steps }: Trace): ReadonlyMap<NodeId, NodeDefinit
     if ('birth' in step) children.add(address(step.node, step.birth.name));
     if ('process' in step && !children.has(step.process)) names.get(nodeOf(step.process))?.add(processOf(step.process));
   }
+  // A node without a process would count as down.
+  for (const processes of names.values()) if (processes.size === 0) processes.add('');
   const spawn = (): RecordedProcess => new RecordedProcess();
   const definitionOf = (processes: ReadonlySet<string>): NodeDefinition =>
     Object.assign(() => new Map(Array.from(processes, (name) => [name, spawn()])), children.size > 0 && { spawn });

@@ -122,6 +122,12 @@ test('the studio shows the trace with its requests, lost messages and failure', 
   assert.match(run.moment(count).properties[0]?.reason ?? '', /charged twice/);
 });
 
+test('the studio does not show an idle machine as down', () => {
+  const trace = traceOf(new RunBuilder().add({ type: 'boot', machine: 'idle' }).failed('Error', []));
+  const run = new RecordedStatesRun(parseTrace(formatTrace(trace)));
+  assert.equal(run.moment(run.timeline.count).nodes.find(({ node }) => node === 'idle')?.isUp, true);
+});
+
 test('the trace of a long run keeps its faults and its end', () => {
   const run = new RunBuilder().add({ type: 'fault', fault: CRASH });
   for (let line = 0; line < 2_500; line += 1) {
