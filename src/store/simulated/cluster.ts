@@ -1,9 +1,9 @@
 /** One run of a simulation. */
-import { isIP } from 'node:net';
 import type { NodeId } from '../../kernel/address.ts';
 import type { NodeDefinition } from '../../kernel/process.ts';
 import { Replica } from '../../replication/replica.ts';
 import { EventLoop } from '../../runtimes/programs/event-loop.ts';
+import { UNIX_PORT_MIN } from '../../runtimes/programs/network/stack.ts';
 import type { DirectedLink } from '../../runtimes/sim/faults.ts';
 import { Simulation } from '../../runtimes/sim/simulation.ts';
 import { describe } from '../client/kv/bytes.ts';
@@ -253,7 +253,7 @@ class Cluster implements SimulatedCluster {
     const advice = [
       lastStarted === undefined ? '' : `${lastStarted.message}; or `,
       ...unready.map(({ machine, port }) => {
-        const other = machine.program.host.network.listeners.find(({ address }) => isIP(address) !== 0);
+        const other = machine.program.host.network.listeners.find((listener) => listener.port < UNIX_PORT_MIN);
         return `"${machine.name}" does not listen on port ${port}${other ? `, but on ${other.port}` : ''}; `;
       }),
       'look for a wait that never ends, or raise withinMs',

@@ -8,7 +8,7 @@ import { TcpConnection, type TcpRoute } from './tcp.ts';
 const EPHEMERAL_PORT_MIN = 32_768;
 const EPHEMERAL_PORT_COUNT = 28_232;
 /** Unix sockets are TCP listeners on ports that no program can dial. */
-const UNIX_PORT_MIN = 65_536;
+export const UNIX_PORT_MIN = 65_536;
 
 /** What a network stack needs from its machine. After a crash no timer fires and no packet is sent. */
 export interface NetworkHost {
