@@ -1,0 +1,91 @@
+/** Works out whether a queue's jobs are being run, and which of its problems need an operator. */
+import { type QueueStatus, readQueueStatus } from '../../api/calls/queue-stats.ts';
+import { op } from '../kv/operations.ts';
+import { keysRead } from '../kv/results.ts';
+import { reader } from '../recipes/listing.ts';
+import { keyPrefix } from '../recipes/names.ts';
+import { firstKeys } from '../recipes/queue/batches.ts';
+import { JobKeys, timeMs } from '../recipes/queue/job-keys.ts';
+import { parseWorkerName } from '../recipes/queue/worker-name.ts';
+import type { Store } from '../store.ts';
+import { url } from './html.ts';
+
+const WORKERS_READ_MAX = 100;
+
+/** A queue is `unknown` if it has worker keys, but none that a lease keeps alive, as after a copy. */
+export type QueueState = 'paused' | 'no worker' | 'unknown' | 'running' | 'waiting' | 'idle';
+
+export interface QueueHealth extends QueueStatus {
+  readonly state: QueueState;
+  /** The names of the first live workers. */
+  readonly workerNames: readonly string[];
+  /** Whether a worker of 0.2 or 0.3 is among them. */
+  readonly hasOlderWorkers: boolean;
+  /** Number of jobs that should run now, and that no live worker can take. Of the delayed jobs that are due, it counts one. */
+  readonly unserved: number;
+}
+
+export interface QueueProblem {
+  readonly kind: 'failed' | 'noWorker';
+  /** Follows the queue's name: "has 117 failed jobs". */
+  readonly text: string;
+  /** The page that shows the jobs. */
+  readonly href: string;
+}
+
+/** Resolves with null if there is no such queue. */
+export async function readQueueHealth(store: Store, name: string): Promise<QueueHealth | null> {
+  const nowMs = (): number => store.clock.date().getTime();
+  const status = await readQueueStatus(reader(store, {}), name, nowMs);
+  if (status === null) return null;
+  const keys = new JobKeys(keyPrefix('queue', name));
+  const first = (range: { prefix: string }, limit = 1) => firstKeys(range, limit, { keysOnly: true });
+  const { results } = await store.commit({
+    success: [
+      firstKeys({ prefix: keys.worker() }, WORKERS_READ_MAX),
+      first(keys.stateKeys('waiting')),
+      first(keys.stateKeys('active')),
+      ...keys.stateRanges('delayed').map((range) => first(range)),
+    ],
+  });
+  const [registered = [], olderWaiting = [], olderActive = [], ...delayed] = results.map(keysRead);
+  const workerNames = registered
+    .filter(({ lease }) => lease !== 0n)
+    .map(({ keyText }) => keyText.slice(keys.worker().length));
+  const older = workerNames.filter((each) => parseWorkerName(each) === null).length;
+  const { waiting, active } = status.counts;
+  const isDue = delayed.flat().some(({ keyText }) => timeMs(keys.parse(keyText)) <= nowMs());
+  const workers = status.workers - (registered.length - workerNames.length);
+
+  let unserved = 0;
+  if (workers <= 0) unserved = waiting + active + Number(isDue);
+  // Workers of 0.2 and 0.3 do not see jobs with a group or a dead-letter queue.
+  else if (older === workers && olderWaiting.length + olderActive.length === 0) unserved = waiting + active;
+
+  let state: QueueState = waiting > 0 ? 'waiting' : 'idle';
+  if (active > 0) state = 'running';
+  if (workers <= 0 || unserved > 0) state = 'no worker';
+  if (workerNames.length === 0 && registered.length > 0) state = 'unknown';
+  if (status.isPaused) state = 'paused';
+  return { ...status, workers: Math.max(0, workers), state, workerNames, hasOlderWorkers: older > 0, unserved };
+}
+
+export function queueProblems({ name, counts, workers, unserved }: QueueHealth): QueueProblem[] {
+  const problems: QueueProblem[] = [];
+  if (unserved > 0) {
+    const state = (['waiting', 'active'] as const).find((each) => counts[each] > 0) ?? 'delayed';
+    const backlog =
+      state === 'delayed' ? 'delayed jobs that are due' : countJobs(counts.waiting + counts.active, 'unfinished');
+    const text = `has ${backlog} and no worker${workers > 0 ? ' of release 0.4 or later, which they need' : ''}`;
+    problems.push({ kind: 'noWorker', text, href: url('queue', { name, state }) });
+  }
+  if (counts.failed > 0) {
+    const text = `has ${countJobs(counts.failed, 'failed')}`;
+    problems.push({ kind: 'failed', text, href: url('queue', { name, state: 'failed' }) });
+  }
+  return problems;
+}
+
+export function countJobs(count: number, adjective = ''): string {
+  return [count.toLocaleString('en'), adjective, count === 1 ? 'job' : 'jobs'].filter(Boolean).join(' ');
+}
