@@ -1,6 +1,5 @@
 /** Works out whether a queue's jobs are being run, and which of its problems need an operator. */
 import { type QueueStatus, readQueueStatus } from '../../api/calls/queue-stats.ts';
-import { op } from '../kv/operations.ts';
 import { keysRead } from '../kv/results.ts';
 import { reader } from '../recipes/listing.ts';
 import { keyPrefix } from '../recipes/names.ts';
