@@ -316,7 +316,7 @@ describe('the commands', () => {
     await refused(
       ['txn'],
       1,
-      'etcdserver: duplicate key given in txn request: a transaction may write each key only once',
+      'etcdserver: duplicate key given in txn request (key "a"): a transaction may write each key only once',
       'then put a 1\nthen put a 2',
     );
   });

@@ -3,10 +3,12 @@
  * the native module lmdb. Both are located at run time in ways that bundlers do not follow, so an application that uses
  * only the client can be bundled without extra configuration.
  */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
+import { brandErrors } from '../../kernel/error-brand.ts';
 
 /** The script of each worker thread, as a path under `src/` or `dist/` without the extension. */
 const THREADS = {
@@ -20,6 +22,10 @@ const OWN_PATH = /^(.*)runtimes[/\\]host[/\\]installation(\.[jt]s)$/;
 export class BundledError extends Error {
   override readonly name = 'BundledError';
   readonly code = 'bundled';
+
+  static {
+    brandErrors(BundledError);
+  }
 
   constructor() {
     super(

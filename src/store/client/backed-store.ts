@@ -36,13 +36,13 @@ export class BackedStore extends BackedKeyValueStore implements Store {
 
   lock(name: string, options: IfAvailable): Promise<Held | null>;
   lock(name: string, options?: HoldOptions): Promise<Held>;
-  lock<R>(name: string, work: (lock: Held) => Promise<R>): Promise<R>;
-  lock<R>(name: string, options: IfAvailable, work: (lock: Held | null) => Promise<R>): Promise<R>;
-  lock<R>(name: string, options: HoldOptions, work: (lock: Held) => Promise<R>): Promise<R>;
+  lock<R>(name: string, work: (lock: Held) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(name: string, options: IfAvailable, work: (lock: Held | null) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(name: string, options: HoldOptions, work: (lock: Held) => R | PromiseLike<R>): Promise<R>;
   async lock<R>(
     name: string,
-    optionsOrWork: HoldOptions | ((lock: Held) => Promise<R>) = {},
-    work?: (lock: Held) => Promise<R>,
+    optionsOrWork: HoldOptions | ((lock: Held) => R | PromiseLike<R>) = {},
+    work?: (lock: Held) => R | PromiseLike<R>,
   ): Promise<Held | null | R> {
     if (typeof optionsOrWork === 'function') {
       const advice = 'lock() ignores options that come after the function: write lock(name, options, work)';
@@ -80,7 +80,7 @@ export class BackedStore extends BackedKeyValueStore implements Store {
     return new StoredQueue<T, Result>(this, name, options);
   }
 
-  cron(name: string, pattern: string, work: (run: Run) => Promise<void>, options: CronOptions = {}): Promise<Worker> {
+  cron(name: string, pattern: string, work: (run: Run) => unknown, options: CronOptions = {}): Promise<Worker> {
     return cron(this, name, pattern, work, options);
   }
 

@@ -60,9 +60,9 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    */
   lock(name: string, options: IfAvailable): Promise<Held | null>;
   lock(name: string, options?: HoldOptions): Promise<Held>;
-  lock<R>(name: string, work: (lock: Held) => Promise<R>): Promise<R>;
-  lock<R>(name: string, options: IfAvailable, work: (lock: Held | null) => Promise<R>): Promise<R>;
-  lock<R>(name: string, options: HoldOptions, work: (lock: Held) => Promise<R>): Promise<R>;
+  lock<R>(name: string, work: (lock: Held) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(name: string, options: IfAvailable, work: (lock: Held | null) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(name: string, options: HoldOptions, work: (lock: Held) => R | PromiseLike<R>): Promise<R>;
 
   /**
    * Returns a distributed semaphore with at most `permits` holders. Waiters are served in arrival order. All clients
@@ -129,7 +129,7 @@ export interface Store extends KeyValueStore, AsyncDisposable {
    * });
    * ```
    */
-  cron(name: string, pattern: string, work: (run: Run) => Promise<void>, options?: CronOptions): Promise<Worker>;
+  cron(name: string, pattern: string, work: (run: Run) => unknown, options?: CronOptions): Promise<Worker>;
 
   /**
    * Lists the queues that have jobs, results or workers, or are paused, sorted by name. The cost grows with the number of queues,

@@ -12,7 +12,7 @@ import type { LeaseKeepAliveRequest, LeasesRequest, LeaseTimeToLiveRequest } fro
 import { refuse } from '../api/refusal.ts';
 import { TTL_SECONDS_MAX } from './lease/leases.ts';
 import { isInt64 } from './txn/decimal.ts';
-import { writesAKeyTwice } from './txn/overlap.ts';
+import { findDuplicateKey } from './txn/overlap.ts';
 
 export interface RequestLimits {
   /** Maximum encoded size of a write. */
@@ -106,7 +106,8 @@ export function validate(request: StoreRequest, limits: RequestLimits = DEFAULT_
       return validateDelete(request);
     case 'txn':
       return (
-        validateTxn(request, limits.txnOperationsMax) ?? (writesAKeyTwice(request) ? refuse('duplicateKey') : null)
+        validateTxn(request, limits.txnOperationsMax) ??
+        (findDuplicateKey(request) === null ? null : refuse('duplicateKey'))
       );
     case 'auth':
     case 'compact':

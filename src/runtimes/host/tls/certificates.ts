@@ -1,6 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { closeSync, openSync, readSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { brandErrors } from '../../../kernel/error-brand.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { splitLines } from '../../../kernel/text-file.ts';
 import { decodeText } from '../decode-text.ts';
@@ -22,6 +23,7 @@ export class CertificateError extends Error {
   override readonly name = 'CertificateError';
   readonly code = 'badCertificate';
 }
+brandErrors(CertificateError);
 
 /** This side's certificate chain and private key, as PEM. */
 export interface Identity {

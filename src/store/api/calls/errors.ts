@@ -1,3 +1,4 @@
+import { brandErrors } from '../../../kernel/error-brand.ts';
 import type { Blocker } from '../shard.ts';
 import { describeBlocker } from './blocker.ts';
 
@@ -95,3 +96,5 @@ export class ShardUnknownOutcomeError extends UnknownOutcomeError {
     this.blocker = blocker;
   }
 }
+
+brandErrors(UnavailableError, AnswerGoneError, UnknownOutcomeError);

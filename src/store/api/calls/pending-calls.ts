@@ -63,9 +63,12 @@ export class PendingCalls<Reply> {
 
   /**
    * Resolves or rejects the promise of the call that has ended.
-   * @param why  if the call was not executed, the error to reject with instead of the generic one
+   * @param why  the error to reject with instead of the generic one for the outcome
    */
-  settle(outcome: CallOutcome & { readonly blocker?: Blocker | undefined }, why: UnavailableError | null = null): void {
+  settle(
+    outcome: CallOutcome & { readonly blocker?: Blocker | undefined },
+    why: UnavailableError | UnknownOutcomeError | null = null,
+  ): void {
     const pending = this.#pending.get(outcome.id);
     if (pending === undefined) return;
     this.#pending.delete(outcome.id);
@@ -81,7 +84,7 @@ export class PendingCalls<Reply> {
         return pending.reject(why ?? unavailable(outcome.reason));
       case 'unknownOutcome':
         if (outcome.blocker !== undefined) return pending.reject(new ShardUnknownOutcomeError(outcome.blocker));
-        return pending.reject(new UnknownOutcomeError('the leader did not respond before the timeout'));
+        return pending.reject(why ?? new UnknownOutcomeError('the leader did not respond before the timeout'));
       default:
         return outcome satisfies never;
     }

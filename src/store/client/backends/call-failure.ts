@@ -11,5 +11,7 @@ type Status = Pick<ServiceError, 'code' | 'details'> & Partial<Pick<ServiceError
  * their text.
  */
 export function toCallFailure({ code, details, metadata }: Status): CallFailure {
-  return fromTrailers((name) => metadata?.get(name)[0]?.toString(), details) ?? failureFromText(code, details);
+  // grpc-js ends some texts with a label that has nothing after it.
+  const text = details.replace(/\s*Resolution note:\s*$/, '') || `gRPC status ${code} without a message`;
+  return fromTrailers((name) => metadata?.get(name)[0]?.toString(), text) ?? failureFromText(code, text);
 }

@@ -13,7 +13,7 @@ import type { Blocker } from '../../api/shard.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { isIdempotent, isReadOnly, isStale, isUnsupportedIncrement, toCommand } from '../../machine/validate.ts';
 import type { Clock } from '../kv/clock.ts';
-import { AnswerGoneError, UnavailableError } from '../kv/errors.ts';
+import { AnswerGoneError, UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
 import type { Backend, StoreStatus } from './backend.ts';
 import { BlockedCalls, type Outage } from './blocked-calls.ts';
 import { Links, type LinksOptions } from './links.ts';
@@ -302,6 +302,10 @@ export class NativeBackend implements Backend {
     this.#flights.delete(outcome.id);
     if (outcome.type === 'unavailable' && this.#refusal !== null) {
       return this.#calls.settle({ type: 'answered', id: outcome.id, reply: this.#refusal });
+    }
+    if (outcome.type === 'unknownOutcome' && this.#refusal !== null) {
+      const why = `the connection was lost, and the next login was rejected (${this.#refusal.message})`;
+      return this.#calls.settle(outcome, new UnknownOutcomeError(why));
     }
     this.#calls.settle(
       blocker === undefined ? outcome : { ...outcome, blocker },

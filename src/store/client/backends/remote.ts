@@ -63,6 +63,7 @@ const RECONNECT_MS_MAX = 1_500;
 const WRITE_ATTEMPT_MS_MIN = 2_500;
 /** How long a client remembers that the server has no increment method. The server may be upgraded or replaced. */
 const NO_INCREMENT_MS = 60_000;
+const NOT_SENT_IN_TIME = 'the call timed out while connecting';
 
 /**
  * A backend for etcd's gRPC API, with failover. Requests go to one member until it fails, and then to the next. Each
@@ -332,6 +333,8 @@ export class RemoteBackend implements Backend {
     }
     this.#preferred = (lastResort ?? unconfirmed)?.index ?? this.#preferred;
     if (lastResort !== null) return lastResort.reply;
+    // Waiting for a connection or a login can use up the timeout before any member is tried.
+    if (failures.length === 0) failures.push(...this.#endpoints.map(whyNotTried));
     throw unconfirmed?.error ?? noMember(failures, this.tlsFailure);
   }
 
@@ -379,8 +382,12 @@ export function cannotConnect(endpoint: Pick<Endpoint, 'address' | 'tlsFailure' 
   return [endpoint.address, 'cannot connect', endpoint.proxyFailure, endpoint.tlsFailure].filter(Boolean).join(': ');
 }
 
+function whyNotTried(endpoint: Endpoint): string {
+  return endpoint.isBackingOff() ? cannotConnect(endpoint) : `${endpoint.address}: ${NOT_SENT_IN_TIME}`;
+}
+
 export function noMember(failures: readonly string[], tlsFailure: string | null = null): UnavailableError {
-  const why = `no member could take the request: ${failures.join('; ')}`;
+  const why = `no member could take the request: ${failures.join('; ') || NOT_SENT_IN_TIME}`;
   return new UnavailableError(`not executed, ${why}`, { why, tlsFailure });
 }
 

@@ -10,6 +10,7 @@ import type { ResponseTo } from '../../api/response.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import type { InstanceOptions } from '../embedded/instance.ts';
+import { rejectForCaller } from '../kv/caller-stack.ts';
 import { type Clock, localClock } from '../kv/clock.ts';
 import { AnswerGoneError, InUseError, UnavailableError, UnknownOutcomeError } from '../kv/errors.ts';
 import { StoppedError, watchStopped } from '../kv/stopped.ts';
@@ -125,7 +126,7 @@ export class ThreadedBackend implements Backend {
     } catch (error) {
       await backend.#worker.terminate();
       signal?.throwIfAborted();
-      throw openFailure(error);
+      return rejectForCaller(openFailure(error));
     } finally {
       signal?.removeEventListener('abort', abandon);
       starting.delete(directory);

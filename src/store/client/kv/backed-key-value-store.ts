@@ -3,7 +3,7 @@ import { compareBytes } from '../../api/byte-string.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 import { PageSize, readPages } from '../../api/calls/pages.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
-import type { Compare, Operation, OperationResponse, RangeRequest } from '../../api/kv_pb.ts';
+import type { Compare, Operation, OperationResponse, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
@@ -15,6 +15,7 @@ import { isRefused } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { compact } from '../../machine/requests.ts';
+import { findDuplicateKey } from '../../machine/txn/overlap.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import type { Backend, ClientRequest, StoreStatus } from '../backends/backend.ts';
 import { type Bytes, describe, toText } from './bytes.ts';
@@ -28,6 +29,7 @@ import {
   READ_OPTIONS,
   type ReadOptions,
 } from './call-options.ts';
+import { rejectForCaller, withCallerStack } from './caller-stack.ts';
 import { type Change, WATCH_OPTIONS, type WatchOptions } from './change.ts';
 import type { Clock } from './clock.ts';
 import {
@@ -63,7 +65,7 @@ export class BackedKeyValueStore implements KeyValueStore {
   readonly #backend: Backend;
   readonly #sharedLeases: SharedLeases;
   readonly #counters: Counters;
-  #inFlight = new Map<number, { readonly read: boolean; readonly reject: (error: Error) => void }>();
+  #inFlight = new Map<number, { readonly read: boolean; readonly fail: (error: Error) => void }>();
   /** Open watches. `close()` aborts them, including those that the caller is not iterating at that moment. */
   readonly #watches = new Set<AbortController>();
   #lastCallId = 0;
@@ -190,11 +192,15 @@ export class BackedKeyValueStore implements KeyValueStore {
 
   async commit(txn: Txn, options: ReadOptions = {}): Promise<TxnResult> {
     warnOfUnknownOptions('commit', options, READ_OPTIONS);
-    const response = await this.#write(op.txn(txn), options);
-    return toTxnResult(response);
+    const request = op.txn(txn);
+    try {
+      return toTxnResult(await this.#write(request, options));
+    } catch (error) {
+      throw error instanceof RefusedError && error.code === 'duplicateKey' ? withDuplicateKey(error, request) : error;
+    }
   }
 
-  transact<R>(body: (transaction: Transaction) => Promise<R>, options: CallOptions = {}): Promise<R> {
+  transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>, options: CallOptions = {}): Promise<R> {
     warnOfUnknownOptions('transact', options, CALL_OPTIONS);
     return traced('transact', 'internal', () => transact(this, body, options));
   }
@@ -243,7 +249,7 @@ export class BackedKeyValueStore implements KeyValueStore {
   }
 
   async #close(): Promise<void> {
-    for (const { read, reject } of this.#inFlight.values()) reject(closedInFlight(read));
+    for (const { read, fail } of this.#inFlight.values()) fail(closedInFlight(read));
     for (const watch of this.#watches) watch.abort();
     this.#releaseProcess ??= this.clock.keepProcess();
     await this.#backend.close().finally(() => this.#allowExit());
@@ -295,26 +301,34 @@ export class BackedKeyValueStore implements KeyValueStore {
     read: boolean,
     call: () => Promise<T | StoreRefusal>,
   ): Promise<T> {
-    if (this.#closed !== null)
-      return Promise.reject(new ClosedError('the store is closed: call open() or connect() again to get a new one'));
+    if (this.#closed !== null) {
+      const error = new ClosedError('the store is closed: call open() or connect() again to get a new one');
+      return Promise.reject(withCallerStack(error));
+    }
     if (signal?.aborted) return Promise.reject(signal.reason);
-    return new Promise((resolve, reject) => {
+    return new Promise((resolve) => {
       const response = call();
+      let hasFailed = false;
+      const fail = (error: unknown): void => {
+        // A second rejection would be unhandled.
+        if (!hasFailed) resolve(rejectForCaller(error, signal));
+        hasFailed = true;
+      };
       this.#releaseProcess ??= this.clock.keepProcess();
       this.#lastCallId += 1;
       const id = this.#lastCallId;
-      this.#inFlight = renewed(this.#inFlight, id).set(id, { read, reject });
-      const stopListening = signal && onAbort(signal, () => reject(signal.reason));
+      this.#inFlight = renewed(this.#inFlight, id).set(id, { read, fail });
+      const stopListening = signal && onAbort(signal, () => fail(signal.reason));
       // Hot path: `finally` would allocate three more promises.
       response.then(
         (result) => {
           this.#end(id, stopListening);
-          if (isRefused(result)) reject(new RefusedError(result.code, result.message));
+          if (isRefused(result)) fail(new RefusedError(result.code, result.message));
           else resolve(result);
         },
         (error) => {
           this.#end(id, stopListening);
-          reject(error);
+          fail(error);
         },
       );
     });
@@ -340,6 +354,14 @@ function warnOfUnknownConsistency(consistency: unknown): void {
   if (consistency === 'linearizable' || consistency === 'stale') return;
   const message = `consistency must be 'linearizable' or 'stale': got ${describe(consistency)}, so the read is linearizable`;
   warnOnce('unknownOption', 'consistency', message);
+}
+
+/** etcd's protocol does not say which key is the duplicate, so this finds it in the request. */
+function withDuplicateKey(error: RefusedError, request: TxnRequest): RefusedError {
+  const key = findDuplicateKey(request);
+  return key === null
+    ? error
+    : withCallerStack(new RefusedError(error.code, `${error.message} (key "${toText(key)}")`));
 }
 
 function closedInFlight(read: boolean): ClosedError | UnknownOutcomeError {

@@ -1,6 +1,8 @@
+import { brandErrors } from '../../../kernel/error-brand.ts';
 import { printable } from '../../../kernel/printable.ts';
 import type { ListenErrorCode } from '../../../runtimes/host/net/listen-error.ts';
 import type { StoreErrorCode } from '../../api/command_pb.ts';
+import { withCallerStack } from './caller-stack.ts';
 
 export { AnswerGoneError, UnavailableError, UnknownOutcomeError } from '../../api/calls/errors.ts';
 
@@ -228,5 +230,20 @@ export class InvalidArgumentError extends TypeError {
 
   constructor(message = '', options?: ErrorOptions) {
     super(printable(message), options);
+    withCallerStack(this);
   }
 }
+
+brandErrors(
+  RefusedError,
+  ClosedError,
+  LeaseLostError,
+  JobError,
+  NonRetryableError,
+  InvalidValueError,
+  CronError,
+  InUseError,
+  DirectoryError,
+  MemberError,
+  InvalidArgumentError,
+);

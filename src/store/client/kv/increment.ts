@@ -8,6 +8,7 @@ import { IncrementRequest, type IncrementResponse } from '../../api/command_pb.t
 import { decimalIn, isSafeInteger } from '../../machine/txn/decimal.ts';
 import { type Bytes, describe, toKey, toText } from './bytes.ts';
 import type { CallOptions, IncrementOptions } from './call-options.ts';
+import { rejectForCaller } from './caller-stack.ts';
 import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 import { compare, op } from './operations.ts';
@@ -73,7 +74,7 @@ export class Counters {
       if (this.#lastSwaps.get(name) === result) this.#lastSwaps.delete(name);
     };
     result.then(forget, forget);
-    return untilAborted(result, signal);
+    return untilAborted(result, signal).catch((error) => rejectForCaller(error, signal));
   }
 
   async #swap(key: Uint8Array, by: number, { ttlMs, signal }: IncrementOptions): Promise<number> {

@@ -163,7 +163,7 @@ export interface KeyValueStore {
    * });
    * ```
    */
-  transact<R>(body: (transaction: Transaction) => Promise<R>, options?: CallOptions): Promise<R>;
+  transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>, options?: CallOptions): Promise<R>;
 
   /**
    * Grants a lease with a TTL of `ttlSeconds`, raised to the minimum of 2. The client renews the lease in the

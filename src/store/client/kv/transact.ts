@@ -30,7 +30,7 @@ const RANGE_OPTIONS: OptionNames<TransactionRangeOptions> = {
  */
 export async function transact<R>(
   store: Pick<KeyValueStore, 'commit' | 'range'>,
-  body: (transaction: Transaction) => Promise<R>,
+  body: (transaction: Transaction) => R | PromiseLike<R>,
   options: CallOptions,
 ): Promise<R> {
   for (;;) {

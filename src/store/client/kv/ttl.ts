@@ -11,10 +11,12 @@
  * So the key of an acknowledged write lives for at least `ttlMs` from the moment at which the write took effect. Each
  * client has its own leases, because attaching a key to a lease requires write access to all of its other keys.
  */
+
 import { assert } from '../../../kernel/assert.ts';
 import { DEFAULT_TIMING } from '../../../replication/options.ts';
 import type { Operation, OperationResponse, PutRequest } from '../../api/kv_pb.ts';
 import { describe } from './bytes.ts';
+import { rejectForCaller } from './caller-stack.ts';
 import type { Clock } from './clock.ts';
 import {
   AnswerGoneError,
@@ -107,7 +109,12 @@ export class SharedLeases {
     const ttls = addTtls(new Set(), request);
     for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
       signal?.throwIfAborted();
-      const assignment = await untilAborted(this.#assign(ttls), signal);
+      let assignment: Assignment;
+      try {
+        assignment = await untilAborted(this.#assign(ttls), signal);
+      } catch (error) {
+        return rejectForCaller(error, signal);
+      }
       let response: Response;
       try {
         response = await send(withLeases(request, assignment));

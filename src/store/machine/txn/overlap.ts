@@ -1,22 +1,24 @@
 import { SortedMap } from '../../../kernel/data/sorted-map.ts';
-import { toByteString } from '../../api/byte-string.ts';
+import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import type { Operation, TxnRequest } from '../../api/kv_pb.ts';
 import { isUnbounded, type Span, spanOf } from '../../api/span.ts';
 
 /**
- * Returns whether some path through a transaction puts a key twice, or both puts and deletes a key. The rules are
- * etcd's:
+ * Returns a key that some path through a transaction puts twice, or both puts and deletes, or null if there is none.
+ * The rules are etcd's:
  * - The success and failure branches exclude each other, so both may put the same key.
  * - Nested transactions in the same list all run, so their puts must not overlap each other or earlier deletes.
  * - Deletes without an upper bound are ignored, because etcd's `checkIntervals` treats their end of one zero byte as a
  *   key. Users can therefore clear the store and refill it in one transaction.
  */
-export function writesAKeyTwice({ success, failure }: TxnRequest): boolean {
-  return writesTwiceIn(success) || writesTwiceIn(failure);
+export function findDuplicateKey({ success, failure }: TxnRequest): Uint8Array | null {
+  return duplicateIn(success) ?? duplicateIn(failure);
 }
 
-function writesTwiceIn(operations: readonly Operation[]): boolean {
-  return !hasDistinctKeys(operations, new Set()) && collectWrites(operations) === null;
+function duplicateIn(operations: readonly Operation[]): Uint8Array | null {
+  if (hasDistinctKeys(operations, new Set())) return null;
+  const writes = collectWrites(operations);
+  return typeof writes === 'string' ? fromByteString(writes) : null;
 }
 
 /**
@@ -49,36 +51,38 @@ interface Writes {
   readonly deletes: SpanSet;
 }
 
-/** Returns the keys that a list of operations may write, or null if it could write a key twice. */
-function collectWrites(operations: readonly Operation[]): Writes | null {
+/** Returns the keys that a list of operations may write, or the first key that it could write twice. */
+function collectWrites(operations: readonly Operation[]): Writes | string {
   const puts = new Set<string>();
   const deletes = new SpanSet();
   for (const operation of operations) {
     if (operation.type === 'delete' && !isUnbounded(operation.end)) deletes.add(spanOf(operation));
   }
   for (const operation of operations) {
-    if (operation.type === 'txn' && !addNested(operation, puts, deletes)) return null;
+    const duplicate = operation.type === 'txn' ? addNested(operation, puts, deletes) : null;
+    if (duplicate !== null) return duplicate;
   }
   for (const operation of operations) {
     if (operation.type !== 'put') continue;
     const key = toByteString(operation.key);
-    if (puts.has(key) || deletes.has(key)) return null;
+    if (puts.has(key) || deletes.has(key)) return key;
     puts.add(key);
   }
   return { puts, deletes };
 }
 
-/** Adds the possible writes of a nested transaction to `puts` and `deletes`. Returns false on a conflict. */
-function addNested({ success, failure }: TxnRequest, puts: Set<string>, deletes: SpanSet): boolean {
+/** Adds the possible writes of a nested transaction to `puts` and `deletes`. Returns a key that conflicts, or null. */
+function addNested({ success, failure }: TxnRequest, puts: Set<string>, deletes: SpanSet): string | null {
   const ifHeld = collectWrites(success);
   const otherwise = collectWrites(failure);
-  if (ifHeld === null || otherwise === null) return false;
+  if (typeof ifHeld === 'string') return ifHeld;
+  if (typeof otherwise === 'string') return otherwise;
   const nested = new Set([...ifHeld.puts, ...otherwise.puts]);
-  for (const key of nested) if (puts.has(key) || deletes.has(key)) return false;
+  for (const key of nested) if (puts.has(key) || deletes.has(key)) return key;
   for (const key of nested) puts.add(key);
   deletes.addAll(ifHeld.deletes);
   deletes.addAll(otherwise.deletes);
-  return true;
+  return null;
 }
 
 /** A set of keys, stored as sorted, disjoint spans. */

@@ -48,7 +48,7 @@ export async function cron(
   store: KeyValueStore,
   name: string,
   pattern: string,
-  work: (run: Run) => Promise<void>,
+  work: (run: Run) => unknown,
   options: CronOptions,
 ): Promise<Worker> {
   warnOfUnknownOptions('cron', options, CRON_OPTIONS);

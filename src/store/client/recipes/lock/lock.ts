@@ -10,6 +10,7 @@ import {
 import type { Compare } from '../../../api/kv_pb.ts';
 import { type Bytes, toBytes, toKey } from '../../kv/bytes.ts';
 import type { CallOptions } from '../../kv/call-options.ts';
+import { rejectForCaller } from '../../kv/caller-stack.ts';
 import { LeaseLostError, RefusedError } from '../../kv/errors.ts';
 import { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
@@ -106,7 +107,7 @@ export async function acquire(store: KeyValueStore, request: AcquireRequest): Pr
     if (outcome !== 'taken') return new HeldLock(store, lease, entry);
   } catch (error) {
     await lease.close();
-    throw error;
+    return rejectForCaller(error, signal);
   }
   await lease.close();
   return null;

@@ -1,5 +1,6 @@
 import { errorMessage } from '../../../../kernel/realms.ts';
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
+import { rejectForCaller } from '../../kv/caller-stack.ts';
 import { InvalidArgumentError, JobError, LeaseLostError } from '../../kv/errors.ts';
 import { toJson } from '../../kv/json-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
@@ -185,11 +186,11 @@ export class HeldJob<T> implements Job<T> {
   }
 
   async done(...operations: Operation[]): Promise<void> {
-    await this.#complete(undefined, operations, false);
+    await this.#complete(undefined, operations, false).catch((error) => rejectForCaller(error, this.signal));
   }
 
   async doneWith(result: unknown, ...operations: Operation[]): Promise<void> {
-    await this.#complete(result, operations, false);
+    await this.#complete(result, operations, false).catch((error) => rejectForCaller(error, this.signal));
   }
 
   async progress(value: unknown): Promise<void> {
@@ -231,7 +232,7 @@ export class HeldJob<T> implements Job<T> {
       if (!this.#isFinished)
         this.lose(new JobError('jobReleased', this.id, 'was returned to the queue by its handler'));
       await this.#end(requeue(this.#finished()));
-    });
+    }).catch((error) => rejectForCaller(error, this.signal));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -322,7 +323,7 @@ export class HeldJob<T> implements Job<T> {
   }
 
   /** Calls the handler. Rejects as soon as the job is interrupted, because the handler may ignore its signal. */
-  run(handler: () => Promise<unknown>): Promise<unknown> {
+  run(handler: () => unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
       this.signal.throwIfAborted();
       this.#onInterrupt = reject;

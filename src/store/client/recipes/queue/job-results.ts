@@ -6,6 +6,7 @@
  */
 
 import type { CallOptions } from '../../kv/call-options.ts';
+import { rejectForCaller } from '../../kv/caller-stack.ts';
 import type { Change } from '../../kv/change.ts';
 import { JobError, RefusedError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
@@ -69,7 +70,7 @@ export class JobResults {
         report(outcome?.reported);
         return resultOf(id, outcome);
       } catch (error) {
-        if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
+        if (!(error instanceof RefusedError && error.code === 'compacted')) return rejectForCaller(error, signal);
       }
     }
   }
