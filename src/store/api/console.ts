@@ -5,7 +5,18 @@ export type ConsoleMode = 'off' | 'read' | 'write';
 export const CONSOLE_MODES: readonly ConsoleMode[] = ['off', 'read', 'write'];
 
 /** The paths of the console besides `/`. They are all on one level, so relative links work under any mount path. */
-export const CONSOLE_PAGES = ['keys', 'key', 'value', 'queues', 'queue', 'crons', 'locks', 'leases', 'lease'] as const;
+export const CONSOLE_PAGES = [
+  'keys',
+  'key',
+  'value',
+  'queues',
+  'queue',
+  'job',
+  'crons',
+  'locks',
+  'leases',
+  'lease',
+] as const;
 export type ConsolePage = (typeof CONSOLE_PAGES)[number];
 /** The only path that changes anything, and only by POST. */
 export const CONSOLE_ACTION = 'action';

@@ -55,6 +55,11 @@ export class QueueKeys {
     return `${this.prefix}_totals/`;
   }
 
+  /** Like `totals`, for each recent minute: `MINUTES/MINUTE/KIND/N`. */
+  get minutes(): string {
+    return `${this.prefix}_minutes/`;
+  }
+
   /** Selects the state keys of one state that all releases know, optionally only those of one worker. A cron has no others. */
   stateKeys(state: JobState, worker?: string): Prefix {
     return { prefix: `${this.prefix}${state}/${worker === undefined ? '' : `${worker}/`}` };

@@ -11,47 +11,15 @@ interface Action {
   readonly label: string;
   /** Asked before an action that cannot be undone. */
   readonly question?: string;
-  readonly page: 'queue' | 'crons';
+  readonly page: 'crons';
   readonly notice: string;
   /** Resolves with false or 0 if there was nothing to do. */
-  run(store: Store, name: string, id: () => string): Promise<unknown>;
+  run(store: Store, name: string): Promise<unknown>;
 }
 
-type ActionName = 'retry' | 'discard' | 'cancel' | 'pause' | 'resume' | 'trigger' | 'remove';
+type ActionName = 'trigger' | 'remove';
 
 const ACTIONS: Readonly<Record<ActionName, Action>> = {
-  retry: {
-    label: 'Retry',
-    page: 'queue',
-    notice: 'The job was queued again.',
-    run: (store, name, id) => store.queue(name).retry(id()),
-  },
-  discard: {
-    label: 'Discard',
-    question: 'Delete this failed job?',
-    page: 'queue',
-    notice: 'The job was deleted.',
-    run: (store, name, id) => store.queue(name).discard(id()),
-  },
-  cancel: {
-    label: 'Cancel',
-    question: 'Cancel this job?',
-    page: 'queue',
-    notice: 'The job was cancelled.',
-    run: (store, name, id) => store.queue(name).cancel(id()),
-  },
-  pause: {
-    label: 'Pause',
-    page: 'queue',
-    notice: 'The queue was paused.',
-    run: (store, name) => store.queue(name).pause(),
-  },
-  resume: {
-    label: 'Resume',
-    page: 'queue',
-    notice: 'The queue was resumed.',
-    run: (store, name) => store.queue(name).resume(),
-  },
   trigger: {
     label: 'Run now',
     question: 'Run this cron now?',
@@ -89,14 +57,13 @@ export async function runAction(store: Store, query: URLSearchParams): Promise<s
   const action = requiredParameter(query, 'do');
   if (!isActionName(action))
     throw new InvalidArgumentError(
-      `"do" must be one of ${Object.keys(ACTIONS).join(', ')}: got "${action.slice(0, 40)}"`,
+      `"do" must be an action on a queue, or one of ${Object.keys(ACTIONS).join(', ')}: got "${action.slice(0, 40)}"`,
     );
   const { page, run } = ACTIONS[action];
   const name = requiredParameter(query, 'name');
-  const result = await run(store, name, () => requiredParameter(query, 'id'));
+  const result = await run(store, name);
   const notice = result === false || result === 0 ? UNCHANGED : action;
-  const [state, after] = [query.get('state') ?? '', query.get('after') ?? ''];
-  return url(page, page === 'queue' ? { name, state, after, notice } : { notice });
+  return url(page, { notice });
 }
 
 /** A URL selects one of the fixed notices, so a link cannot put its own words on a page. */

@@ -4,6 +4,7 @@ import { renderPage } from '../../../kernel/html/page.ts';
 import { type Content, Html, html } from '../../../kernel/html/template.ts';
 import { type ConsoleSection, NAVIGATION_STYLE, renderNavigation } from '../../api/console.ts';
 import { CLUSTER_STYLE } from '../../pages/cluster.ts';
+import { QUEUE_STYLE } from './queue-style.ts';
 
 export interface View {
   readonly title: string;
@@ -60,6 +61,7 @@ summary { color: var(--quiet); font-size: 13px; }
 .pager { display: flex; gap: 24px; margin-top: 12px; }
 .empty, .notice { max-width: none; padding: 14px 16px; border-radius: 6px; background: var(--raised); }
 .notice { padding: 8px 16px; background: var(--new); }
+${QUEUE_STYLE}
 #lost:not([hidden]) ~ main { opacity: .45; }
 @media (max-width: 700px) {
   thead, td:empty { display: none; }
@@ -105,11 +107,14 @@ for (let tookMs = 0; ; ) {
   main.querySelectorAll('pre').forEach((each, at) => { each.scrollTop = scrolled[at] ?? 0; });
 }`;
 
+/** Only the response to a POST has this script, so a link cannot start an action. */
+const CONTINUE_SCRIPT = `document.querySelector('form[data-continue]')?.submit();`;
+
 const [, FULL_STYLE = ''] = /<style>(.*)<\/style>/s.exec(renderPage({ title: '', style: STYLE, body: '' })) ?? [];
 const allow = (source: string): string => `'sha256-${hash('sha256', source, 'base64')}'`;
 
 export const SECURITY_HEADERS: Readonly<Record<string, string>> = {
-  'content-security-policy': `default-src 'none'; style-src ${allow(FULL_STYLE)}; script-src ${allow(SCRIPT)}; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'`,
+  'content-security-policy': `default-src 'none'; style-src ${allow(FULL_STYLE)}; script-src ${allow(SCRIPT)} ${allow(CONTINUE_SCRIPT)}; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'`,
   'x-frame-options': 'DENY',
   'cross-origin-opener-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
@@ -126,7 +131,7 @@ export function renderView(view: View, section: ConsoleSection, mode: Content, n
 ${notice !== null && html`<p class="notice" role="status">${notice}</p>`}
 <header>${view.header}</header>
 <main>${view.main}</main>`;
-  const body = isLive ? `${markup}\n<script type="module">${SCRIPT}</script>` : markup;
+  const body = `${markup}\n<script type="module">${isLive ? SCRIPT : CONTINUE_SCRIPT}</script>`;
   return {
     status: view.status ?? 200,
     headers: { ...SECURITY_HEADERS, 'content-type': 'text/html; charset=utf-8' },

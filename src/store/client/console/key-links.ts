@@ -12,7 +12,7 @@ import { escapeBytes, inline, unescapeBytes } from './text.ts';
 export const URL_KEY_BYTES_MAX = 512;
 const CANDIDATES_MAX = 5_000;
 
-function digestOf(key: Uint8Array): string {
+export function digestOf(key: Uint8Array): string {
   return hash('sha256', key, 'base64url').slice(0, 22);
 }
 

@@ -45,10 +45,10 @@ export async function readNamedPage<Status>(
   };
 }
 
-function toCursor(key: string): string {
+export function toCursor(key: string): string {
   return Buffer.from(key.slice(0, URL_KEY_BYTES_MAX), 'latin1').toString('base64url');
 }
 
-function fromCursor(cursor: string): string {
+export function fromCursor(cursor: string): string {
   return Buffer.from(cursor, 'base64url').toString('latin1');
 }

@@ -8,11 +8,13 @@ import type { PageContext, Viewer } from './context.ts';
 import { type ConsoleResponse, renderView, SECURITY_HEADERS, type View } from './frame.ts';
 import { clusterPage } from './pages/cluster.ts';
 import { cronsHeader, cronsPage } from './pages/crons.ts';
+import { jobHeader, jobPage } from './pages/job.ts';
 import { downloadValue, keyPage } from './pages/key.ts';
 import { keysHeader, keysPage } from './pages/keys.ts';
 import { leasePage, leasesHeader, leasesPage } from './pages/leases.ts';
 import { locksHeader, locksPage } from './pages/locks.ts';
 import { queuePage, queuesHeader, queuesPage } from './pages/queues.ts';
+import { isQueueAction, queueNotice, runQueueAction } from './queue-actions.ts';
 import { inline } from './text.ts';
 
 interface Route {
@@ -36,6 +38,7 @@ const ROUTES: Readonly<Record<ConsolePage | '', Route>> = {
   value: { section: 'Keys', render: downloadValue, denied: 'reading this key' },
   queues: { section: 'Queues', render: queuesPage, header: queuesHeader, denied: 'listing these queues' },
   queue: { section: 'Queues', render: queuePage, denied: 'reading this queue' },
+  job: { section: 'Queues', render: jobPage, header: jobHeader, denied: 'reading this queue' },
   crons: { section: 'Crons', render: cronsPage, header: cronsHeader, denied: 'listing these crons' },
   locks: {
     section: 'Locks',
@@ -79,15 +82,22 @@ export async function respond(
   if (method !== 'GET' && method !== 'HEAD') return notAllowed('GET, HEAD');
   const route = ROUTES[page];
   const result = await route.render(context).catch((error: unknown) => errorView(context, route, error));
-  return 'body' in result ? result : renderView(result, route.section, describeMode(viewer), noticeFor(query));
+  const notice = queueNotice(query) ?? noticeFor(query);
+  return 'body' in result ? result : renderView(result, route.section, describeMode(viewer), notice);
 }
 
 async function act(context: PageContext): Promise<ConsoleResponse> {
   if (!context.allowWrites) return plain(403, READ_ONLY);
+  const action = context.query.get('do');
+  const section = isQueueAction(action) ? 'Queues' : 'Crons';
   try {
-    return plain(303, '', { location: await runAction(context.store, context.query) });
+    const next = await (isQueueAction(action)
+      ? runQueueAction(context, action)
+      : runAction(context.store, context.query));
+    return typeof next === 'string'
+      ? plain(303, '', { location: next })
+      : renderView(next, section, describeMode(context), null);
   } catch (error) {
-    const section = context.query.has('state') ? 'Queues' : 'Crons';
     const view = errorView(context, { section, denied: 'this change' }, error);
     return renderView({ ...view, isLive: false }, section, describeMode(context), null);
   }

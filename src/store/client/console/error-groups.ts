@@ -1,0 +1,40 @@
+/** Groups errors whose messages differ only in ids and numbers. */
+import { hash } from 'node:crypto';
+import type { StateKey } from '../recipes/queue/job-keys.ts';
+
+const COMPARED_CHARACTERS_MAX = 2_000;
+const PLACEHOLDER = '#';
+/** A word, with the hyphens and underscores of an id such as a UUID. */
+const WORD = /[\p{L}\p{N}_]+(?:-[\p{L}\p{N}_]+)*/gu;
+/** Ids that can lack a digit: hexadecimal ones, and those of the form `cus_NffrFeUfNVHib`. */
+const ID_WITHOUT_DIGIT = /^(?:[a-f]{8,}|[a-z]{2,8}_(?=.*[a-z])(?=(?:.*[A-Z]){3})[A-Za-z]{10,})$/;
+const EMAIL_ADDRESS = /(?<![\w.+-])[\w.+-]+@[\w-]+(?:\.[\w-]+)+/g;
+/** What is left of a time, an address, a decimal or a list of ids. */
+const PLACEHOLDERS = /(?:(?<![\w#])-)?#(?:(?:[.:/+-]|, ?| )#)*/g;
+
+/** Returns null if no attempt has failed. Workers of 0.2 may store an error that is not a string. */
+export function errorOf({ progress: { error } }: StateKey): string | null {
+  if (error === undefined || error === null) return null;
+  return typeof error === 'string' ? error : JSON.stringify(error);
+}
+
+/** Replaces ids, numbers and email addresses with `#`. */
+export function errorPattern(message: string): string {
+  return message
+    .slice(0, COMPARED_CHARACTERS_MAX)
+    .replace(EMAIL_ADDRESS, PLACEHOLDER)
+    .replace(WORD, (word) => (/\d/.test(word) || ID_WITHOUT_DIGIT.test(word) ? mask(word) : word))
+    .replace(PLACEHOLDERS, PLACEHOLDER);
+}
+
+/** Keeps the words of a name such as `orders_2_pkey`, and scripts without spaces, in which a word is a whole sentence. */
+function mask(word: string): string {
+  if (/[^ -~]/.test(word)) return word.replace(/[\w-]+/g, (part) => (/\d/.test(part) ? PLACEHOLDER : part));
+  const isName = /^(?:(?:[a-z]{3,}|[A-Z]{3,}|\d+)(?:[_-]|$))+$/.test(word) && !/^[\da-f-]+$/i.test(word);
+  return isName && word.split(/[_-]/).length > 2 ? word.replace(/\d+/g, PLACEHOLDER) : PLACEHOLDER;
+}
+
+/** Names the group of a job's error in URLs. */
+export function errorGroupOf(job: StateKey): string {
+  return hash('sha256', errorPattern(errorOf(job) ?? ''), 'base64url').slice(0, 22);
+}

@@ -1,0 +1,107 @@
+/** The console's writes to queues: on one job, on failed jobs in bulk, and on the queue itself. */
+import { type Content, html } from '../../../kernel/html/template.ts';
+import { CONSOLE_ACTION } from '../../api/console.ts';
+import { keyPrefix } from '../recipes/names.ts';
+import type { StateKey } from '../recipes/queue/job-keys.ts';
+import { DEFAULT_KEEP_MS, JobOutcomes } from '../recipes/queue/job-outcomes.ts';
+import { discardJob } from '../recipes/queue/remove-job.ts';
+import { retryJob } from '../recipes/queue/retry-job.ts';
+import { mayWrite, numberParameter, type PageContext, requiredParameter, type Viewer } from './context.ts';
+import { changeFailedJobs } from './failed-jobs.ts';
+import type { View } from './frame.ts';
+import { link, type Parameters, url } from './html.ts';
+import { jobUrl, queueKeys, resolveJobId } from './job-links.ts';
+import { prefixSpan } from './key-scan.ts';
+import { fromCursor } from './named.ts';
+import { countJobs } from './queue-health.ts';
+import { inline } from './text.ts';
+
+const ACTIONS = {
+  retry: { label: 'Retry', notice: 'The job was queued again.' },
+  discard: { label: 'Discard', notice: 'The job was deleted.' },
+  cancel: { label: 'Cancel', notice: 'The job was cancelled.' },
+  pause: { label: 'Pause', notice: 'The queue was paused.' },
+  resume: { label: 'Resume', notice: 'The queue was resumed.' },
+  'retry-failed': { label: 'Retry all', notice: 'Queued # again.' },
+  'discard-failed': { label: 'Discard all', notice: 'Deleted #.' },
+} as const;
+
+type QueueAction = keyof typeof ACTIONS;
+
+export function isQueueAction(name: string | null): name is QueueAction {
+  return Object.hasOwn(ACTIONS, name ?? '');
+}
+
+function mayChangeQueue(viewer: Viewer, name: string): boolean {
+  return mayWrite(viewer, prefixSpan(keyPrefix('queue', name)));
+}
+
+/** Renders nothing for a viewer who may not change the queue. */
+export function queueButton(
+  viewer: Viewer,
+  action: QueueAction,
+  parameters: Parameters & { readonly name: string },
+  { label = ACTIONS[action].label, question }: { readonly label?: string; readonly question?: string } = {},
+): Content {
+  return (
+    mayChangeQueue(viewer, parameters.name) &&
+    html`<form method="post" action="${url(CONSOLE_ACTION, { do: action, ...parameters })}"${question !== undefined && html` data-confirm="${question}"`}><button>${label}</button></form> `
+  );
+}
+
+/** Resolves with the URL of the page to show next, or with a page that continues the action. */
+export async function runQueueAction(context: PageContext, action: QueueAction): Promise<string | View> {
+  const { store, query } = context;
+  const name = requiredParameter(query, 'name');
+  const queue = store.queue(name);
+  if (action === 'retry-failed' || action === 'discard-failed') return changeInBulk(context, action, name);
+  const list = {
+    name,
+    ...Object.fromEntries(['state', 'after', 'before', 'error'].map((each) => [each, query.get(each) ?? ''])),
+  };
+  if (action === 'pause' || action === 'resume') {
+    await queue[action]();
+    return url('queue', { ...list, notice: action });
+  }
+  const id = await resolveJobId(context, queueKeys(name));
+  const notice = id !== null && (await queue[action](id)) ? action : 'unchanged';
+  return id === null || query.has('state') ? url('queue', { ...list, notice }) : jobUrl(name, id, { notice });
+}
+
+async function changeInBulk(
+  { store, query }: PageContext,
+  action: 'retry-failed' | 'discard-failed',
+  name: string,
+): Promise<string | View> {
+  const keys = queueKeys(name);
+  requiredParameter(query, 'revision');
+  const [group, revision] = [query.get('error') ?? '', numberParameter(query, 'revision')];
+  const [start, before] = [fromCursor(query.get('start') ?? ''), numberParameter(query, 'changed')];
+  const outcomes = new JobOutcomes(keys, DEFAULT_KEEP_MS);
+  const change = (job: StateKey): Promise<boolean> =>
+    action === 'retry-failed' ? retryJob(store, keys, job) : discardJob(store, keys, outcomes, job);
+  const step = await changeFailedJobs(store, keys, { group, revision, start }, change);
+  const changed = before + step.changed;
+  const list = { name, state: 'failed' };
+  if (step.next === null)
+    return url('queue', { ...list, notice: changed === 0 ? 'unchanged' : `${action}.${changed}` });
+  const cursor = Buffer.from(step.next, 'latin1').toString('base64url');
+  const rest = url(CONSOLE_ACTION, { do: action, name, error: group, revision, changed, start: cursor });
+  return {
+    title: 'Queue',
+    isLive: false,
+    header: html`<h1>Queue ${inline(name)}</h1>`,
+    main: html`<p class="notice" role="status">${describe(action, changed)} There are more to examine: keep this page open.</p>
+<form method="post" action="${rest}" data-continue><button>Continue</button></form> ${link(url('queue', list), 'Stop')}`,
+  };
+}
+
+function describe(action: QueueAction, count: number): string {
+  return ACTIONS[action].notice.replace('#', countJobs(count));
+}
+
+/** A URL selects one of the fixed notices and a number, so a link cannot put its own words on a page. */
+export function queueNotice(query: URLSearchParams): string | null {
+  const [, action = '', count] = /^([a-z-]+)(?:\.(\d{1,15}))?$/.exec(query.get('notice') ?? '') ?? [];
+  return isQueueAction(action) ? describe(action, Number(count ?? 0)) : null;
+}
