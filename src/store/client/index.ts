@@ -92,6 +92,7 @@ export type { ResultOptions } from './recipes/queue/job-results.ts';
 export type { JobDetails, JobStatus } from './recipes/queue/job-status.ts';
 export type { AddOptions, DuplicateOption, NewJob } from './recipes/queue/new-jobs.ts';
 export type { JobHandler, Queue, QueueOptions, WorkOptions } from './recipes/queue/queue.ts';
+export type { QueueInTransaction } from './recipes/queue/queue-in-transaction.ts';
 export type { CloseOptions, Worker } from './recipes/queue/worker.ts';
 export type { RateLimit } from './recipes/rate-limiter/permits.ts';
 export type { RateLimiter, RateLimitResult } from './recipes/rate-limiter/rate-limiter.ts';

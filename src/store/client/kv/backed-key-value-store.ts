@@ -16,7 +16,7 @@ import type { ResponseTo } from '../../api/response.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { compact } from '../../machine/requests.ts';
 import { findDuplicateKey } from '../../machine/txn/overlap.ts';
-import { isIdempotent } from '../../machine/validate.ts';
+import { isIdempotent, isReadOnly } from '../../machine/validate.ts';
 import type { Backend, ClientRequest, StoreStatus } from '../backends/backend.ts';
 import { type Bytes, describe, toText } from './bytes.ts';
 import {
@@ -48,10 +48,11 @@ import type { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 import { ClientLease, LEASE_OPTIONS, type Lease, type LeaseCalls, type LeaseOptions } from './lease.ts';
 import { op, positive, RANGE_OPTIONS, type RangeOptions, rangeRequest, type Txn, wholeNumber } from './operations.ts';
+import { asWrite, nestingDepth, warnIfInBody } from './outside-writes.ts';
 import { type DeleteResult, type PutResult, type TxnResult, toKeyValue, toKeyValues, toTxnResult } from './results.ts';
 import { type Selection, toKeyRange } from './selection.ts';
 import { traced } from './traces.ts';
-import { transact } from './transact.ts';
+import { closeTransactions, transact } from './transact.ts';
 import type { Transaction } from './transaction.ts';
 import { hasTtl, SharedLeases } from './ttl.ts';
 import { TxnBuilder } from './txn-builder.ts';
@@ -155,6 +156,7 @@ export class BackedKeyValueStore implements KeyValueStore {
 
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<PutResult & ConditionResult> {
     warnOfUnknownOptions('put', options, STORE_PUT_OPTIONS);
+    warnIfInBody(this, 'store.put()');
     const { lease = 0n, previous = false, ttlMs } = options;
     const request = op.put(key, value, { lease, previous, ttlMs });
     const condition = conditionOf(request, options);
@@ -168,6 +170,7 @@ export class BackedKeyValueStore implements KeyValueStore {
 
   async delete(keys: Bytes | Selection, options: DeleteOptions = {}): Promise<DeleteResult & ConditionResult> {
     warnOfUnknownOptions('delete', options, STORE_DELETE_OPTIONS);
+    warnIfInBody(this, 'store.delete()');
     const request = op.delete(keys, { previous: options.previous ?? false });
     const condition = conditionOf(request, { if: options.if });
     const response = await (condition === null
@@ -183,7 +186,7 @@ export class BackedKeyValueStore implements KeyValueStore {
   }
 
   increment(key: Bytes, by = 1, options: IncrementOptions = {}): Promise<number> {
-    return this.#counters.increment(key, by, options);
+    return asWrite(this, 'store.increment()', () => this.#counters.increment(key, by, options));
   }
 
   txn(): TxnBuilder {
@@ -193,6 +196,8 @@ export class BackedKeyValueStore implements KeyValueStore {
   async commit(txn: Txn, options: ReadOptions = {}): Promise<TxnResult> {
     warnOfUnknownOptions('commit', options, READ_OPTIONS);
     const request = op.txn(txn);
+    if (nestingDepth(this) > 0 && !isReadOnly(request))
+      warnIfInBody(this, 'store.txn(), store.commit() or a recipe that writes');
     try {
       return toTxnResult(await this.#write(request, options));
     } catch (error) {
@@ -202,7 +207,7 @@ export class BackedKeyValueStore implements KeyValueStore {
 
   transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>, options: CallOptions = {}): Promise<R> {
     warnOfUnknownOptions('transact', options, CALL_OPTIONS);
-    return traced('transact', 'internal', () => transact(this, body, options));
+    return traced('transact', 'internal', () => transact(this, body, { signal: options.signal }));
   }
 
   async lease(ttlSeconds: number, options: LeaseOptions = {}): Promise<Lease> {
@@ -251,6 +256,7 @@ export class BackedKeyValueStore implements KeyValueStore {
   async #close(): Promise<void> {
     for (const { read, fail } of this.#inFlight.values()) fail(closedInFlight(read));
     for (const watch of this.#watches) watch.abort();
+    closeTransactions(this);
     this.#releaseProcess ??= this.clock.keepProcess();
     await this.#backend.close().finally(() => this.#allowExit());
   }

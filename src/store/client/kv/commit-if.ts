@@ -15,6 +15,10 @@ import { op } from './operations.ts';
 const { txnOperationsMax } = DEFAULT_REQUEST_LIMITS;
 /** The longest lists of all levels may total `txnOperationsMax`, and there are three levels. */
 const FAN_OUT = Math.floor(txnOperationsMax / 3);
+/** The part of the limit that is left for the lists within a write, such as those that add a job to a group. */
+const NESTED_OPERATIONS_MAX = 16;
+/** More writes are sent as one list, which the store refuses unless its limit was raised. */
+export const WRITES_MAX: number = txnOperationsMax;
 
 /** Applies `writes` if all `compares` hold, and returns whether they did. */
 export async function commitIf(
@@ -23,19 +27,30 @@ export async function commitIf(
   writes: readonly Operation[],
   options: CallOptions,
 ): Promise<boolean> {
-  if (compares.length <= txnOperationsMax || writes.length > txnOperationsMax)
+  const reserved = writes.some(({ type }) => type === 'txn') ? NESTED_OPERATIONS_MAX : 0;
+  if (Math.max(compares.length, writes.length) + reserved <= txnOperationsMax || writes.length > WRITES_MAX)
     return (await store.commit({ compares, success: writes }, options)).succeeded;
+  try {
+    await store.commit({ success: guarded(compares, writes) }, options);
+    return true;
+  } catch (error) {
+    if (isGuardFailure(error)) return false;
+    throw error;
+  }
+}
+
+/** Returns operations that apply `writes`, and make the store refuse the whole request unless all `compares` hold. */
+export function guarded(compares: readonly Compare[], writes: readonly Operation[]): Operation[] {
   const checks = inGroups(compares).map((group) =>
     op.txn({ compares: group, failure: [op.get(group[0].key, { revision: Number.MAX_SAFE_INTEGER })] }),
   );
-  const success = inGroups([...checks, ...writes]).map((group) => op.txn({ success: group }));
-  try {
-    await store.commit({ success }, options);
-    return true;
-  } catch (error) {
-    if (error instanceof RefusedError && error.code === 'futureRevision') return false;
-    throw error;
-  }
+  const operations = [...checks, ...writes];
+  return writes.length > WRITES_MAX ? operations : inGroups(operations).map((group) => op.txn({ success: group }));
+}
+
+/** etcd checks puts before reads, so the increment of a key that has been deleted is refused before its guard is. */
+export function isGuardFailure(error: unknown): boolean {
+  return error instanceof RefusedError && (error.code === 'futureRevision' || error.code === 'keyNotFound');
 }
 
 export function inGroups<T>(items: readonly T[]): [T, ...T[]][] {

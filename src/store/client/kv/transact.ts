@@ -1,189 +1,136 @@
-import { toByteString } from '../../api/byte-string.ts';
-import type { Compare, DeleteRequest, PutRequest } from '../../api/kv_pb.ts';
-import { includes, type KeyRange, spanOf } from '../../api/span.ts';
-import { NO_BYTES } from '../../api/wire.ts';
-import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
-import { type Bytes, toKey } from './bytes.ts';
+/**
+ * Runs transactions with optimistic concurrency control (Kung and Robinson, 1981). All reads see one revision, and the
+ * writes commit only if no key that was read has changed since; otherwise the body is retried. A conflict means that
+ * another write succeeded, so the system as a whole always makes progress. `turns.ts` shares that progress fairly.
+ */
+import type { Compare, Operation } from '../../api/kv_pb.ts';
+import { describe } from './bytes.ts';
 import type { CallOptions } from './call-options.ts';
-import { commitIf } from './commit-if.ts';
-import { InvalidArgumentError, RefusedError } from './errors.ts';
-import { KeyValue } from './key-value.ts';
+import { commitIf, WRITES_MAX } from './commit-if.ts';
+import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
 import type { KeyValueStore } from './key-value-store.ts';
-import { compare, op, type PutShape, wholeNumber } from './operations.ts';
-import type { TxnResult } from './results.ts';
-import { type Selection, toKeyRange } from './selection.ts';
-import { type OwnWrite, RangeRead } from './transact-range.ts';
-import type { Transaction, TransactionRangeOptions } from './transaction.ts';
-import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
+import { asBody, asWrite, isCalledByBody, nestingDepth, warnOfOutsideWrite } from './outside-writes.ts';
+import { Attempt, type OpenTransaction } from './transact-attempt.ts';
+import type { Transaction } from './transaction.ts';
+import { Turn, TurnQueue } from './turns.ts';
 
-const RANGE_OPTIONS: OptionNames<TransactionRangeOptions> = {
-  limit: true,
-  order: true,
-  keysOnly: true,
-  pageSize: true,
-};
+export type { OpenTransaction } from './transact-attempt.ts';
+
+export interface TransactOptions<R> extends CallOptions {
+  /**
+   * Replaces the commit, and is also called if the body has written nothing. It must apply `writes` only if all
+   * `compares` hold, and resolve with whether it did.
+   */
+  commit?(compares: readonly Compare[], writes: readonly Operation[], result: R): Promise<boolean>;
+}
+
+/** Each store's queues by nesting depth, so that a nested transaction never waits for the one that contains it. */
+const queues = new WeakMap<KeyValueStore, TurnQueue[]>();
+
+/** Runs a user's function as a transaction, and warns of the writes that it makes outside the transaction. */
+export async function transact<R>(
+  store: KeyValueStore,
+  body: (transaction: Transaction) => R | PromiseLike<R>,
+  options: TransactOptions<R>,
+): Promise<R> {
+  if (typeof body !== 'function')
+    throw new InvalidArgumentError(`transact() takes a function such as async (tx) => …: got ${describe(body)}`);
+  const isNested = isCalledByBody(store);
+  const run = async (attempt: Attempt): Promise<R> => {
+    const result = await asBody(store, () => body(attempt));
+    if (isNested && attempt.hasWrites && options.commit === undefined) warnOfOutsideWrite('a nested transact()');
+    return result;
+  };
+  return retryOnConflict(store, run, options);
+}
 
 /**
- * Runs the body with optimistic concurrency control (Kung and Robinson, 1981). All reads see one revision, and the
- * writes commit only if no key that was read has changed since; otherwise the body is retried. A conflict means that
- * another write succeeded, so the system as a whole always makes progress.
+ * Runs `body` until it commits, taking turns with the store's other transactions. A recipe's own read-modify-write, such
+ * as `collection.update`, needs no loop: `retryOnConflict(store, (tx) => this.in(tx).update(key, change), { signal })`.
  */
-export async function transact<R>(
-  store: Pick<KeyValueStore, 'commit' | 'range'>,
-  body: (transaction: Transaction) => R | PromiseLike<R>,
-  options: CallOptions,
+export async function retryOnConflict<R>(
+  store: KeyValueStore,
+  body: (transaction: Attempt) => Promise<R>,
+  { signal, commit }: TransactOptions<R>,
 ): Promise<R> {
-  for (;;) {
-    const attempt = new Attempt(store, options);
+  const queue = queueOf(store);
+  const turn = new Turn(queue, store.clock);
+  const tryCommit = async (attempt: Attempt, result: R): Promise<boolean> => {
+    // A read-only transaction needs no validation, because it read one snapshot.
+    if (!attempt.hasWrites && commit === undefined) return true;
+    const compares = attempt.compares();
+    if (compares.length > 0 && turn.mustYield(attempt.footprint())) return false;
+    const writes = attempt.writes();
     try {
-      const result = await body(attempt);
-      if (await attempt.commit()) return result;
+      return await asWrite(
+        store,
+        null,
+        () => commit?.(compares, writes, result) ?? commitIf(store, compares, writes, { signal }),
+      );
     } catch (error) {
-      // If the attempt's snapshot was compacted, retry at a newer revision.
-      if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
+      throw explainLimit(error, compares.length, writes.length);
     }
+  };
+  try {
+    for (;;) {
+      const attempt = new Attempt(store, { signal });
+      try {
+        const result = await attempt.run(body);
+        if (await tryCommit(attempt, result)) {
+          attempt.onCommitted();
+          return result;
+        }
+      } catch (error) {
+        // Without this, the transactions in the queue would wait for the timeout one after another.
+        if (error instanceof UnavailableError) queue.releaseAll();
+        // If the attempt's snapshot was compacted, retry at a newer revision.
+        if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
+      }
+      await turn.wait(attempt.footprint(), signal);
+    }
+  } finally {
+    turn.leave();
   }
 }
 
-interface TrackedRead {
-  readonly key: Uint8Array;
-  readonly kv: KeyValue | null;
+/**
+ * Lets a recipe take part in a transaction. Call it in `in(tx)`.
+ * @param recipe  names the recipe in errors, such as `queue "mail"`
+ * @throws InvalidArgumentError unless `transaction` is an open transaction of `store`
+ */
+export function joinTransaction(store: KeyValueStore, transaction: Transaction, recipe: string): OpenTransaction {
+  if (!(transaction instanceof Attempt)) {
+    const expected = 'the tx that store.transact() or job.transact() passes to its function';
+    throw new InvalidArgumentError(`in() of ${recipe} takes ${expected}: got ${describe(transaction)}`);
+  }
+  if (!transaction.belongsTo(store)) {
+    const remedy = 'create both from the same result of open() or connect()';
+    throw new InvalidArgumentError(`${recipe} belongs to another store than this transaction: ${remedy}`);
+  }
+  transaction.checkOpen();
+  return transaction;
 }
 
-type BufferedWrite = PutRequest | DeleteRequest;
-
-class Attempt implements Transaction {
-  readonly #store: Pick<KeyValueStore, 'commit' | 'range'>;
-  readonly #options: CallOptions;
-  /** Result of the first read. Its revision is the snapshot for all later reads. */
-  #first: Promise<TxnResult> | null = null;
-  /** The read set and the write set, both indexed by `toByteString(key)`. */
-  readonly #reads = new Map<string, TrackedRead>();
-  readonly #writes = new Map<string, BufferedWrite>();
-  readonly #ranges: RangeRead[] = [];
-  /**
-   * The error with which a read found the snapshot compacted, or null. Later reads use the latest state, and each then
-   * checks that all keys read so far are unchanged, so the body still sees one moment.
-   */
-  #compacted: RefusedError | null = null;
-  #isFinished = false;
-
-  constructor(store: Pick<KeyValueStore, 'commit' | 'range'>, options: CallOptions) {
-    this.#store = store;
-    this.#options = options;
-  }
-
-  async get(key: Bytes): Promise<KeyValue | null> {
-    this.#checkOpen();
-    const bytes = toKey(key);
-    const name = toByteString(bytes);
-    const read = this.#reads.get(name) ?? { key: bytes, kv: await this.#read(bytes) };
-    this.#reads.set(name, read);
-    const compacted = this.#compacted;
-    if (compacted !== null && !(await this.#areReadsCurrent())) throw compacted;
-    const write = this.#writes.get(name);
-    return write === undefined ? read.kv : afterWrite(read.kv, write);
-  }
-
-  range(keys: Selection, options: TransactionRangeOptions = {}): AsyncIterable<KeyValue> {
-    this.#checkOpen();
-    warnOfUnknownOptions('tx.range', options, RANGE_OPTIONS);
-    const range = toKeyRange(keys);
-    wholeNumber(options.limit, 'limit');
-    return { [Symbol.asyncIterator]: () => this.#scan(keys, range, options) };
-  }
-
-  put(key: Bytes, value: Bytes, options: Pick<PutShape, 'ttlMs' | 'lease'> = {}): void {
-    this.#write(op.put(key, value, options));
-  }
-
-  delete(key: Bytes): void {
-    this.#write(op.delete(toKey(key)));
-  }
-
-  /**
-   * Commits the writes. Returns false if a key that was read has changed. A read-only transaction needs no validation,
-   * because it read one snapshot.
-   */
-  async commit(): Promise<boolean> {
-    this.#isFinished = true;
-    if (this.#writes.size === 0) return true;
-    const ranges = this.#ranges.flatMap((range) => range.compares());
-    return commitIf(this.#store, [...this.#compares(), ...ranges], [...this.#writes.values()], this.#options);
-  }
-
-  /** Returns false also if the reads are too many to check after each one. */
-  async #areReadsCurrent(): Promise<boolean> {
-    const isFew = this.#reads.size <= DEFAULT_REQUEST_LIMITS.txnOperationsMax;
-    return isFew && (await commitIf(this.#store, this.#compares(), [], this.#options));
-  }
-
-  #compares(): Compare[] {
-    return [...this.#reads.values()].map(({ key, kv }) => compare.modRevision(key).equals(kv?.modRevision ?? 0));
-  }
-
-  async *#scan(keys: Selection, range: KeyRange, options: TransactionRangeOptions): AsyncGenerator<KeyValue> {
-    this.#checkOpen();
-    const { limit = 0, order = 'ascend', keysOnly = false, pageSize } = options;
-    const span = spanOf(range);
-    const writes = [...this.#writes]
-      .filter(([name]) => includes(span, name))
-      .map(([name, write]): OwnWrite => {
-        const shown = keysOnly && write.type === 'put' ? { ...write, value: NO_BYTES } : write;
-        return { name, apply: (stored) => afterWrite(stored, shown) };
-      });
-    this.#first ??= this.#store.commit({ success: [op.count(range.key)] }, this.#options);
-    const { revision } = await this.#first;
-    if (this.#compacted !== null) throw this.#compacted;
-    const read = new RangeRead(range, revision, order === 'descend');
-    this.#ranges.push(read);
-    const stored = this.#store.range(keys, {
-      ...{ revision, order, keysOnly, signal: this.#options.signal },
-      // Each buffered write can hide one stored key.
-      limit: limit === 0 ? 0 : limit + writes.length,
-      ...(pageSize !== undefined && { pageSize }),
-    });
-    let count = 0;
-    for await (const kv of read.merge(stored, writes)) {
-      yield kv;
-      this.#checkOpen();
-      count += 1;
-      if (count === limit) return;
-    }
-  }
-
-  async #read(key: Uint8Array): Promise<KeyValue | null> {
-    const revision = this.#first === null || this.#compacted !== null ? 0 : (await this.#first).revision;
-    const reading = this.#store.commit({ success: [op.get(key, { revision })] }, this.#options);
-    this.#first ??= reading;
-    try {
-      const [found] = (await reading).results;
-      return found?.type === 'get' ? (found.kvs[0] ?? null) : null;
-    } catch (error) {
-      // A range may still be reading the snapshot, so an attempt with ranges cannot leave it.
-      const isOvertaken = error instanceof RefusedError && error.code === 'compacted' && revision > 0;
-      if (!isOvertaken || this.#ranges.length > 0) throw error;
-      this.#compacted = error;
-      return this.#read(key);
-    }
-  }
-
-  #write(write: BufferedWrite): void {
-    this.#checkOpen();
-    this.#writes.set(toByteString(write.key), write);
-  }
-
-  #checkOpen(): void {
-    if (!this.#isFinished) return;
-    throw new InvalidArgumentError(
-      'the transaction was used after its body returned: await every tx.get() and finish all writes inside the body',
-    );
-  }
+/** Rejects the transactions that wait for their turn. Call it when the store closes. */
+export function closeTransactions(store: KeyValueStore): void {
+  queues.get(store)?.forEach((queue) => {
+    queue.isClosed = true;
+    queue.releaseAll();
+  });
 }
 
-function afterWrite(before: KeyValue | null, write: BufferedWrite): KeyValue | null {
-  if (write.type === 'delete') return null;
-  const { key, value, lease } = write;
-  const { createRevision = 0, version = 0 } = before ?? {};
-  return new KeyValue({ key, value, createRevision, version: version + 1, modRevision: 0, lease });
+function queueOf(store: KeyValueStore): TurnQueue {
+  const byDepth = queues.get(store) ?? [];
+  queues.set(store, byDepth);
+  const depth = nestingDepth(store);
+  byDepth[depth] ??= new TurnQueue();
+  return byDepth[depth];
+}
+
+function explainLimit(error: unknown, reads: number, writes: number): unknown {
+  if (!(error instanceof RefusedError && (error.code === 'tooManyOperations' || error.code === 'requestTooLarge')))
+    return error;
+  const limits = `by default, a transaction can have ${WRITES_MAX} writes (keys, jobs and messages) and 1.5 MiB`;
+  const size = `this one has ${writes} writes and ${reads} reads. Nothing was written; split it`;
+  return new RefusedError(error.code, `${error.message}: ${limits}, and ${size}`);
 }

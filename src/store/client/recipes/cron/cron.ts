@@ -1,5 +1,6 @@
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive } from '../../kv/operations.ts';
+import { asWrite } from '../../kv/outside-writes.ts';
 import { inBackground } from '../../kv/traces.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { warn } from '../../kv/warnings.ts';
@@ -31,7 +32,7 @@ export interface CronOptions {
 }
 
 /** One run of a cron. */
-export interface Run extends Pick<Job<never>, 'attempt' | 'signal' | 'holds' | 'token' | 'done'> {
+export interface Run extends Pick<Job<never>, 'attempt' | 'signal' | 'holds' | 'token' | 'done' | 'transact'> {
   /** The time for which the run was scheduled, or at which `triggerCron` was called. */
   readonly at: Date;
 }
@@ -57,7 +58,7 @@ export async function cron(
   if (startingDeadlineSeconds !== undefined) positive(startingDeadlineSeconds, 'startingDeadlineSeconds');
   const lateMs = 1_000 * (startingDeadlineSeconds ?? Number.POSITIVE_INFINITY);
   const schedule = new CronSchedule(store, name, pattern, timeZone);
-  const pending = await schedule.create();
+  const pending = await asWrite(store, null, () => schedule.create());
   const label = `cron "${name}"`;
   if (pending === null) {
     warn('cronNeverRuns', `${label} will never run: no future time in ${timeZone} matches the pattern '${pattern}'`);
@@ -88,5 +89,6 @@ function toRun(job: Job<string>, schedule: CronSchedule): Run & { toJSON(): obje
   const { attempt, signal, holds, token } = job;
   const at = schedule.timeOf(job);
   const done: Run['done'] = (...operations) => job.done(...operations);
-  return { at, attempt, signal, holds, token, done, toJSON: () => ({ at, attempt, token }) };
+  const transact: Run['transact'] = (body) => job.transact(body);
+  return { at, attempt, signal, holds, token, done, transact, toJSON: () => ({ at, attempt, token }) };
 }

@@ -1,10 +1,18 @@
 import { errorMessage } from '../../../../kernel/realms.ts';
+import { compareBytes } from '../../../api/byte-string.ts';
 import type { Compare, Operation } from '../../../api/kv_pb.ts';
+import { toKey } from '../../kv/bytes.ts';
 import { rejectForCaller } from '../../kv/caller-stack.ts';
-import { InvalidArgumentError, JobError, LeaseLostError } from '../../kv/errors.ts';
+import { guarded, isGuardFailure } from '../../kv/commit-if.ts';
+import { InvalidArgumentError, JobError, LeaseLostError, RefusedError } from '../../kv/errors.ts';
 import { toJson } from '../../kv/json-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
+import { asWrite, warnIfInBody } from '../../kv/outside-writes.ts';
+import { traced } from '../../kv/traces.ts';
+import { transact } from '../../kv/transact.ts';
+import type { Transaction } from '../../kv/transaction.ts';
+import { untilAborted } from '../../kv/until-aborted.ts';
 import type { Held } from '../lock/lock.ts';
 import { distinctMicros, sortableTimestamp } from '../names.ts';
 import { isTooLarge } from './batches.ts';
@@ -38,6 +46,12 @@ export interface Job<T, Result = unknown> extends Held {
   done(...operations: Operation[]): Promise<void>;
   /** Like `done`, and stores `result` for `queue.result()` in the same transaction. */
   doneWith(result: Result, ...operations: Operation[]): Promise<void>;
+  /**
+   * Like `Store.transact`, and completes the job in the same transaction: both happen, or neither. What `body` returns is
+   * the job's result. If `body` throws, nothing is written and the job is still held. It is fenced like `done`, and
+   * rejects with the same errors.
+   */
+  transact<R extends Result | void>(body: (transaction: Transaction) => R | PromiseLike<R>): Promise<R>;
   /**
    * Reports progress, as JSON data of at most 16 KiB, to `queue.get()` and to the `onProgress` of `queue.result()`. It is
    * best effort and rejects only for an invalid value, so it need not be awaited. Calls in quick succession share a write.
@@ -80,6 +94,11 @@ export interface ClaimedJob {
   readonly body: string | null;
 }
 
+interface EndOptions extends Partial<Pick<Ending, 'operations' | 'total' | 'isGuarded'>> {
+  /** Whether the handler has returned, so that the worker may claim another job in the same write. */
+  readonly isBatched?: boolean;
+}
+
 const PROGRESS_BYTES_MAX = 16 * 1024;
 /** The length to which an error is cut if the store refuses the whole. */
 const SHORT_ERROR_LENGTH = 200;
@@ -108,6 +127,8 @@ export class HeldJob<T> implements Job<T> {
   #fence: JobError | null = null;
   /** The last of the job's writes. They are sent one at a time, so that each knows what became of the earlier ones. */
   #lastWrite: Promise<unknown> | null = null;
+  /** Resolves when all calls of `transact` have settled or the signal has aborted. Null before the first call. */
+  #transactions: Promise<unknown> | null = null;
   /** Number of unsettled calls that would end the attempt. */
   #pendingEnds = 0;
   /** Notices a timeout whose timer could not fire, because the handler blocked the event loop. */
@@ -177,7 +198,7 @@ export class HeldJob<T> implements Job<T> {
 
   /** Whether the handler has started a write. */
   get hasWritten(): boolean {
-    return this.#lastWrite !== null;
+    return this.#lastWrite !== null || this.#transactions !== null;
   }
 
   toJSON(): object {
@@ -185,12 +206,38 @@ export class HeldJob<T> implements Job<T> {
     return { id, value, attempt, token, group, deadLetterOf };
   }
 
-  async done(...operations: Operation[]): Promise<void> {
-    await this.#complete(undefined, operations, false).catch((error) => rejectForCaller(error, this.signal));
+  done(...operations: Operation[]): Promise<void> {
+    return this.doneWith(undefined, ...operations);
   }
 
   async doneWith(result: unknown, ...operations: Operation[]): Promise<void> {
-    await this.#complete(result, operations, false).catch((error) => rejectForCaller(error, this.signal));
+    await asWrite(this.#context.store, 'job.done() or job.transact()', () =>
+      this.#complete(result, { operations }),
+    ).catch((error) => rejectForCaller(error, this.signal));
+  }
+
+  async transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>): Promise<R> {
+    const { store } = this.#context;
+    const { signal } = this;
+    warnIfInBody(store, 'job.done() or job.transact()');
+    this.#requireUnfenced();
+    this.#requireUnfinished();
+    const commit = async (compares: readonly Compare[], writes: readonly Operation[], result: R): Promise<boolean> => {
+      try {
+        await this.#complete(result, { operations: guarded(compares, writes), isGuarded: compares.length > 0 });
+        return true;
+      } catch (error) {
+        if (isGuardFailure(error)) return false;
+        return rejectForCaller(error, signal);
+      }
+    };
+    const ended = Promise.withResolvers<void>();
+    this.#transactions = Promise.allSettled([this.#transactions, untilAborted(ended.promise, signal)]);
+    try {
+      return await traced('transact', 'internal', () => transact(store, body, { signal, commit }));
+    } finally {
+      ended.resolve();
+    }
   }
 
   async progress(value: unknown): Promise<void> {
@@ -241,15 +288,15 @@ export class HeldJob<T> implements Job<T> {
 
   /** Completes the job after its handler has returned. */
   finish(result: unknown): Promise<void> {
-    return this.#complete(result, [], true);
+    return this.#complete(result, { isBatched: true });
   }
 
-  /** @param isBatched  whether the handler has returned, so that the worker may claim another job in the same write */
-  #complete(result: unknown, operations: readonly Operation[], isBatched: boolean): Promise<void> {
+  #complete(result: unknown, options: EndOptions): Promise<void> {
     this.#requireUnfenced();
+    this.#refuseOwnId(options.operations ?? []);
     const { completion } = this.#context;
     const complete = (job: StateKey, stored: unknown): Promise<void> =>
-      this.#end(completion.done(job, this.#body, stored), { operations, total: 'completed', isBatched });
+      this.#end(completion.done(job, this.#body, stored), { ...options, total: 'completed' });
     return this.#ending(async () => {
       try {
         await complete(this.#finished(), result);
@@ -260,6 +307,15 @@ export class HeldJob<T> implements Job<T> {
       }
       this.#completed = { result };
     });
+  }
+
+  /** The job still has its id when the operations run, so a successor with that id would be dropped as a duplicate. */
+  #refuseOwnId(operations: readonly Operation[]): void {
+    const { keys } = this.#context;
+    if (operations.length === 0 || !putsKey(operations, toKey(keys.body(this.id)))) return;
+    const remedy = `give the next job another id, such as '${this.id}/2', or add it to another queue`;
+    const reason = 'because an id stays taken after its job has completed';
+    throw new RefusedError('duplicateKey', `job '${this.id}' cannot add a job with its own id, ${reason}: ${remedy}`);
   }
 
   /** If the store refuses the writes as too large, it leaves out first the details and then the dead letter. */
@@ -303,6 +359,7 @@ export class HeldJob<T> implements Job<T> {
 
   /** Resolves when the writes that the handler has started have succeeded or failed. */
   async settled(): Promise<void> {
+    if (this.#transactions !== null) await this.#transactions;
     await this.#lastWrite;
   }
 
@@ -348,7 +405,7 @@ export class HeldJob<T> implements Job<T> {
 
   /** Does nothing if the handler has ended the attempt, or is just doing so. */
   #timeOut(timeoutMs: number): void {
-    if (this.#pendingEnds > 0) void this.settled().then(() => this.#timeOut(timeoutMs));
+    if (this.#pendingEnds > 0) void this.#lastWrite?.then(() => this.#timeOut(timeoutMs));
     else if (!this.#isFinished) this.interrupt(new JobError('jobTimedOut', this.id, `timed out after ${timeoutMs} ms`));
   }
 
@@ -391,18 +448,19 @@ export class HeldJob<T> implements Job<T> {
     await store.commit({ compares, success: [keys.put('active', worker, this.id, progress)] }).catch(() => {});
   }
 
-  async #end(
-    writes: readonly Operation[],
-    options: Partial<Pick<Ending, 'operations' | 'total'>> & { readonly isBatched?: boolean } = {},
-  ): Promise<void> {
-    if (this.#isFinished)
-      throw new InvalidArgumentError(
-        `job '${this.id}' was already completed or released: call done(), release() or retryAfter() only once`,
-      );
+  #requireUnfinished(): void {
+    if (!this.#isFinished) return;
+    throw new InvalidArgumentError(
+      `job '${this.id}' was already completed or released: call done(), transact(), release() or retryAfter() only once`,
+    );
+  }
+
+  async #end(writes: readonly Operation[], options: EndOptions = {}): Promise<void> {
+    this.#requireUnfinished();
     const { endings } = this.#context;
-    const { operations = [], total = null, isBatched = false } = options;
+    const { operations = [], total = null, isGuarded = false, isBatched = false } = options;
     const { id, holds } = this;
-    const ending = { id, holds, operations, total, writes: [...writes, op.delete(holds.key)] };
+    const ending = { id, holds, operations, total, isGuarded, writes: [...writes, op.delete(holds.key)] };
     try {
       this.#isFinished = await (isBatched ? endings.commitInBatch(ending) : endings.commit(ending));
     } catch (error) {
@@ -411,6 +469,14 @@ export class HeldJob<T> implements Job<T> {
     }
     if (!this.#isFinished) throw this.#cancel();
   }
+}
+
+function putsKey(operations: readonly Operation[], key: Uint8Array): boolean {
+  return operations.some((operation) =>
+    operation.type === 'txn'
+      ? putsKey(operation.success, key)
+      : operation.type === 'put' && compareBytes(operation.key, key) === 0,
+  );
 }
 
 function withoutProgress(job: StateKey): StateKey {

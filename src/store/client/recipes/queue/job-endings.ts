@@ -7,12 +7,16 @@
  * - The receipt exists: an earlier copy has committed.
  * - The worker's key exists, so the receipt would too: nothing was written, and the job was cancelled.
  * - The lease has ended: nothing was written, unless a copy was left without an answer. Then the outcome is unknown.
+ *
+ * The store refuses the ending of `job.transact` after a conflict. A copy that was left without an answer could still
+ * commit later, if a key that the body found missing is deleted again. So that copy is revoked before the body runs again.
  */
 import type { Compare, Operation, TxnRequest } from '../../../api/kv_pb.ts';
+import { isGuardFailure } from '../../kv/commit-if.ts';
 import { LeaseLostError, RefusedError, UnknownOutcomeError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import type { Lease } from '../../kv/lease.ts';
-import { op } from '../../kv/operations.ts';
+import { compare, op } from '../../kv/operations.ts';
 import { keysRead, type TxnResult } from '../../kv/results.ts';
 import { isTransient } from '../retry.ts';
 import { bytesOf, countFitting, inChunks } from './batches.ts';
@@ -28,6 +32,8 @@ export interface Ending {
   readonly writes: readonly Operation[];
   /** The writes that the handler passed to `done()`. */
   readonly operations: readonly Operation[];
+  /** Whether `operations` come from `guarded`, so that their refusal may be a conflict. */
+  readonly isGuarded: boolean;
   /** The total that counts this ending, if any. */
   readonly total: 'completed' | 'failed' | null;
 }
@@ -130,30 +136,49 @@ export class Endings {
     }
     for (const { writes } of endings) own.push(...writes);
     const operations = endings.flatMap((ending) => ending.operations);
+    const claims = endings.map(({ holds }) => holds);
+    const failure = [op.get(receipt), op.get(keys.worker(worker))];
+    const revoked = endings.some(({ isGuarded }) => isGuarded) ? keys.receipt(worker, `revoked-${serial}`) : null;
+    const revoke =
+      revoked === null ? null : op.txn({ compares: claims, success: [op.put(revoked, '', { lease })], failure });
     const txn = op.txn({
-      compares: endings.map(({ holds }) => holds),
+      compares: revoked === null ? claims : [...claims, compare.version(revoked).equals(0)],
       // With two nested lists, the store's limit on operations leaves the most for the handler.
       success: operations.length === 0 ? inChunks(own) : [op.txn({ success: operations }), op.txn({ success: own })],
-      failure: [op.get(receipt), op.get(keys.worker(worker))],
+      failure,
     });
     const settle = (first: Promise<TxnResult>): Promise<boolean> =>
-      this.#settle(txn, serial, first).finally(() => this.#receiptsInUse.delete(number));
+      this.#settle(txn, revoke, serial, first).finally(() => this.#receiptsInUse.delete(number));
     return { txn, settle };
   }
 
-  async #settle(txn: TxnRequest, serial: string, first: Promise<TxnResult>): Promise<boolean> {
+  async #settle(
+    txn: TxnRequest,
+    revoke: TxnRequest | null,
+    serial: string,
+    first: Promise<TxnResult>,
+  ): Promise<boolean> {
     const { store, lease, onError } = this.#context;
     let isInDoubt = false;
+    /** The refusal to throw once the unanswered copies have been revoked. */
+    let conflict: unknown = null;
+    let request = txn;
     try {
-      for (let sent = first; ; sent = store.commit(txn)) {
+      for (let sent = first; ; sent = store.commit(request)) {
         try {
           const { succeeded, results } = await sent;
           const [[receipt] = [], [worker] = []] = succeeded ? [] : results.map(keysRead);
+          if (succeeded && request === revoke) break;
           if (succeeded || receipt?.valueText === serial) return true;
           if (worker !== undefined) return false;
           throw this.#leaseLost();
         } catch (error) {
           isInDoubt ||= isOutcomeUnknown(error);
+          if (isInDoubt && revoke !== null && isGuardFailure(error)) {
+            conflict = error;
+            request = revoke;
+            continue;
+          }
           if (!isTransient(error)) throw (await this.#isLeaseGone(error)) ? this.#leaseLost() : error;
           onError(error);
         }
@@ -166,6 +191,7 @@ export class Endings {
         { cause },
       );
     }
+    throw conflict;
   }
 
   /** The lease that the store did not find may also be one in the handler's own writes. */

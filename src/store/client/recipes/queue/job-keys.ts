@@ -29,8 +29,8 @@ export class JobKeys extends QueueKeys {
     return `${this.prefix}cancels/${worker}/${attempt === undefined ? '' : `${attempt.token}/${attempt.id}`}`;
   }
 
-  receipt(worker: string, number: number): string {
-    return `${this.prefix}_receipts/${worker}/${number}`;
+  receipt(worker: string, name: number | string): string {
+    return `${this.prefix}_receipts/${worker}/${name}`;
   }
 
   index(id: string): string {

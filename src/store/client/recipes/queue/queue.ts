@@ -4,7 +4,10 @@ import { CALL_OPTIONS, type CallOptions, READ_OPTIONS } from '../../kv/call-opti
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, positive } from '../../kv/operations.ts';
+import { asWrite } from '../../kv/outside-writes.ts';
 import { scan } from '../../kv/scan.ts';
+import { joinTransaction } from '../../kv/transact.ts';
+import type { Transaction } from '../../kv/transaction.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { warnOnce } from '../../kv/warnings.ts';
 import { distinctMicros, keyPrefix } from '../names.ts';
@@ -19,7 +22,8 @@ import { JobOutcomes } from './job-outcomes.ts';
 import { JobResults, type ResultOptions } from './job-results.ts';
 import { type JobDetails, type JobStatus, toDetails } from './job-status.ts';
 import { listJobs } from './list-jobs.ts';
-import { type AddOptions, type DuplicateOption, type NewJob, NewJobs } from './new-jobs.ts';
+import { type Addition, type AddOptions, type DuplicateOption, type NewJob, NewJobs } from './new-jobs.ts';
+import { addInTransaction, type QueueInTransaction } from './queue-in-transaction.ts';
 import { QueueLimiter } from './queue-limiter.ts';
 import { type QueueOptions, type QueueSettings, toSettings, type WorkOptions } from './queue-options.ts';
 import { QueuePolicy } from './queue-policy.ts';
@@ -51,6 +55,8 @@ export interface Queue<T, Result = unknown> {
    * mail.adds({ … })).commit()`.
    */
   adds(value: T, options?: AddOptions): Operation;
+  /** Returns the queue as part of a transaction of the same store: `mail.in(tx).add(value)`. */
+  in(transaction: Transaction): QueueInTransaction<T>;
   /**
    * Starts a worker in this process. A job completes when the handler resolves, and is retried if the handler throws.
    * What the handler resolves with is the job's result.
@@ -118,19 +124,40 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   async add(value: T, options: AddOptions & DuplicateOption & CallOptions = {}): Promise<string> {
     const { id, txn } = this.#newJobs.one(value, options);
     const onDuplicate = duplicateListener(options);
-    if (!(await this.#store.commit(txn(), { signal: options.signal })).succeeded) onDuplicate(id);
+    const commit = () => this.#store.commit(txn(), { signal: options.signal });
+    if (!(await asWrite(this.#store, 'queue.add()', commit)).succeeded) onDuplicate(id);
     return id;
   }
 
   async addMany(jobs: readonly NewJob<T>[], options: DuplicateOption & CallOptions = {}): Promise<string[]> {
     warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
     const additions = this.#newJobs.many(jobs);
-    await addMany(this.#store, this.#keys, additions, duplicateListener(options), { signal: options.signal });
+    await asWrite(this.#store, 'queue.addMany()', () =>
+      addMany(this.#store, this.#keys, additions, duplicateListener(options), { signal: options.signal }),
+    );
     return additions.map(({ id }) => id);
   }
 
   adds(value: T, options: AddOptions = {}): Operation {
     return op.txn(this.#newJobs.one(value, options).txn());
+  }
+
+  in(transaction: Transaction): QueueInTransaction<T> {
+    const open = joinTransaction(this.#store, transaction, `queue "${this.#settings.name}"`);
+    const add = (addition: Addition, options: DuplicateOption): string =>
+      addInTransaction(
+        open,
+        this.#keys,
+        addition,
+        options.onDuplicate === undefined ? null : duplicateListener(options),
+      );
+    return {
+      add: (value, options = {}) => add(this.#newJobs.one(value, options), options),
+      addMany: (jobs, options = {}) => {
+        warnOfUnknownOptions('addMany', options, ADD_MANY_OPTIONS);
+        return this.#newJobs.many(jobs).map((addition) => add(addition, options));
+      },
+    };
   }
 
   work(handler: JobHandler<T, Result> | SyncJobHandler<T, Result>, options: WorkOptions<T> = {}): Worker<T, Result> {

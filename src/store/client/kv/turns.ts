@@ -1,0 +1,180 @@
+/**
+ * Contention control for optimistic transactions. It affects only when a transaction runs, never whether it may commit.
+ *
+ * Within a client, transactions that have had a conflict take turns, first come, first served. Each waits only for
+ * earlier ones that write what it reads, or read what it writes. A turn has a time limit, because a transaction's body
+ * may hang, or wait for a transaction that is behind it.
+ *
+ * Between clients there is backoff with jitter. The backoff window passes from one turn to the next, so that the client
+ * that has just won waits too, and a transaction's share of the window shrinks with each conflict that it loses.
+ */
+import { isTimeFaked, repeat } from '../../../runtimes/host/time.ts';
+import { includes, type Span } from '../../api/span.ts';
+import { type Clock, localClock } from './clock.ts';
+import { ClosedError } from './errors.ts';
+import { untilAborted } from './until-aborted.ts';
+
+/** The keys that one run of a transaction used, as byte strings. */
+export interface Footprint {
+  readonly reads: ReadonlySet<string>;
+  readonly ranges: readonly Span[];
+  readonly writes: readonly string[];
+}
+
+/** A turn lasts for at most this long, plus twice the duration of the transaction's previous run. */
+const TURN_MS = 500;
+/** Bounds of the backoff window after a conflict with another client, as multiples of the duration of a run. */
+const WINDOW_MIN = 4;
+const WINDOW_MAX = 16;
+/** The factor by which the window shrinks with each turn. */
+const WINDOW_DECAY = 0.9;
+/** A client that always wins cannot see the others, so it leaves them a gap after this many turns. */
+const TURNS_PER_GAP = 16;
+const BACKOFF_MS_MAX = 1_000;
+
+interface Backoff {
+  readonly window: number;
+  /** Number of consecutive turns that have led to this one. */
+  readonly turns: number;
+  /** Duration of the latest run that had its turn. */
+  readonly runMs: number;
+}
+
+interface Place {
+  readonly ticket: number;
+  readonly footprint: Footprint;
+  readonly left: PromiseWithResolvers<Backoff>;
+}
+
+/** The transactions of one client that wait for their turn, or have it. */
+export class TurnQueue {
+  /** Sorted by ticket. */
+  readonly places: Place[] = [];
+  lastTicket = 0;
+  isClosed = false;
+
+  /** Ends every wait. */
+  releaseAll(): void {
+    for (const { left } of this.places.splice(0)) left.resolve(NO_BACKOFF);
+  }
+}
+
+const NO_BACKOFF: Backoff = { window: 0, turns: 0, runMs: 0 };
+
+/** One transaction's position in a `TurnQueue`, over all of its runs. */
+export class Turn {
+  readonly #queue: TurnQueue;
+  readonly #clock: Clock;
+  /** Infinite until the first conflict. */
+  #ticket = Number.POSITIVE_INFINITY;
+  #place: Place | null = null;
+  #backoff = NO_BACKOFF;
+  /** Number of conflicts in spite of having the turn. */
+  #losses = 0;
+  #isRunning = true;
+  #startedAtMs: number;
+  #stopTimer: (() => void) | null = null;
+
+  constructor(queue: TurnQueue, clock: Clock) {
+    this.#queue = queue;
+    this.#clock = clock;
+    this.#startedAtMs = clock.now();
+  }
+
+  /** Whether a commit would cause a conflict for a transaction that came first. */
+  mustYield(footprint: Footprint): boolean {
+    return this.#queue.places.some((place) => place.ticket < this.#ticket && invalidates(footprint, place.footprint));
+  }
+
+  /** Call this after a conflict. Resolves when the transaction should run again. */
+  async wait(footprint: Footprint, signal: AbortSignal | undefined): Promise<void> {
+    const runMs = this.#clock.now() - this.#startedAtMs;
+    this.#isRunning = false;
+    this.#requireOpen();
+    if (this.#place !== null) {
+      this.#losses += 1;
+      const window = Math.min(Math.max(2 * this.#backoff.window, WINDOW_MIN), WINDOW_MAX);
+      this.#backoff = { ...this.#backoff, window, runMs };
+    }
+    const previous = this.#place;
+    const place = this.#enter(footprint);
+    this.#stopTimer?.();
+    if (previous !== null) this.#vacate(previous);
+    const releaseProcess = this.#clock.keepProcess();
+    try {
+      await this.#waitForEarlier(place, signal);
+      await this.#backOff(place, signal);
+    } finally {
+      releaseProcess();
+    }
+    this.#requireOpen();
+    this.#isRunning = true;
+    this.#startedAtMs = this.#clock.now();
+    this.#stopTimer = after(this.#clock, TURN_MS + 2 * runMs, () => this.#vacate(place));
+  }
+
+  /** Call this when the transaction has ended, in any way. */
+  leave(): void {
+    if (this.#place === null) return;
+    this.#stopTimer?.();
+    if (this.#isRunning) this.#backoff = { ...this.#backoff, runMs: this.#clock.now() - this.#startedAtMs };
+    this.#vacate(this.#place);
+  }
+
+  #enter(footprint: Footprint): Place {
+    const queue = this.#queue;
+    if (this.#place === null) {
+      queue.lastTicket += 1;
+      this.#ticket = queue.lastTicket;
+    }
+    this.#place = { ticket: this.#ticket, footprint, left: Promise.withResolvers() };
+    queue.places.splice(queue.places.findLastIndex(({ ticket }) => ticket < this.#ticket) + 1, 0, this.#place);
+    return this.#place;
+  }
+
+  #vacate(place: Place): void {
+    const index = this.#queue.places.indexOf(place);
+    if (index >= 0) this.#queue.places.splice(index, 1);
+    place.left.resolve(this.#backoff);
+  }
+
+  async #waitForEarlier({ ticket, footprint }: Place, signal: AbortSignal | undefined): Promise<void> {
+    const isInTheWay = (other: Place): boolean =>
+      other.ticket < ticket && (invalidates(footprint, other.footprint) || invalidates(other.footprint, footprint));
+    const { places } = this.#queue;
+    for (let other = places.findLast(isInTheWay); other !== undefined; other = places.findLast(isInTheWay)) {
+      const { window, turns, runMs } = await untilAborted(other.left.promise, signal);
+      this.#backoff = { window: window * WINDOW_DECAY, turns: turns + 1, runMs };
+    }
+  }
+
+  async #backOff(place: Place, signal: AbortSignal | undefined): Promise<void> {
+    const { window, turns, runMs } = this.#backoff;
+    const isGapDue = this.#losses === 0 && turns > 0 && turns % TURNS_PER_GAP === 0;
+    const share = (this.#clock.random() * window) / Math.max(1, this.#losses) + (isGapDue ? WINDOW_MIN : 0);
+    const delayMs = Math.min(share * Math.max(runMs, 1), BACKOFF_MS_MAX);
+    if (delayMs < 1) return;
+    const elapsed = Promise.withResolvers<void>();
+    this.#stopTimer = after(this.#clock, delayMs, elapsed.resolve);
+    await untilAborted(Promise.race([elapsed.promise, place.left.promise]), signal);
+    this.#stopTimer();
+  }
+
+  #requireOpen(): void {
+    if (this.#queue.isClosed) throw new ClosedError('the store was closed while this transaction waited to run again');
+  }
+}
+
+function invalidates({ writes }: Footprint, { reads, ranges }: Footprint): boolean {
+  return writes.some((name) => reads.has(name) || ranges.some((range) => includes(range, name)));
+}
+
+/** Like `clock.after`, but in real time under a test's fake timers: no test expects to advance them for a transaction. */
+function after(clock: Clock, ms: number, call: () => void): () => void {
+  if (clock !== localClock || !isTimeFaked()) return clock.after(ms, call);
+  const stop = repeat(ms, () => {
+    stop();
+    call();
+  });
+  return stop;
+}
