@@ -4,7 +4,7 @@
  *     coterie up                    # in another terminal
  *     npm run -s example examples/cluster.ts [endpoints]
  */
-import { compare, connect, op, type Store, UnavailableError, UnknownOutcomeError } from 'coterie';
+import { compare, connect, isCoterieError, op, type Store } from 'coterie';
 
 const endpoints = process.argv[2] ?? '127.0.0.1:2379,127.0.0.1:12379,127.0.0.1:22379';
 const me = `process ${process.pid}`;
@@ -19,9 +19,9 @@ try {
   console.log(`released; ${members.length} members, led by ${leader}`);
 } catch (error) {
   // The request had no effect, so it is safe to retry.
-  if (error instanceof UnavailableError) console.error(`not now: ${error.message}`);
+  if (isCoterieError(error, 'unavailable')) console.error(`not now: ${error.message}`);
   // The write may have been applied, so read the key before retrying.
-  else if (error instanceof UnknownOutcomeError) console.error(`who knows: ${error.message}`);
+  else if (isCoterieError(error, 'unknownOutcome')) console.error(`who knows: ${error.message}`);
   else throw error;
   process.exitCode = 1;
 }

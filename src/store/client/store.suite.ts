@@ -31,6 +31,19 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       assert.equal(fixture.hasGaps ? Math.min(revision, dense) : revision, dense);
     }
 
+    it('names the key that a transaction writes twice, and the function that sent it', async () => {
+      const mail = store.queue('mail');
+      const cases = [
+        [/key "twice"/, op.put('once', ''), op.put('twice', '1'), op.put('twice', '2')],
+        [/key "b"/, op.delete({ from: 'a', to: 'c' }), op.txn({ failure: [op.put('b', '')] })],
+        [/order-7/, mail.adds(1, { id: 'order-7' }), mail.adds(2, { id: 'order-7' })],
+      ] as const;
+      for (const [message, ...success] of cases) {
+        const checkout = async (): Promise<void> => void (await store.commit({ success }));
+        await assert.rejects(checkout, { code: 'duplicateKey', message, stack: /checkout/ });
+      }
+    });
+
     it('gives back what was put, with its history in numbers', async () => {
       assert.equal(await store.get('k'), null);
       const first = await store.put('k', 'one');
