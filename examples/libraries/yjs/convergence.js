@@ -8,7 +8,7 @@ const SERVER = new URL('src/server.js', import.meta.resolve('@y/websocket-server
 
 await explore({}, async ({ start, healed }) => {
   await start('server', SERVER, { env: { HOST: '0.0.0.0', PORT: 1234 } });
-  const env = { SERVER_URL: 'ws://server:1234' };
+  const env = { SERVER_URL: 'ws://server:1234', PORT: 8080 };
   for (const name of EDITORS) await start(name, new URL('editor.js', import.meta.url), { env });
   await healed();
   await setTimeout(180_000); // much longer than the 30 seconds after which a silent connection or peer is given up

@@ -1,4 +1,4 @@
-/** Edits a shared text for 20 seconds, and reports the text and the names of those who are online at port 8080. */
+/** Edits a shared text for 20 seconds, and reports the text and the names of those who are online over HTTP. */
 import { createServer } from 'node:http';
 import { hostname } from 'node:os';
 import WebSocket from 'ws';
@@ -14,7 +14,7 @@ provider.awareness.setLocalState({ name: hostname() });
 createServer((_request, response) => {
   const online = [...provider.awareness.getStates().values()].map(({ name }) => name).sort();
   response.end(JSON.stringify({ text: text.toString(), online, isConnecting: provider.wsconnecting }));
-}).listen(8080);
+}).listen(Number(process.env.PORT), process.env.HOST);
 
 for (let edit = 0; edit < 20; edit += 1) {
   setTimeout(() => {
