@@ -25,13 +25,21 @@ export class PendingWork {
 
   /** Returns the promise to give to the body. */
   add<T>(work: Promise<T>): Promise<T> {
-    const given = new ObservedPromise<T>((resolve, reject) => void work.then(resolve, reject));
+    // Until it fails, only the body subscribes to `given`. Otherwise the error's stack would not reach the body.
+    let resolve: (value: T) => void = () => {};
+    let reject: (error: unknown) => void = () => {};
+    const given = new ObservedPromise<T>((...settlers) => {
+      [resolve, reject] = settlers;
+    });
     const onError = (error: unknown): void => {
       const isInTime = !this.#hasBodyReturned;
       this.#failures.push({ error, isHandled: () => isInTime && given.isObserved });
+      const { isObserved } = given;
+      given.catch(() => {});
+      given.isObserved = isObserved;
+      reject(error);
     };
-    const settled: Promise<void> = given.then(() => {}, onError).then(() => void this.#running.delete(settled));
-    given.isObserved = false;
+    const settled: Promise<void> = work.then(resolve, onError).then(() => void this.#running.delete(settled));
     this.#running.add(settled);
     return given;
   }

@@ -1,4 +1,5 @@
 /** One run of a transaction's body: its snapshot, its read set and its buffered writes. */
+
 import { toByteString } from '../../api/byte-string.ts';
 import type { Compare, DeleteRequest, Operation, PutRequest } from '../../api/kv_pb.ts';
 import { includes, type KeyRange, type Span, spanOf } from '../../api/span.ts';
@@ -6,6 +7,7 @@ import { NO_BYTES } from '../../api/wire.ts';
 import { DEFAULT_REQUEST_LIMITS } from '../../machine/validate.ts';
 import { type Bytes, toBytes, toKey } from './bytes.ts';
 import type { CallOptions, IncrementOptions } from './call-options.ts';
+import { rejectForCaller } from './caller-stack.ts';
 import { commitIf } from './commit-if.ts';
 import { incremented, validateIncrement } from './counter.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
@@ -219,7 +221,7 @@ export class Attempt implements OpenTransaction {
         return { name, apply: (stored) => afterWrite(stored, shown) };
       });
     this.#first ??= this.#store.commit({ success: [op.count(range.key)] }, this.#options);
-    const { revision } = await this.#first;
+    const { revision } = await this.#forCaller(this.#first);
     if (this.#compacted !== null) throw this.#compacted;
     const read = new RangeRead(range, revision, order === 'descend');
     this.#ranges.push(read);
@@ -239,11 +241,12 @@ export class Attempt implements OpenTransaction {
   }
 
   async #read(key: Uint8Array): Promise<KeyValue | null> {
-    const revision = this.#first === null || this.#compacted !== null ? 0 : (await this.#first).revision;
+    const revision =
+      this.#first === null || this.#compacted !== null ? 0 : (await this.#forCaller(this.#first)).revision;
     const reading = this.#store.commit({ success: [op.get(key, { revision })] }, this.#options);
     this.#first ??= reading;
     try {
-      const [found] = (await reading).results;
+      const [found] = (await this.#forCaller(reading)).results;
       return found?.type === 'get' ? (found.kvs[0] ?? null) : null;
     } catch (error) {
       // A range may still be reading the snapshot, so an attempt with ranges cannot leave it.
@@ -252,6 +255,11 @@ export class Attempt implements OpenTransaction {
       this.#compacted = error;
       return this.#read(key);
     }
+  }
+
+  /** Concurrent reads share the first read, and so its failure. */
+  #forCaller(reading: Promise<TxnResult>): Promise<TxnResult> {
+    return reading.catch((error) => rejectForCaller(error, this.#options.signal));
   }
 
   #write(write: BufferedWrite): void {
