@@ -9,6 +9,9 @@
  *
  * Both can only be late, provided that no clock runs more than `driftMax` fast. A bucket is written only by the client
  * that created it.
+ *
+ * Limits with different windows must not delete or count each other's buckets, so each window can have its own folder
+ * below the prefix. Buckets directly below the prefix, which is where 0.3 writes them, count for every window.
  */
 import { DEFAULT_TIMING } from '../../../../replication/options.ts';
 import type { Compare, Operation, RangeRequest } from '../../../api/kv_pb.ts';
@@ -73,16 +76,22 @@ export class Permits {
   readonly driftMarginMs: number;
   readonly #store: Pick<KeyValueStore, 'clock' | 'commit'>;
   readonly #prefix: string;
+  /** Prefix of the buckets that this client writes and may delete. */
+  readonly #ownPrefix: string;
   readonly #rate: RateLimit;
   /** In key order. */
   #buckets: readonly Bucket[] = [];
   /** The bucket that this client may add to. */
   #own: { readonly key: string; readonly untilMs: number } | null = null;
 
-  /** @param prefix  holds the buckets, and no other keys */
-  constructor(store: Pick<KeyValueStore, 'clock' | 'commit'>, prefix: string, rate: RateLimit) {
+  /**
+   * @param prefix  holds the buckets, and no other keys
+   * @param folder  separates this limit's buckets from those of other limits below `prefix`; ends in a slash
+   */
+  constructor(store: Pick<KeyValueStore, 'clock' | 'commit'>, prefix: string, rate: RateLimit, folder = '') {
     this.#store = store;
     this.#prefix = prefix;
+    this.#ownPrefix = prefix + folder;
     this.#rate = rate;
     this.query = op.get({ prefix });
     this.driftMarginMs = rate.windowMs * DEFAULT_TIMING.driftMax;
@@ -117,7 +126,7 @@ export class Permits {
       const seen = known.get(key);
       return seen?.modRevision === modRevision
         ? seen
-        : { key, count: countIn(valueText), modRevision, lease, freeAtMs };
+        : { key, count: this.#counts(key) ? countIn(valueText) : 0, modRevision, lease, freeAtMs };
     });
   }
 
@@ -131,10 +140,12 @@ export class Permits {
     const buckets = this.#buckets;
     const nowMs = this.#store.clock.now();
     const bucket = this.#bucketToWrite(nowMs);
-    const firstKept = buckets.findIndex(({ key, freeAtMs }) => freeAtMs > nowMs || key === bucket.key);
-    const kept = firstKept < 0 ? [] : buckets.slice(firstKept);
-    const lastExpired = buckets[buckets.length - kept.length - 1];
-    const cleanup = lastExpired === undefined ? [] : [op.delete({ from: this.#prefix, to: `${lastExpired.key}\0` })];
+    const own = buckets.filter(({ key }) => key.startsWith(this.#ownPrefix));
+    const firstKept = own.findIndex(({ key, freeAtMs }) => freeAtMs > nowMs || key === bucket.key);
+    const expired = firstKept < 0 ? own : own.slice(0, firstKept);
+    const kept = [...new Set(buckets).difference(new Set(expired))];
+    const lastExpired = expired.at(-1);
+    const cleanup = lastExpired === undefined ? [] : [op.delete({ from: this.#ownPrefix, to: `${lastExpired.key}\0` })];
     return {
       count,
       compare: compare.modRevision({ prefix: this.#prefix }).lessThan(this.#lastRevision() + 1),
@@ -185,7 +196,7 @@ export class Permits {
     const { limit, windowMs } = this.#rate;
     // The revision sorts a new bucket after all known ones, so one range delete can remove the oldest.
     const order = String(this.#lastRevision()).padStart(REVISION_DIGITS, '0');
-    const key = `${this.#prefix}${order}-${this.#store.clock.random().toString(36).slice(2)}`;
+    const key = `${this.#ownPrefix}${order}-${this.#store.clock.random().toString(36).slice(2)}`;
     return { key, count: 0, untilMs: limit > EXACT_LIMIT_MAX ? nowMs + windowMs * BUCKET_SHARE : nowMs };
   }
 
@@ -198,6 +209,10 @@ export class Permits {
       used -= count;
       return used < this.#rate.limit;
     });
+  }
+
+  #counts(key: string): boolean {
+    return key.startsWith(this.#ownPrefix) || !key.includes('/', this.#prefix.length);
   }
 
   #put(key: string, count: number): Operation {
