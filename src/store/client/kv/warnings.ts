@@ -11,6 +11,8 @@ export type WarningCode =
   | 'lookAlikeDirectory'
   | 'jobFailed'
   | 'workerFailed'
+  | 'possibleGap'
+  | 'lossyUpdate'
   | 'unusableProxy'
   | 'sharedAdapter';
 

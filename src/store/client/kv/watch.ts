@@ -24,6 +24,22 @@ interface WatchSpec extends WatchOptions {
   readonly revision: number;
 }
 
+/** The history that a watch needs is compacted. */
+export class WatchCompactedError extends RefusedError {
+  /** First revision that the watch has not delivered. */
+  readonly nextRevision: number;
+  /** Oldest revision that can still be read. */
+  readonly oldestRevision: number;
+
+  constructor(next: number, oldest: number) {
+    const { code, message } = refuse('compacted');
+    const advice = `the watch needs revision ${next}, but history before revision ${oldest} is compacted; read the current keys and watch from their revision, or pass \`initial: true\``;
+    super(code, `${message}: ${advice}`);
+    this.nextRevision = next;
+    this.oldestRevision = oldest;
+  }
+}
+
 /** Initial delay before reconnecting. It doubles after each attempt that gets no response. */
 const BACKOFF_MS_MIN = 20;
 const BACKOFF_MS_MAX = 1_000;
@@ -59,7 +75,7 @@ async function* streamChanges(
       const request = WatchCreate.of({ ...range, startRevision: next, previous, progressNotify: true });
       for await (const response of backend.watch(request, signal)) {
         backoffMs = BACKOFF_MS_MIN;
-        if (response.compactRevision > 0) throw compacted(next, response.compactRevision);
+        if (response.compactRevision > 0) throw new WatchCompactedError(next, response.compactRevision);
         if (response.canceled)
           throw new InvalidArgumentError(`the server cancelled the watch: ${response.cancelReason}`);
         for (const event of response.events) {
@@ -145,8 +161,3 @@ function createChange(key: Uint8Array, fields: ChangeFields): Change {
   return Object.defineProperty({ key, keyText: toText(key), ...fields }, 'toJSON', { value: toJSON });
 }
 
-function compacted(next: number, oldest: number): RefusedError {
-  const { code, message } = refuse('compacted');
-  const advice = `the watch needs revision ${next}, but history before revision ${oldest} is compacted; read the current keys and watch from their revision, or pass \`initial: true\``;
-  return new RefusedError(code, `${message}: ${advice}`);
-}

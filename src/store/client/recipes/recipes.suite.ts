@@ -3,6 +3,8 @@ import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
 import { consoleTests } from '../console/console.suite.ts';
 import { InvalidValueError, op, type Run, type StandardSchema, type Store } from '../index.ts';
+import { collectionTests } from './collection/collection.suite.ts';
+import { topicTests } from './topic/topic.suite.ts';
 import { listingTests } from './listing.suite.ts';
 import type { LockFixture } from './lock/lock.suite.ts';
 
@@ -27,6 +29,8 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
 
     listingTests(() => [store, other]);
     consoleTests(() => store);
+    collectionTests(() => store);
+    topicTests(() => store);
 
     it('each run of a cron is begun by one instance, at its time', async () => {
       const runs: number[] = [];
@@ -83,6 +87,17 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
       assert.equal(brief.signal.aborted, true);
       assert.equal(long.signal.aborted, false);
       await long.close();
+    });
+
+    it('rate limiters with one name count and free the permits of each window separately', async () => {
+      const hourly = (limit: number) => store.rateLimiter('mail', { limit, windowMs: 3_600_000 });
+      const burst = other.rateLimiter('mail', { limit: 1, windowMs: 1 });
+      await store.put('limiter/mail/old/0000000000000000-written-by-0.3', '1');
+      assert.equal((await hourly(1).take('old')).allowed, false);
+      assert.equal((await hourly(1).take()).allowed, true);
+      for (let taken = 0; taken < 3; ) if ((await burst.take()).allowed) taken += 1;
+      assert.equal((await hourly(1).take()).allowed, false);
+      assert.deepEqual(await hourly(2).take(), { allowed: true, remaining: 0, retryAfterMs: 0 });
     });
 
     it('says what is wrong with a pattern', async () => {

@@ -1,13 +1,21 @@
-import { isWaiter } from '../../../api/lock-keys.ts';
+import { describe } from '../../kv/bytes.ts';
 import { CALL_OPTIONS, type CallOptions } from '../../kv/call-options.ts';
-import { RefusedError } from '../../kv/errors.ts';
+import { InvalidArgumentError } from '../../kv/errors.ts';
 import { toJson } from '../../kv/json-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
+import { asWrite } from '../../kv/outside-writes.ts';
+import { joinTransaction, type OpenTransaction } from '../../kv/transact.ts';
+import type { Transaction } from '../../kv/transaction.ts';
 import { op, positive, wholeNumber } from '../../kv/operations.ts';
 import { backgroundIterator } from '../../kv/traces.ts';
 import { TTL_MS_MAX } from '../../kv/ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import { warn } from '../../kv/warnings.ts';
 import { distinctMicros, keyPrefix, sortableTimestamp } from '../names.ts';
+import { keySuffix, MESSAGES_PER_TRANSACTION_MAX, positionOf } from './positions.ts';
+import { type PossibleGap, Subscription } from './subscription.ts';
+
+export type { PossibleGap };
 
 export interface TopicOptions {
   /** Retention in seconds. A message expires like a key with this TTL: never early, and a little late. Default: 3600. */
@@ -20,11 +28,19 @@ export interface SubscribeOptions extends CallOptions {
    * messages.
    */
   readonly after?: number;
+  /**
+   * Called, and awaited, before the subscriber continues past a part of the topic in which messages may have expired
+   * unread. Every real gap is reported. An error that it throws ends the subscription. Default: a process warning.
+   */
+  readonly onPossibleGap?: (gap: PossibleGap) => unknown;
 }
 
 export interface Message<T> {
   readonly value: T;
-  /** The message's position in the topic. Later messages have higher revisions. Pass it as `after` to resume. */
+  /**
+   * The message's position in the topic. Later messages have higher revisions. Pass it as `after` to resume. If one
+   * transaction publishes several messages, all but the last have a fraction: 41.001, 41.002, 42.
+   */
   readonly revision: number;
 }
 
@@ -34,14 +50,31 @@ export interface Topic<T> {
   publish(value: T, options?: CallOptions): Promise<number>;
   /** Streams messages as they are published. It resumes where it left off after a disconnect. */
   subscribe(options?: SubscribeOptions): AsyncIterable<Message<T>>;
+  /** Returns the topic as part of a transaction of the same store: `news.in(tx).publish(value)`. */
+  in(transaction: Transaction): TopicInTransaction<T>;
 }
 
+/** A topic as part of a transaction. */
+export interface TopicInTransaction<T> {
+  /** Publishes a JSON value if and when the transaction commits. Like `tx.put`, the call is buffered. */
+  publish(value: T): void;
+}
+
+/** The messages that one transaction publishes to one topic. They share the longest TTL, so they expire together. */
+interface Batch {
+  count: number;
+  ttlMs: number;
+}
+
+/** Each transaction's batches by topic prefix. */
+const batches = new WeakMap<OpenTransaction, Map<string, Batch>>();
+
 const TOPIC_OPTIONS: OptionNames<TopicOptions> = { keepSeconds: true };
-const SUBSCRIBE_OPTIONS: OptionNames<SubscribeOptions> = { after: true, signal: true };
-const PAGE = 128;
+const SUBSCRIBE_OPTIONS: OptionNames<SubscribeOptions> = { after: true, onPossibleGap: true, signal: true };
 
 export class StoredTopic<T> implements Topic<T> {
   readonly #store: KeyValueStore;
+  readonly #name: string;
   readonly #prefix: string;
   readonly #ttlMs: number;
 
@@ -49,6 +82,7 @@ export class StoredTopic<T> implements Topic<T> {
     warnOfUnknownOptions('topic', options, TOPIC_OPTIONS);
     const { keepSeconds = 3_600 } = options;
     this.#store = store;
+    this.#name = name;
     this.#prefix = keyPrefix('topic', name);
     this.#ttlMs = Math.min(positive(keepSeconds, 'keepSeconds') * 1_000, TTL_MS_MAX);
   }
@@ -57,39 +91,50 @@ export class StoredTopic<T> implements Topic<T> {
     warnOfUnknownOptions('publish', options, CALL_OPTIONS);
     const { signal } = options;
     const text = toJson(value, 'a message');
-    const { clock } = this.#store;
-    const key = `${this.#prefix}${sortableTimestamp(distinctMicros(clock))}/${clock.random().toString(36).slice(2)}`;
-    const { revision } = await this.#store.put(key, text, { ttlMs: this.#ttlMs, signal });
-    return revision;
+    const put = () => this.#store.put(this.#newKey(), text, { ttlMs: this.#ttlMs, signal });
+    return (await asWrite(this.#store, 'topic.publish()', put)).revision;
+  }
+
+  in(transaction: Transaction): TopicInTransaction<T> {
+    const open = joinTransaction(this.#store, transaction, `topic "${this.#name}"`);
+    return { publish: (value) => this.#publishIn(open, value) };
   }
 
   subscribe(options: SubscribeOptions = {}): AsyncIterable<Message<T>> {
     warnOfUnknownOptions('subscribe', options, SUBSCRIBE_OPTIONS);
-    const { after, signal } = options;
-    const next = after === undefined ? undefined : wholeNumber(after, 'after') + 1;
-    return { [Symbol.asyncIterator]: () => backgroundIterator(this.#messages(next, signal)) };
+    const { after, signal, onPossibleGap = (gap) => this.#warnOf(gap) } = options;
+    if (after !== undefined) wholeNumber(typeof after === 'number' ? Math.floor(after) : after, 'after');
+    if (typeof onPossibleGap !== 'function')
+      throw new InvalidArgumentError(`onPossibleGap must be a function: got ${describe(onPossibleGap)}`);
+    const subscribe = () => new Subscription(this.#store, this.#prefix, onPossibleGap, signal);
+    return { [Symbol.asyncIterator]: () => backgroundIterator(this.#messages(subscribe(), after)) };
   }
 
-  async *#messages(from: number | undefined, signal: AbortSignal | undefined): AsyncGenerator<Message<T>, never> {
-    const keys = { prefix: this.#prefix };
-    // As at the start of a watch, the read never runs, so the revision is available even while the topic's shard is down.
-    let next = from ?? (await this.#store.commit({ failure: [op.count(keys)] }, { signal })).revision + 1;
-    for (;;) {
-      try {
-        for await (const { revision, kv } of this.#store.watch(keys, { revision: next, signal })) {
-          next = revision + 1;
-          if (kv !== null && !isWaiter(kv)) yield { value: kv.json() as T, revision };
-        }
-      } catch (error) {
-        if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
-      }
-      // The history from `next` on was compacted. Read the messages that are still retained, then watch again.
-      const kept = op.get(keys, { sortBy: 'create', minCreateRevision: next, limit: PAGE });
-      const { revision, results } = await this.#store.commit({ success: [kept] }, { signal });
-      const [page] = results;
-      if (page?.type !== 'get') continue;
-      for (const kv of page.kvs) if (!isWaiter(kv)) yield { value: kv.json() as T, revision: kv.createRevision };
-      next = (page.more ? (page.kvs.at(-1)?.createRevision ?? revision) : revision) + 1;
-    }
+  async *#messages(subscription: Subscription, after: number | undefined): AsyncGenerator<Message<T>> {
+    for await (const kv of subscription.messages(after)) yield { value: kv.json() as T, revision: positionOf(kv) };
+  }
+
+  #publishIn(transaction: OpenTransaction, value: T): void {
+    const text = toJson(value, 'a message');
+    const byPrefix = batches.get(transaction) ?? new Map<string, Batch>();
+    const batch = byPrefix.get(this.#prefix) ?? { count: 0, ttlMs: 0 };
+    batches.set(transaction, byPrefix.set(this.#prefix, batch));
+    const index = batch.count;
+    if (index === MESSAGES_PER_TRANSACTION_MAX)
+      throw new InvalidArgumentError(`a transaction can publish at most ${index} messages to a topic: split it`);
+    const key = this.#newKey();
+    transaction.append(key, () => op.put(key + keySuffix(index, batch.count), text, { ttlMs: batch.ttlMs }));
+    batch.count += 1;
+    batch.ttlMs = Math.max(batch.ttlMs, this.#ttlMs);
+  }
+
+  #newKey(): string {
+    const { clock } = this.#store;
+    return `${this.#prefix}${sortableTimestamp(distinctMicros(clock))}/${clock.random().toString(36).slice(2)}`;
+  }
+
+  #warnOf({ after, through }: PossibleGap): void {
+    const what = `a subscriber of the topic "${this.#name}" may have missed messages that expired between revisions ${after} and ${through}`;
+    warn('possibleGap', `${what}, whose history is compacted: pass onPossibleGap to subscribe() to handle this`);
   }
 }

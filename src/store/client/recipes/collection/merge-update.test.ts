@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { open } from '../../index.ts';
+import { collectWarnings } from '../../kv/warnings.fixture.ts';
+
+/** Returns the stored JSON after an update. */
+async function updated(prefix, parse, stored, change) {
+  await using store = await open(':memory:');
+  await store.put(`${prefix}k`, JSON.stringify(stored));
+  const validate = (value) => ({ value: parse(value) });
+  await store.collection(prefix, { '~standard': { version: 1, vendor: 'test', validate } }).update('k', change);
+  return (await store.get(`${prefix}k`)).json();
+}
+
+const order = ({ note, to, items }) => ({
+  ...(note !== undefined && { note }),
+  to: { city: to.city },
+  items: items.map(({ sku, count }) => ({ sku, count })),
+});
+const tea = { sku: 'tea', count: 1, gift: true };
+const jam = { sku: 'jam', count: 1, gift: false };
+const stored = { note: 'ring', coupon: 'X', to: { city: 'Oslo', zip: '1' }, items: [tea, jam] };
+
+test('update keeps unknown fields at any depth, and removes what the change removes', async () => {
+  const change = ({ items }) => ({ to: { city: 'Bergen' }, items: [{ ...items[1], sku: 'honey' }] });
+  assert.deepEqual(await updated('a/', order, stored, change), {
+    coupon: 'X',
+    to: { city: 'Bergen', zip: '1' },
+    items: [{ ...jam, sku: 'honey' }],
+  });
+});
+
+test('a rebuilt element keeps its unknown fields, and a new one gets none', async (t) => {
+  const warnings = collectWarnings(t);
+  const items = [
+    { sku: 'jam', count: 2 },
+    { sku: 'oat', count: 1 },
+  ];
+  const result = await updated('b/', order, stored, (old) => ({ ...old, items }));
+  assert.deepEqual(result.items, [{ ...jam, count: 2 }, items[1]]);
+  assert.equal(warnings[0]?.code, 'lossyUpdate');
+});
+
+test('a field under an old name does not bring back a removed value', async () => {
+  const renamed = ({ nick, alias = nick }) => (alias === undefined ? {} : { alias });
+  assert.deepEqual(await updated('c/', renamed, { nick: 'ada' }, () => ({})), {});
+});
+
+test('update does not transform an unchanged part again', async (t) => {
+  const warnings = collectWarnings(t);
+  const sell = (old) => Object.assign(old, { sold: true });
+  const cents = (value) => ({ ...value, price: value.price * 100 });
+  assert.deepEqual(await updated('d/', cents, { price: 5 }, sell), { price: 5, sold: true });
+  const split = (value) => ({ ...value, tags: value.tags.split(',') });
+  assert.deepEqual(await updated('e/', split, { tags: 'a,b' }, sell), { tags: 'a,b', sold: true });
+  assert.deepEqual(
+    warnings.map(({ code }) => code),
+    ['lossyUpdate'],
+  );
+});

@@ -1,0 +1,21 @@
+import type { CallOptions } from '../../kv/call-options.ts';
+import type { PutShape } from '../../kv/operations.ts';
+import type { Entry } from './entry-codec.ts';
+
+export interface ConditionOptions extends CallOptions {
+  /**
+   * Compare-and-swap: writes only if the key has not changed since this entry was read. Null writes only if the key
+   * does not exist. Default: unconditional.
+   */
+  readonly if?: Entry<unknown> | null;
+}
+
+export interface EntryPutOptions extends ConditionOptions, Pick<PutShape, 'lease' | 'ttlMs'> {}
+
+export interface UpdateOptions extends CallOptions, Pick<PutShape, 'lease' | 'ttlMs'> {
+  /**
+   * Converts a stored value that fails the schema into one that passes, which `change` then receives. It gets the
+   * parsed JSON, or the text if that is not JSON. Default: `update` rejects with `invalidValue`.
+   */
+  readonly repair?: (stored: unknown) => unknown;
+}
