@@ -72,10 +72,12 @@ export type { TxnBuilder } from './kv/txn-builder.ts';
 export { type OpenOptions, open } from './open.ts';
 export type {
   Collection,
+  CollectionInTransaction,
   ConditionOptions,
   Entry,
   EntryChange,
   EntryPutOptions,
+  InvalidEntryOptions,
   UpdateOptions,
 } from './recipes/collection/collection.ts';
 export type { CronOptions, Run } from './recipes/cron/cron.ts';
@@ -97,5 +99,12 @@ export type { CloseOptions, Worker } from './recipes/queue/worker.ts';
 export type { RateLimit } from './recipes/rate-limiter/permits.ts';
 export type { RateLimiter, RateLimitResult } from './recipes/rate-limiter/rate-limiter.ts';
 export type { SchemaResult, StandardSchema } from './recipes/standard-schema.ts';
-export type { Message, SubscribeOptions, Topic, TopicOptions } from './recipes/topic/topic.ts';
+export type {
+  Message,
+  PossibleGap,
+  SubscribeOptions,
+  Topic,
+  TopicInTransaction,
+  TopicOptions,
+} from './recipes/topic/topic.ts';
 export type { Store } from './store.ts';

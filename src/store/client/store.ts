@@ -181,7 +181,7 @@ export interface Store extends KeyValueStore, AsyncDisposable {
 
   /**
    * Returns a rate limiter that grants at most `limit` permits in any period of `windowMs`, to all clients together.
-   * All clients that use `name` must pass the same options. Their clocks need not agree.
+   * Limiters with the same `name` and `windowMs` share one count. The clients' clocks need not agree.
    *
    * @example
    * ```ts

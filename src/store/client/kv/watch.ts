@@ -160,4 +160,3 @@ function createChange(key: Uint8Array, fields: ChangeFields): Change {
   const toJSON = (): object => ({ ...bytesToJson('key', key), ...fields });
   return Object.defineProperty({ key, keyText: toText(key), ...fields }, 'toJSON', { value: toJSON });
 }
-

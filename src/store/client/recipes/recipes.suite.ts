@@ -4,9 +4,9 @@ import { after, before, describe, it } from 'node:test';
 import { consoleTests } from '../console/console.suite.ts';
 import { InvalidValueError, op, type Run, type StandardSchema, type Store } from '../index.ts';
 import { collectionTests } from './collection/collection.suite.ts';
-import { topicTests } from './topic/topic.suite.ts';
 import { listingTests } from './listing.suite.ts';
 import type { LockFixture } from './lock/lock.suite.ts';
+import { topicTests } from './topic/topic.suite.ts';
 
 /** Crons, topics, collections and leases that end pass this suite on every kind of store. */
 export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): void {

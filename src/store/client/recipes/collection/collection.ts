@@ -5,14 +5,14 @@ import type { WatchOptions } from '../../kv/change.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op, type RangeOptions, wholeNumber } from '../../kv/operations.ts';
-import type { TxnResult } from '../../kv/results.ts';
 import { asWrite } from '../../kv/outside-writes.ts';
+import type { TxnResult } from '../../kv/results.ts';
 import { joinTransaction, retryOnConflict } from '../../kv/transact.ts';
 import type { Transaction } from '../../kv/transaction.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import type { StandardSchema } from '../standard-schema.ts';
-import { type Entry, EntryCodec, type InvalidEntryOptions } from './entry-codec.ts';
 import { type CollectionInTransaction, JoinedCollection } from './collection-in-transaction.ts';
+import { type Entry, EntryCodec, type InvalidEntryOptions } from './entry-codec.ts';
 import type { ConditionOptions, EntryPutOptions, UpdateOptions } from './write-options.ts';
 
 export type { CollectionInTransaction, ConditionOptions, Entry, EntryPutOptions, InvalidEntryOptions, UpdateOptions };
@@ -140,7 +140,11 @@ export class StoredCollection<Input, Output> implements Collection<Input, Output
       if (kv !== null) {
         const entry = await this.#codec.readListed(kv, onInvalid);
         if (entry !== null) yield entry;
-      } else if (previous === null || !isWaiter(previous) || (await this.#codec.readListed(previous, undefined)) !== null) {
+      } else if (
+        previous === null ||
+        !isWaiter(previous) ||
+        (await this.#codec.readListed(previous, undefined)) !== null
+      ) {
         yield { key: keyText.slice(this.#prefix.length), value: null, revision };
       }
     }

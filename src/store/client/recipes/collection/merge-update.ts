@@ -92,7 +92,9 @@ class Merge {
       name,
       Object.hasOwn(before, name) ? this.of(stored[name], before[name], part) : part,
     ]);
-    const unknown = Object.entries(stored).filter(([name]) => !Object.hasOwn(before, name) && !Object.hasOwn(after, name));
+    const unknown = Object.entries(stored).filter(
+      ([name]) => !Object.hasOwn(before, name) && !Object.hasOwn(after, name),
+    );
     return Object.fromEntries(this.#keepsUnknown ? [...known, ...unknown] : known);
   }
 

@@ -143,7 +143,7 @@ export class Permits {
     const own = buckets.filter(({ key }) => key.startsWith(this.#ownPrefix));
     const firstKept = own.findIndex(({ key, freeAtMs }) => freeAtMs > nowMs || key === bucket.key);
     const expired = firstKept < 0 ? own : own.slice(0, firstKept);
-    const kept = [...new Set(buckets).difference(new Set(expired))];
+    const kept = buckets.filter((each) => !expired.includes(each));
     const lastExpired = expired.at(-1);
     const cleanup = lastExpired === undefined ? [] : [op.delete({ from: this.#ownPrefix, to: `${lastExpired.key}\0` })];
     return {

@@ -79,7 +79,8 @@ export class Subscription {
     for (;;) {
       const page = await this.#page(revision);
       if (page === null) {
-        revision = (await this.#store.commit({ success: [op.count(this.#keys.prefix)] }, { signal: this.#signal })).revision;
+        revision = (await this.#store.commit({ success: [op.count(this.#keys.prefix)] }, { signal: this.#signal }))
+          .revision;
         isReported = false;
         continue;
       }
