@@ -10,14 +10,13 @@ import { joinTransaction } from '../../kv/transact.ts';
 import type { Transaction } from '../../kv/transaction.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
 import { warnOnce } from '../../kv/warnings.ts';
-import { distinctMicros, keyPrefix } from '../names.ts';
+import { keyPrefix } from '../names.ts';
 import { addMany } from './add-many.ts';
 import { findJob } from './find-job.ts';
-import { appendToGroup } from './groups.ts';
 import type { Job } from './held-job.ts';
 import { callListener } from './job-events.ts';
 import { toId } from './job-ids.ts';
-import { JobKeys, JobState, move, type StateKey, waitingPosition } from './job-keys.ts';
+import { JobKeys, JobState, type StateKey } from './job-keys.ts';
 import { JobOutcomes } from './job-outcomes.ts';
 import { JobResults, type ResultOptions } from './job-results.ts';
 import { type JobDetails, type JobStatus, toDetails } from './job-status.ts';
@@ -28,6 +27,7 @@ import { QueueLimiter } from './queue-limiter.ts';
 import { type QueueOptions, type QueueSettings, toSettings, type WorkOptions } from './queue-options.ts';
 import { QueuePolicy } from './queue-policy.ts';
 import { cancelJob, discardJob } from './remove-job.ts';
+import { retryJob } from './retry-job.ts';
 import { QueueWorker, type Worker } from './worker.ts';
 
 export type { QueueOptions, WorkOptions } from './queue-options.ts';
@@ -235,7 +235,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   retry(id?: string): Promise<number> {
-    return this.#resolveFailed(id, (job) => this.#requeue(job));
+    return this.#resolveFailed(id, (job) => retryJob(this.#store, this.#keys, job));
   }
 
   async discard(...given: [id?: string]): Promise<number> {
@@ -244,17 +244,6 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
       throw new InvalidArgumentError(`discard() got undefined as the job's id, and deleted nothing: ${remedy}`);
     }
     return this.#resolveFailed(given[0], (job) => discardJob(this.#store, this.#keys, this.#outcomes, job));
-  }
-
-  async #requeue(job: StateKey): Promise<boolean> {
-    const keys = this.#keys;
-    const micros = distinctMicros(this.#store.clock);
-    const progress = { ...job.progress, attempts: 0, uncharged: undefined };
-    const writes =
-      progress.group === undefined
-        ? keys.putIndexed('waiting', waitingPosition(micros, progress.priority), job.id, progress)
-        : appendToGroup(keys, progress.group, job.id, progress, micros);
-    return (await this.#store.commit(move(job, writes))).succeeded;
   }
 
   /** Calls `resolve` for the failed job `id`, or for all failed jobs. Returns the number of jobs that it changed. */
