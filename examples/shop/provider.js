@@ -1,22 +1,37 @@
-/** A model of a payment provider. It answers a repeated idempotency key without charging again. */
+/**
+ * A model of the company that takes the shop's payments and ships its parcels. It declines the card "stolen", and cannot
+ * deliver to "the moon". It answers a repeated idempotency key as it did the first time, and does nothing more.
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 
-/** Listens on `port`, and returns the list to which it adds each charge. */
-export async function serveProvider(port) {
-  const charges = [];
-  const seenKeys = new Set();
+/** Starts the provider, and returns the ids of the orders that it has charged, shipped and refunded so far. */
+export async function serveProvider(port, host) {
+  const done = { charges: [], shipments: [], refunds: [] };
+  const answers = new Map();
+
+  function perform(path, { id, card, address }) {
+    if (!Object.hasOwn(done, path)) return [404, 'not found'];
+    if (path === 'charges' && card === 'stolen') return [422, 'the card was declined'];
+    if (path === 'shipments' && address === 'the moon') return [422, 'the address cannot be reached'];
+    if (path === 'refunds' && !done.charges.includes(id)) return [200, 'nothing was charged'];
+    done[path].push(id);
+    return [201, 'done'];
+  }
+
   const server = createServer(async (request, response) => {
-    const charge = await json(request).catch(() => null);
-    if (charge === null) return response.writeHead(400).end();
-    const key = request.headers['idempotency-key'];
-    if (key === undefined || !seenKeys.has(key)) charges.push(charge);
-    seenKeys.add(key);
+    const order = await json(request).catch(() => null);
+    if (order === null) return response.writeHead(400).end();
+    const key = request.headers['idempotency-key'] ?? Symbol('no key');
+    if (!answers.has(key)) answers.set(key, perform(request.url.slice(1), order));
+    const [status, text] = answers.get(key);
     await setTimeout(50 + 200 * Math.random());
-    response.writeHead(201).end();
+    response.writeHead(status).end(text);
   });
-  await once(server.listen(port), 'listening');
-  return charges;
+  await once(server.listen(port, host), 'listening');
+  return done;
 }
+
+if (import.meta.main) await serveProvider(process.env.PORT ?? 4000, '127.0.0.1');

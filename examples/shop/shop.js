@@ -1,52 +1,54 @@
-/**
- * A shop that stores orders and charges for them in the background. It is an ordinary program, and any number of
- * instances can run at once. `simulation.js` tests it unchanged.
- */
-import { compare, connect, op } from 'coterie';
+/** One instance of the shop. Any number can run at once. See docs/guide/service.md. */
+import { once } from 'node:events';
+import { connect } from 'coterie';
 import express from 'express';
+import { OrderRequest, OutOfStockError, openOrders } from './orders.js';
 
-const { COTERIE_ENDPOINTS = '127.0.0.1:2379', PAYMENTS_URL = 'http://127.0.0.1:4000', PORT = 3000 } = process.env;
+const {
+  COTERIE_ENDPOINTS = '127.0.0.1:2379',
+  PROVIDER_URL = 'http://127.0.0.1:4000',
+  HOST = '127.0.0.1',
+  PORT = 3000,
+} = process.env;
 
 const store = connect(COTERIE_ENDPOINTS);
-const payments = store.queue('payments', { attempts: 100, backoffMaxMs: 2_000 });
-
-// A job runs at least once, so the provider must be able to recognize a repeated charge.
-payments.work(
-  async (job) => {
-    const response = await fetch(`${PAYMENTS_URL}/charges`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json', 'idempotency-key': job.value.order },
-      body: JSON.stringify(job.value),
-      signal: AbortSignal.timeout(2_000),
-    });
-    if (!response.ok) throw new Error(`the provider answered ${response.status}`);
-    await job.done(op.put(`orders/${job.value.order}`, 'paid'));
-    console.log(`order ${job.value.order} is paid`);
-  },
-  { concurrency: 5 },
-);
-
+const orders = openOrders(store, PROVIDER_URL);
+const workers = orders.startWorkers();
 const app = express().use(express.json());
 
-// The customer chooses the order's id, so repeating the request is safe.
-app.put('/orders/:order', async (request, response) => {
-  const { order } = request.params;
-  await store
-    .txn()
-    .if(compare.version(`orders/${order}`).equals(0))
-    .then(op.put(`orders/${order}`, 'unpaid'), payments.adds({ order, cents: request.body.cents }))
-    .commit();
-  response.status(202).json({ order });
+app.put('/orders/:id', async (request, response) => {
+  const { data, error } = OrderRequest.safeParse(request.body);
+  if (error) return response.status(400).json({ error: error.issues });
+  response.status(202).json(await orders.place(request.params.id, data));
 });
 
-app.get('/orders/:order', async (request, response) => {
-  const found = await store.get(`orders/${request.params.order}`);
-  response.status(found === null ? 404 : 200).json({ state: found?.valueText });
+app.get('/orders/:id', async (request, response) => {
+  const order = await orders.get(request.params.id);
+  response.status(order ? 200 : 404).json(order ?? { error: 'no such order' });
 });
 
-app.listen(PORT, () => console.log(`listening on port ${PORT}`));
+// A linearizable read succeeds only while this instance reaches a majority of the store.
+app.get('/ready', async (_request, response) => {
+  await store.get('ready', { signal: AbortSignal.timeout(1_000) });
+  response.sendStatus(workers.some(({ signal }) => signal.aborted) ? 503 : 200);
+});
 
-setInterval(async () => {
-  const counts = await payments.counts().catch(() => null);
-  if (counts?.waiting > 0) console.log(`${counts.waiting} payments are waiting`);
-}, 5_000);
+// After a 503 the order may or may not exist. The client repeats the request, at any instance.
+app.use((error, _request, response, _next) => {
+  if (error instanceof OutOfStockError) return response.status(409).json({ error: 'out of stock' });
+  console.error(String(error));
+  response.status(error.status ?? 503).json({ error: error.message });
+});
+
+const server = app.listen(PORT, HOST);
+await once(server, 'listening');
+console.log(`listening on port ${PORT}`);
+
+// Finish the requests and jobs in progress, and return the jobs that take too long to the other instances.
+process.once('SIGTERM', async () => {
+  const timeoutMs = 20_000;
+  setTimeout(() => server.closeAllConnections(), timeoutMs).unref();
+  await Promise.all([once(server.close(), 'close'), ...workers.map((worker) => worker.close({ timeoutMs }))]);
+  await store.close();
+  console.log('stopped');
+});

@@ -1,6 +1,6 @@
 /**
- * Runs three instances of the shop and a store under faults, and checks that each order is charged exactly once.
- * Remove the idempotency key from `shop.js` to see a failure.
+ * Runs three instances of the shop, unchanged, and a store under faults and through a rolling deploy. Remove the
+ * idempotency key from `orders.js` to see a failure.
  *
  *     npm run -s example examples/shop/simulation.js
  */
@@ -10,36 +10,63 @@ import { simulate } from 'coterie/testing';
 import { serveProvider } from './provider.js';
 
 const SHOPS = ['shop-1', 'shop-2', 'shop-3'];
-const ORDERS = ['o1', 'o2', 'o3', 'o4', 'o5', 'o6'];
+const STOCK = 7;
+const PLAIN = { item: 'lamp', quantity: 2, card: 'valid', address: 'Lisbon' };
+/** Together they want more than is in stock. */
+const ORDERS = [{ address: 'the moon' }, {}, { card: 'stolen' }, {}, { address: 'the moon', quantity: 1 }, {}, {}];
 
-/** Tries the instances in turn until one answers, as a load balancer and a patient customer would. */
-async function request(path, options) {
+/** Tries the instances at random until one answers, as a load balancer and a patient customer would. */
+async function buy(differences, index) {
+  await setTimeout(1_500 * index);
+  const headers = { 'content-type': 'application/json' };
+  const request = { method: 'PUT', headers, body: JSON.stringify({ ...PLAIN, ...differences }) };
   for (;;) {
-    const shop = SHOPS[Math.floor(Math.random() * SHOPS.length)];
-    try {
-      const response = await fetch(`http://${shop}:3000${path}`, { ...options, signal: AbortSignal.timeout(2_000) });
-      if (response.ok) return await response.json();
-    } catch {}
+    const url = `http://${SHOPS[Math.floor(Math.random() * SHOPS.length)]}:3000/orders/o${index}`;
+    const response = await fetch(url, { ...request, signal: AbortSignal.timeout(2_000) }).catch(() => null);
+    if (response?.status < 500) return assert.ok([202, 409].includes(response.status));
     await setTimeout(100);
   }
 }
 
-async function buy(order, index) {
-  await setTimeout(2_000 * index);
-  const headers = { 'content-type': 'application/json' };
-  await request(`/orders/${order}`, { method: 'PUT', headers, body: JSON.stringify({ cents: 500 }) });
-  while ((await request(`/orders/${order}`)).state !== 'paid') await setTimeout(1_000);
+async function deploy(instances) {
+  for (const instance of instances) {
+    await setTimeout(6_000 * Math.random());
+    instance.kill('SIGTERM');
+  }
 }
 
-await simulate({}, async ({ start, endpoints, healed }) => {
-  const charges = await serveProvider(4000); // on the test's own machine, which never fails
-  const env = { COTERIE_ENDPOINTS: endpoints, PAYMENTS_URL: 'http://observer:4000' };
-  for (const shop of SHOPS) await start(shop, new URL('shop.js', import.meta.url), { env });
-  await Promise.all(ORDERS.map(buy));
-  await healed();
-  for (const order of ORDERS) {
-    const { length } = charges.filter((charge) => charge.order === order);
-    assert.ok(length === 1, `order ${order} was charged ${length} times`);
+/** Waits until every order is shipped or cancelled, and returns them all. */
+async function finishedOrders(store) {
+  for (;;) {
+    await setTimeout(10_000); // also lets the requests end that customers have given up on
+    const stored = await Array.fromAsync(store.range({ prefix: 'orders/' }));
+    const orders = stored.map((kv) => ({ id: kv.keyText.slice('orders/'.length), ...kv.json() }));
+    if (orders.every(({ state }) => state === 'shipped' || state === 'cancelled')) return orders;
   }
+}
+
+const setup = ({ store }) => store.put('stock/lamp', String(STOCK));
+
+await simulate({ setup }, async ({ start, store, endpoints, healed }) => {
+  const done = await serveProvider(4000); // on the test's own machine, which never fails
+  const env = { COTERIE_ENDPOINTS: endpoints, PROVIDER_URL: 'http://observer:4000', HOST: '0.0.0.0' };
+  const file = new URL('shop.js', import.meta.url);
+  const instances = await Promise.all(SHOPS.map((shop) => start(shop, file, { env, restart: true })));
+  await Promise.all([...ORDERS.map(buy), deploy(instances), healed()]);
+
+  const orders = await finishedOrders(store);
+  let sold = 0;
+  for (const { id, state, quantity } of orders) {
+    const [charges, refunds, shipments] = [done.charges, done.refunds, done.shipments].map(
+      (ids) => ids.filter((each) => each === id).length,
+    );
+    const expected = state === 'shipped' ? 1 : 0;
+    assert.ok(charges <= 1, `order ${id} was charged ${charges} times`);
+    assert.ok(charges - refunds === expected, `order ${id} is ${state}, with ${charges} charges and ${refunds} refunds`);
+    assert.ok(shipments === expected, `order ${id} is ${state}, with ${shipments} shipments`);
+    sold += expected * quantity;
+  }
+  const left = Number((await store.get('stock/lamp')).valueText);
+  assert.ok(sold > 0 && left >= 0 && sold + left === STOCK, `${sold} of ${STOCK} lamps are sold, and ${left} are left`);
 });
-console.log('each order was charged exactly once, with every seed');
+console.log('no order was charged or refunded twice, and no stock was lost');

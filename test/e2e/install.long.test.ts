@@ -13,6 +13,7 @@ import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
 import { NODES } from './nodes.ts';
 import { freePorts } from './ports.ts';
+import { readmeExample } from './readme-example.ts';
 import { CHROMIUM, skip as skipBrowser, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from './until.ts';
 
@@ -111,9 +112,9 @@ for (const source of ['git', 'tarball']) {
     for (const { name, node, skip } of NODES) {
       test(`runs the README's first example on ${name}`, { skip }, async () => {
         assert.equal(await shell('node --version', project, node), `${name.replace('Node ', 'v')}\n`);
-        const [, program = ''] = /```ts\n(.*?)```/s.exec(await readFile(join(ROOT, 'README.md'), 'utf8')) ?? [];
+        const { program, shown } = await readmeExample();
         await writeFile(join(project, 'example.mjs'), program);
-        assert.equal(await shell('node example.mjs 2>&1', project, node), 'flags/dark on\n');
+        assert.equal(await shell('node example.mjs 2>&1', project, node), shown);
       });
 
       test(`can be required on ${name}`, { skip }, async () => {

@@ -9,6 +9,7 @@ import { after, before, describe, it } from 'node:test';
 import { MAIN, TestCluster } from './cluster.ts';
 import { coterie, execute } from './command.ts';
 import { close, freePorts, isFree, listen } from './ports.ts';
+import { readmeExample } from './readme-example.ts';
 import { Program, ROOT } from './program.ts';
 import { until } from './until.ts';
 
@@ -51,14 +52,14 @@ describe('the tour', () => {
   });
 
   it('the program of the README runs as it stands', async () => {
-    const [, program = ''] = /```ts\n(import .*?)```/s.exec(await readFile(join(ROOT, 'README.md'), 'utf8')) ?? [];
+    const { program, shown } = await readmeExample();
     await mkdir(join(ROOT, '.tmp'), { recursive: true });
     const inCheckout = await mkdtemp(join(ROOT, '.tmp', 'tour-'));
     try {
       const data = join(inCheckout, 'data');
       await writeFile(join(inCheckout, 'tour.ts'), program.replace('./coterie-data/embedded', data));
       const typed = ['run', '-s', 'example', join(inCheckout, 'tour.ts')];
-      assert.deepEqual(await execute('npm', typed, { cwd: ROOT }), { code: 0, stdout: 'flags/dark on\n', stderr: '' });
+      assert.deepEqual(await execute('npm', typed, { cwd: ROOT }), { code: 0, stdout: shown, stderr: '' });
     } finally {
       await rm(inCheckout, { recursive: true });
     }

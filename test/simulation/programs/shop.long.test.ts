@@ -8,17 +8,17 @@ import { describe, it } from 'node:test';
 const ROOT = join(import.meta.dirname, '../../..');
 
 /** Runs the simulation of a copy of the shop, with one replacement in each of the given files. */
-function simulateCopy(edits: Record<string, readonly [from: string, to: string]>) {
+function simulateCopy(edits: Record<string, readonly [from: string | RegExp, to: string]>) {
   const directory = mkdtempSync(join(tmpdir(), 'coterie-shop-'));
   try {
     cpSync(join(ROOT, 'examples/shop'), directory, { recursive: true });
     writeFileSync(join(directory, 'package.json'), '{ "type": "module" }');
     mkdirSync(join(directory, 'node_modules'));
     symlinkSync(ROOT, join(directory, 'node_modules/coterie'));
-    symlinkSync(join(ROOT, 'node_modules/express'), join(directory, 'node_modules/express'));
+    for (const name of ['express', 'zod']) symlinkSync(join(ROOT, 'node_modules', name), join(directory, 'node_modules', name));
     for (const [file, [from, to]] of Object.entries(edits)) {
       const source = readFileSync(join(directory, file), 'utf8');
-      assert.ok(source.includes(from), `${file} lacks ${from}`);
+      assert.notEqual(source.replace(from, to), source, `${file} lacks ${from}`);
       writeFileSync(join(directory, file), source.replace(from, to));
     }
     const options = { cwd: directory, env: { ...process.env, TMPDIR: directory }, encoding: 'utf8' } as const;
@@ -29,17 +29,22 @@ function simulateCopy(edits: Record<string, readonly [from: string, to: string]>
 }
 
 describe('the example shop', () => {
-  it('charges each order exactly once', () => {
-    const { stdout, stderr } = simulateCopy({ 'simulation.js': ['simulate({}', 'simulate({ seeds: 3 }'] });
-    assert.deepEqual([stdout, stderr], ['each order was charged exactly once, with every seed\n', '']);
+  it('never charges or refunds twice, and loses no stock', () => {
+    const { stdout, stderr } = simulateCopy({ 'simulation.js': ['simulate({ setup', 'simulate({ seeds: 6, setup'] });
+    assert.deepEqual([stdout, stderr], ['no order was charged or refunded twice, and no stock was lost\n', '']);
   });
 
-  it('is caught charging twice by the default seeds, once its idempotency key is removed', () => {
-    const { status, stderr } = simulateCopy({
-      'shop.js': [", 'idempotency-key': job.value.order", ''],
-      'simulation.js': ['simulate({}', 'simulate({ shrink: false }'],
+  for (const [mistake, edit, failure] of [
+    ['without its idempotency key', [/, 'idempotency-key': `.*`/, ''], /was charged [2-9] times/],
+    ['if it returns no stock', [/await tx.increment\(.*job.value.quantity\);/, ''], /lamps are sold/],
+  ] as const) {
+    it(`fails with the default seeds ${mistake}`, () => {
+      const { status, stderr } = simulateCopy({
+        'orders.js': edit,
+        'simulation.js': ['simulate({ setup', 'simulate({ shrink: false, setup'],
+      });
+      assert.equal(status, 1);
+      assert.match(/SimulationError: .*/.exec(stderr)?.[0] ?? stderr, failure);
     });
-    assert.equal(status, 1);
-    assert.match(stderr, /SimulationError: seed \d+, .*order o\d was charged [2-9] times\nfaults:\n/);
-  });
+  }
 });

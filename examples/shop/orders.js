@@ -1,0 +1,80 @@
+/**
+ * An order is placed, paid and shipped, or else cancelled. Each step is a job, and ends with one transaction that updates
+ * the order, queues the next step and completes the job. A step that fails for good moves to the dead-letter queue.
+ */
+import { NonRetryableError } from 'coterie';
+import { z } from 'zod';
+
+export const OrderRequest = z.object({
+  item: z.string().min(1),
+  quantity: z.int().positive(),
+  card: z.string(),
+  address: z.string(),
+});
+const Order = OrderRequest.extend({ state: z.enum(['placed', 'paid', 'shipped', 'cancelled']) });
+
+export class OutOfStockError extends Error {}
+
+export function openOrders(store, providerUrl) {
+  const orders = store.collection('orders/', Order);
+  const patient = { attempts: 1_000, backoffMaxMs: 5_000 };
+  const payments = store.queue('payments', { ...patient, deadLetter: 'cancellations' });
+  const shipments = store.queue('shipments', { ...patient, deadLetter: 'cancellations' });
+  const cancellations = store.queue('cancellations', patient);
+
+  /** The customer chooses the id, so placing an order again is safe. */
+  function place(id, request) {
+    return store.transact(async (tx) => {
+      const existing = await orders.in(tx).get(id);
+      if (existing !== null) return existing.value;
+      if ((await tx.increment(`stock/${request.item}`, -request.quantity)) < 0) throw new OutOfStockError();
+      const order = { ...request, state: 'placed' };
+      await orders.in(tx).put(id, order);
+      await payments.in(tx).add({ id, ...request });
+      return order;
+    });
+  }
+
+  /** A job runs at least once, so the provider must be able to recognize a repeated call. */
+  async function callProvider(path, { value: order, signal }) {
+    const response = await fetch(`${providerUrl}/${path}`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', 'idempotency-key': `${path}-${order.id}` },
+      body: JSON.stringify(order),
+      signal: AbortSignal.any([signal, AbortSignal.timeout(2_000)]),
+    });
+    if (response.status === 422) throw new NonRetryableError(await response.text());
+    if (!response.ok) throw new Error(`the provider answered ${response.status}`);
+  }
+
+  const setState = (tx, id, state) => orders.in(tx).update(id, (order) => ({ ...order, state }));
+
+  async function pay(job) {
+    await callProvider('charges', job);
+    await job.transact(async (tx) => {
+      await setState(tx, job.value.id, 'paid');
+      await shipments.in(tx).add(job.value);
+    });
+  }
+
+  async function ship(job) {
+    await callProvider('shipments', job);
+    await job.transact((tx) => setState(tx, job.value.id, 'shipped'));
+  }
+
+  // A charge that timed out may have succeeded, so always ask for the refund. The provider ignores it if there was none.
+  async function cancel(job) {
+    await callProvider('refunds', job);
+    await job.transact(async (tx) => {
+      await setState(tx, job.value.id, 'cancelled');
+      await tx.increment(`stock/${job.value.item}`, job.value.quantity);
+    });
+  }
+
+  function startWorkers() {
+    const options = { concurrency: 5, onError: (error, job) => console.error(`order ${job?.value.id}: ${error}`) };
+    return [payments.work(pay, options), shipments.work(ship, options), cancellations.work(cancel, options)];
+  }
+
+  return { place, get: async (id) => (await orders.get(id))?.value, startWorkers };
+}
