@@ -62,7 +62,10 @@ await simulate({ setup }, async ({ start, store, endpoints, healed }) => {
     );
     const expected = state === 'shipped' ? 1 : 0;
     assert.ok(charges <= 1, `order ${id} was charged ${charges} times`);
-    assert.ok(charges - refunds === expected, `order ${id} is ${state}, with ${charges} charges and ${refunds} refunds`);
+    assert.ok(
+      charges - refunds === expected,
+      `order ${id} is ${state}, with ${charges} charges and ${refunds} refunds`,
+    );
     assert.ok(shipments === expected, `order ${id} is ${state}, with ${shipments} shipments`);
     sold += expected * quantity;
   }

@@ -9,8 +9,8 @@ import { after, before, describe, it } from 'node:test';
 import { MAIN, TestCluster } from './cluster.ts';
 import { coterie, execute } from './command.ts';
 import { close, freePorts, isFree, listen } from './ports.ts';
-import { readmeExample } from './readme-example.ts';
 import { Program, ROOT } from './program.ts';
+import { readmeExample } from './readme-example.ts';
 import { until } from './until.ts';
 
 describe('the tour', () => {

@@ -15,7 +15,8 @@ function simulateCopy(edits: Record<string, readonly [from: string | RegExp, to:
     writeFileSync(join(directory, 'package.json'), '{ "type": "module" }');
     mkdirSync(join(directory, 'node_modules'));
     symlinkSync(ROOT, join(directory, 'node_modules/coterie'));
-    for (const name of ['express', 'zod']) symlinkSync(join(ROOT, 'node_modules', name), join(directory, 'node_modules', name));
+    for (const name of ['express', 'zod'])
+      symlinkSync(join(ROOT, 'node_modules', name), join(directory, 'node_modules', name));
     for (const [file, [from, to]] of Object.entries(edits)) {
       const source = readFileSync(join(directory, file), 'utf8');
       assert.notEqual(source.replace(from, to), source, `${file} lacks ${from}`);
