@@ -454,7 +454,7 @@ function forbiddenPath(path: string, target: string, layer: Layer | undefined): 
 }
 
 /** Packages that do no I/O. `OWN_TIME` rules out the random functions of `node:crypto`. */
-const COMPUTES = ['croner', 'node:buffer', 'node:crypto', 'node:events', 'node:util', 'node:zlib'];
+const COMPUTES = ['croner', 'node:async_hooks', 'node:buffer', 'node:crypto', 'node:events', 'node:util', 'node:zlib'];
 
 /** Files that a simulation loads, and that may use the real machine. */
 const EXEMPT_FROM_SIMULATION = [
