@@ -9,6 +9,7 @@ export const CONSOLE_PAGES = [
   'keys',
   'key',
   'value',
+  'edit',
   'queues',
   'queue',
   'job',
@@ -16,10 +17,13 @@ export const CONSOLE_PAGES = [
   'locks',
   'leases',
   'lease',
+  'revoke',
 ] as const;
 export type ConsolePage = (typeof CONSOLE_PAGES)[number];
 /** The only path that changes anything, and only by POST. */
 export const CONSOLE_ACTION = 'action';
+/** The largest form that an action reads. */
+export const CONSOLE_BODY_BYTES_MAX: number = 1 << 20;
 
 const SECTIONS = { Cluster: './', Keys: 'keys', Queues: 'queues', Crons: 'crons', Locks: 'locks', Leases: 'leases' };
 export type ConsoleSection = keyof typeof SECTIONS;

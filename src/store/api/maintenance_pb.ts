@@ -90,6 +90,9 @@ export interface StatusResponse extends ResponseHeader {
   readonly unwritableGroups: readonly UnwritableGroup[];
   /** For a sharded store: a description of each split or merge that waits for a group that is down. New in 0.4. */
   readonly blockedTransfers: readonly string[];
+  /** The names of the members that this member can and cannot reach. Nothing is known of the others. New in 0.4. */
+  readonly reachableMembers: readonly string[];
+  readonly unreachableMembers: readonly string[];
 }
 export const StatusResponse: Codec<StatusResponse> = message(() => ({
   ...read.header(1, ResponseHeader), version: read.text(2), storageBytes: read.whole(3), leaderId: read.uint64(4),
@@ -103,8 +106,10 @@ export const StatusResponse: Codec<StatusResponse> = message(() => ({
   keepHistoryMs: read.whole(113), keepHistoryRevisions: read.whole(114), clientCertificateExpiresAtMs: read.whole(115),
   peerCertificateExpiresAtMs: read.whole(116), caCertificateExpiresAtMs: read.whole(117),
   corruptReplicas: read.list(118, CorruptReplica), unwritableGroups: read.list(119, UnwritableGroup),
-  blockedTransfers: read.list(120, TEXT)
+  blockedTransfers: read.list(120, TEXT), reachableMembers: read.list(121, TEXT),
+  unreachableMembers: read.list(122, TEXT)
 }), (m) => {
+  write.list(122, TEXT, m.unreachableMembers); write.list(121, TEXT, m.reachableMembers);
   write.list(120, TEXT, m.blockedTransfers); write.list(119, UnwritableGroup, m.unwritableGroups);
   write.list(118, CorruptReplica, m.corruptReplicas); write.whole(117, m.caCertificateExpiresAtMs);
   write.whole(116, m.peerCertificateExpiresAtMs); write.whole(115, m.clientCertificateExpiresAtMs);

@@ -111,6 +111,12 @@ export interface MemberDescription {
   readonly clientAddress: string;
   /** True for a member that receives the log but does not vote. */
   readonly learner: boolean;
+  /**
+   * Whether the member that responded can reach this member. A member that hangs becomes `unreachable` after about three
+   * seconds. It is `unknown` if etcd or a release before 0.4 responded, in a simulation, and while a member that has just
+   * started is connecting. `store.status()` always sets it.
+   */
+  readonly reachability?: 'reachable' | 'unreachable' | 'unknown';
   /** The name and URLs that etcd's clients see, for a member that runs as `coterie etcd`. */
   readonly advertised?: {
     readonly name: string;
@@ -118,3 +124,5 @@ export interface MemberDescription {
     readonly clientUrls: readonly string[];
   };
 }
+
+export type Reachability = NonNullable<MemberDescription['reachability']>;

@@ -68,7 +68,8 @@ export class BackedStore extends BackedKeyValueStore implements Store {
 
   elect(name: string, options: ElectOptions = {}): Promise<Term> {
     warnOfUnknownOptions('elect', options, ELECT_OPTIONS);
-    return traced('elect', 'internal', () => acquire(this, { ...options, name, permits: 1 }));
+    const { value = '' } = options;
+    return traced('elect', 'internal', () => acquire(this, { ...options, name, value, permits: 1 }));
   }
 
   leaders(name: string, options: CallOptions = {}): AsyncIterable<KeyValue | null> {

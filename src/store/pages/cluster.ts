@@ -16,8 +16,9 @@ import {
   isQuarantinedMember,
   RENEWAL_ADVICE,
 } from '../api/calls/member-warnings.ts';
-import type { CertificateExpiry, MemberDescription, MemberStatus } from '../api/member-status.ts';
+import type { CertificateExpiry, MemberDescription, MemberStatus, Reachability } from '../api/member-status.ts';
 import { figures } from './elements.ts';
+import type { DataProblems } from './problems.ts';
 
 interface MonitorData {
   /** The members that the monitor has heard from or lost. */
@@ -47,6 +48,7 @@ interface MemberReport {
 interface Cluster {
   readonly status: MemberStatus;
   readonly nowMs: number;
+  readonly data: DataProblems;
   readonly monitor?: MonitorData;
 }
 
@@ -58,65 +60,111 @@ export const CLUSTER_STYLE = `
 .down .node { border-style: dashed; color: var(--quiet); }
 .details { grid-column: 1 / -1; max-width: none; margin: 0; font-size: 13px; }
 .warning { max-width: none; padding: 8px 12px; border-left: 3px solid var(--wrong); background: var(--raised); }
+.problems { list-style: none; margin: 0 0 12px; padding: 0; }
+.problems li { margin: 6px 0; border-top: 0; overflow-wrap: anywhere; }
+.problems .data { font: 600 13px/1.5 ui-monospace, monospace; }
+.problems .escape { color: var(--purple); }
+.unchecked { border-color: var(--quiet); }
+.member:target .node { outline: 2px solid var(--wrong); outline-offset: 2px; }
 `;
 
 const RETENTION_ADVICE = html`Unless programs read old revisions, set a retention period on every member:
 <code>--keep-history 1h</code> for a server, or <code>keepHistory: '1h'</code> for <code>open()</code>.`;
 
 export function renderCluster(cluster: Cluster): { readonly headline: string; readonly content: Html } {
-  const { headline, advice } = summarize(cluster);
-  const content = html`${advice === null ? html`<h1><span class="right">✓</span> ${headline}</h1>` : html`<h1 class="wrong">✕ ${headline}</h1><p>${advice}</p>`}
+  const { status, data, monitor } = cluster;
+  const [worst, ...others] = findProblems(cluster);
+  const listed = [...others.map((problem) => html`<b>${problem.headline}.</b> ${adviceFor(problem)}`), ...data.found];
+  const unknown = status.members.filter((member) => reachabilityOf(member, cluster) === 'unknown');
+  const unchecked = [
+    ...(unknown.length > 0
+      ? [`Reachability is unknown for ${namesOf(unknown)}: ${status.name} does not report it.`]
+      : []),
+    ...data.unchecked,
+  ];
+  const leadership = status.groups ? `All ${status.groups} groups have leaders` : `${status.leader} is the leader`;
+  const verdict = monitor === undefined || status.groups || unknown.length > 0 ? '' : 'Healthy: ';
+  const inData = listed.length > 0 ? 'Queues or crons need attention' : null;
+  const trouble = worst?.headline ?? inData;
+  const headline = trouble ?? verdict + leadership;
+  const content = html`${trouble === null ? html`<h1><span class="right">✓</span> ${headline}</h1>` : html`<h1 class="wrong">✕ ${headline}</h1><p>${worst === undefined ? `${leadership}.` : adviceFor(worst)}</p>`}
+${listed.length > 0 && html`<ul class="problems">${listed.map((problem) => html`<li class="warning">${problem}</li>\n`)}</ul>`}
 ${historyWarning(cluster)}${expiryWarning(cluster)}
+${unchecked.map((what) => html`<p class="warning unchecked">${what}</p>`)}
 ${totals(cluster)}
-${cluster.monitor?.shards ?? null}
-<h2>Members</h2>
-<ul class="members">${cluster.status.members.map((member) => memberRow(member, cluster))}</ul>`;
+${monitor?.shards ?? null}
+<h2 id="members">Members</h2>
+<ul class="members">${status.members.map((member) => memberRow(member, cluster))}</ul>`;
   return { headline, content };
 }
 
-/** Returns a headline for the most serious problem. The advice is null if no problem is known. */
-function summarize({ status, monitor }: Cluster): { headline: string; advice: Html | null } {
-  const { leader, members, isFull, groups, leaderlessGroups } = status;
+interface Problem {
+  readonly headline: string;
+  readonly advice: Content;
+  /** The member to link to. Default: the list of members. */
+  readonly member?: string | undefined;
+}
+
+function adviceFor({ advice, member }: Problem): Html {
+  const target = member === undefined ? 'members' : `member-${encodeURIComponent(member)}`;
+  return html`${advice} <a href="#${target}">Show ${member ?? 'the members'}</a>`;
+}
+
+/** Returns the problems of the cluster itself, the most serious first. */
+function findProblems(cluster: Cluster): Problem[] {
+  const { status } = cluster;
+  const { leader, members, isFull, groups, leaderlessGroups, underReplicatedGroups, replicationFactor = 0 } = status;
+  const problems: Problem[] = [];
+  const add = (headline: string, advice: Content, member?: string): void =>
+    void problems.push({ headline, advice, member });
   const corruption = describeCorruption(status);
   if (corruption !== null)
-    return { headline: 'Replicas differ', advice: html`CORRUPT alarm: ${corruption}. ${CORRUPTION_ADVICE}` };
-  const down = members.filter(({ name }) => monitor?.members.get(name) === 'down');
+    add('Replicas differ', `CORRUPT alarm: ${corruption}. ${CORRUPTION_ADVICE}`, status.corruptReplicas?.[0]?.member);
   const voters = members.filter(({ learner }) => !learner);
   const quorum = `${Math.floor(voters.length / 2) + 1} of the ${voters.length} voters`;
   if (leader === null)
-    return {
-      headline: 'No leader',
-      advice: html`This member cannot accept writes until ${quorum} are running and can reach each other.`,
-    };
-  if (leaderlessGroups)
-    return {
-      headline: `No leader in ${leaderlessGroups} of ${groups} groups`,
-      advice: html`The keys of these groups are unavailable until a majority of their replicas are running and can reach each other.`,
-    };
+    add('No leader', `This member cannot accept writes until ${quorum} are running and can reach each other.`);
+  else if (leaderlessGroups)
+    add(
+      `No leader in ${leaderlessGroups} of ${groups} groups`,
+      'The keys of these groups are unavailable until a majority of their replicas are running and can reach each other.',
+    );
   const full = describeUnwritable(status, 'space');
   if (full !== null)
-    return {
-      headline: 'Some groups are out of disk space',
-      advice: html`Writes are rejected in ${full}. Replicas move to nodes with room, if there are any. Otherwise add a node, or free disk space.`,
-    };
-  if (isFull)
-    return {
-      headline: 'The store is full',
-      advice: html`Writes are rejected. Delete keys and compact, free disk space, or raise the quota. Then check <code>coterie alarm list</code>.`,
-    };
-  if (down.length === 0) {
-    // Only a monitor knows that the other members are reachable.
-    const verdict = monitor === undefined ? '' : 'Healthy: ';
-    return {
-      headline: groups ? `All ${groups} groups have leaders` : `${verdict}${leader} is the leader`,
-      advice: null,
-    };
-  }
-  const names = down.map(({ name }) => name).join(', ');
-  return {
-    headline: `${names} ${down.length === 1 ? 'is' : 'are'} unreachable`,
-    advice: html`${leader} is the leader. The store stays available while ${quorum} are up. Restart ${names}, or see <code>coterie member replace --help</code>.`,
-  };
+    add(
+      'Some groups are out of disk space',
+      `Writes are rejected in ${full}. Replicas move to nodes with room, if there are any. Otherwise add a node, or free disk space.`,
+    );
+  else if (isFull)
+    add(
+      'The store is full',
+      html`Writes are rejected. Delete keys and compact, free disk space, or raise the quota. Then check <code>coterie alarm list</code>.`,
+    );
+  const down = members.filter((member) => reachabilityOf(member, cluster) === 'unreachable');
+  const isLeaderUp = leader !== null && !down.some(({ name }) => name === leader);
+  if (down.length > 0)
+    add(
+      `${namesOf(down)} ${down.length === 1 ? 'is' : 'are'} unreachable`,
+      html`${isLeaderUp && `${leader} is the leader. The store stays available while ${quorum} are up. `}Restart ${namesOf(down)}, or see <code>coterie member replace --help</code>.`,
+      down.length === 1 ? down[0]?.name : undefined,
+    );
+  if (status.isRestoring) add('A restore has not finished', 'The store may hold only a part of the backup.');
+  if (status.isRecovering)
+    add('A disaster recovery has not finished', 'Wait for it, or run it again if it was interrupted.');
+  if (underReplicatedGroups)
+    add(
+      `Too few replicas in ${underReplicatedGroups} of ${groups} groups`,
+      html`Each group should have ${replicationFactor}. See <code>coterie status</code>.`,
+    );
+  return problems;
+}
+
+function reachabilityOf({ name, reachability = 'unknown' }: MemberDescription, { monitor }: Cluster): Reachability {
+  return reachability === 'unknown' && monitor?.members.get(name) === 'down' ? 'unreachable' : reachability;
+}
+
+function namesOf(members: readonly MemberDescription[]): string {
+  return members.map(({ name }) => name).join(', ');
 }
 
 function historyWarning(cluster: Cluster): Content {
@@ -155,15 +203,20 @@ function totals({ status, monitor }: Cluster): Html {
   });
 }
 
-function memberRow({ name, learner, clientAddress }: MemberDescription, cluster: Cluster): Html {
+function memberRow(member: MemberDescription, cluster: Cluster): Html {
+  const { name, learner, clientAddress } = member;
+  const reachability = reachabilityOf(member, cluster);
   const { status, monitor } = cluster;
   const state = monitor?.members.get(name);
   const voterRole = name === status.leader ? 'leader' : status.leader === null ? 'voter' : 'follower';
-  const role = state === 'down' ? 'down' : learner ? 'learner' : voterRole;
+  const role = reachability === 'unreachable' ? 'down' : learner ? 'learner' : voterRole;
   const trouble = role === 'down' ? 'unreachable' : isQuarantinedMember(status, name) && 'quarantined';
-  const word = trouble === false ? role : html`<span class="wrong">${trouble}</span>`;
+  const word =
+    trouble === false
+      ? `${role}${reachability === 'unknown' ? ', reachability unknown' : ''}`
+      : html`<span class="wrong">${trouble}</span>`;
   const where = `${clientAddress}${state === 'connected' ? ' · older version, no statistics' : ''}`;
-  return html`<li class="member ${role}"><div><b class="node">${name}</b> ${word} <span class="quiet">${where && `· ${where}`}</span></div>
+  return html`<li class="member ${role}" id="member-${encodeURIComponent(name)}"><div><b class="node">${name}</b> ${word} <span class="quiet">${where && `· ${where}`}</span></div>
 ${memberFigures(name, cluster)}${detailsRow(name, cluster)}${monitor?.timeline(name) ?? null}</li>\n`;
 }
 

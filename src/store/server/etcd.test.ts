@@ -291,6 +291,8 @@ test('status reports the member as etcd does its own', async (t) => {
     corruptReplicas: [],
     unwritableGroups: [],
     blockedTransfers: [],
+    reachableMembers: [],
+    unreachableMembers: [],
     isRestoring: false,
     storageBytesMax: storageBytes + 1_000,
     hasNoQuota: true,

@@ -104,6 +104,7 @@ function attachMonitor(
     machine: () => core.machine,
   };
   const monitor = new Monitor(sources, listeners.length > 0 || peerPortListener !== undefined);
+  member.reachabilityOf = (peer) => monitor.reachabilityOf(peer);
   member.subscribe({
     onCoreEvent: (event) => monitor.onReplica(event),
     onFailedWrite: () => {

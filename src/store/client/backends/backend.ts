@@ -1,3 +1,4 @@
+import type { Permission } from '../../api/auth_pb.ts';
 import type {
   AuthRequest,
   IncrementRequest,
@@ -29,6 +30,8 @@ export interface Backend {
    */
   watch(request: WatchCreate, signal: AbortSignal): AsyncIterable<WatchResponse>;
   status(signal: AbortSignal | undefined): Promise<StoreStatus>;
+  /** Reads the permissions of the user who logged in with a password. Resolves with null if no restriction is known. */
+  permissions?(signal: AbortSignal): Promise<readonly Permission[] | null>;
   close(): Promise<void>;
 }
 

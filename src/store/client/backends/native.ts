@@ -2,6 +2,7 @@ import { encode } from '../../../kernel/data/encode.ts';
 import { isBytes, isError } from '../../../kernel/realms.ts';
 import type { CallOutcome } from '../../../replication/session-client.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
+import type { Permission } from '../../api/auth_pb.ts';
 import { notExecuted, OverloadedError, ShardUnavailableError } from '../../api/calls/errors.ts';
 import { type NativeReply, RETRY_MS_MAX } from '../../api/calls/native-messages.ts';
 import { PendingCalls, type RandomSource, withLeaseId } from '../../api/calls/pending-calls.ts';
@@ -174,6 +175,10 @@ export class NativeBackend implements Backend {
 
   status(signal: AbortSignal | undefined): Promise<StoreStatus> {
     return this.#grpc.status(signal);
+  }
+
+  permissions(signal: AbortSignal): Promise<readonly Permission[] | null> {
+    return this.#grpc.permissions(signal);
   }
 
   /** Returns the TLS error that makes the members unreachable, or null if there is none. */

@@ -1,4 +1,4 @@
-import { type AuthenticateResponse, authService, type Credentials } from '../../api/auth_pb.ts';
+import { type AuthenticateResponse, authService, type Credentials, type Permission } from '../../api/auth_pb.ts';
 import { isAuthFailure, isStaleToken } from '../../api/calls/status-texts.ts';
 import { clusterService, type Member, MemberListRequest, type MemberListResponse } from '../../api/cluster_pb.ts';
 import type { Method } from '../../api/codec.ts';
@@ -7,12 +7,13 @@ import { Empty } from '../../api/header_pb.ts';
 import { kvService } from '../../api/kv_pb.ts';
 import { leaseService } from '../../api/lease_pb.ts';
 import { maintenanceService, type StatusResponse } from '../../api/maintenance_pb.ts';
-import type { MemberDescription } from '../../api/member-status.ts';
+import type { MemberDescription, Reachability } from '../../api/member-status.ts';
 import { nativeService } from '../../api/native_pb.ts';
 import { refuse } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { isLocalToken } from '../../api/security/local-token.ts';
 import type { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
+import { ROOT } from '../../machine/auth/users.ts';
 import { range } from '../../machine/requests.ts';
 import { isIdempotent } from '../../machine/validate.ts';
 import type { Clock } from '../kv/clock.ts';
@@ -77,6 +78,7 @@ export class RemoteBackend implements Backend {
   #endpoints: readonly Endpoint[];
   readonly #createEndpoint: (address: string) => Endpoint;
   readonly #timeoutMs: number;
+  readonly #user: string | null;
   /** The address of the member that serves each open watch. */
   readonly #watches = new Map<AbortController, string>();
   /**
@@ -100,6 +102,7 @@ export class RemoteBackend implements Backend {
     this.#endpoints = addresses.map(createEndpoint);
     this.#createEndpoint = createEndpoint;
     this.#timeoutMs = timeoutMs;
+    this.#user = credentials?.name ?? null;
     this.clock = clock;
   }
 
@@ -224,6 +227,15 @@ export class RemoteBackend implements Backend {
       signal,
     );
     return { ...(typeof version === 'string' && { version }), ...storeStatus(status, list) };
+  }
+
+  async permissions(signal: AbortSignal): Promise<readonly Permission[] | null> {
+    if (this.#user === null || (await this.login?.token(signal)) === '') return null;
+    const read = <Reply>(call: Call<Reply>): Promise<Reply> => this.#attempt(call, READ_ATTEMPT_MS, signal);
+    const { roles } = await read(encodeCall(authService.userGet, { name: this.#user }));
+    if (roles.includes(ROOT)) return null;
+    const granted = await Promise.all(roles.map((name) => read(encodeCall(authService.roleGet, { name }))));
+    return granted.flatMap(({ permissions }) => permissions);
   }
 
   async close(): Promise<void> {
@@ -405,7 +417,13 @@ function encodeCall<Request, Reply>(
 }
 
 function storeStatus(status: StatusResponse, list: MemberListResponse): StoreStatus {
-  const members = list.members.map(describeMember);
+  const reachabilityOf = ({ id, name }: MemberDescription): Reachability => {
+    if (id === status.memberId || status.reachableMembers.includes(name)) return 'reachable';
+    return status.unreachableMembers.includes(name) ? 'unreachable' : 'unknown';
+  };
+  const members = list.members
+    .map(describeMember)
+    .map((member) => ({ ...member, reachability: reachabilityOf(member) }));
   const { revision, round, chosenSlot, appliedSlot, storageBytes, storageBytesInUse, leaderId } = status;
   const { clusterId = 0n, memberId = 0n, underReplicatedGroups, replicationFactor } = status;
   return {

@@ -1,4 +1,4 @@
-/** The writes that the console offers. Each is a POST with its arguments in the URL, so no body is ever read. */
+/** The writes that the console offers. Each is a POST with its arguments in the URL, so its body is not read. */
 
 import { type Content, html } from '../../../kernel/html/template.ts';
 import { CONSOLE_ACTION } from '../../api/console.ts';
@@ -48,7 +48,7 @@ export function actionButton({ allowWrites }: Viewer, name: ActionName, paramete
   const confirmation = question !== undefined && html` data-confirm="${question}"`;
   return (
     allowWrites &&
-    html`<form method="post" action="${url(CONSOLE_ACTION, { do: name, ...parameters })}"${confirmation}><button>${label}</button></form> `
+    html`<form method="post" enctype="text/plain" action="${url(CONSOLE_ACTION, { do: name, ...parameters })}"${confirmation}><button>${label}</button></form> `
   );
 }
 
@@ -57,7 +57,7 @@ export async function runAction(store: Store, query: URLSearchParams): Promise<s
   const action = requiredParameter(query, 'do');
   if (!isActionName(action))
     throw new InvalidArgumentError(
-      `"do" must be an action on a queue, or one of ${Object.keys(ACTIONS).join(', ')}: got "${action.slice(0, 40)}"`,
+      `"do" must be an action on a queue, or one of save, revoke, ${Object.keys(ACTIONS).join(', ')}: got "${action.slice(0, 40)}"`,
     );
   const { page, run } = ACTIONS[action];
   const name = requiredParameter(query, 'name');
@@ -69,6 +69,8 @@ export async function runAction(store: Store, query: URLSearchParams): Promise<s
 /** A URL selects one of the fixed notices, so a link cannot put its own words on a page. */
 export function noticeFor(query: URLSearchParams): string | null {
   const notice = query.get('notice') ?? '';
+  if (notice === 'saved') return 'The value was saved.';
+  if (notice === 'revoked') return 'The lease was revoked, and its keys were deleted.';
   if (notice === UNCHANGED) return 'Nothing was changed: it no longer exists, or is in another state.';
   return isActionName(notice) ? ACTIONS[notice].notice : null;
 }

@@ -21,13 +21,13 @@ export function toReply(status: number, headers: Reply['headers'], body: string 
 }
 
 /** Unlike `fetch`, this can set `Host` and the `Sec-Fetch` headers. */
-export function send(url: string, headers: Record<string, string> = {}, method = 'GET'): Promise<Reply> {
+export function send(url: string, headers: Record<string, string> = {}, method = 'GET', body?: string): Promise<Reply> {
   return new Promise((resolve, reject) => {
     request(url, { method, headers, agent: false }, async (response) =>
       resolve(toReply(response.statusCode ?? 0, response.headers, await buffer(response))),
     )
       .on('error', reject)
-      .end();
+      .end(body);
   });
 }
 
@@ -35,6 +35,16 @@ export function send(url: string, headers: Record<string, string> = {}, method =
 export function linkTo({ markup }: Reply, label: string): string | undefined {
   const links = [...markup.matchAll(/<a href="([^"]*)"[^>]*>(.*?)<\/a>/gs)];
   return links.find(([, , text = '']) => text.replace(/<[^>]*>/g, '').startsWith(label))?.[1]?.replaceAll('&amp;', '&');
+}
+
+/** Returns the target of the first form that is posted. */
+export function actionOf({ markup }: Reply): string | undefined {
+  return /<form [^>]*action="(action\?[^"]*)"/.exec(markup)?.[1]?.replaceAll('&amp;', '&');
+}
+
+/** Encodes the field `value` as a browser does for `text/plain`. */
+export function toForm(text: string): string {
+  return `value=${text.replace(/\r\n?|\n/g, '\r\n')}\r\n`;
 }
 
 export async function failJob(store: Store, name: string, id: string, value: unknown, message: string): Promise<void> {

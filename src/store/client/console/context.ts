@@ -5,7 +5,7 @@ import { InvalidArgumentError, RefusedError } from '../kv/errors.ts';
 import type { Store } from '../store.ts';
 
 /** A store that can also read leases. Every store of this package can. */
-export type ConsoleStore = Store & Pick<BackedStore, 'queryLeases'>;
+export type ConsoleStore = Store & Pick<BackedStore, 'queryLeases' | 'queryPermissions'>;
 
 /** Who is looking at the console, and what they may do. */
 export interface Viewer {
@@ -21,6 +21,10 @@ export interface Viewer {
   /** The keys that the viewer may write, like `readable`. It only decides which actions are offered. Default: null. */
   readonly writable?: readonly Span[] | null;
   readonly allowWrites: boolean;
+}
+
+export function mayRead({ readable }: Viewer, span: Span): boolean {
+  return readable === null || covers(readable, span);
 }
 
 /** Returns whether to offer an action that reads and writes the keys of `span`, such as `prefixSpan('queue/mail/')`. */

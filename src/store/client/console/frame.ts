@@ -61,13 +61,23 @@ summary { color: var(--quiet); font-size: 13px; }
 .pager { display: flex; gap: 24px; margin-top: 12px; }
 .empty, .notice { max-width: none; padding: 14px 16px; border-radius: 6px; background: var(--raised); }
 .notice { padding: 8px 16px; background: var(--new); }
+.edit { display: block; }
+.edit textarea { width: 100%; margin-top: 12px; padding: 10px 12px; border: 1px solid var(--line); border-radius: 6px; background: var(--raised); color: inherit; resize: vertical; }
+.edit button { margin-right: 12px; }
+.diff { margin: 6px 0; padding: 4px 0; border-radius: 6px; background: var(--raised); }
+.diff > * { display: block; position: relative; min-height: 1.5em; padding: 0 8px 0 22px; text-decoration: none; }
+.diff del { background: color-mix(in srgb, var(--wrong) 16%, transparent); }
+.diff ins { background: color-mix(in srgb, var(--green) 16%, transparent); }
+.diff > ::before { position: absolute; left: 7px; }
+.diff del::before { content: "−"; }
+.diff ins::before { content: "+"; }
 ${QUEUE_STYLE}
 #lost:not([hidden]) ~ main { opacity: .45; }
 @media (max-width: 700px) {
   thead, td:empty { display: none; }
   tr { display: flex; flex-wrap: wrap; gap: 2px 14px; padding: 8px 0; border-bottom: 1px solid var(--line); }
   td, td:has(.data) { min-width: 0; padding: 0; border: 0; }
-  td:first-child { width: 100%; }
+  td:first-child, td:has(.diff) { width: 100%; }
   td:not(:has(.data)) { white-space: normal; }
   td + td:not([data-label=""])::before { content: attr(data-label) " "; color: var(--quiet); font-size: 13px; }
 }`;
@@ -75,7 +85,8 @@ ${QUEUE_STYLE}
 /**
  * Live updates fetch the page again, so their cost is that of one page however fast the store changes, and the server
  * keeps nothing for a tab. A slow page is fetched less often. Nothing moves under a selection, the keyboard's focus or
- * a pointer that is about to click a button.
+ * a pointer that is about to click a button. The page then says how old it is. An answer that is not a page of the console,
+ * such as an application's login page, counts as no answer.
  */
 const SCRIPT = `
 addEventListener('submit', (event) => {
@@ -90,15 +101,23 @@ const lost = document.getElementById('lost');
 const isPaused = () => document.hidden || !document.getElementById('live').checked || !getSelection().isCollapsed ||
   main.querySelector(':focus-visible, :active, button:hover') !== null;
 let shown = main.innerHTML;
+let shownAtMs = Date.now();
+setInterval(() => {
+  const seconds = Math.round((Date.now() - shownAtMs) / 1000);
+  const age = seconds < 120 ? seconds + ' s' : Math.round(seconds / 60) + ' min';
+  document.getElementById('age').textContent = seconds < 5 ? '' : 'Shown as of ' + age + ' ago';
+}, 1000);
 for (let tookMs = 0; ; ) {
   await new Promise((resolve) => setTimeout(resolve, Math.min(10000, Math.max(1000, 10 * tookMs))));
   if (isPaused()) continue;
   const startMs = performance.now();
   const text = await fetch(address, { signal: AbortSignal.timeout(15000) }).then((got) => got.text()).catch(() => '');
   tookMs = performance.now() - startMs;
-  const next = new DOMParser().parseFromString(text, 'text/html').querySelector('main');
+  const next = new DOMParser().parseFromString(text, 'text/html').querySelector('#lost ~ main');
   lost.hidden = next !== null;
-  if (next === null || next.innerHTML === shown || isPaused()) continue;
+  if (next === null || (next.innerHTML !== shown && isPaused())) continue;
+  shownAtMs = Date.now();
+  if (next.innerHTML === shown) continue;
   shown = next.innerHTML;
   const opened = new Map([...main.querySelectorAll('details')].map((each) => [each.dataset.id, each.open]));
   for (const each of next.querySelectorAll('details')) each.open = opened.get(each.dataset.id) ?? each.open;
@@ -126,7 +145,7 @@ export const SECURITY_HEADERS: Readonly<Record<string, string>> = {
 export function renderView(view: View, section: ConsoleSection, mode: Content, notice: string | null): ConsoleResponse {
   const { isLive = true } = view;
   const { markup } = html`${new Html(renderNavigation(section))}
-<p class="quiet mode"><span>${mode}</span> ${isLive && html`<label><input type="checkbox" id="live" checked> Live updates</label>`}</p>
+<p class="quiet mode"><span>${mode}</span> ${isLive && html`<span id="age" class="wrong"></span> <label><input type="checkbox" id="live" checked> Live updates</label>`}</p>
 <p id="lost" class="wrong" role="alert" hidden>✕ The server is not responding, so this page is out of date.</p>
 ${notice !== null && html`<p class="notice" role="status">${notice}</p>`}
 <header>${view.header}</header>

@@ -8,7 +8,9 @@ import { InvalidArgumentError } from '../kv/errors.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../kv/unknown-options.ts';
 import type { Store } from '../store.ts';
 import type { ConsoleStore } from './context.ts';
+import { readForm } from './form.ts';
 import type { ConsoleResponse } from './frame.ts';
+import { permittedKeys } from './permissions.ts';
 import { plain, respond } from './respond.ts';
 
 export interface ConsoleOptions {
@@ -17,7 +19,7 @@ export interface ConsoleOptions {
    * remove it from the request's URL. Default: `/`.
    */
   readonly path?: string | undefined;
-  /** Allows retrying, discarding and cancelling jobs, pausing queues, and triggering and removing crons. Default: false. */
+  /** Allows changing jobs, queues and crons, editing keys and revoking leases. Default: false. */
   readonly allowWrites?: boolean | undefined;
   /**
    * The host names under which browsers reach the console, besides `localhost` and loopback addresses, or `['*']` for
@@ -30,10 +32,11 @@ export interface ConsoleOptions {
 export type ConsoleHandler = (request: IncomingMessage, response: ServerResponse, next?: () => void) => Promise<void>;
 
 const CONSOLE_OPTIONS: OptionNames<ConsoleOptions> = { path: true, allowWrites: true, allowedHosts: true };
+const PERMISSIONS_MS_MAX = 2_000;
 const COMMON_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
 
 /**
- * Returns a request handler that serves the web console of `store`, for `node:http`, Express or Connect.
+ * Returns a request handler that serves the web console of `store`, for `node:http`, Express, Fastify or Hono.
  *
  * The handler authenticates nobody: whoever reaches it sees everything that `store` may read. Put your application's
  * own authentication in front of it. It holds no resources, so there is nothing to close.
@@ -60,7 +63,6 @@ export function createConsole(store: Store, options: ConsoleOptions = {}): Conso
   if (hostsProblem !== null) throw new InvalidArgumentError(`allowedHosts ${hostsProblem}`);
   const checkHost = hostCheck(allowedHosts, 'the option allowedHosts of createConsole()');
   const mountPath = parseTarget(path).pathname.replace(/\/+$/, '');
-  const viewer = { store, user: null, readable: null, allowWrites };
 
   const answer = async (request: IncomingMessage): Promise<ConsoleResponse | null> => {
     const { method = 'GET', headers, socket, url = '/' } = request;
@@ -78,7 +80,10 @@ export function createConsole(store: Store, options: ConsoleOptions = {}): Conso
       return plain(302, '', { location: `./${whole.pathname.split('/').at(-1)}/` });
     if (page.includes('/') && mountPath === '')
       return plain(404, 'page not found: if the console is mounted below a path, pass it as the option "path"\n');
-    return respond(viewer, method, page, target.searchParams);
+    // If the roles cannot be read, every action is offered, and the store refuses those that are not permitted.
+    const permissions = await store.queryPermissions(AbortSignal.timeout(PERMISSIONS_MS_MAX)).catch(() => null);
+    const viewer = { store, user: null, ...permittedKeys(permissions), allowWrites };
+    return respond(viewer, method, page, target.searchParams, () => readForm(request));
   };
 
   return async (request, response, next) => {

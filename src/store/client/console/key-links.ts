@@ -3,7 +3,8 @@ import { hash } from 'node:crypto';
 import { type Html, html } from '../../../kernel/html/template.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { leaseDigits } from '../../machine/lease/leases.ts';
-import type { PageContext } from './context.ts';
+import { InvalidArgumentError } from '../kv/errors.ts';
+import { type PageContext, requiredParameter } from './context.ts';
 import { link, type Parameters, url } from './html.ts';
 import { scanKeys } from './key-scan.ts';
 import { escapeBytes, inline, unescapeBytes } from './text.ts';
@@ -48,4 +49,12 @@ export function keyLink(key: Uint8Array): Html {
 
 export function leaseLink(id: bigint): Html {
   return link(url('lease', { id: leaseDigits(id) }), html`<code>${leaseDigits(id)}</code>`);
+}
+
+export async function requireKey(context: PageContext): Promise<Uint8Array> {
+  requiredParameter(context.query, 'key');
+  const key = await resolveKey(context, 'key');
+  if (key === null)
+    throw new InvalidArgumentError('this link names a long key by its digest, and no such key was found');
+  return key;
 }

@@ -16,6 +16,10 @@ export function prefixSpan(prefix: string): Span {
   return spanOf(toKeyRange({ prefix: fromByteString(prefix) }));
 }
 
+export function keySpan(key: Uint8Array): Span {
+  return spanOf(toKeyRange(key));
+}
+
 /** Returns the parts of a prefix that the viewer may read, from the key `start` on. */
 export function readableParts({ readable }: Viewer, prefix: string, start = ''): Selection[] {
   const whole = prefixSpan(prefix);

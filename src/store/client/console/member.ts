@@ -1,31 +1,37 @@
 /** Connects the console to a member. The server imports no client code, so whoever assembles a member passes this in. */
-import { MAX_KEY } from '../../../kernel/storage.ts';
+import type { Permission } from '../../api/auth_pb.ts';
 import type { ConsoleMode } from '../../api/console.ts';
-import type { Span } from '../../api/span.ts';
-import { type Access, mergePermissions } from '../../machine/auth/permissions.ts';
 import { parsePrincipal } from '../../machine/auth/principal.ts';
 import { ROOT } from '../../machine/auth/users.ts';
 import type { Member, MemberConsole } from '../../server/index.ts';
 import { BackedStore } from '../backed-store.ts';
 import type { Backend } from '../backends/backend.ts';
 import { localClock } from '../kv/clock.ts';
+import type { Viewer } from './context.ts';
+import { permittedKeys } from './permissions.ts';
 
 /** @param mode  Default: `read`, except for anonymous requests from other machines */
 export function memberConsole(mode?: ConsoleMode): MemberConsole | undefined {
   if (mode === 'off') return undefined;
+  const viewerFor = (member: Member, principal: string): Viewer => {
+    const user = member.auth.state.isEnabled ? parsePrincipal(principal).name : null;
+    return {
+      store: new BackedStore(backendFor(member, principal)),
+      user,
+      ...permittedKeys(user === null ? null : permissionsOf(member, user)),
+      allowWrites: mode === 'write',
+    };
+  };
   return {
     allowsAnonymousRemote: mode !== undefined,
-    async respond(member, principal, { method, url }) {
+    async respond(member, principal, { method, url, header, body = new Uint8Array() }) {
       const { respond } = await import('./respond.ts');
-      const user = member.auth.state.isEnabled ? parsePrincipal(principal).name : null;
-      const viewer = {
-        store: new BackedStore(backendFor(member, principal)),
-        user,
-        readable: user === null ? null : permittedKeys(member, user, 'read'),
-        writable: user === null ? null : permittedKeys(member, user, 'write'),
-        allowWrites: mode === 'write',
-      };
-      return respond(viewer, method, url.pathname.slice(1), url.searchParams);
+      const form = async () => ({ type: header('content-type'), body });
+      return respond(viewerFor(member, principal), method, url.pathname.slice(1), url.searchParams, form);
+    },
+    async findProblems(member, principal) {
+      const { findProblems } = await import('./problems.ts');
+      return findProblems(viewerFor(member, principal), member.status());
     },
   };
 }
@@ -43,10 +49,8 @@ function backendFor(member: Member, principal: string): Backend {
   };
 }
 
-/** Returns null if the user has this access to every key. */
-function permittedKeys({ auth: { state } }: Member, user: string, access: Access): readonly Span[] | null {
+/** Returns null for a user with the root role. */
+function permissionsOf({ auth: { state } }: Member, user: string): Permission[] | null {
   const roles = state.users.get(user)?.roles ?? [];
-  if (roles.includes(ROOT)) return null;
-  const spans = mergePermissions(roles.flatMap((role) => state.roles.get(role) ?? []))[access];
-  return spans.some(({ from, to }) => from <= '\0' && to === MAX_KEY) ? null : spans;
+  return roles.includes(ROOT) ? null : roles.flatMap((role) => state.roles.get(role) ?? []);
 }

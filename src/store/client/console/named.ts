@@ -2,16 +2,20 @@
 
 import { type Html, html } from '../../../kernel/html/template.ts';
 import { nameIn } from '../../api/queue-keys.ts';
-import { orRefusal, type PageContext } from './context.ts';
+import { note } from '../../pages/elements.ts';
+import { mayRead, orRefusal, type PageContext } from './context.ts';
 import { pager, url } from './html.ts';
 import { URL_KEY_BYTES_MAX } from './key-links.ts';
-import { findSubprefixes, readableParts } from './key-scan.ts';
+import { findSubprefixes, prefixSpan, readableParts } from './key-scan.ts';
 import { yieldIfDue } from './time-slice.ts';
 
 const NAMES_PER_PAGE = 50;
 
 export interface NamedPage<Status> {
   readonly statuses: readonly Status[];
+  /** What to say if there are no statuses. It claims that there are none only if all were seen. */
+  readonly ifEmpty: string;
+  /** The links to other pages, and a note if the viewer's roles hide names. */
   readonly pager: Html;
 }
 
@@ -33,15 +37,22 @@ export async function readNamedPage<Status>(
   if (readableParts(context, keys).length === 0) return null;
   const { prefixes, next } = await findSubprefixes(context, keys, NAMES_PER_PAGE, fromCursor(after));
   const statuses: Status[] = [];
+  let isRestricted = !mayRead(context, prefixSpan(keys));
   for (const name of prefixes.flatMap((each) => nameIn(kind, each) ?? [])) {
     await yieldIfDue(context.store);
     const status = await orRefusal('permissionDenied', readStatus(name));
-    if (status !== null && status !== 'permissionDenied') statuses.push(status);
+    if (status === 'permissionDenied') isRestricted = true;
+    else if (status !== null) statuses.push(status);
   }
   const path = `${kind}s`;
+  const links = pager(
+    after === '' ? null : url(path, { prefix }),
+    next && url(path, { prefix, after: toCursor(next) }),
+  );
   return {
     statuses,
-    pager: pager(after === '' ? null : url(path, { prefix }), next && url(path, { prefix, after: toCursor(next) })),
+    ifEmpty: `No ${path}${prefix === '' ? '' : ' with this prefix'}${isRestricted ? ' that your roles may read' : ''}${after === '' && next === null ? '' : ' on this page'}.`,
+    pager: html`${isRestricted && note(`Only the ${path} that your roles may read are shown.`)}${links}`,
   };
 }
 

@@ -45,7 +45,7 @@ export function queueButton(
 ): Content {
   return (
     mayChangeQueue(viewer, parameters.name) &&
-    html`<form method="post" action="${url(CONSOLE_ACTION, { do: action, ...parameters })}"${question !== undefined && html` data-confirm="${question}"`}><button>${label}</button></form> `
+    html`<form method="post" enctype="text/plain" action="${url(CONSOLE_ACTION, { do: action, ...parameters })}"${question !== undefined && html` data-confirm="${question}"`}><button>${label}</button></form> `
   );
 }
 
@@ -92,7 +92,7 @@ async function changeInBulk(
     isLive: false,
     header: html`<h1>Queue ${inline(name)}</h1>`,
     main: html`<p class="notice" role="status">${describe(action, changed)} There are more to examine: keep this page open.</p>
-<form method="post" action="${rest}" data-continue><button>Continue</button></form> ${link(url('queue', list), 'Stop')}`,
+<form method="post" enctype="text/plain" action="${rest}" data-continue><button>Continue</button></form> ${link(url('queue', list), 'Stop')}`,
   };
 }
 

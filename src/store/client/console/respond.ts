@@ -5,13 +5,16 @@ import { errorMessage, isError } from '../../../kernel/realms.ts';
 import { CONSOLE_ACTION, CONSOLE_PAGES, type ConsolePage, type ConsoleSection } from '../../api/console.ts';
 import { noticeFor, runAction } from './actions.ts';
 import type { PageContext, Viewer } from './context.ts';
+import type { Form } from './form.ts';
 import { type ConsoleResponse, renderView, SECURITY_HEADERS, type View } from './frame.ts';
+import { link } from './html.ts';
 import { clusterPage } from './pages/cluster.ts';
 import { cronsHeader, cronsPage } from './pages/crons.ts';
+import { editPage, saveKey } from './pages/edit.ts';
 import { jobHeader, jobPage } from './pages/job.ts';
 import { downloadValue, keyPage } from './pages/key.ts';
 import { keysHeader, keysPage } from './pages/keys.ts';
-import { leasePage, leasesHeader, leasesPage } from './pages/leases.ts';
+import { leasePage, leasesHeader, leasesPage, revokeLease, revokePage } from './pages/leases.ts';
 import { locksHeader, locksPage } from './pages/locks.ts';
 import { queuePage, queuesHeader, queuesPage } from './pages/queues.ts';
 import { isQueueAction, queueNotice, runQueueAction } from './queue-actions.ts';
@@ -36,6 +39,7 @@ const ROUTES: Readonly<Record<ConsolePage | '', Route>> = {
   },
   key: { section: 'Keys', render: keyPage, denied: 'reading this key' },
   value: { section: 'Keys', render: downloadValue, denied: 'reading this key' },
+  edit: { section: 'Keys', render: editPage, denied: 'reading this key' },
   queues: { section: 'Queues', render: queuesPage, header: queuesHeader, denied: 'listing these queues' },
   queue: { section: 'Queues', render: queuePage, denied: 'reading this queue' },
   job: { section: 'Queues', render: jobPage, header: jobHeader, denied: 'reading this queue' },
@@ -53,6 +57,7 @@ const ROUTES: Readonly<Record<ConsolePage | '', Route>> = {
     denied: 'listing leases, because some have keys that you may not read',
   },
   lease: { section: 'Leases', render: leasePage, denied: 'reading all keys of this lease' },
+  revoke: { section: 'Leases', render: revokePage, denied: 'reading all keys of this lease' },
 };
 
 const READ_ONLY = 'this console is read-only: enable writes with --console write, or with the option allowWrites\n';
@@ -74,9 +79,10 @@ export async function respond(
   method: string,
   path: string,
   query: URLSearchParams,
+  readForm: () => Promise<Form> = async () => ({ type: undefined, body: '' }),
 ): Promise<ConsoleResponse> {
   const context = { ...viewer, query };
-  if (path === CONSOLE_ACTION) return method === 'POST' ? act(context) : notAllowed('POST');
+  if (path === CONSOLE_ACTION) return method === 'POST' ? act(context, readForm) : notAllowed('POST');
   const page = path === '' ? path : CONSOLE_PAGES.find((each) => each === path);
   if (page === undefined) return plain(404, '404 page not found\n');
   if (method !== 'GET' && method !== 'HEAD') return notAllowed('GET, HEAD');
@@ -86,17 +92,21 @@ export async function respond(
   return 'body' in result ? result : renderView(result, route.section, describeMode(viewer), notice);
 }
 
-async function act(context: PageContext): Promise<ConsoleResponse> {
+async function act(context: PageContext, readForm: () => Promise<Form>): Promise<ConsoleResponse> {
   if (!context.allowWrites) return plain(403, READ_ONLY);
   const action = context.query.get('do');
-  const section = isQueueAction(action) ? 'Queues' : 'Crons';
+  const choose = (): [ConsoleSection, () => Promise<string | View>] => {
+    if (isQueueAction(action)) return ['Queues', () => runQueueAction(context, action)];
+    if (action === 'save') return ['Keys', async () => saveKey(context, await readForm())];
+    if (action === 'revoke') return ['Leases', () => revokeLease(context)];
+    return ['Crons', () => runAction(context.store, context.query)];
+  };
+  const [section, run] = choose();
   try {
-    const next = await (isQueueAction(action)
-      ? runQueueAction(context, action)
-      : runAction(context.store, context.query));
+    const next = await run();
     return typeof next === 'string'
       ? plain(303, '', { location: next })
-      : renderView(next, section, describeMode(context), null);
+      : renderView({ ...next, isLive: false }, section, describeMode(context), null);
   } catch (error) {
     const view = errorView(context, { section, denied: 'this change' }, error);
     return renderView({ ...view, isLive: false }, section, describeMode(context), null);
@@ -111,7 +121,7 @@ function errorView(context: PageContext, { section, header, denied }: Omit<Route
     title: section,
     status: STATUS_BY_CODE[code] ?? 503,
     header: header?.(context) ?? html`<h1>${section}</h1>`,
-    main: html`<p class="empty" role="alert">${message}</p>`,
+    main: html`<p class="empty" role="alert">${code === 'unavailable' && html`<b class="wrong">The store is unavailable.</b> ${link('./', 'Show the cluster')}<br>`}${message}</p>`,
   };
 }
 

@@ -1,4 +1,5 @@
 import { renewed } from '../../../kernel/data/renewed.ts';
+import type { Permission } from '../../api/auth_pb.ts';
 import { compareBytes } from '../../api/byte-string.ts';
 import { onAbort } from '../../api/calls/abort.ts';
 import { PageSize, readPages } from '../../api/calls/pages.ts';
@@ -224,8 +225,15 @@ export class BackedKeyValueStore implements KeyValueStore {
     return new ClientLease(granted.id, granted.ttlSeconds, requestedAtMs, this.clock, calls, keepAlive);
   }
 
-  /** Lists leases or reads one, for the console. It is not part of `Store`. */
-  queryLeases<Request extends LeasesRequest | LeaseTimeToLiveRequest>(request: Request): Promise<ResponseTo<Request>> {
+  /** Reads the user's permissions, for the console. Resolves with null if no restriction is known. */
+  async queryPermissions(signal: AbortSignal): Promise<readonly Permission[] | null> {
+    return (await this.#backend.permissions?.(signal)) ?? null;
+  }
+
+  /** Lists leases, or reads or revokes one, for the console. It is not part of `Store`. */
+  queryLeases<Request extends LeasesRequest | LeaseTimeToLiveRequest | LeaseRevokeRequest>(
+    request: Request,
+  ): Promise<ResponseTo<Request>> {
     return this.#call(request, {});
   }
 

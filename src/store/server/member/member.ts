@@ -8,7 +8,7 @@ import type { Outcome } from '../../../replication/state-machine.ts';
 import { withLeaseId } from '../../api/calls/pending-calls.ts';
 import type { StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
 import type { Operation, OperationResponse } from '../../api/kv_pb.ts';
-import type { MemberStatus } from '../../api/member-status.ts';
+import type { MemberStatus, Reachability } from '../../api/member-status.ts';
 import { MEMORY_BYTES_DEFAULT } from '../../api/memory-setting.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { GATEWAY, REPLICA } from '../../machine/process-names.ts';
@@ -84,6 +84,8 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   readonly lifecycle: Lifecycle;
   /** Null for a member without a data directory. */
   readonly diskSpace: DiskSpaceMonitor | null;
+  /** A server replaces this with what its monitor knows. */
+  reachabilityOf: (peer: string) => Reachability = () => 'unknown';
   readonly #options: MemberOptions;
   readonly #context: MemberContext;
   readonly #disk: DataDisk | null;
@@ -267,6 +269,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
       this.#disk,
       this.#responseSlicer.bytes,
       this.#maintenance.history,
+      this.reachabilityOf,
     );
   }
 

@@ -3,7 +3,7 @@ import { hash } from '../../../kernel/data/hash.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import type { Membership } from '../../../replication/membership.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
-import type { CertificateExpiry, MemberDescription, MemberStatus } from '../../api/member-status.ts';
+import type { CertificateExpiry, MemberDescription, MemberStatus, Reachability } from '../../api/member-status.ts';
 import { activeCorruptAlarms } from '../../sharding/core/corrupt-alarms.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
 import { findFullGroups } from '../../sharding/placement/disk-budget.ts';
@@ -21,6 +21,7 @@ export function memberStatus(
   disk: DataDisk | null,
   responseBytes: number,
   history: HistoryUsage,
+  reachabilityOf: (peer: NodeId) => Reachability,
 ): MemberStatus {
   const { name, joins = '', quotaBytes = 0, keepHistory } = options;
   const { acceptor, learner, election, machine } = replica;
@@ -29,13 +30,15 @@ export function memberStatus(
   const { leader } = election;
   const { size: groups } = machine.state.map.groups;
   const unwritableGroups = findUnwritable(keyspace);
+  const describe = (node: NodeId, isLearner: boolean): MemberDescription =>
+    describeMember(node, isLearner, node === name ? 'reachable' : reachabilityOf(node), membership);
   return {
     clusterId: BigInt(`0x0${membership.cluster || joins}`),
     memberId: memberId(membership.cluster, name),
     name,
     members: [
-      ...membership.voters.map((node) => describeMember(node, false, membership)),
-      ...membership.learners.map((node) => describeMember(node, true, membership)),
+      ...membership.voters.map((node) => describe(node, false)),
+      ...membership.learners.map((node) => describe(node, true)),
     ],
     removed: membership.removed,
     leader,
@@ -120,7 +123,12 @@ function describeUnderReplication(
   return length === 0 ? {} : { underReplicatedGroups: length, replicationFactor: overview.settings.replicas };
 }
 
-function describeMember(name: NodeId, learner: boolean, { cluster, addresses }: Membership): MemberDescription {
+function describeMember(
+  name: NodeId,
+  learner: boolean,
+  reachability: Reachability,
+  { cluster, addresses }: Membership,
+): MemberDescription {
   const { peer = null, client = '', advertised } = addresses.get(name) ?? {};
   const peerAddress = peer === null ? '' : formatEndpoint(peer);
   return {
@@ -129,6 +137,7 @@ function describeMember(name: NodeId, learner: boolean, { cluster, addresses }: 
     peerAddress,
     clientAddress: client,
     learner,
+    reachability,
     ...(advertised && { advertised }),
   };
 }

@@ -19,8 +19,9 @@ import { Histogram } from '../../../runtimes/host/histogram.ts';
 import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import { repeat } from '../../../runtimes/host/time.ts';
-import type { CertificateExpiry, MemberStatus } from '../../api/member-status.ts';
+import type { CertificateExpiry, MemberStatus, Reachability } from '../../api/member-status.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
+import type { DataProblems } from '../../pages/problems.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
 import type { KeyspaceStats } from '../keyspace/keyspace.ts';
 import type { DiskSpaceMonitor } from '../maintenance/disk-space.ts';
@@ -127,6 +128,7 @@ interface PeerHealth {
   readonly roundTrips: Histogram;
   state: PeerState;
   missedPings: number;
+  hasAnswered: boolean;
 }
 
 export interface MonitorSources {
@@ -199,9 +201,20 @@ export class Monitor implements Monitoring {
     return renderMetrics(status, this, queueMetrics(await queues.sample(), showsNames()));
   }
 
-  async renderPage(status: MemberStatus, hasConsole: boolean): Promise<HttpResponse> {
+  async renderPage(status: MemberStatus, hasConsole: boolean, data: DataProblems): Promise<HttpResponse> {
     const { renderStatusPage } = await import('./page.ts');
-    return renderStatusPage(status, this, hasConsole);
+    return renderStatusPage(status, this, hasConsole, data);
+  }
+
+  /** A peer is reachable if it is connected and answers pings. The oldest release does not answer them. */
+  reachabilityOf(node: NodeId): Reachability {
+    const peer = this.peers.get(node);
+    if (!this.#isReachable(node)) {
+      const isConnecting = this.#seconds < MISSED_PINGS_MAX && !peer?.hasAnswered;
+      return isConnecting ? 'unknown' : 'unreachable';
+    }
+    const isSilent = peer !== undefined && peer.state !== 'connected' && peer.missedPings >= MISSED_PINGS_MAX;
+    return isSilent ? 'unreachable' : 'reachable';
   }
 
   onReplica(output: ReplicaOutput): void {
@@ -226,6 +239,7 @@ export class Monitor implements Monitoring {
     peer.roundTrips.observe(roundTripMs);
     peer.state = { ...message, roundTripMs };
     peer.missedPings = 0;
+    peer.hasAnswered = true;
   }
 
   #onSecond(): void {
@@ -287,6 +301,7 @@ export class Monitor implements Monitoring {
       roundTrips: Histogram.doubling(0.0001, 16),
       state: 'down',
       missedPings: 0,
+      hasAnswered: false,
     };
     this.peers.set(node, peer);
     peer.missedPings += 1;

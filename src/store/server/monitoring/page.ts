@@ -9,6 +9,7 @@ import { NAVIGATION_STYLE, renderNavigation } from '../../api/console.ts';
 import type { MemberStatus } from '../../api/member-status.ts';
 import { CLUSTER_STYLE, renderCluster } from '../../pages/cluster.ts';
 import { formatTime } from '../../pages/elements.ts';
+import type { DataProblems } from '../../pages/problems.ts';
 import type { HttpResponse } from '../transport/http/site.ts';
 import type { Election, Monitor, Sample } from './monitor.ts';
 import { SHARDS_STYLE, shardsSection } from './shards-section.ts';
@@ -41,11 +42,11 @@ const SCRIPT = `
 for (;;) {
   await new Promise((resolve) => setTimeout(resolve, 2000));
   if (document.hidden || !getSelection().isCollapsed) continue;
-  const text = await fetch(location.origin + location.pathname, { signal: AbortSignal.timeout(4000) }).then((got) => got.text()).catch(() => '');
+  const text = await fetch(location.origin + location.pathname, { signal: AbortSignal.timeout(6000) }).then((got) => got.text()).catch(() => '');
   const next = new DOMParser().parseFromString(text, 'text/html');
-  const main = next.querySelector('main');
+  const main = next.querySelector('#lost + main');
   document.getElementById('lost').hidden = main !== null;
-  document.title = next.title || 'Unreachable · Coterie';
+  document.title = main === null ? 'Unreachable · Coterie' : next.title;
   if (main !== null) document.querySelector('main').replaceWith(main);
 }`;
 
@@ -63,7 +64,12 @@ const LOSS_REASONS: Readonly<Record<NonNullable<Election['loss']>['why'], string
   lagging: 'fell behind',
 };
 
-export function renderStatusPage(status: MemberStatus, monitor: Monitor, hasConsole: boolean): HttpResponse {
+export function renderStatusPage(
+  status: MemberStatus,
+  monitor: Monitor,
+  hasConsole: boolean,
+  data: DataProblems,
+): HttpResponse {
   const { samples, elections, sources } = monitor;
   const { overview } = sources.stats;
   const now = new Date();
@@ -72,6 +78,7 @@ export function renderStatusPage(status: MemberStatus, monitor: Monitor, hasCons
   const { headline, content } = renderCluster({
     status,
     nowMs: now.getTime(),
+    data,
     monitor: {
       members: samples.at(-1)?.members ?? new Map(),
       callsPerSecond: reports.reduce((sum, { callsPerSecond }) => sum + callsPerSecond, 0),

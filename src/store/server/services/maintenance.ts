@@ -12,7 +12,7 @@ import {
   type SnapshotPart,
   StatusResponse,
 } from '../../api/maintenance_pb.ts';
-import type { CertificateExpiry, MemberStatus } from '../../api/member-status.ts';
+import type { CertificateExpiry, MemberStatus, Reachability } from '../../api/member-status.ts';
 import { isRefused } from '../../api/refusal.ts';
 import { status as grpcStatus } from '../../api/status-codes.ts';
 import { EVERYTHING, range } from '../../machine/requests.ts';
@@ -189,6 +189,8 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
   const { certificates = [], keepHistory } = status;
   const expiryOf = (wanted: CertificateExpiry['kind']): number =>
     certificates.find(({ kind }) => kind === wanted)?.expiresAtMs ?? 0;
+  const namesOf = (wanted: Reachability): string[] =>
+    members.filter(({ reachability }) => reachability === wanted).map(({ name }) => name);
   return StatusResponse.of({
     ...memberHeader(status),
     ...{ revision, storageBytes, storageBytesInUse, leaderId, chosenSlot, appliedSlot },
@@ -204,6 +206,8 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
     corruptReplicas: status.corruptReplicas ?? [],
     unwritableGroups: status.unwritableGroups ?? [],
     blockedTransfers: status.blockedTransfers ?? [],
+    reachableMembers: namesOf('reachable'),
+    unreachableMembers: namesOf('unreachable'),
     underReplicatedGroups: status.underReplicatedGroups ?? 0,
     replicationFactor: status.replicationFactor ?? 0,
     // etcd always has a quota, and tools divide by it.

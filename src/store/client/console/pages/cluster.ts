@@ -4,12 +4,15 @@ import { renderCluster } from '../../../pages/cluster.ts';
 import { note } from '../../../pages/elements.ts';
 import type { PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
+import { findProblems } from '../problems.ts';
 import { inline } from '../text.ts';
 
-export async function clusterPage({ store }: PageContext): Promise<View> {
+export async function clusterPage(context: PageContext): Promise<View> {
+  const { store } = context;
   const status = await store.status();
-  const { content } = renderCluster({ status, nowMs: store.clock.date().getTime() });
+  const data = await findProblems(context, status);
+  const { content } = renderCluster({ status, data, nowMs: store.clock.date().getTime() });
   const main = html`${content}
-${status.members.length > 1 && note(html`Reported by ${inline(status.name)}. For the reachability, versions and certificates of all members, open a member's own page or run coterie status.`)}`;
+${status.members.length > 1 && note(html`Reported by ${inline(status.name)}. For the versions and certificates of all members, open a member's own page or run coterie status.`)}`;
   return { title: 'Cluster', header: null, main };
 }

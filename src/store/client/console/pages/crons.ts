@@ -4,11 +4,14 @@ import { type Content, type Html, html } from '../../../../kernel/html/template.
 import { formatTime } from '../../../pages/elements.ts';
 import { type CronStatus, readCronStatus } from '../../recipes/cron/cron-admin.ts';
 import { describeSkipped } from '../../recipes/cron/skipped-runs.ts';
+import { keyPrefix } from '../../recipes/names.ts';
 import { actionButton } from '../actions.ts';
-import type { PageContext } from '../context.ts';
+import { mayWrite, type PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
 import { table } from '../html.ts';
+import { prefixSpan } from '../key-scan.ts';
 import { nameSearch, readNamedPage } from '../named.ts';
+import { isOverdue } from '../problems.ts';
 import { inline } from '../text.ts';
 
 export function cronsHeader(context: PageContext): Html {
@@ -24,21 +27,27 @@ export async function cronsPage(context: PageContext): Promise<View> {
       status: 403,
       main: html`<p class="empty">Your roles do not allow reading these crons. A cron needs read permission for the prefix <code>cron/NAME/</code>.</p>`,
     };
-  const rows = page.statuses.map(
-    ({ name, pattern, timeZone, nextRun, lastRun, skipped, isRunning, instances }): Content[] => [
+  const nowMs = context.store.clock.date().getTime();
+  const rows = page.statuses.map((status): Content[] => {
+    const { name, pattern, timeZone, nextRun, lastRun, skipped, isRunning, instances } = status;
+    return [
       [inline(name), isRunning && html` <span class="right">running</span>`],
       [inline(pattern ?? ''), html`<div class="quiet">${(timeZone ?? '').slice(0, 64)}</div>`],
-      nextRun === null ? 'never' : formatTime(nextRun),
+      [
+        nextRun === null ? 'never' : formatTime(nextRun),
+        isOverdue(status, nowMs) && html`<div class="wrong">overdue</div>`,
+      ],
       describeRun(lastRun),
       describeLatestSkipped(skipped),
       instances === 0 ? html`<span class="wrong">none</span>` : instances,
-      actionButton(context, instances === 0 ? 'remove' : 'trigger', { name }),
-    ],
-  );
+      mayWrite(context, prefixSpan(keyPrefix('cron', name))) &&
+        actionButton(context, instances === 0 ? 'remove' : 'trigger', { name }),
+    ];
+  });
   return {
     ...frame,
     main: [
-      table(['Cron', 'Schedule', 'Next run', 'Last run', 'Skipped', 'Instances', ''], rows, 'No crons.'),
+      table(['Cron', 'Schedule', 'Next run', 'Last run', 'Skipped', 'Instances', ''], rows, page.ifEmpty),
       page.pager,
     ],
   };

@@ -3,16 +3,18 @@
 import { type Content, html } from '../../../../kernel/html/template.ts';
 import { formatBytes } from '../../../../kernel/size.ts';
 import { figures, note } from '../../../pages/elements.ts';
-import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
 import type { Store } from '../../store.ts';
-import { numberParameter, orRefusal, type PageContext, requiredParameter } from '../context.ts';
+import { mayWrite, numberParameter, orRefusal, type PageContext } from '../context.ts';
+import { renderDiff } from '../diff.ts';
+import { toEditable } from '../editable.ts';
 import { type ConsoleResponse, SECURITY_HEADERS, type View } from '../frame.ts';
 import { link, pager, table, url } from '../html.ts';
-import { keyParameters, leaseLink, resolveKey } from '../key-links.ts';
-import { block, inline } from '../text.ts';
+import { keyParameters, leaseLink, requireKey } from '../key-links.ts';
+import { keySpan } from '../key-scan.ts';
+import { inline, valueBlock } from '../text.ts';
 import { yieldIfDue } from '../time-slice.ts';
 
 const VALUE_BYTES_SHOWN = 32 << 10;
@@ -32,17 +34,25 @@ export async function keyPage(context: PageContext): Promise<View> {
   const [kv = null] = keysRead(results[0]);
   const own = keyParameters('key', key);
   const at = (revision: number): string => url('key', { ...own, revision });
-  const { changes, next, isCompacted } = await readHistory(store, key, kv, asked || current);
-  const rows = changes.map(({ revision, kv: version }): Content[] =>
+  const { changes, next, isCompacted, older = null } = await readHistory(store, key, kv, asked || current);
+  const diffs: Content[] = [];
+  for (const [index, { kv: version }] of changes.entries()) {
+    await yieldIfDue(store);
+    const previous = index + 1 < changes.length ? changes[index + 1]?.kv : older;
+    diffs.push(version && previous ? renderDiff(previous.value, version.value) : null);
+  }
+  const rows = changes.map(({ revision, kv: version }, index): Content[] =>
     version === null
       ? [revision, null, html`<span class="wrong">deleted</span>`, null]
       : [
           link(at(revision), revision),
           version.version,
-          inline(version.value, PREVIEW_BYTES),
+          [inline(version.value, PREVIEW_BYTES), diffs[index] ?? null],
           formatBytes(version.value.length),
         ],
   );
+  const editLink = ({ value }: KeyValue): Content =>
+    toEditable(value) === null ? 'The value is too large to edit here.' : link(url('edit', own), 'Edit the value');
   const hidden = Object.entries(own).map(
     ([name, value]) => value !== undefined && html`<input type="hidden" name="${name}" value="${String(value)}">`,
   );
@@ -50,7 +60,7 @@ export async function keyPage(context: PageContext): Promise<View> {
 <form role="search" action="key">${hidden}<input name="revision" inputmode="numeric" aria-label="Revision" placeholder="Revision (default: the latest)" value="${asked === 0 ? '' : String(asked)}"> <button>Show</button></form>`;
   const main = html`${asked > 0 && html`<p class="notice">As of revision ${asked}. ${link(url('key', own), 'Show the latest')}</p>`}
 ${kv === null ? html`<p class="empty">This key does not exist${asked > 0 && ' at that revision'}.</p>` : describeValue(kv)}
-${kv !== null && note(link(url('value', { ...own, revision: asked || undefined }), 'Download the value'))}
+${kv !== null && note([link(url('value', { ...own, revision: asked || undefined }), 'Download the value'), asked === 0 && mayWrite(context, keySpan(key)) && [' · ', editLink(kv)]])}
 <h2>History</h2>
 ${table(['Revision', 'Version', 'Value', 'Size'], rows, 'No earlier version was found.')}
 ${isCompacted && note('Older history has been compacted.')}
@@ -71,14 +81,6 @@ export async function downloadValue(context: PageContext): Promise<ConsoleRespon
   return { status: 200, headers: { ...SECURITY_HEADERS, ...headers }, body: kv.value };
 }
 
-async function requireKey(context: PageContext): Promise<Uint8Array> {
-  requiredParameter(context.query, 'key');
-  const key = await resolveKey(context, 'key');
-  if (key === null)
-    throw new InvalidArgumentError('this link names a long key by its digest, and no such key was found');
-  return key;
-}
-
 function describeValue({ value, version, createRevision, modRevision, lease }: KeyValue): Content {
   const facts = figures({
     size: formatBytes(value.length),
@@ -87,7 +89,7 @@ function describeValue({ value, version, createRevision, modRevision, lease }: K
     'written at revision': modRevision,
     lease: lease === 0n ? 'none' : leaseLink(lease),
   });
-  return [facts, value.length === 0 ? note('The value is empty.') : block(value, VALUE_BYTES_SHOWN)];
+  return [facts, value.length === 0 ? note('The value is empty.') : valueBlock(value, VALUE_BYTES_SHOWN)];
 }
 
 interface History {
@@ -96,6 +98,8 @@ interface History {
   /** The revision at which the next page begins, or null if this is the last. */
   readonly next: number | null;
   readonly isCompacted: boolean;
+  /** The key at `next`. */
+  readonly older?: KeyValue | null;
 }
 
 /**
@@ -108,7 +112,7 @@ async function readHistory(store: Store, key: Uint8Array, newest: KeyValue | nul
   let kv: KeyValue | null | 'compacted' = newest;
   while (kv !== 'compacted') {
     if (changes.length >= VERSIONS_PER_PAGE || bytes > HISTORY_BYTES_MAX || (kv === null && searches >= SEARCHES_MAX))
-      return { changes, next: at, isCompacted: false };
+      return { changes, next: at, isCompacted: false, older: kv };
     if (kv === null) {
       searches += 1;
       const deletedAt = await findDeletion(store, key, at);

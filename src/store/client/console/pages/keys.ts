@@ -64,7 +64,7 @@ export async function keysPage(context: PageContext): Promise<View> {
   const next = last && url('keys', { ...search, ...keyParameters('after', last.key) });
   const ifEmpty = isSearch
     ? html`No match in ${last === null ? 'the' : 'these'} ${examined} keys searched.`
-    : 'No keys.';
+    : `No ${start === '' ? '' : 'more '}keys${readable === null ? '' : ' that your roles may read'}.`;
   const main = html`${!isSearch && (await prefixLinks(context, prefix))}
 ${note([
   html`${count} ${count === 1 ? 'key' : 'keys'}${prefix !== '' && ' with this prefix'}.`,

@@ -6,10 +6,14 @@
 import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
 import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import { isWaiter, SLASH, waiterPrefix } from '../../../api/lock-keys.ts';
+import { successor } from '../../../api/span.ts';
 import { leaseDigits } from '../../../machine/lease/leases.ts';
 import { note } from '../../../pages/elements.ts';
+import type { KeyValue } from '../../kv/key-value.ts';
+import { CANDIDATE_SUFFIX } from '../../recipes/lock/holder.ts';
 import { orRefusal, type PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
+import { waiterReader } from '../holders.ts';
 import { link, pager, table, url } from '../html.ts';
 import { keyParameters, leaseLink, resolveStart, URL_KEY_BYTES_MAX } from '../key-links.ts';
 import { type Scan, scanKeys } from '../key-scan.ts';
@@ -28,7 +32,7 @@ const PREVIEW_BYTES = 100;
 /** The keys of a queue's or cron's workers look like those of a lock. */
 const WORKERS = /^(?:queue|cron)\/[^/]+\/workers$/;
 const SEMAPHORES =
-  'Elections and semaphores are locks too. In a semaphore with N permits, the first N clients are holders.';
+  'Elections and semaphores are locks too. Clients of etcd and of releases before 0.4 record neither their process nor the permits of a semaphore.';
 
 export function locksHeader({ query }: PageContext): Html {
   return html`<h1>Locks</h1>
@@ -42,37 +46,70 @@ export async function locksPage(context: PageContext): Promise<View> {
 }
 
 async function listLocks(context: PageContext): Promise<Content> {
-  const { waiterKeys, next } = context.readable === null ? await findInLeases(context) : await findInKeys(context);
+  const { waiterKeys, next, isCut } =
+    context.readable === null ? await findInLeases(context) : await findInKeys(context);
   const names = new Set(waiterKeys.map((key) => toByteString(key.subarray(0, key.lastIndexOf(SLASH)))));
+  const readWaiter = waiterReader(context.store);
   const rows: Content[][] = [];
-  for (const name of [...names]
-    .filter((each) => !WORKERS.test(each))
-    .sort()
-    .map(fromByteString)) {
+  let isRestricted = context.readable !== null;
+  for (const text of [...names].sort()) {
+    if (WORKERS.test(text)) continue;
+    const name = fromByteString(text);
     const scan = await orRefusal('permissionDenied', readWaiters(context, name, KEYS_IN_LIST));
-    if (scan === 'permissionDenied' || scan.found[0] === undefined) continue;
+    if (scan === 'permissionDenied') {
+      isRestricted = true;
+      continue;
+    }
     const { found, last } = scan;
+    const [first] = found;
+    if (first !== undefined && text.endsWith(CANDIDATE_SUFFIX) && (await isCandidateRecord(context, name, first)))
+      continue;
     const title =
       name.length > URL_KEY_BYTES_MAX ? inline(name) : link(url('locks', { name: escapeBytes(name) }), inline(name));
     // Keys are not in the order of arrival, so the holder is known only if all of them were read.
-    rows.push(
-      last === null
-        ? [title, leaseLink(scan.found[0].lease), scan.found[0].createRevision, found.length - 1]
-        : [title, null, null, html`at least ${found.length - 1}`],
-    );
+    if (last !== null)
+      rows.push([title, null, null, html`at least ${Math.max(0, found.length - 1)}`, 'open the lock to see']);
+    else if (first !== undefined) {
+      const { holder, process } = await readWaiter(first);
+      const holders = Math.min(found.length, holder?.permits ?? 1);
+      const others = holders > 1 && html` <span class="quiet">and ${holders - 1} more</span>`;
+      rows.push([title, leaseLink(first.lease), first.createRevision, found.length - holders, [process, others]]);
+    }
   }
-  const ifEmpty = next === null && !context.query.has('after') ? 'No lock is held.' : 'No lock was found on this page.';
+  const isWhole = next === null && !context.query.has('after') && !isCut;
+  const ifEmpty = isRestricted
+    ? 'No lock was found among the keys that your roles may read.'
+    : isWhole
+      ? 'No lock is held.'
+      : 'No lock was found on this page.';
   return [
-    table(['Lock', "Holder's lease", 'Fencing token', 'Waiters'], rows, ifEmpty),
+    isRestricted && note('Only the locks that your roles may read are shown. Others may be held.'),
+    isCut &&
+      note(
+        `Only ${KEYS_PER_LEASE} keys of each lease were examined, so locks may be missing. Enter a name to see its lock.`,
+      ),
+    table(['Lock', "Holder's lease", 'Fencing token', 'Waiters', 'Holder'], rows, ifEmpty),
     pager(context.query.has('after') ? 'locks' : null, next, 'Look for more locks'),
     note(SEMAPHORES),
   ];
+}
+
+/** Tells the record of an election's candidate from a lock whose name happens to end in the same way. */
+async function isCandidateRecord({ store }: PageContext, name: Uint8Array, { lease }: KeyValue): Promise<boolean> {
+  const key = waiterKey(name.subarray(0, -CANDIDATE_SUFFIX.length), lease);
+  return (await orRefusal('permissionDenied', store.count({ from: key, to: successor(key) }))) !== 0;
+}
+
+function waiterKey(name: Uint8Array, lease: bigint): Uint8Array {
+  return Buffer.concat([waiterPrefix(name), Buffer.from(lease.toString(16))]);
 }
 
 interface FoundWaiters {
   readonly waiterKeys: readonly Uint8Array[];
   /** The URL at which the search continues. */
   readonly next: string | null;
+  /** Whether a lease has more keys than were examined. */
+  readonly isCut: boolean;
 }
 
 async function findInLeases(context: PageContext): Promise<FoundWaiters> {
@@ -80,6 +117,7 @@ async function findInLeases(context: PageContext): Promise<FoundWaiters> {
   return {
     waiterKeys: leases.flatMap(({ id, keys }) => keys.filter((key) => isWaiter({ key, lease: id }))),
     next: last === null ? null : url('locks', { after: leaseDigits(last) }),
+    isCut: leases.some(({ keys }) => keys.length > KEYS_PER_LEASE),
   };
 }
 
@@ -92,7 +130,11 @@ async function findInKeys(context: PageContext): Promise<FoundWaiters> {
     examinedMax: KEYS_OF_LOCK,
     matches: (kv) => isWaiter(kv),
   });
-  return { waiterKeys: found.map(({ key }) => key), next: last && url('locks', keyParameters('after', last.key)) };
+  return {
+    waiterKeys: found.map(({ key }) => key),
+    next: last && url('locks', keyParameters('after', last.key)),
+    isCut: false,
+  };
 }
 
 /** Returns the holder and the waiters, in the order of arrival. */
@@ -108,20 +150,28 @@ async function readWaiters(context: PageContext, name: Uint8Array, keysMax: numb
 
 async function describeLock(context: PageContext, name: Uint8Array): Promise<Content> {
   const { found, last } = await readWaiters(context, name, KEYS_OF_LOCK);
-  const holder = last === null && found[0] !== undefined ? await context.store.get(found[0].key) : null;
-  const rows = found
-    .slice(0, WAITERS_SHOWN)
-    .map(({ key, lease, createRevision }, at): Content[] => [
-      last === null && link(url('key', keyParameters('key', key)), at === 0 ? html`<b>holder</b>` : `waiter ${at}`),
-      leaseLink(lease),
-      createRevision,
-      at === 0 && holder !== null && holder.value.length > 0 && inline(holder.value, PREVIEW_BYTES),
+  const readWaiter = waiterReader(context.store);
+  const rows: Content[][] = [];
+  let [permits, waiters] = [0, 0];
+  for (const [at, kv] of found.slice(0, WAITERS_SHOWN).entries()) {
+    const { holder, process, value } = await readWaiter(kv);
+    // A client that records no permits is taken to use those of the clients before it.
+    permits = holder?.permits ?? Math.max(1, permits);
+    if (at >= permits) waiters += 1;
+    rows.push([
+      last === null &&
+        link(url('key', keyParameters('key', kv.key)), at < permits ? html`<b>holder</b>` : `waiter ${waiters}`),
+      leaseLink(kv.lease),
+      process,
+      kv.createRevision,
+      value !== null && value.length > 0 && inline(value, PREVIEW_BYTES),
     ]);
+  }
   return [
     html`<h2>${inline(name)}</h2>`,
     last !== null && note(html`More than ${KEYS_OF_LOCK} keys are below this name, so the holder is not known.`),
     table(
-      ['Position', 'Lease', 'Fencing token', 'Value'],
+      ['Position', 'Lease', 'Process', 'Fencing token', 'Value'],
       rows,
       last === null ? 'This lock is free.' : 'No waiter was found.',
     ),

@@ -20,6 +20,7 @@ import { keysRead, type TxnResult } from '../../kv/results.ts';
 import { inBackground } from '../../kv/traces.ts';
 import type { OptionNames } from '../../kv/unknown-options.ts';
 import { retryTransient } from '../retry.ts';
+import { candidateKey, encodeHolder } from './holder.ts';
 
 /**
  * A lock, semaphore permit, leadership term or job that this client holds. It is lost if its lease expires, because the
@@ -71,6 +72,7 @@ export interface Semaphore {
   acquire(options?: HoldOptions): Promise<Held>;
 }
 
+/** Only an election has a `value`. */
 interface AcquireRequest extends ElectOptions {
   readonly name: string;
   readonly permits: number;
@@ -91,13 +93,18 @@ const CHECK_INTERVAL_MS = 1_000;
 export async function acquire(store: KeyValueStore, request: AcquireRequest & IfAvailable): Promise<Term | null>;
 export async function acquire(store: KeyValueStore, request: AcquireRequest): Promise<Term>;
 export async function acquire(store: KeyValueStore, request: AcquireRequest): Promise<Term | null> {
-  const { name, value = '', permits, ifAvailable = false, ttlSeconds = TTL_SECONDS, signal } = request;
+  const { name, value, permits, ifAvailable = false, ttlSeconds = TTL_SECONDS, signal } = request;
   const bytes = toKey(name, 'a name');
-  const valueBytes = toBytes(value, 'a value');
+  const holder = encodeHolder({ ...store.clock.process, permits });
+  const valueBytes = value === undefined ? holder : toBytes(value, 'a value');
   const lease = await store.lease(ttlSeconds, { signal });
   try {
     const queue = waitQueueStore(store, signal === undefined ? lease.signal : AbortSignal.any([lease.signal, signal]));
-    const entry = await enqueue(queue, bytes, lease.id, valueBytes);
+    const [entry] = await Promise.all([
+      enqueue(queue, bytes, lease.id, valueBytes),
+      // The election does not depend on this key, which a role for only `NAME/` may not write.
+      value !== undefined && store.put(candidateKey(bytes, lease.id), holder, { lease, signal }).catch(() => {}),
+    ]);
     const outcome = await waitToAcquire(queue, bytes, entry, { permits, ifAvailable });
     if (outcome === 'gone')
       throw new LeaseLostError(

@@ -1,9 +1,10 @@
 import { isLoopback } from '../../../../runtimes/host/net/endpoint.ts';
 import { countRefusal } from '../../../../runtimes/host/net/refusals.ts';
-import { CONSOLE_ACTION, CONSOLE_PAGES } from '../../../api/console.ts';
+import { CONSOLE_ACTION, CONSOLE_BODY_BYTES_MAX, CONSOLE_PAGES } from '../../../api/console.ts';
 import type { MemberStatus } from '../../../api/member-status.ts';
 import { checkCrossSite } from '../../../api/security/host-check.ts';
 import { UNAUTHENTICATED } from '../../../machine/auth/principal.ts';
+import { type DataProblems, notChecked } from '../../../pages/problems.ts';
 import type { Member } from '../../api.ts';
 import type { HostCheck, HttpRequest, HttpResponse, Site } from '../../transport/http/site.ts';
 import { httpPrincipal } from '../auth/authenticator.ts';
@@ -16,7 +17,7 @@ export interface Monitoring {
   /** Returns the metrics in Prometheus's text format. */
   renderMetrics(status: MemberStatus): Promise<string>;
   /** Returns the cluster's status page, with links to the console's other pages if it is served. */
-  renderPage(status: MemberStatus, hasConsole: boolean): Promise<HttpResponse>;
+  renderPage(status: MemberStatus, hasConsole: boolean, data: DataProblems): Promise<HttpResponse>;
 }
 
 /** The console's pages that show data. They are client code, so whoever assembles a member supplies them. */
@@ -25,6 +26,8 @@ export interface MemberConsole {
   readonly allowsAnonymousRemote: boolean;
   /** Answers an authenticated request, with the permissions of `principal`. */
   respond(member: Member, principal: string, request: HttpRequest): Promise<HttpResponse>;
+  /** Checks the queues and crons that `principal` may read. It never rejects, and waits only a few seconds. */
+  findProblems(member: Member, principal: string): Promise<DataProblems>;
 }
 
 const CONSOLE_PATHS = new Set([...CONSOLE_PAGES, CONSOLE_ACTION].map((page) => `/${page}`));
@@ -72,22 +75,34 @@ export function clientSite(member: Member, checkHost: HostCheck, monitor?: Monit
     countRefusal('http', 'unauthenticated');
     return UNAUTHORIZED;
   };
+  // A page's own GET requests have no `Origin`, so the host is always checked as that of a web page.
+  const checkBrowser = (request: HttpRequest): string | null =>
+    checkHost(request.host, true) ?? checkCrossSite(request);
+  const isExposed = (principal: string, { origin }: HttpRequest): boolean =>
+    principal === UNAUTHENTICATED && !isLoopback(origin.address) && !console?.allowsAnonymousRemote;
+  /** The cluster page has more visitors than the console, so its data needs the console's own checks. */
+  const findProblems = async (principal: string, request: HttpRequest): Promise<DataProblems> => {
+    if (console === undefined) return notChecked('the console is off');
+    if (checkBrowser(request) !== null)
+      return notChecked('the console shows no data under this host name, or to other sites');
+    if (isExposed(principal, request))
+      return notChecked("without authentication, the console shows data only on the member's machine");
+    return console.findProblems(member, principal);
+  };
   const site: Site = async (request) => {
-    const { url, host, origin } = request;
+    const { url, host } = request;
     if (console !== undefined && CONSOLE_PATHS.has(url.pathname)) {
-      // A page's own GET requests have no `Origin`, so the host is always checked as that of a web page.
-      return asUser(request, checkHost(host, true) ?? checkCrossSite(request), async (principal) => {
-        const isExposed = principal === UNAUTHENTICATED && !isLoopback(origin.address);
-        return isExposed && !console.allowsAnonymousRemote
-          ? ANONYMOUS_REMOTE
-          : console.respond(member, principal, request);
-      });
+      return asUser(request, checkBrowser(request), async (principal) =>
+        isExposed(principal, request) ? ANONYMOUS_REMOTE : console.respond(member, principal, request),
+      );
     }
     if (url.pathname !== '/' || monitor === undefined) return publicPages(request);
-    return asUser(request, checkHost(host), async () => {
-      await member.refresh();
-      return monitor.renderPage(member.status(), console !== undefined);
+    return asUser(request, checkHost(host), async (principal) => {
+      const [data] = await Promise.all([findProblems(principal, request), member.refresh()]);
+      return monitor.renderPage(member.status(), console !== undefined, data);
     });
   };
-  return console === undefined ? site : Object.assign(site, { postPath: `/${CONSOLE_ACTION}` });
+  return console === undefined
+    ? site
+    : Object.assign(site, { post: { path: `/${CONSOLE_ACTION}`, bodyBytesMax: CONSOLE_BODY_BYTES_MAX } });
 }

@@ -13,12 +13,14 @@ import type { HttpConnection, HttpConnections } from './connections.ts';
 import { type Exchange, respond } from './exchange.ts';
 import { Http1Server } from './http1.ts';
 import { Http2Exchange } from './http2-exchange.ts';
-import type { HttpResponse, Site } from './site.ts';
+import type { HttpRequest, HttpResponse, Site } from './site.ts';
 
 /** Time limit for building a page and sending it. */
 const PAGE_TIMEOUT_MS = 15_000;
 /** Estimated memory overhead of one pending request. */
 const REQUEST_BYTES = 4_096;
+/** Estimated memory overhead of one piece of a body. */
+const CHUNK_BYTES = 128;
 
 /** Serves a request and returns true, or returns false to leave the request to the site. */
 export type ExchangeHandler = (exchange: Exchange, url: URL) => boolean;
@@ -61,12 +63,24 @@ export class HttpServer {
       account.hold(-heldBytes);
     };
     const arrived = Promise.withResolvers<void>();
-    exchange.listen({ onData() {}, onEnd: arrived.resolve, onWritable() {}, onClosed });
+    const { post } = this.#site;
+    const isPost = exchange.method === 'POST' && post !== undefined && url?.pathname === post.path;
+    const chunks: Buffer[] = [];
+    let bodyBytes = 0;
+    const onData = (bytes: Buffer): void => {
+      bodyBytes += bytes.length;
+      if (!isPost || bodyBytes > post.bodyBytesMax) return;
+      chunks.push(Buffer.from(bytes));
+      heldBytes += bytes.length + CHUNK_BYTES;
+      account.hold(bytes.length + CHUNK_BYTES);
+    };
+    exchange.listen({ onData, onEnd: arrived.resolve, onWritable() {}, onClosed });
     account.hold(heldBytes);
     // A tiny request can produce a large page, so the connection yields to the event loop after each one.
     account.connection.chargeWork(FRAMES_PER_TURN);
     await arrived.promise; // only then is the request known to be well-formed
-    const { status, body, headers } = await this.#renderPage(exchange, url);
+    const posted = isPost ? { body: bodyBytes > post.bodyBytesMax ? null : Buffer.concat(chunks) } : null;
+    const { status, body, headers } = await this.#renderPage(exchange, url, posted);
     if (exchange.isClosed) return;
     heldBytes += body.length;
     account.hold(body.length);
@@ -74,14 +88,17 @@ export class HttpServer {
     respond(exchange, status, Object.entries(withType), Buffer.from(body));
   }
 
-  async #renderPage({ method, host, headers, isSecure, origin }: Exchange, url: URL | null): Promise<HttpResponse> {
-    const isAllowedPost = method === 'POST' && url !== null && url.pathname === this.#site.postPath;
-    if (method !== 'GET' && method !== 'HEAD' && !isAllowedPost)
+  async #renderPage(
+    { method, host, headers, isSecure, origin }: Exchange,
+    url: URL | null,
+    posted: Pick<HttpRequest, 'body'> | null,
+  ): Promise<HttpResponse> {
+    if (method !== 'GET' && method !== 'HEAD' && posted === null)
       return { status: 405, body: 'Method Not Allowed\n', headers: { allow: 'GET, HEAD' } };
     try {
       const header = (name: string): string | undefined => headers.get(name);
       const request = { method, host, authorization: header('authorization'), header, isSecure, origin };
-      const page = url && (await this.#site({ ...request, url }));
+      const page = url && (await this.#site({ ...request, ...posted, url }));
       return page ?? { status: 404, body: '404 page not found\n' };
     } catch {
       return {

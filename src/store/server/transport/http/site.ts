@@ -13,6 +13,8 @@ export interface HttpRequest {
   readonly header: (name: string) => string | undefined;
   readonly isSecure: boolean;
   readonly origin: Origin;
+  /** The body of a POST, or null if it is larger than the site's limit. */
+  readonly body?: Uint8Array | null;
 }
 
 export interface HttpResponse {
@@ -24,6 +26,6 @@ export interface HttpResponse {
 /** Handles a GET or HEAD request. Resolves with null for an unknown path, which becomes a 404. */
 export interface Site {
   (request: HttpRequest): Promise<HttpResponse | null>;
-  /** A path that also gets POST requests, without their bodies. */
-  readonly postPath?: string;
+  /** A path that also gets POST requests, and the largest body that is kept for it. */
+  readonly post?: { readonly path: string; readonly bodyBytesMax: number };
 }

@@ -1,0 +1,114 @@
+/** Finds the problems of queues and crons for the cluster page, within a bounded time and number of reads. */
+import { type Content, html } from '../../../kernel/html/template.ts';
+import { errorMessage } from '../../../kernel/realms.ts';
+import type { MemberStatus } from '../../api/member-status.ts';
+import { nameIn } from '../../api/queue-keys.ts';
+import { formatTime } from '../../pages/elements.ts';
+import { type DataProblems, notChecked } from '../../pages/problems.ts';
+import { RefusedError } from '../kv/errors.ts';
+import { type CronStatus, readCronStatus } from '../recipes/cron/cron-admin.ts';
+import type { Store } from '../store.ts';
+import { mayRead, orRefusal, type Viewer } from './context.ts';
+import { link, url } from './html.ts';
+import { findSubprefixes, prefixSpan } from './key-scan.ts';
+import { queueProblems, readQueueHealth } from './queue-health.ts';
+import { inline } from './text.ts';
+import { yieldIfDue } from './time-slice.ts';
+
+/** Without a quorum, reads wait much longer than the page may. */
+const CHECK_MS_MAX = 3_000;
+const NAMES_MAX = 200;
+const NAMES_PER_BATCH = 5;
+const PROBLEMS_SHOWN = 20;
+const ERROR_BYTES_SHOWN = 200;
+/** Missed runs stay a problem for this long, even if later runs succeed. */
+const MISSED_SHOWN_MS = 24 * 60 * 60 * 1_000;
+/** How late a live instance may be in starting a run. */
+const LATE_MS_MAX = 60_000;
+
+export async function findProblems(viewer: Viewer, { leader }: MemberStatus): Promise<DataProblems> {
+  if (leader === null) return notChecked('there is no leader');
+  const both = await Promise.all([checkAll(viewer, 'queue', checkQueue), checkAll(viewer, 'cron', checkCron)]);
+  return { found: both.flatMap(({ found }) => found), unchecked: both.flatMap(({ unchecked }) => unchecked) };
+}
+
+async function checkAll(
+  viewer: Viewer,
+  kind: 'queue' | 'cron',
+  check: (store: Store, name: string) => Promise<Content[]>,
+): Promise<DataProblems> {
+  const { store } = viewer;
+  const found: Content[] = [];
+  const reasons = new Set<string>();
+  const denied = 'your roles do not allow reading all of them';
+  if (!mayRead(viewer, prefixSpan(`${kind}/`))) reasons.add(denied);
+  let isOver = false;
+  const scan = async (): Promise<void> => {
+    const { prefixes, next } = await findSubprefixes(viewer, `${kind}/`, NAMES_MAX);
+    const names = prefixes.flatMap((prefix) => nameIn(kind, prefix) ?? []);
+    if (next !== null) reasons.add(`this page checks at most ${NAMES_MAX}`);
+    for (let at = 0; at < names.length && !isOver; at += NAMES_PER_BATCH) {
+      await yieldIfDue(store);
+      const batch = names
+        .slice(at, at + NAMES_PER_BATCH)
+        .map((name) => orRefusal('permissionDenied', check(store, name)));
+      for (const result of await Promise.all(batch)) {
+        if (result === 'permissionDenied') reasons.add(denied);
+        else found.push(...result);
+      }
+    }
+  };
+  const outcome = Promise.withResolvers<string | null>();
+  const cancel = store.clock.after(CHECK_MS_MAX, () => outcome.resolve('the store did not answer in time'));
+  scan().then(
+    () => outcome.resolve(null),
+    (error: unknown) => {
+      const isDenied = error instanceof RefusedError && error.code === 'permissionDenied';
+      outcome.resolve(isDenied ? denied : errorMessage(error).slice(0, ERROR_BYTES_SHOWN));
+    },
+  );
+  const failure = await outcome.promise;
+  isOver = true;
+  cancel();
+  if (failure !== null) reasons.add(failure);
+  const all = link(`${kind}s`, `Show the ${kind}s`);
+  const hidden = found.length - PROBLEMS_SHOWN;
+  return {
+    found: [
+      ...found.slice(0, PROBLEMS_SHOWN),
+      ...(hidden > 0 ? [html`More problems of ${kind}s: ${hidden}. ${all}`] : []),
+    ],
+    unchecked: reasons.size === 0 ? [] : [html`Some ${kind}s were not checked: ${[...reasons].join(', and ')}. ${all}`],
+  };
+}
+
+async function checkQueue(store: Store, name: string): Promise<Content[]> {
+  const health = await readQueueHealth(store, name);
+  if (health === null) return [];
+  return queueProblems(health).map(({ text, href }) => link(href, html`Queue ${inline(name)} ${text}`));
+}
+
+async function checkCron(store: Store, name: string): Promise<Content[]> {
+  const status = await readCronStatus(store, name, {});
+  if (status === null) return [];
+  const { lastRun, nextRun, skipped = [], instances } = status;
+  const nowMs = store.clock.date().getTime();
+  const problem = (text: string, detail: Content): Content =>
+    html`${link(url('crons', { prefix: name }), html`Cron ${inline(name)} ${text}`)} <span class="quiet">${detail}</span>`;
+  const problems: Content[] = [];
+  if (lastRun?.outcome === 'failed')
+    problems.push(problem('failed', [formatTime(lastRun.at), ' · ', inline(lastRun.error ?? '', ERROR_BYTES_SHOWN)]));
+  const missedAt = lastRun?.outcome === 'skipped' ? lastRun.at : skipped.find(({ reason }) => reason === 'missed')?.to;
+  const hasRunSince = missedAt !== undefined && lastRun !== null && lastRun.at > missedAt;
+  if (nextRun !== null && isOverdue(status, nowMs))
+    problems.push(
+      problem(`missed its run${instances === 0 ? ', and no process runs it' : ''}`, `due ${formatTime(nextRun)}`),
+    );
+  else if (missedAt !== undefined && (!hasRunSince || nowMs - missedAt.getTime() < MISSED_SHOWN_MS))
+    problems.push(problem('missed a run', `due ${formatTime(missedAt)}`));
+  return problems;
+}
+
+export function isOverdue({ nextRun, instances, isRunning }: CronStatus, nowMs: number): boolean {
+  return nextRun !== null && !isRunning && nowMs - nextRun.getTime() > (instances === 0 ? 0 : LATE_MS_MAX);
+}

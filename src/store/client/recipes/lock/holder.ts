@@ -1,0 +1,41 @@
+/**
+ * Records which process holds or awaits a lock, for the console.
+ *
+ * A lock or semaphore stores the record as the value of its waiter's key, which no lock client reads. The value of an
+ * election belongs to the candidate, so its record is a second key on the same lease, `NAME.candidate/LEASE_ID`. That key
+ * is outside `NAME/`, where etcd's clients would take it for a waiter. It has the form of a waiter's key, so collections
+ * and topics skip it.
+ */
+import { count, record, text } from '../../../../kernel/data/schema.ts';
+import { toText } from '../../kv/bytes.ts';
+
+export interface Holder {
+  readonly host: string;
+  readonly pid: number;
+  readonly permits: number;
+}
+
+export const CANDIDATE_SUFFIX = '.candidate';
+/** Tells a record from an election's value that has the same fields. */
+const TAG = 'coterie-holder ';
+
+const holderV1 = record<Holder>({ host: ['host', text], pid: ['pid', count], permits: ['permits', count] });
+
+export function encodeHolder({ host, pid, permits }: Holder): Uint8Array {
+  return Buffer.from(TAG + JSON.stringify({ host, pid, permits }));
+}
+
+/** Returns null for any other value, such as that of an etcd client or of release 0.3. */
+export function parseHolder(value: Uint8Array): Holder | null {
+  if (toText(value.subarray(0, TAG.length)) !== TAG) return null;
+  try {
+    const holder: Holder = JSON.parse(toText(value.subarray(TAG.length)));
+    return holderV1.check(holder, 'ignore') === null ? holder : null;
+  } catch {
+    return null;
+  }
+}
+
+export function candidateKey(name: Uint8Array, lease: bigint): Uint8Array {
+  return Buffer.concat([name, Buffer.from(`${CANDIDATE_SUFFIX}/${lease.toString(16)}`)]);
+}
