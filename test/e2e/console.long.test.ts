@@ -11,6 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { chromium, type Page } from 'playwright-core';
 import { failJob, send } from '../../src/store/client/console/console.fixture.ts';
+import { FAILED_LIMITS } from '../../src/store/client/console/failed-jobs.ts';
 import { createConsole } from '../../src/store/client/console/index.ts';
 import { open } from '../../src/store/client/index.ts';
 import { MAIN } from './cluster.ts';
@@ -83,12 +84,56 @@ for (const way of ['the option of open()', 'a mounted handler']) {
     await page.getByRole('link', { name: 'waiting 1' }).waitFor();
     assert.ok(await page.locator('details pre').isVisible(), 'a live update keeps the stack trace open');
     await showsText();
-    await page.getByRole('button', { name: 'Retry' }).click();
+    page.once('dialog', (dialog) => dialog.accept());
+    await page.getByRole('button', { name: 'Retry', exact: true }).click();
     await page.getByText('The job was queued again.').waitFor();
     assert.equal((await store.queue(MARKUP).get(MARKUP))?.state, 'waiting');
     assert.deepEqual(problems, []);
   });
 }
+
+test('an operator finds the errors of a queue, retries one group and discards the rest', { skip }, async (t) => {
+  let base = '';
+  await using store = await open(':memory:', {
+    console: { port: 0, allowWrites: true, onListening: (url) => (base = url) },
+  });
+  const limits = { ...FAILED_LIMITS };
+  t.after(() => Object.assign(FAILED_LIMITS, limits));
+  FAILED_LIMITS.actionJobs = 50;
+  const queue = store.queue<number>('payments', { attempts: 1 });
+  await queue.addMany(Array.from({ length: 117 }, (_, value) => ({ value, id: `order/${value}` })));
+  const fail = (value: number) => new Error(value < 100 ? `timed out after ${value} ms` : `card ${value} declined`);
+  const failing = queue.work(({ value }) => Promise.reject(fail(value)), { concurrency: 20, onError: () => {} });
+  await until(
+    async () => (await queue.counts()).failed === 117 || undefined,
+    () => 'the jobs to fail',
+  );
+  await failing.close();
+  const page = await newPage(t);
+  const click = async (name: string, answer: 'accept' | 'dismiss'): Promise<string> => {
+    const asked = page.waitForEvent('dialog').then((dialog) => dialog[answer]().then(() => dialog.message()));
+    await page.getByRole('button', { name }).first().click();
+    return asked;
+  };
+
+  await page.goto(`${base}queues`);
+  await page.getByRole('link', { name: 'payments' }).click();
+  await page.getByRole('img', { name: /^0 completed and 117 failed/ }).waitFor();
+  assert.deepEqual(await page.locator('.group > b').allTextContents(), ['100', '17']);
+  assert.ok(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'));
+  assert.match(await click('Discard all', 'dismiss'), /^Delete all 117 failed jobs/);
+  assert.equal(await click('Retry group', 'accept'), 'Retry 100 failed jobs with the error "timed out after # ms"?');
+  await page.getByText('Queued 100 jobs again.').waitFor();
+  await page.getByText('This queue has 100 unfinished jobs and no worker.').waitFor();
+  await click('Discard all 17', 'accept');
+  await page.getByText('Deleted 17 jobs.').waitFor();
+
+  await page.getByLabel('Job id').fill('order/7');
+  await page.getByRole('button', { name: 'Find job' }).click();
+  await page.getByText('timed out after 7 ms').first().waitFor();
+  await using _worker = queue.work(async ({ value }) => ({ charged: value }));
+  await page.getByText('"charged": 7').waitFor();
+});
 
 test("another origin's form changes nothing, and a page says when its store has closed", { skip }, async (t) => {
   let base = '';

@@ -57,7 +57,7 @@ export class QueueKeys {
 
   /** Like `totals`, for each recent minute: `MINUTES/MINUTE/KIND/N`. */
   get minutes(): string {
-    return `${this.prefix}_minutes/`;
+    return `${this.totals}minutes/`;
   }
 
   /** Selects the state keys of one state that all releases know, optionally only those of one worker. A cron has no others. */

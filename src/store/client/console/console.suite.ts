@@ -3,6 +3,7 @@ import { it } from 'node:test';
 import { op, type Store } from '../index.ts';
 import { failJob, linkTo, type Reply, toReply } from './console.fixture.ts';
 import { respond } from './respond.ts';
+import { queueTests } from './queues.suite.ts';
 
 /** The console's pages on every kind of store. Part of `recipesSuite`. */
 export function consoleTests(getStore: () => Store): void {
@@ -12,6 +13,8 @@ export function consoleTests(getStore: () => Store): void {
     const { status, headers, body } = await respond(viewer as never, method, pathname.slice(1), searchParams);
     return toReply(status, headers, body);
   };
+
+  queueTests(getStore, visit);
 
   it('the console pages through keys, searches them, and shows history across a deletion', async () => {
     const store = getStore();

@@ -1,5 +1,5 @@
 /**
- * Counts the jobs that end in each minute. The version of `_minutes/MINUTE/KIND/N` is the number of times that N jobs
+ * Counts the jobs that end in each minute. The version of `_totals/minutes/MINUTE/KIND/N` is the number of times that N jobs
  * of that kind ended together in that minute, so workers count without a read or a conflict.
  */
 import type { Operation } from '../../../api/kv_pb.ts';

@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { op, type Store } from '../index.ts';
+import { sortableTimestamp } from '../recipes/names.ts';
+import { readThroughput, ThroughputCounter } from '../recipes/queue/throughput.ts';
+import { failJob, linkTo, type Reply } from './console.fixture.ts';
+import { FAILED_LIMITS } from './failed-jobs.ts';
+import { jobUrl, queueKeys } from './job-links.ts';
+
+type Visit = (target: string | undefined, method?: string) => Promise<Reply>;
+
+/** Returns the target of the first form with this button. */
+function formOf({ markup }: Reply, label: string): string | undefined {
+  return new RegExp(`action="([^"]*)"[^>]*><button>${label}<`).exec(markup)?.[1]?.replaceAll('&amp;', '&');
+}
+
+/** The queue and job pages on every kind of store. Part of `consoleTests`. */
+export function queueTests(getStore: () => Store, visit: Visit): void {
+  /** Stores failed jobs without an index, as 0.3 does. Every third has a group, and so a key in the second range. */
+  const storeFailed = (name: string, errors: readonly string[], first = 0): Promise<unknown> => {
+    const keys = queueKeys(name);
+    const success = errors.flatMap((error, index) => {
+      const at = first + index;
+      const progress = { attempts: 1, error, ...(at % 3 === 2 && { group: 'g' }) };
+      return [op.put(keys.body(`j${at}`), '0'), keys.put('failed', sortableTimestamp(1e15 + at), `j${at}`, progress)];
+    });
+    return getStore().commit({ success });
+  };
+
+  it("the console shows a queue's true state, and who holds its jobs", async () => {
+    const store = getStore();
+    const [queue, keys] = [store.queue('state'), queueKeys('state')];
+    const shown = async (state = 'waiting'): Promise<string> => (await visit(`queue?name=state&state=${state}`)).text;
+    await queue.add(1, { id: 'a', group: 'g' });
+    assert.match(await shown(), /has 1 unfinished job and no worker\. state no worker .*No throughput is recorded/);
+    await store.put(keys.worker('1f'), '');
+    assert.match(await shown(), /state unknown /);
+    await using lease = await store.lease(600);
+    await store.put(keys.worker('1f'), '', { lease });
+    assert.match(await shown(), /no worker of release 0\.4 or later.* its jobs are not counted/);
+    await store.delete(keys.worker('1f'));
+
+    const [started, finish] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const worker = queue.work(async (job) => {
+      await job.progress({ step: 2 });
+      started.resolve();
+      return finish.promise.then(() => ({ paid: true }));
+    });
+    try {
+      await started.promise;
+      const holder = `held by \\S+ pid ${store.clock.process.pid} `;
+      assert.match(await shown('active'), new RegExp(`state running .*${holder}`));
+      assert.match((await visit('job?name=state&id=a')).text, new RegExp(`Cancel .*${holder}.*Progress .*step`));
+      finish.resolve();
+      await queue.result('a');
+      assert.match(await shown(), /state idle .* 1 completed ■ 0 failed .*Nothing is recorded before/);
+      assert.match((await visit('job?name=state&id=a')).text, /Added .*started .*Completed .*Result \{ \S+paid\S+ true/);
+    } finally {
+      finish.resolve();
+      await worker.close();
+    }
+    assert.match(await shown(), /^ state no worker /);
+    await store.delete({ prefix: 'queue/state/' });
+  });
+
+  it('the console groups failed jobs, and a group action changes only the jobs that were shown', async (t) => {
+    const store = getStore();
+    const limits = { ...FAILED_LIMITS };
+    t.after(() => Object.assign(FAILED_LIMITS, limits));
+    const queue = store.queue('grouped');
+    const errors = Array.from({ length: 30 }, (_, at) => (at % 5 === 0 ? `card ${at} declined` : `timeout ${at}`));
+    await storeFailed('grouped', errors);
+    const ids = ({ text }: Reply): string[] => text.match(/\bj\d+/g) ?? [];
+    const all = await visit('queue?name=grouped');
+    assert.match(all.text, / 24 timeout # .* 6 card # declined /);
+    const newestFirst = errors.map((_, at) => `j${29 - at}`);
+    assert.deepEqual([...ids(all), ...ids(await visit(linkTo(all, 'Older jobs')))], newestFirst);
+    const cards = await visit(linkTo(all, 'card'));
+    assert.deepEqual(ids(cards), ['j25', 'j20', 'j15', 'j10', 'j5', 'j0']);
+
+    Object.assign(FAILED_LIMITS, { readJobs: 10, actionJobs: 12 });
+    const partial = await visit('queue?name=grouped');
+    assert.match(partial.text, /the newest 10 of 30 failed jobs.* 8\+ timeout # .* 2\+ card /);
+    assert.deepEqual(ids(await visit(linkTo(partial, 'Count older'))), newestFirst.slice(10, 20));
+    await storeFailed('grouped', ['card 30 declined'], 30);
+    const run = async (target: string | undefined): Promise<string> => {
+      let reply = await visit(target, 'POST');
+      assert.equal(reply.status, 200, 'one request does not examine all jobs');
+      while (reply.status === 200) reply = await visit(formOf(reply, 'Continue'), 'POST');
+      return (await visit(String(reply.headers['location']))).markup;
+    };
+    assert.match(await run(formOf(cards, 'Retry group')), /Queued 6 jobs again/);
+    assert.deepEqual(new Set(ids(await visit('queue?name=grouped&state=waiting'))), new Set(ids(cards)));
+    assert.match(await run(formOf(all, 'Discard all 30')), /Deleted 24 jobs/);
+    assert.deepEqual(await queue.counts(), { waiting: 6, delayed: 0, active: 0, failed: 1 });
+    assert.match((await visit('job?name=grouped&id=j30')).text, /state failed .*card 30 declined/);
+    assert.match((await visit('job?name=grouped&id=j1')).text, /state discarded .*timeout 1 /);
+    assert.equal((await visit('action?do=discard-failed&name=grouped', 'POST')).status, 400);
+    await store.delete({ prefix: 'queue/grouped/' });
+  });
+
+  it('the console finds a job by any id, and acts on it', async () => {
+    const store = getStore();
+    const queue = store.queue('odd/ids');
+    for (const id of ['a/b?c=d&e#f %2F+', ' ', 'line\nbreak', 'C:\\new', '😀'.repeat(5_000)]) {
+      await queue.add(1, { id, delayMs: 3_600_000 });
+      const page = await visit(jobUrl('odd/ids', id));
+      assert.match(page.text, /state delayed .*Added .*Due /);
+      const { headers } = await visit(formOf(page, 'Cancel'), 'POST');
+      assert.match((await visit(String(headers['location']))).text, /state cancelled /);
+    }
+    assert.match((await visit('job?id=line%5Cnbreak')).text, /state cancelled queue odd\/ids /);
+    assert.equal((await visit('job?name=odd/ids&id=none')).status, 404);
+    await failJob(store, 'odd/ids', 'f', { to: 'ada' }, 'refused');
+    assert.match((await visit('job?id=+f+')).text, /Retry Discard Error refused .*Added .*started .* pid .*Failed /);
+    await store.delete({ prefix: 'queue/odd' });
+  });
+
+  it('workers count their jobs by minute, and delete old counts', async () => {
+    const store = getStore();
+    const keys = queueKeys('counted');
+    const nowMs = store.clock.date().getTime();
+    const counter = new ThroughputCounter(keys);
+    const count = (kind: 'completed' | 'failed', jobs: number, minutesAgo: number): Promise<unknown> =>
+      store.commit({ success: counter.count(kind, jobs, nowMs - minutesAgo * 60_000) });
+    const known = async (length: number, keysMax = 100) =>
+      (await readThroughput(store, keys, length, keysMax)).minutes.filter((each) => each !== null);
+    await count('completed', 1, 70);
+    assert.equal((await known(30)).length, 30, 'minutes without jobs are zero once counting has begun');
+    for (const jobs of [3, 3, 4]) await count('completed', jobs, 5);
+    await count('failed', 2, 4);
+    assert.equal(await store.count({ prefix: keys.minutes }), 3);
+    assert.deepEqual((await known(30)).slice(0, 2), [
+      { completed: 10, failed: 0 },
+      { completed: 0, failed: 2 },
+    ]);
+    assert.deepEqual((await known(30, 2))[0], { completed: 0, failed: 2 }, 'a minute that was read in part is left out');
+    await store.delete({ prefix: 'queue/counted/' });
+  });
+}
