@@ -6,6 +6,8 @@ import { readThroughput, ThroughputCounter } from '../recipes/queue/throughput.t
 import { failJob, linkTo, type Reply } from './console.fixture.ts';
 import { FAILED_LIMITS } from './failed-jobs.ts';
 import { jobUrl, queueKeys } from './job-links.ts';
+import { prefixSpan } from './key-scan.ts';
+import { respond } from './respond.ts';
 
 type Visit = (target: string | undefined, method?: string) => Promise<Reply>;
 
@@ -54,7 +56,7 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
       finish.resolve();
       await queue.result('a');
       assert.match(await shown(), /state idle .* 1 completed ■ 0 failed .*Nothing is recorded before/);
-      assert.match((await visit('job?name=state&id=a')).text, /Added .*started .*Completed .*Result \{ \S+paid\S+ true/);
+      assert.match((await visit('job?name=state&id=a')).text, /Added .*started .*Completed .*Result \{ \S+paid\S+ true \} Progress .* Value 1 /);
     } finally {
       finish.resolve();
       await worker.close();
@@ -113,6 +115,11 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     assert.equal((await visit('job?name=odd/ids&id=none')).status, 404);
     await failJob(store, 'odd/ids', 'f', { to: 'ada' }, 'refused');
     assert.match((await visit('job?id=+f+')).text, /Retry Discard Error refused .*Added .*started .* pid .*Failed /);
+    const viewer = { store, user: 'ada', readable: null, writable: [prefixSpan('queue/other/')], allowWrites: true };
+    for (const path of ['queue', 'job']) {
+      const { status, body } = await respond(viewer as never, 'GET', path, new URLSearchParams('name=odd/ids&id=f'));
+      assert.deepEqual([status, String(body).includes('method="post"')], [200, false]);
+    }
     await store.delete({ prefix: 'queue/odd' });
   });
 

@@ -1,10 +1,11 @@
 /** Shows a queue's failed jobs: first the groups of their errors, then the jobs, newest first. */
+import { formatDuration } from '../../../../kernel/duration.ts';
 import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
-import { formatTime, note } from '../../../pages/elements.ts';
+import { note } from '../../../pages/elements.ts';
 import { type StateKey, timeMs } from '../../recipes/queue/job-keys.ts';
 import type { PageContext } from '../context.ts';
 import { errorGroupOf, errorOf, errorPattern } from '../error-groups.ts';
-import { positionOf, readFailedJobs } from '../failed-jobs.ts';
+import { FAILED_LIMITS, positionOf, readFailedJobs } from '../failed-jobs.ts';
 import { link, pager, url } from '../html.ts';
 import { jobUrl, queueKeys } from '../job-links.ts';
 import { fromCursor, toCursor } from '../named.ts';
@@ -31,16 +32,22 @@ export async function failedJobs(context: PageContext, name: string, total: numb
   const { store, query } = context;
   const [before, error] = [query.get('before') ?? '', query.get('error') ?? ''];
   const keys = queueKeys(name);
-  const { jobs, next, revision } = await readFailedJobs(store, keys, fromCursor(before));
+  const end = fromCursor(before);
+  // If one read covers all jobs, the counts are the same on every page.
+  const readFrom = total <= FAILED_LIMITS.readJobs ? '' : end;
+  const first = await readFailedJobs(store, keys, readFrom);
+  const isComplete = first.next === null && readFrom === '';
+  const { jobs, next, revision } = isComplete || readFrom === end ? first : await readFailedJobs(store, keys, end);
   const groups = new Map<string, StateKey[]>();
   for (const job of jobs) {
     await yieldIfDue(store);
     const id = errorGroupOf(job);
     if (groups.get(id)?.push(job) === undefined) groups.set(id, [job]);
   }
-  const listing = { context, name, before, revision, isComplete: next === null && before === '' };
+  const listing = { context, name, before, revision, isComplete };
   const list = { name, state: 'failed', error };
-  const selected = error === '' ? jobs : (groups.get(error) ?? []);
+  const matching = error === '' ? jobs : (groups.get(error) ?? []);
+  const selected = isComplete && end !== '' ? matching.filter(({ key }) => positionOf(keys, key) < end) : matching;
   const { rows, covered } = await jobRows(context, name, selected, { ...list, before });
   const last = covered < selected.length ? selected[covered - 1] : undefined;
   const older = last === undefined ? next : positionOf(keys, last.key);
@@ -50,13 +57,13 @@ export async function failedJobs(context: PageContext, name: string, total: numb
     'Older jobs',
   );
   const all = error !== '' && link(url('queue', { name, state: 'failed' }), 'All errors');
-  if (selected.length === 0) {
+  if (matching.length === 0) {
     const scope = listing.isComplete ? '' : ` among the ${countJobs(jobs.length)} examined for this page`;
     return html`<p class="empty">No failed jobs${error !== '' && ' with this error'}${scope}. ${all}</p>${pages}`;
   }
 
   const largest = [...groups].sort(([, a], [, b]) => b.length - a.length);
-  const shown = error === '' ? largest.slice(0, GROUPS_SHOWN) : [[error, selected] as const];
+  const shown = error === '' ? largest.slice(0, GROUPS_SHOWN) : [[error, matching] as const];
   const rest = error === '' ? largest.slice(GROUPS_SHOWN).flatMap(([, each]) => each) : [];
   const heading =
     error === ''
@@ -68,14 +75,15 @@ ${!listing.isComplete && note(partial)}
 ${shown.map(([id, members]) => groupRow(listing, id, members))}
 ${rest.length > 0 && note(html`Not shown: ${largest.length - GROUPS_SHOWN} smaller groups with ${countJobs(rest.length)}.`)}
 <h2>Newest first</h2>
-${rows}
+${rows.length === 0 ? html`<p class="empty">No failed jobs on this page.</p>` : rows}
 ${pages}
 ${!context.allowWrites && note('Retrying a job needs a console with writes enabled.')}`;
 }
 
 /** @param jobs  newest first */
 function groupRow(listing: Listing, error: string, jobs: readonly StateKey[]): Content {
-  const { name, before, isComplete } = listing;
+  const { context, name, isComplete } = listing;
+  const before = isComplete ? '' : listing.before;
   const [newest, oldest] = [jobs[0], jobs.at(-1)];
   if (newest === undefined || oldest === undefined) return null;
   const message = errorOf(newest) ?? '';
@@ -84,10 +92,11 @@ function groupRow(listing: Listing, error: string, jobs: readonly StateKey[]): C
   const count = isComplete
     ? countJobs(jobs.length, 'failed')
     : `all failed jobs (at least ${jobs.length.toLocaleString('en')})`;
-  const time = (job: StateKey): string => formatTime(new Date(timeMs(job)));
+  const nowMs = context.store.clock.date().getTime();
+  const time = (job: StateKey): string => `${formatDuration(Math.max(0, nowMs - timeMs(job)), 0)} ago`;
   const what = `${count} with the error "${[...pattern].slice(0, 200).join('')}"`;
   return html`<div class="group"><b class="wrong">${jobs.length}${!isComplete && '+'}</b> <div>${link(url('queue', { name, state: 'failed', error, before }), title)}<br>
-<span class="quiet">${link(jobUrl(name, newest.id), 'latest')} ${time(newest)}${time(oldest) !== time(newest) && isComplete && ` · first ${time(oldest)}`}</span></div> <span class="actions">${bulkButtons(listing, error, what, 'group')}</span></div>\n`;
+<span class="quiet">${link(jobUrl(name, newest.id), isComplete || before === '' ? 'latest' : 'latest on this page')} ${time(newest)}${time(oldest) !== time(newest) && isComplete && ` · first ${time(oldest)}`}</span></div> <span class="actions">${bulkButtons(listing, error, what, 'group')}</span></div>\n`;
 }
 
 function bulkButtons({ context, name, revision }: Listing, error: string, what: string, label: string): Html {

@@ -9,8 +9,8 @@ import type { KeyValue } from '../../kv/key-value.ts';
 import { op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
 import { type FoundJob, findJob } from '../../recipes/queue/find-job.ts';
-import { firstPosition } from '../../recipes/queue/job-body.ts';
-import { JobState, type StateKey, timeMs } from '../../recipes/queue/job-keys.ts';
+import { firstPosition, isBlank } from '../../recipes/queue/job-body.ts';
+import { type JobKeys, JobState, type StateKey, timeMs } from '../../recipes/queue/job-keys.ts';
 import type { JobHistory, JobOutcome } from '../../recipes/queue/job-record.ts';
 import { orRefusal, type PageContext, requiredParameter } from '../context.ts';
 import { errorGroupOf, errorOf } from '../error-groups.ts';
@@ -84,7 +84,7 @@ async function showJob(context: PageContext, name: string): Promise<Content> {
   for (const id of given === null ? [] : readings(given)) {
     const job: FoundJob = await findJob(context.store, keys, id, {}, []);
     if (job.type === 'queued') return queuedJob(context, name, job.stateKey, job.body);
-    if (job.type === 'removed') return removedJob(name, id, job.outcome);
+    if (job.type === 'removed') return removedJob(name, job.outcome, await formerBody(context, keys, id));
     if (job.type === 'elsewhere') return searchStates(context, name, id);
   }
   return null;
@@ -147,14 +147,23 @@ async function queuedJob(context: PageContext, name: string, job: StateKey, body
       deadLetterOf !== undefined && link(jobUrl(deadLetterOf.queue, deadLetterOf.id), inline(deadLetterOf.id)),
   })}
 <div class="heading">${similar}<span class="actions">${jobButtons(context, name, job)}</span></div>
-${error !== null && [errorSection(state === 'failed' ? 'Error' : 'Error of an earlier attempt', error), stack !== undefined && block(stack, STACK_BYTES_SHOWN)]}
+${error !== null && errorSection(state === 'failed' ? 'Error' : 'Error of an earlier attempt', error)}
 ${deadLetterOf !== undefined && errorSection('Error of the original job', deadLetterOf.error)}
 ${timeline(events, attempts)}
 <div class="heading"><h2>Value</h2><span class="actions">${link(url('key', keyParameters('key', body.key)), 'Key')}</span></div>${valueBlock(valueIn(body), VALUE_BYTES_SHOWN)}
-${jsonSection('Progress', reported)}`;
+${jsonSection('Progress', reported)}
+${stack !== undefined && html`<h2>Stack trace</h2>${block(stack, STACK_BYTES_SHOWN)}`}`;
 }
 
-function removedJob(name: string, id: string, outcome: JobOutcome | null): Content {
+/** A job's value is deleted together with the write of its outcome, so it is read from history. */
+async function formerBody({ store }: PageContext, keys: JobKeys, id: string): Promise<KeyValue | null> {
+  const outcome = await store.get(keys.outcome(id));
+  if (outcome === null) return null;
+  const body = await orRefusal('compacted', store.get(keys.body(id), { revision: outcome.modRevision - 1 }));
+  return body === 'compacted' || body === null || isBlank(body) ? null : body;
+}
+
+function removedJob(name: string, outcome: JobOutcome | null, body: KeyValue | null): Content {
   const queue = link(url('queue', { name }), inline(name));
   if (outcome === null)
     return [figures({ state: 'completed', queue }), note('The queue kept only the id of this job.')];
@@ -166,14 +175,13 @@ function removedJob(name: string, id: string, outcome: JobOutcome | null): Conte
     if (finishedAtMs !== undefined) events.push(event('Attempt ended', finishedAtMs, took(outcome)));
     events.push(event(state === 'cancelled' ? 'Cancelled' : 'Discarded', null));
   }
-  const key = link(url('key', keyParameters('key', Buffer.from(queueKeys(name).body(id)))), 'history of its key');
   return html`${figures({ state, queue, attempts, group: group !== undefined && inline(group) })}
 ${error !== undefined && errorSection(state === 'completed' ? 'Why the result is not stored' : 'Error', error)}
 ${timeline(events, attempts)}
 ${jsonSection('Result', result)}
 ${state === 'completed' && result === undefined && error === undefined && html`<h2>Result</h2>${note('The handler returned nothing.')}`}
 ${jsonSection('Progress', reported)}
-<h2>Value</h2>${note(html`A job's value is deleted when the job leaves its queue. The ${key} has it until the next compaction.`)}`;
+<h2>Value</h2>${body === null ? note('The value was deleted when the job left its queue, and is no longer in history.') : valueBlock(valueIn(body), VALUE_BYTES_SHOWN)}`;
 }
 
 function pastEvents({ addedMicros, startedAtMs, worker }: JobHistory, attempts: number): Html[] {
