@@ -89,7 +89,12 @@ export async function readQueue(
     RangeRequest.of({ ...keysBelow(keys.worker()), countOnly: true }),
     RangeRequest.of({ ...keysBelow(keys.body('')), ...first }),
     RangeRequest.of({ ...keysBelow(keys.outcome('')), ...first }),
-    RangeRequest.of({ key: encoder.encode(keys.totals), end: encoder.encode(keys.minutes), ...first, limit: TOTAL_KEYS_MAX }),
+    RangeRequest.of({
+      key: encoder.encode(keys.totals),
+      end: encoder.encode(keys.minutes),
+      ...first,
+      limit: TOTAL_KEYS_MAX,
+    }),
     ...waitingPrefixes.map((prefix) => RangeRequest.of({ ...keysBelow(prefix), ...first })),
     // The position of a job that has the default priority, and has not been requeued, starts with a year.
     ...keys.claimable.map(({ prefix }) =>

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { op, type Store } from '../index.ts';
 import { failJob, linkTo, type Reply, toReply } from './console.fixture.ts';
-import { respond } from './respond.ts';
 import { queueTests } from './queues.suite.ts';
+import { respond } from './respond.ts';
 
 /** The console's pages on every kind of store. Part of `recipesSuite`. */
 export function consoleTests(getStore: () => Store): void {

@@ -56,7 +56,10 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
       finish.resolve();
       await queue.result('a');
       assert.match(await shown(), /state idle .* 1 completed ■ 0 failed .*Nothing is recorded before/);
-      assert.match((await visit('job?name=state&id=a')).text, /Added .*started .*Completed .*Result \{ \S+paid\S+ true \} Progress .* Value 1 /);
+      assert.match(
+        (await visit('job?name=state&id=a')).text,
+        /Added .*started .*Completed .*Result \{ \S+paid\S+ true \} Progress .* Value 1 /,
+      );
     } finally {
       finish.resolve();
       await worker.close();
@@ -141,7 +144,11 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
       { completed: 10, failed: 0 },
       { completed: 0, failed: 2 },
     ]);
-    assert.deepEqual((await known(30, 2))[0], { completed: 0, failed: 2 }, 'a minute that was read in part is left out');
+    assert.deepEqual(
+      (await known(30, 2))[0],
+      { completed: 0, failed: 2 },
+      'a minute that was read in part is left out',
+    );
     await store.delete({ prefix: 'queue/counted/' });
   });
 }
