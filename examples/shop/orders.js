@@ -35,11 +35,11 @@ export function openOrders(store, providerUrl) {
     });
   }
 
-  /** A job runs at least once, so the provider must be able to recognize a repeated call. */
-  async function callProvider(path, { value: order, signal }) {
+  /** A job runs at least once, so each call needs an idempotency key, by which the provider recognizes a repeat. */
+  async function callProvider(path, { value: order, signal }, headers) {
     const response = await fetch(`${providerUrl}/${path}`, {
       method: 'POST',
-      headers: { 'content-type': 'application/json', 'idempotency-key': `${path}-${order.id}` },
+      headers: { 'content-type': 'application/json', ...headers },
       body: JSON.stringify(order),
       signal: AbortSignal.any([signal, AbortSignal.timeout(2_000)]),
     });
@@ -50,7 +50,7 @@ export function openOrders(store, providerUrl) {
   const setState = (tx, id, state) => orders.in(tx).update(id, (order) => ({ ...order, state }));
 
   async function pay(job) {
-    await callProvider('charges', job);
+    await callProvider('charges', job, { 'idempotency-key': `charge-${job.value.id}` });
     await job.transact(async (tx) => {
       await setState(tx, job.value.id, 'paid');
       await shipments.in(tx).add(job.value);
@@ -58,13 +58,13 @@ export function openOrders(store, providerUrl) {
   }
 
   async function ship(job) {
-    await callProvider('shipments', job);
+    await callProvider('shipments', job, { 'idempotency-key': `ship-${job.value.id}` });
     await job.transact((tx) => setState(tx, job.value.id, 'shipped'));
   }
 
   // A charge that timed out may have succeeded, so always ask for the refund. The provider ignores it if there was none.
   async function cancel(job) {
-    await callProvider('refunds', job);
+    await callProvider('refunds', job, { 'idempotency-key': `refund-${job.value.id}` });
     await job.transact(async (tx) => {
       await setState(tx, job.value.id, 'cancelled');
       await tx.increment(`stock/${job.value.item}`, job.value.quantity);

@@ -1,6 +1,6 @@
 /**
  * Runs three instances of the shop, unchanged, and a store under faults and through a rolling deploy. Remove the
- * idempotency key from `orders.js` to see a failure.
+ * charge's idempotency key from `orders.js` to see a failure.
  *
  *     npm run -s example examples/shop/simulation.js
  */

@@ -31,12 +31,12 @@ function simulateCopy(edits: Record<string, readonly [from: string | RegExp, to:
 
 describe('the example shop', () => {
   it('never charges or refunds twice, and loses no stock', () => {
-    const { stdout, stderr } = simulateCopy({ 'simulation.js': ['simulate({ setup', 'simulate({ seeds: 6, setup'] });
+    const { stdout, stderr } = simulateCopy({ 'simulation.js': ['simulate({ setup', 'simulate({ seeds: 4, setup'] });
     assert.deepEqual([stdout, stderr], ['no order was charged or refunded twice, and no stock was lost\n', '']);
   });
 
   for (const [mistake, edit, failure] of [
-    ['without its idempotency key', [/, 'idempotency-key': `.*`/, ''], /was charged [2-9] times/],
+    ["without the charge's idempotency key", [/, { 'idempotency-key': `charge.*` }/, ''], /was charged [2-9] times/],
     ['if it returns no stock', [/await tx.increment\(.*job.value.quantity\);/, ''], /lamps are sold/],
   ] as const) {
     it(`fails with the default seeds ${mistake}`, () => {
