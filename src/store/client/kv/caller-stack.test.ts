@@ -32,6 +32,7 @@ const CALLS: Record<string, (store: Store) => Promise<unknown>> = {
   addMany: (store) => store.queue('mail').addMany([{ value: 1 }]),
   result: (store) => store.queue('mail').result('id'),
   list: (store) => first(store.queue('mail').list('waiting')),
+  take: (store) => store.rateLimiter('logins', { limit: 9, windowMs: 1_000 }).take(),
   publish: (store) => store.topic('news').publish(1),
   subscribe: (store) => first(store.topic('news').subscribe()),
   update: (store) => store.collection('c/', anything).update('k', () => 1),

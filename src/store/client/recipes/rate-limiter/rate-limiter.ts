@@ -1,6 +1,8 @@
 /** Serves the calls of rate limiters. `permits.ts` has the algorithm. */
+
 import { describe, toBytes } from '../../kv/bytes.ts';
 import { CALL_OPTIONS, type CallOptions } from '../../kv/call-options.ts';
+import { rejectForCaller } from '../../kv/caller-stack.ts';
 import { InvalidArgumentError } from '../../kv/errors.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { keysRead } from '../../kv/results.ts';
@@ -113,7 +115,7 @@ class LimitedKey {
     const waiter = { ...Promise.withResolvers<RateLimitResult>(), signal };
     this.#waiters.push(waiter);
     if (!this.#isServing) void this.#serve();
-    return untilAborted(waiter.promise, signal);
+    return untilAborted(waiter.promise, signal).catch((error) => rejectForCaller(error, signal));
   }
 
   async #serve(): Promise<void> {
