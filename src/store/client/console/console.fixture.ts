@@ -1,5 +1,8 @@
-import { request } from 'node:http';
+import { once } from 'node:events';
+import { createServer, type RequestListener, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
+import type { TestContext } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
 import type { Store } from '../index.ts';
 
@@ -54,5 +57,25 @@ export async function failJob(store: Store, name: string, id: string, value: unk
   await until(
     async () => (await queue.get(id))?.state === 'failed' || undefined,
     () => `job ${id} to fail`,
+  );
+}
+
+export async function listen(t: TestContext, handler: RequestListener): Promise<string> {
+  const server = createServer(handler).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.after(() => server.close());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+}
+
+/** Fetches a page until its text matches. On a slow machine, a page may say that a check ran out of time. */
+export async function shows(url: string, pattern: RegExp, headers: Record<string, string> = {}): Promise<Reply> {
+  let text = '';
+  return until(
+    async () => {
+      const reply = await send(url, headers);
+      text = reply.text;
+      return pattern.test(text) ? reply : undefined;
+    },
+    () => `${pattern} in ${text}`,
   );
 }

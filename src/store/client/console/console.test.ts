@@ -1,7 +1,4 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { createServer, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { AuthRequest } from '../../api/command_pb.ts';
 import { LeaseTimeToLiveRequest } from '../../api/lease_pb.ts';
@@ -15,7 +12,7 @@ import { BackedStore } from '../backed-store.ts';
 import { EmbeddedBackend } from '../backends/embedded.ts';
 import { type OpenConsoleOptions, op, open, type Store } from '../index.ts';
 import { prefixEnd } from '../kv/bytes.ts';
-import { failJob, linkTo, send } from './console.fixture.ts';
+import { failJob, linkTo, listen, send } from './console.fixture.ts';
 import { createConsole } from './index.ts';
 import { memberConsole } from './member.ts';
 
@@ -24,13 +21,6 @@ async function openWithConsole(t: TestContext, options: OpenConsoleOptions = {})
   const store = await open(':memory:', { console: { port: 0, ...options, onListening: (url) => (base = url) } });
   t.after(() => store.close());
   return [store, base];
-}
-
-async function listen(t: TestContext, handler: RequestListener): Promise<string> {
-  const server = createServer(handler).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  t.after(() => server.close());
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
 }
 
 const from = (base: string) => ({ origin: new URL(base).origin });

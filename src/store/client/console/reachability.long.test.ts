@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { until } from '../../../../test/e2e/until.ts';
+import { serveMembers } from '../../server/served.fixture.ts';
+import { BackedStore } from '../backed-store.ts';
+import { EmbeddedBackend } from '../backends/embedded.ts';
+import { connect } from '../index.ts';
+import { linkTo, listen, shows } from './console.fixture.ts';
+import { createConsole } from './index.ts';
+
+test('every member reports a dead member, and the home page renders without a quorum', async (t) => {
+  const [a, b, c] = await serveMembers(['a', 'b', 'c']);
+  assert.ok(a !== undefined && b !== undefined && c !== undefined);
+  t.after(() => Promise.all([a, b, c].map((served) => served[Symbol.asyncDispose]())));
+  await using remote = connect(b.address, { discover: false });
+  const embedded = new BackedStore(new EmbeddedBackend(a.member));
+  const reports = async (expected: string): Promise<void> => {
+    for (const store of [embedded, remote])
+      await until(
+        async () => {
+          const members = (await store.status()).members.map(({ name, reachability }) => `${name} ${reachability}`);
+          return members.sort().join() === expected || undefined;
+        },
+        () => expected,
+      );
+  };
+  await reports('a reachable,b reachable,c reachable');
+  await c[Symbol.asyncDispose]();
+  await reports('a reachable,b reachable,c unreachable');
+  const base = await listen(t, createConsole(embedded));
+  assert.equal(linkTo(await shows(base, /✕ c is unreachable/), 'Show c'), '#member-c');
+  await b[Symbol.asyncDispose]();
+  for (const url of [base, `http://${a.address}/`])
+    await shows(url, /✕ No leader .* are unreachable.* Queues and crons were not checked: there is no leader/);
+});
