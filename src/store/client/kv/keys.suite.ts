@@ -74,6 +74,32 @@ export function keysSuite(current: () => Store): void {
     }
   });
 
+  it('increments in a transaction in the order of the calls, and keeps the TTL', async () => {
+    const store = current();
+    await store.put('k', '10', { ttlMs: HOUR_MS });
+    await store.put('b', 'text');
+    const lease = (await store.get('k'))?.lease;
+    await store.transact(async (tx) => {
+      assert.deepEqual(await Promise.all([tx.increment('k'), tx.increment('k', 5)]), [11, 16]);
+      assert.partialDeepStrictEqual(await tx.get('k'), { valueText: '16', lease });
+      await assert.rejects(tx.increment('b'), { code: 'notANumber' });
+      await assert.rejects(tx.increment('k', 0.5), INVALID);
+      void tx.increment('a');
+      tx.put('a', '5');
+      void tx.increment('a', 2);
+      void tx.increment('c', 3, { ttlMs: HOUR_MS });
+    });
+    const [k, a, b, c] = await store.getMany(['k', 'a', 'b', 'c']);
+    assert.deepEqual([k?.valueText, k?.lease, a?.valueText, b?.valueText, c?.valueText], ['16', lease, '7', 'text', '3']);
+    assert.notEqual(c?.lease, 0n);
+    const unawaited = store.transact((tx) => {
+      tx.delete('a');
+      void tx.increment('b');
+    });
+    await assert.rejects(unawaited, { code: 'notANumber' });
+    assert.notEqual(await store.get('a'), null);
+  });
+
   it('shows a transaction its own writes in a range', async () => {
     const store = current();
     await store.commit({ success: ['k1', 'k3', 'k5'].map((key) => op.put(key, 'old')) });

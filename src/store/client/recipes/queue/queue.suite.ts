@@ -7,6 +7,7 @@ import { type Job, op, type Queue, RefusedError, type Store } from '../../index.
 import type { LockFixture } from '../lock/lock.suite.ts';
 import { groupAndRetryCases } from './groups-and-retries.suite.ts';
 import { jobControlCases } from './job-control.suite.ts';
+import { transactionCases } from './transactions.suite.ts';
 
 /** Queues pass this suite on every kind of store. */
 export function queueSuite(name: string, setUp: () => Promise<LockFixture>): void {
@@ -224,6 +225,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
 
     jobControlCases(() => store);
     groupAndRetryCases(() => store);
+    transactionCases(() => store);
 
     it('says what is wrong with a value, a name or a number', async () => {
       assert.throws(() => store.queue(''), { code: 'invalidArgument' });
