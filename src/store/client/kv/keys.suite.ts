@@ -81,7 +81,8 @@ export function keysSuite(current: () => Store): void {
     const lease = (await store.get('k'))?.lease;
     await store.transact(async (tx) => {
       assert.deepEqual(await Promise.all([tx.increment('k'), tx.increment('k', 5)]), [11, 16]);
-      assert.partialDeepStrictEqual(await tx.get('k'), { valueText: '16', lease });
+      const seen = await tx.get('k');
+      assert.deepEqual([seen?.valueText, seen?.lease], ['16', lease]);
       await assert.rejects(tx.increment('b'), { code: 'notANumber' });
       await assert.rejects(tx.increment('k', 0.5), INVALID);
       void tx.increment('a');

@@ -55,8 +55,8 @@ test('no caller starves while three clients keep sending transactions for one ke
     const caller = async (store) => {
       for (let count = 0; count < 4; count += 1) runs.push(await countRuns(store, 'k'));
     };
-    await times(3, async () => {
-      const store = await connect();
+    await times(3, async (index) => {
+      const store = await connect(`client${index}`);
       await times(8, () => caller(store));
     });
     assert.ok(runs.reduce((sum, count) => sum + count) < 4 * runs.length && Math.max(...runs) <= 15, runs.join());
@@ -64,7 +64,7 @@ test('no caller starves while three clients keep sending transactions for one ke
 
 test('a body that hangs delays only transactions on its keys, and a signal or close() ends their wait', () =>
   calm(async ({ connect, store: other }) => {
-    const store = await connect();
+    const store = await connect('client');
     await takeTurn(store, other, forever);
     const startMs = store.clock.now();
     assert.equal(await countRuns(store, 'unrelated'), 1);
@@ -150,7 +150,7 @@ test('each kind of write outside the transaction gets one warning with the right
 test('a body that waits for a transaction on its own key does not deadlock', (t) =>
   calm(async ({ store, connect }) => {
     collectWarnings(t);
-    const other = await connect();
+    const other = await connect('other');
     await (await takeTurn(store, other, () => countRuns(store, 'k'))).ended;
     const later = Promise.withResolvers();
     const { ended } = await takeTurn(store, other, () => later.promise);

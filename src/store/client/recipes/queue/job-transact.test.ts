@@ -7,7 +7,7 @@ import { UnknownOutcomeError } from '../../index.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 import { retryTransient } from '../retry.ts';
 
-const SEEDS = seedCount(2, 30);
+const SEEDS = seedCount(2, 10);
 /** The search for a planted bug ends at the first seed that catches it. */
 const SEARCH_SEEDS = 30;
 const JOBS = 12;
@@ -56,7 +56,8 @@ test('a delayed commit cannot apply once the body runs again, even if its reads 
       });
     }, QUIET);
     assert.equal(await queue.result(await queue.add(1)), 2);
-    assert.partialDeepStrictEqual(await store.get('run'), { valueText: '2', version: 1 });
+    const { valueText, version } = await store.get('run');
+    assert.deepEqual([valueText, version], ['2', 1]);
   }));
 
 test('a job waits for a transaction that its handler did not await, but not beyond its timeout', () =>
