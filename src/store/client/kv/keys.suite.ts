@@ -91,7 +91,10 @@ export function keysSuite(current: () => Store): void {
       void tx.increment('c', 3, { ttlMs: HOUR_MS });
     });
     const [k, a, b, c] = await store.getMany(['k', 'a', 'b', 'c']);
-    assert.deepEqual([k?.valueText, k?.lease, a?.valueText, b?.valueText, c?.valueText], ['16', lease, '7', 'text', '3']);
+    assert.deepEqual(
+      [k?.valueText, k?.lease, a?.valueText, b?.valueText, c?.valueText],
+      ['16', lease, '7', 'text', '3'],
+    );
     assert.notEqual(c?.lease, 0n);
     const unawaited = store.transact((tx) => {
       tx.delete('a');

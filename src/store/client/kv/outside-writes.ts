@@ -6,7 +6,7 @@
  * body only if the body is making the call, or is waiting for the code that makes it.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { type WarningCode, warnOnce } from './warnings.ts';
+import { warnOnce } from './warnings.ts';
 
 const ADVICE = {
   'store.put()': 'write tx.put(key, value)',
@@ -91,5 +91,5 @@ export function warnOfOutsideWrite(call: WriteCall): void {
   warned.add(call);
   const effect = 'it takes effect even if the transaction fails, and again each time that the function is retried';
   const message = `${call} was called inside the function of transact(), but is not part of its transaction`;
-  warnOnce('outsideTransaction' as WarningCode, call, `${message}: ${effect}. Instead, ${ADVICE[call]}`);
+  warnOnce('outsideTransaction', call, `${message}: ${effect}. Instead, ${ADVICE[call]}`);
 }

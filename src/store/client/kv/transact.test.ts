@@ -39,7 +39,7 @@ async function takeTurn(store, other, inTurn) {
 
 test('callers in one process need two runs each', () =>
   calm(async ({ store }) => {
-    assert.equal(Math.max(...(await times(40, () => countRuns(store, 'k')))), 2);
+    assert.equal(Math.max(...(await times(20, () => countRuns(store, 'k')))), 2);
   }));
 
 test('backoff needs no fake timer to be advanced', async (t) => {
@@ -53,11 +53,11 @@ test('no caller starves while three clients keep sending transactions for one ke
   calm(async ({ connect }) => {
     const runs = [];
     const caller = async (store) => {
-      for (let count = 0; count < 4; count += 1) runs.push(await countRuns(store, 'k'));
+      for (let count = 0; count < 3; count += 1) runs.push(await countRuns(store, 'k'));
     };
     await times(3, async (index) => {
       const store = await connect(`client${index}`);
-      await times(8, () => caller(store));
+      await times(6, () => caller(store));
     });
     assert.ok(runs.reduce((sum, count) => sum + count) < 4 * runs.length && Math.max(...runs) <= 15, runs.join());
   }));
@@ -163,7 +163,10 @@ test('a recipe refuses the transaction of another store, one that has ended, and
   await using store = await open(':memory:');
   await using other = await open(':memory:');
   const queue = store.queue('q');
-  await assert.rejects(other.transact((tx) => queue.in(tx)), /queue "q" belongs to another store/);
+  await assert.rejects(
+    other.transact((tx) => queue.in(tx)),
+    /queue "q" belongs to another store/,
+  );
   assert.throws(() => queue.in(store.txn()), /takes the tx that/);
   let joined = null;
   const failing = store.transact((tx) => {

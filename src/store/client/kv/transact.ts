@@ -6,6 +6,7 @@
 import type { Compare, Operation } from '../../api/kv_pb.ts';
 import { describe } from './bytes.ts';
 import type { CallOptions } from './call-options.ts';
+import { withCallerStack } from './caller-stack.ts';
 import { commitIf, WRITES_MAX } from './commit-if.ts';
 import { InvalidArgumentError, RefusedError, UnavailableError } from './errors.ts';
 import type { KeyValueStore } from './key-value-store.ts';
@@ -132,5 +133,5 @@ function explainLimit(error: unknown, reads: number, writes: number): unknown {
     return error;
   const limits = `by default, a transaction can have ${WRITES_MAX} writes (keys, jobs and messages) and 1.5 MiB`;
   const size = `this one has ${writes} writes and ${reads} reads. Nothing was written; split it`;
-  return new RefusedError(error.code, `${error.message}: ${limits}, and ${size}`);
+  return withCallerStack(new RefusedError(error.code, `${error.message}: ${limits}, and ${size}`));
 }

@@ -24,12 +24,14 @@ export interface Footprint {
 /** A turn lasts for at most this long, plus twice the duration of the transaction's previous run. */
 const TURN_MS = 500;
 /** Bounds of the backoff window after a conflict with another client, as multiples of the duration of a run. */
-const WINDOW_MIN = 4;
-const WINDOW_MAX = 16;
+const WINDOW_MIN = 3;
+const WINDOW_MAX = 8;
 /** The factor by which the window shrinks with each turn. */
-const WINDOW_DECAY = 0.9;
+const WINDOW_DECAY = 0.8;
 /** A client that always wins cannot see the others, so it leaves them a gap after this many turns. */
 const TURNS_PER_GAP = 16;
+/** The longest gap, as a multiple of the duration of a run. */
+const GAP_RUNS_MAX = 64;
 const BACKOFF_MS_MAX = 1_000;
 
 interface Backoff {
@@ -150,8 +152,7 @@ export class Turn {
 
   async #backOff(place: Place, signal: AbortSignal | undefined): Promise<void> {
     const { window, turns, runMs } = this.#backoff;
-    const isGapDue = this.#losses === 0 && turns > 0 && turns % TURNS_PER_GAP === 0;
-    const share = (this.#clock.random() * window) / Math.max(1, this.#losses) + (isGapDue ? WINDOW_MIN : 0);
+    const share = (this.#clock.random() * window) / Math.max(1, this.#losses) + (this.#losses === 0 ? gap(turns) : 0);
     const delayMs = Math.min(share * Math.max(runMs, 1), BACKOFF_MS_MAX);
     if (delayMs < 1) return;
     const elapsed = Promise.withResolvers<void>();
@@ -163,6 +164,14 @@ export class Turn {
   #requireOpen(): void {
     if (this.#queue.isClosed) throw new ClosedError('the store was closed while this transaction waited to run again');
   }
+}
+
+/** Gaps of twice the length are half as frequent, so that even a much slower transaction finds one in the end. */
+function gap(turns: number): number {
+  if (turns === 0 || turns % TURNS_PER_GAP !== 0) return 0;
+  const number = turns / TURNS_PER_GAP;
+  const largestPowerOfTwo = number & -number;
+  return Math.min(1 + largestPowerOfTwo, GAP_RUNS_MAX);
 }
 
 function invalidates({ writes }: Footprint, { reads, ranges }: Footprint): boolean {

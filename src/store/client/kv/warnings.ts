@@ -3,6 +3,7 @@ import { printable } from '../../../kernel/printable.ts';
 /** The `code` of a process warning. docs/guide/integration.md explains each. */
 export type WarningCode =
   | 'unknownOption'
+  | 'outsideTransaction'
   | 'notAMember'
   | 'cronNeverRuns'
   | 'mostlyHistory'

@@ -109,7 +109,8 @@ function countJobs(seed, transact) {
 
 test(`each job's transaction applies exactly once in ${SEEDS} seeds`, async () => {
   const together = (_own, job, body) => job.transact(body);
-  for (let seed = 1; seed <= SEEDS; seed += 1) assert.deepEqual(await countJobs(seed, together), [JOBS, JOBS], `seed ${seed}`);
+  for (let seed = 1; seed <= SEEDS; seed += 1)
+    assert.deepEqual(await countJobs(seed, together), [JOBS, JOBS], `seed ${seed}`);
 });
 
 test('simulation catches a transaction that is separate from the completion', async () => {

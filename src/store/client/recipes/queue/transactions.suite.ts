@@ -3,6 +3,9 @@ import { it } from 'node:test';
 import { type Job, op, type Queue, type Store, type Transaction } from '../../index.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 
+/** The first three jobs are in a group, which nests their writes most deeply. The others are not due. */
+const jobs = (count: number) =>
+  numbers(count).map((value) => (value < 3 ? { value, group: 'g' } : { value, delayMs: 3_600_000 }));
 const numbers = (length: number): number[] => Array.from({ length }, (_, number) => number);
 
 /** Runs `handler` for the next job of the queue, and settles as it does. */
@@ -40,17 +43,16 @@ export function transactionCases(current: () => Store): void {
     assert.deepEqual([(await pay.get('taken'))?.value, (await ship.get(id))?.value], ['old', 'later']);
   });
 
-  it('a transaction adds up to 128 jobs of a group, in order', async () => {
+  it('a transaction adds up to 128 jobs, and those of a group in order', async () => {
     const store = current();
     const queue = store.queue<number>('tx-group');
-    const add = (count: number) =>
-      store.transact((tx) => queue.in(tx).addMany(numbers(count).map((value) => ({ value, group: 'g' }))));
+    const add = (count: number) => store.transact((tx) => queue.in(tx).addMany(jobs(count)));
     await assert.rejects(add(129), { code: 'tooManyOperations', message: /128 writes.*has 129 writes/ });
     const ids = await add(128);
     const seen: number[] = [];
     await using _worker = queue.work(({ value }) => void seen.push(value), { concurrency: 3 });
     await queue.result(ids[2] ?? '');
-    assert.deepEqual(seen.slice(0, 3), [0, 1, 2]);
+    assert.deepEqual(seen, [0, 1, 2]);
   });
 
   it('job.transact runs again after a conflict, and completes the job with its writes and result', async (t) => {
@@ -66,12 +68,12 @@ export function transactionCases(current: () => Store): void {
         await Promise.all(numbers(130).map((number) => tx.get(`tx-read/${number}`)));
         const count = await tx.increment('tx-count');
         await changes.shift()?.();
-        next.in(tx).addMany(numbers(127).map((value) => ({ value, group: 'g' })));
+        next.in(tx).addMany(jobs(127));
         return count;
       }),
     );
     assert.deepEqual([result, await queue.result(id), changes.length], [1, 1, 0]);
-    assert.deepEqual([(await store.get('tx-count'))?.version, (await next.counts()).waiting], [1, 127]);
+    assert.deepEqual([(await store.get('tx-count'))?.version, (await next.counts()).delayed], [1, 124]);
   });
 
   it('job.transact validates a read-only body, leaves the job held after a throw, and is fenced', async (t) => {
@@ -80,7 +82,10 @@ export function transactionCases(current: () => Store): void {
     const queue = store.queue<number>('tx-fence');
     await queue.add(1);
     await handleOne(queue, async (job) => {
-      await assert.rejects(job.transact(() => assert.fail('declined')), /declined/);
+      await assert.rejects(
+        job.transact(() => assert.fail('declined')),
+        /declined/,
+      );
       assert.equal((await queue.get(job.id))?.state, 'active');
       const read = async (tx: Transaction) => {
         const kv = await tx.get('tx-flag');
@@ -88,7 +93,10 @@ export function transactionCases(current: () => Store): void {
         return kv?.valueText;
       };
       assert.equal(await job.transact(read), 'set');
-      await assert.rejects(job.transact(() => assert.fail('must not run')), /already completed/);
+      await assert.rejects(
+        job.transact(() => assert.fail('must not run')),
+        /already completed/,
+      );
     });
     await queue.add(2);
     const cancelled = handleOne(queue, (job) =>
@@ -108,7 +116,10 @@ export function transactionCases(current: () => Store): void {
       await handleOne(queue, async (job) => {
         const refusal = { code: 'duplicateKey', message: new RegExp(`'${id}' cannot add a job with its own id`) };
         await assert.rejects(job.done(op.put('tx-step', ''), queue.adds(2, { id })), refusal);
-        await assert.rejects(job.transact((tx) => queue.in(tx).add(2, { id })), refusal);
+        await assert.rejects(
+          job.transact((tx) => queue.in(tx).add(2, { id })),
+          refusal,
+        );
       });
     }
   });
