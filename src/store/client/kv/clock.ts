@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { keepProcess, monotonicNow, sleep, Timeout } from '../../../runtimes/host/time.ts';
+import { isTimeFaked, keepProcess, monotonicNow, repeat, sleep, Timeout } from '../../../runtimes/host/time.ts';
 
 /**
  * The source of time, timers and randomness for a store's client: the real machine, or a simulation. Code that uses
@@ -19,6 +19,8 @@ export interface Clock {
    * the process alive.
    */
   after(ms: number, call: () => void): () => void;
+  /** Like `after`, but in real time under a test's fake timers. A simulated clock does not need it. @internal */
+  afterUnfaked?(ms: number, call: () => void): () => void;
   /** Keeps the process alive until the returned function is called. A pending promise alone does not. */
   keepProcess(): () => void;
   /** The process in which the client runs. @internal */
@@ -33,6 +35,14 @@ export const localClock: Clock = {
   after(ms, call) {
     const timeout = new Timeout(ms, call, false);
     return () => timeout.cancel();
+  },
+  afterUnfaked(ms, call) {
+    if (!isTimeFaked()) return localClock.after(ms, call);
+    const stop = repeat(ms, () => {
+      stop();
+      call();
+    });
+    return stop;
   },
   keepProcess,
   process: { host: hostname(), pid: process.pid },

@@ -8,9 +8,8 @@
  * Between clients there is backoff with jitter. The backoff window passes from one turn to the next, so that the client
  * that has just won waits too, and a transaction's share of the window shrinks with each conflict that it loses.
  */
-import { isTimeFaked, repeat } from '../../../runtimes/host/time.ts';
 import { includes, type Span } from '../../api/span.ts';
-import { type Clock, localClock } from './clock.ts';
+import type { Clock } from './clock.ts';
 import { ClosedError } from './errors.ts';
 import { untilAborted } from './until-aborted.ts';
 
@@ -178,12 +177,7 @@ function invalidates({ writes }: Footprint, { reads, ranges }: Footprint): boole
   return writes.some((name) => reads.has(name) || ranges.some((range) => includes(range, name)));
 }
 
-/** Like `clock.after`, but in real time under a test's fake timers: no test expects to advance them for a transaction. */
+/** No test expects that it must advance its fake timers for a transaction. */
 function after(clock: Clock, ms: number, call: () => void): () => void {
-  if (clock !== localClock || !isTimeFaked()) return clock.after(ms, call);
-  const stop = repeat(ms, () => {
-    stop();
-    call();
-  });
-  return stop;
+  return clock.afterUnfaked?.(ms, call) ?? clock.after(ms, call);
 }
