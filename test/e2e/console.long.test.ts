@@ -118,7 +118,7 @@ test('an operator finds the errors of a queue, retries one group and discards th
 
   await page.goto(`${base}queues`);
   await page.getByRole('link', { name: 'payments' }).click();
-  await page.getByText('Failed jobs by error').waitFor();
+  await page.getByRole('img', { name: /^0 completed and 117 failed/ }).waitFor();
   assert.deepEqual(await page.locator('.group > b').allTextContents(), ['100', '17']);
   assert.ok(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'));
   assert.match(await click('Discard all', 'dismiss'), /^Delete all 117 failed jobs/);

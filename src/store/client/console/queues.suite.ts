@@ -55,7 +55,7 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
       assert.match((await visit('job?name=state&id=a')).text, new RegExp(`Cancel .*${holder}.*Progress .*step`));
       finish.resolve();
       await queue.result('a');
-      assert.match(await shown(), /state idle /);
+      assert.match(await shown(), /state idle .* 1 completed ■ 0 failed .*Nothing is recorded before/);
       assert.match(
         (await visit('job?name=state&id=a')).text,
         /Added .*started .*Completed .*Result \{ \S+paid\S+ true \} Progress .* Value 1 /,

@@ -18,7 +18,7 @@ export function throughputChart(throughput: Throughput, hasOlderWorkers: boolean
   const scale = scaleOf(throughput);
   const { completed, failed } = sum(throughput);
   const gap = isCut ? 'Earlier minutes are not shown.' : 'Nothing is recorded before that.';
-  return html`<figure class="chart"><figcaption><span class="completed">■</span> ${completed} completed <span class="wrong">■</span> ${failed} failed <span class="quiet">since ${clockTime(startMs + first * MINUTE_MS)} UTC, in jobs per minute. ${first > 0 && gap}</span></figcaption>
+  return html`<figure class="chart"><figcaption><span class="completed">■</span> ${completed} completed <span class="wrong">■</span> ${failed} failed <span class="quiet">since ${clockTime(startMs + first * MINUTE_MS)} UTC. Each bar is one minute. ${first > 0 && gap}</span></figcaption>
 <div class="scale" aria-hidden="true"><span>${scale}</span><span>0</span></div>${bars(throughput, scale)}
 <div class="times" aria-hidden="true"><span>${clockTime(startMs)}</span><span>${clockTime(startMs + (minutes.length / 2) * MINUTE_MS)}</span><span>now</span></div></figure>${older}`;
 }

@@ -21,6 +21,7 @@ import { keysRead, type TxnResult } from '../../kv/results.ts';
 import { isTransient } from '../retry.ts';
 import { bytesOf, countFitting, inChunks } from './batches.ts';
 import type { JobKeys } from './job-keys.ts';
+import { ThroughputCounter } from './throughput.ts';
 import { isOutcomeUnknown } from './worker-errors.ts';
 
 const RETRY_DELAY_MS = 100;
@@ -64,6 +65,7 @@ export interface EndingsContext {
 
 export class Endings {
   readonly #context: EndingsContext;
+  readonly #throughput: ThroughputCounter;
   /** The endings that wait for the loop, or null once the loop has stopped. */
   #pending: Pending[] | null = [];
   /** The numbers of the receipt keys that unsettled transactions use. */
@@ -72,6 +74,7 @@ export class Endings {
 
   constructor(context: EndingsContext) {
     this.#context = context;
+    this.#throughput = new ThroughputCounter(context.keys);
   }
 
   get pendingCount(): number {
@@ -132,7 +135,9 @@ export class Endings {
     const own: Operation[] = [op.put(receipt, serial, { lease })];
     for (const total of keys.isQueue ? (['completed', 'failed'] as const) : []) {
       const { length } = endings.filter((ending) => ending.total === total);
-      if (length > 0) own.push(op.put(`${keys.totals}${total}/${length}`, ''));
+      if (length === 0) continue;
+      own.push(op.put(`${keys.totals}${total}/${length}`, ''));
+      own.push(...this.#throughput.count(total, length, this.#context.store.clock.date().getTime()));
     }
     for (const { writes } of endings) own.push(...writes);
     const operations = endings.flatMap((ending) => ending.operations);
