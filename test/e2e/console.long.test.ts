@@ -154,6 +154,72 @@ test("another origin's form changes nothing, and a page says when its store has 
   await page.getByText('The server is not responding').waitFor();
 });
 
+test('a browser follows a problem, edits values without losing a byte or its text, and revokes a lease', {
+  skip,
+}, async (t) => {
+  let base = '';
+  await using store = await open(':memory:', {
+    console: { port: 0, allowWrites: true, onListening: (url) => (base = url) },
+  });
+  await failJob(store, 'mail', '1', 'value', 'no such mailbox');
+  const page = await newPage(t);
+  await page.goto(base);
+  await page.getByRole('link', { name: 'Queue mail has 1 failed job' }).click();
+  await page.getByText('no such mailbox').first().waitFor();
+
+  const field = page.getByLabel('Value');
+  const startEditing = async (): Promise<void> => {
+    await page.goto(`${base}key?key=key`);
+    await page.getByRole('link', { name: 'Edit the value' }).click();
+    await field.fill(`${await field.inputValue()}!`);
+  };
+  const binary = Buffer.from([0xff, 0, 13, 10, 10, 92, 110]);
+  for (const value of [
+    binary,
+    ...['\na\r\nb', '\r\na\r\n', `\n</textarea>${MARKUP}&amp;é\n`].map((text) => Buffer.from(text)),
+  ]) {
+    await store.put('key', value);
+    await startEditing();
+    await page.getByRole('button', { name: 'Save' }).click();
+    await page.getByText('The value was saved.').waitFor();
+    assert.deepEqual(Buffer.from((await store.get('key'))?.value ?? []), Buffer.concat([value, Buffer.from('!')]));
+  }
+  await store.put('key', 'mine');
+  await startEditing();
+  await store.put('key', 'theirs');
+  await page.getByRole('button', { name: 'Save' }).click();
+  await page.getByText('Not saved: the key has changed').waitFor();
+  assert.equal(await field.inputValue(), 'mine!');
+  assert.equal((await store.get('key'))?.valueText, 'theirs');
+
+  await using _lock = await store.lock('stuck', { ttlSeconds: 600 });
+  await page.goto(`${base}locks`);
+  await page
+    .getByRole('row', { name: `pid ${process.pid} on` })
+    .locator('code')
+    .click();
+  await page.getByRole('link', { name: 'Revoke this lease' }).click();
+  await page.getByText('deletes the key below').waitFor();
+  await page.getByRole('button', { name: 'Revoke the lease' }).click();
+  await page.getByText('The lease was revoked').waitFor();
+  assert.equal(await store.count({ prefix: 'stuck/' }), 0);
+});
+
+test('a page says how old it is, and does not take a login page for an update', { skip }, async (t) => {
+  await using store = await open(':memory:');
+  const handler = createConsole(store);
+  let isLoggedIn = true;
+  const base = await listen(t, (request, response) =>
+    isLoggedIn ? handler(request, response) : response.end('<main>Log in</main>'),
+  );
+  const page = await newPage(t);
+  await page.goto(`${base}keys`);
+  isLoggedIn = false;
+  await page.getByText('this page is out of date').waitFor();
+  await page.getByText(/Shown as of \d+ \w+ ago/).waitFor();
+  assert.equal(await page.getByText('Log in').count(), 0);
+});
+
 test('the console does not keep a process alive', async () => {
   const program = `const { open } = await import('${INDEX}'); await open(':memory:', { console: 0 });`;
   await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { timeout: PATIENCE_MS });

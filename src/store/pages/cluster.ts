@@ -62,7 +62,10 @@ export const CLUSTER_STYLE = `
 .warning { max-width: none; padding: 8px 12px; border-left: 3px solid var(--wrong); background: var(--raised); }
 .problems { list-style: none; margin: 0 0 12px; padding: 0; }
 .problems li { margin: 6px 0; border-top: 0; overflow-wrap: anywhere; }
-.problems .data { font: 600 13px/1.5 ui-monospace, monospace; }
+.problems a { text-decoration: none; }
+.problems .data { font: 13px/1.5 ui-monospace, monospace; }
+.problems a .data { font-weight: 600; }
+.problems .quiet { display: block; }
 .problems .escape { color: var(--purple); }
 .unchecked { border-color: var(--quiet); }
 .member:target .node { outline: 2px solid var(--wrong); outline-offset: 2px; }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
 import { consoleTests } from '../console/console.suite.ts';
+import { consoleKeyTests } from '../console/keys-and-locks.suite.ts';
 import { InvalidValueError, op, type Run, type StandardSchema, type Store } from '../index.ts';
 import { collectionTests } from './collection/collection.suite.ts';
 import { listingTests } from './listing.suite.ts';
@@ -29,6 +30,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
 
     listingTests(() => [store, other]);
     consoleTests(() => store);
+    consoleKeyTests(() => store);
     collectionTests(() => store);
     topicTests(() => store);
 
