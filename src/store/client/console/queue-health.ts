@@ -75,7 +75,7 @@ export function queueProblems({ name, counts, workers, unserved }: QueueHealth):
     const state = (['waiting', 'active'] as const).find((each) => counts[each] > 0) ?? 'delayed';
     const backlog =
       state === 'delayed' ? 'delayed jobs that are due' : countJobs(counts.waiting + counts.active, 'unfinished');
-    const text = `has ${backlog} and no worker${workers > 0 ? ' of release 0.4 or later, which they need' : ''}`;
+    const text = `has ${backlog} and no worker${workers > 0 ? ' of release 0.4 or later, which groups and dead-letter queues need' : ''}`;
     problems.push({ kind: 'noWorker', text, href: url('queue', { name, state }) });
   }
   if (counts.failed > 0) {

@@ -11,7 +11,7 @@ import { keysRead } from '../../kv/results.ts';
 import { type FoundJob, findJob } from '../../recipes/queue/find-job.ts';
 import { firstPosition, isBlank } from '../../recipes/queue/job-body.ts';
 import { type JobKeys, JobState, type StateKey, timeMs } from '../../recipes/queue/job-keys.ts';
-import type { JobHistory, JobOutcome } from '../../recipes/queue/job-record.ts';
+import type { JobHistory, JobOutcome, JobProgress } from '../../recipes/queue/job-record.ts';
 import { orRefusal, type PageContext, requiredParameter } from '../context.ts';
 import { errorGroupOf, errorOf } from '../error-groups.ts';
 import type { View } from '../frame.ts';
@@ -149,7 +149,7 @@ async function queuedJob(context: PageContext, name: string, job: StateKey, body
 <div class="heading">${similar}<span class="actions">${jobButtons(context, name, job)}</span></div>
 ${error !== null && errorSection(state === 'failed' ? 'Error' : 'Error of an earlier attempt', error)}
 ${deadLetterOf !== undefined && errorSection('Error of the original job', deadLetterOf.error)}
-${timeline(events, attempts)}
+${timeline(events, progress)}
 <div class="heading"><h2>Value</h2><span class="actions">${link(url('key', keyParameters('key', body.key)), 'Key')}</span></div>${valueBlock(valueIn(body), VALUE_BYTES_SHOWN)}
 ${jsonSection('Progress', reported)}
 ${stack !== undefined && html`<h2>Stack trace</h2>${block(stack, STACK_BYTES_SHOWN)}`}`;
@@ -177,7 +177,7 @@ function removedJob(name: string, outcome: JobOutcome | null, body: KeyValue | n
   }
   return html`${figures({ state, queue, attempts, group: group !== undefined && inline(group) })}
 ${error !== undefined && errorSection(state === 'completed' ? 'Why the result is not stored' : 'Error', error)}
-${timeline(events, attempts)}
+${timeline(events, outcome)}
 ${jsonSection('Result', result)}
 ${state === 'completed' && result === undefined && error === undefined && html`<h2>Result</h2>${note('The handler returned nothing.')}`}
 ${jsonSection('Progress', reported)}
@@ -204,8 +204,9 @@ function event(label: Content, atMs: number | null, detail: Content = false): Ht
   return html`<li>${label} <span class="quiet">${atMs !== null && formatTime(new Date(atMs))}${atMs !== null && detail !== false && ' · '}${detail}</span></li>`;
 }
 
-function timeline(events: readonly Html[], attempts: number): Html {
-  return html`<h2>Timeline</h2><ol class="timeline">${events}</ol>${attempts > 1 && note('Only the latest attempt is recorded.')}`;
+function timeline(events: readonly Html[], { attempts, addedMicros }: JobProgress | JobOutcome): Html {
+  const isOlder = addedMicros === undefined;
+  return html`<h2>Timeline</h2><ol class="timeline">${events}</ol>${attempts > 1 && note('Only the latest attempt is recorded.')}${isOlder && note('Release 0.3 and earlier record no other times for a job.')}`;
 }
 
 function errorSection(title: string, error: string): Html {
