@@ -52,8 +52,9 @@ type ErrorWithCode<Code extends ErrorCode> = Code extends PublicError['code']
  *
  * @example
  * ```ts
- * import { isCoterieError } from 'coterie';
+ * import { isCoterieError, open } from 'coterie';
  *
+ * await using store = await open(':memory:');
  * try {
  *   await store.queue('mail').result('welcome-ada');
  * } catch (error) {
