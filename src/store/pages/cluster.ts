@@ -166,8 +166,9 @@ function reachabilityOf({ name, reachability = 'unknown' }: MemberDescription, {
   return reachability === 'unknown' && monitor?.members.get(name) === 'down' ? 'unreachable' : reachability;
 }
 
+/** A member of etcd has no name until it has started. */
 function namesOf(members: readonly MemberDescription[]): string {
-  return members.map(({ name }) => name).join(', ');
+  return members.map(({ name, id }) => name || id.toString(16)).join(', ');
 }
 
 function historyWarning(cluster: Cluster): Content {

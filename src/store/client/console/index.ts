@@ -1,6 +1,7 @@
 /** The entry point `coterie/console`: the web console as a request handler for an application's own HTTP server. */
 import '../../../../bin/check-node.cjs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Permission } from '../../api/auth_pb.ts';
 import { allowedHostsProblem } from '../../api/security/allowed-hosts.ts';
 import { checkCrossSite, hostCheck } from '../../api/security/host-check.ts';
 import { describe } from '../kv/bytes.ts';
@@ -80,9 +81,7 @@ export function createConsole(store: Store, options: ConsoleOptions = {}): Conso
       return plain(302, '', { location: `./${whole.pathname.split('/').at(-1)}/` });
     if (page.includes('/') && mountPath === '')
       return plain(404, 'page not found: if the console is mounted below a path, pass it as the option "path"\n');
-    // If the roles cannot be read, every action is offered, and the store refuses those that are not permitted.
-    const permissions = await store.queryPermissions(AbortSignal.timeout(PERMISSIONS_MS_MAX)).catch(() => null);
-    const viewer = { store, user: null, ...permittedKeys(permissions), allowWrites };
+    const viewer = { store, user: null, ...permittedKeys(await readPermissions(store)), allowWrites };
     return respond(viewer, method, page, target.searchParams, () => readForm(request));
   };
 
@@ -94,6 +93,16 @@ export function createConsole(store: Store, options: ConsoleOptions = {}): Conso
     response.writeHead(status, { ...COMMON_HEADERS, ...headers, 'content-length': Buffer.byteLength(body) });
     response.end(body);
   };
+}
+
+/** If the roles cannot be read in time, every action is offered, and the store refuses those that are not permitted. */
+async function readPermissions(store: ConsoleStore): Promise<readonly Permission[] | null> {
+  const timeout = new AbortController();
+  const cancel = store.clock.after(PERMISSIONS_MS_MAX, () => timeout.abort());
+  return store
+    .queryPermissions(timeout.signal)
+    .catch(() => null)
+    .finally(cancel);
 }
 
 function isConsoleStore(store: Store): store is ConsoleStore {

@@ -13,7 +13,7 @@ export interface OpenConsoleOptions {
   readonly port?: number | undefined;
   /** The address to listen on. Any other than loopback needs `cert` and `key`, or `insecure`. Default: `127.0.0.1`. */
   readonly host?: string | undefined;
-  /** Allows retrying, discarding and cancelling jobs, pausing queues, and triggering and removing crons. Default: false. */
+  /** Allows changing jobs, queues and crons, editing keys and revoking leases. Default: false. */
   readonly allowWrites?: boolean | undefined;
   /** Called with the console's URL before `open()` resolves, if `port` is set. */
   readonly onListening?: ((url: string) => void) | undefined;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Etcd, isEtcdMissing } from '../../../../test/e2e/etcd.ts';
 import { until } from '../../../../test/e2e/until.ts';
 import { serveMembers } from '../../server/served.fixture.ts';
 import { BackedStore } from '../backed-store.ts';
@@ -32,4 +33,17 @@ test('every member reports a dead member, and the home page renders without a qu
   await b[Symbol.asyncDispose]();
   for (const url of [base, `http://${a.address}/`])
     await shows(url, /✕ No leader .* are unreachable.* Queues and crons were not checked: there is no leader/);
+});
+
+test('etcd reports no reachability, so only the member that answers is reachable', {
+  skip: isEtcdMissing,
+}, async (t) => {
+  const etcd = await Etcd.start();
+  t.after(() => etcd.stop());
+  await using store = connect(etcd.address, { discover: false });
+  const body = JSON.stringify({ peerURLs: [`http://${etcd.address}`], isLearner: true });
+  assert.ok((await fetch(`http://${etcd.address}/v3/cluster/member/add`, { method: 'POST', body })).ok);
+  const { members } = await store.status();
+  assert.deepEqual(members.map(({ reachability }) => reachability).sort(), ['reachable', 'unknown']);
+  await shows(await listen(t, createConsole(store)), /Reachability is unknown for \w+.* reachability unknown/);
 });

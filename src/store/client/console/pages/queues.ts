@@ -75,7 +75,7 @@ export async function queuesPage(context: PageContext): Promise<View> {
     'Workers',
     `Last ${SMALL_CHART.minutes} min`,
   ];
-  return { ...frame, main: [table(headings, rows, 'No queues.'), page.pager] };
+  return { ...frame, main: [table(headings, rows, page.ifEmpty), page.pager] };
 }
 
 export async function queuePage(context: PageContext): Promise<View> {

@@ -69,7 +69,7 @@ export class HttpServer {
     let bodyBytes = 0;
     const onData = (bytes: Buffer): void => {
       bodyBytes += bytes.length;
-      if (!isPost || bodyBytes > post.bodyBytesMax) return;
+      if (!isPost || exchange.isClosed || bodyBytes > post.bodyBytesMax) return;
       chunks.push(Buffer.from(bytes));
       heldBytes += bytes.length + CHUNK_BYTES;
       account.hold(bytes.length + CHUNK_BYTES);
