@@ -100,7 +100,7 @@ class LimitedKey {
   constructor(store: KeyValueStore, prefix: string, rate: RateLimit, secondsLeft: SecondsLeft) {
     this.#store = store;
     this.#rate = rate;
-    this.#permits = new Permits(store, prefix, rate, `window-${rate.windowMs}/`);
+    this.#permits = new Permits(store, prefix, rate, `.window-${rate.windowMs}/`);
     this.#secondsLeft = secondsLeft;
   }
 
