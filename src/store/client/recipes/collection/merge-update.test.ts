@@ -58,3 +58,43 @@ test('update does not transform an unchanged part again', async (t) => {
     ['lossyUpdate'],
   );
 });
+
+const ids = (list) => list.map(({ id }) => ({ id }));
+
+test('an element that moves to another array or field takes its own unknown fields along', async () => {
+  const board = ({ todo, done, current }) => ({ todo: ids(todo), done: ids(done), current: { id: current.id } });
+  const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((id) => ({ id, owner: `owner of ${id}` }));
+  const move = ({ todo, done }) => ({ todo: [], done: [...done, todo[0]], current: todo[1] });
+  const result = await updated('f/', board, { todo: [a, b], done: [c], current: d }, move);
+  assert.deepEqual(result, { todo: [], done: [c, a], current: b });
+});
+
+test('the right element is removed from an array that the schema sorts', async (t) => {
+  collectWarnings(t);
+  const remove = (old) => ({ ...old, tags: old.tags.filter((tag) => tag !== 'b') });
+  for (const factor of [1, 100]) {
+    const sorted = ({ price, tags }) => ({ price: price * factor, tags: tags.toSorted() });
+    const result = await updated('g/', sorted, { price: 5, tags: ['b', 'a'], coupon: 'X' }, remove);
+    assert.deepEqual(result, { price: 5, tags: ['a'], coupon: 'X' });
+  }
+});
+
+test('a field that the schema renames is kept if the change leaves it alone', async (t) => {
+  collectWarnings(t);
+  const renamed = ({ nick, count }) => ({ alias: nick, count });
+  const result = await updated('h/', renamed, { nick: 'ada', count: 1 }, (old) => ({ ...old, count: 2 }));
+  assert.deepEqual(result, { nick: 'ada', count: 2 });
+});
+
+test('removing a value that has an old name keeps the other unknown fields', async () => {
+  const renamed = ({ nick, alias = nick }) => (alias === undefined ? {} : { alias });
+  assert.deepEqual(await updated('i/', renamed, { nick: 'ada', coupon: 'X' }, () => ({})), { coupon: 'X' });
+});
+
+test('an element that has only gained defaults equals a literal', async () => {
+  const withCounts = (list) => list.map(({ sku, count = 1 }) => ({ sku, count }));
+  await updated('j/', withCounts, [{ sku: 'tea' }], (old) => {
+    assert.deepEqual(old, [{ sku: 'tea', count: 1 }]);
+    return old;
+  });
+});

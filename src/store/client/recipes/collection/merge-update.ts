@@ -12,8 +12,16 @@ import type { SchemaResult } from '../standard-schema.ts';
 type Fields = Record<PropertyKey, unknown>;
 type Parse = (json: unknown) => Promise<SchemaResult<unknown>>;
 
-/** Marks an array element with its index before the change. Spreading the element copies the mark, and JSON omits it. */
-const ORIGIN = Symbol('index before update');
+/** Marks an array element with its `Origin`. Spreading the element copies the mark, and JSON omits it. */
+const ORIGIN = Symbol('origin');
+
+/** A part of the value before the change: as it is stored, and as the schema's output. */
+interface Origin {
+  readonly stored: unknown;
+  readonly before: unknown;
+}
+
+type Marked = Fields & { readonly [ORIGIN]?: Origin };
 
 export interface MergeHooks {
   /** The schema turns its own output into a different value of the same type. */
@@ -44,16 +52,31 @@ export async function mergeUpdate<Output>(
   const isIdempotent = again !== null && isDeepStrictEqual(again.value, before);
   if (again !== null && !isIdempotent) hooks.onRepeatedTransform();
 
-  markElements(json, value);
+  markElements(json, before, value, isIdempotent);
   const after = await change(value);
-  const plain = isIdempotent ? after : new Merge(false, false, hooks).of(json, before, after);
-  const merged = new Merge(true, isIdempotent, hooks).of(json, before, after);
-  const expected = await tryParse(parse, plain);
+  const keeping = (keeps: (name: string) => boolean) => new Merge(keeps, isIdempotent, hooks).of(json, before, after);
+  const unknownNames = new Set<string>();
+  const merged = keeping((name) => {
+    unknownNames.add(name);
+    return true;
+  });
   const actual = await tryParse(parse, merged);
-  if (expected === null || actual === null) return plain;
+  if (actual !== null && isSame(actual.value, after)) return merged;
+  let result = isIdempotent ? after : keeping(() => false);
+  const expected = await tryParse(parse, result);
+  if (expected === null) return result;
   if (isDeepStrictEqual(actual, expected)) return merged;
   // A default such as a random id differs each time, so the comparison says nothing.
-  return isDeepStrictEqual(await tryParse(parse, plain), expected) ? plain : merged;
+  if (actual !== null && !isDeepStrictEqual(await tryParse(parse, result), expected)) return merged;
+  // The schema reads some of the unknown fields after all, for example under an old name. Keep the others.
+  const harmless = new Set<string>();
+  for (const candidate of unknownNames) {
+    const attempt = keeping((name) => name === candidate || harmless.has(name));
+    if (!isDeepStrictEqual(await tryParse(parse, attempt), expected)) continue;
+    harmless.add(candidate);
+    result = attempt;
+  }
+  return result;
 }
 
 /** Returns what a reader would get if `value` were stored, or null. A transform may throw when given its own output. */
@@ -67,22 +90,24 @@ async function tryParse(parse: Parse, value: unknown): Promise<{ readonly value:
 }
 
 class Merge {
-  readonly #keepsUnknown: boolean;
+  /** Whether to keep a stored field with this name that the change never saw. */
+  readonly #keeps: (name: string) => boolean;
   /** Whether the schema's output can be stored as it is. If so, defaults and converted shapes are written. */
   readonly #isIdempotent: boolean;
   readonly #hooks: MergeHooks;
 
-  constructor(keepsUnknown: boolean, isIdempotent: boolean, hooks: MergeHooks) {
-    this.#keepsUnknown = keepsUnknown;
+  constructor(keeps: (name: string) => boolean, isIdempotent: boolean, hooks: MergeHooks) {
+    this.#keeps = keeps;
     this.#isIdempotent = isIdempotent;
     this.#hooks = hooks;
   }
 
-  of(stored: unknown, before: unknown, after: unknown): unknown {
+  of(storedHere: unknown, beforeHere: unknown, after: unknown): unknown {
+    // An element may have come from another array.
+    const { stored, before } = originOf(after) ?? { stored: storedHere, before: beforeHere };
     if (!this.#isIdempotent && isSame(before, after)) return stored;
     if (isFields(stored) && isFields(before) && isFields(after)) return this.#fields(stored, before, after);
-    if (Array.isArray(stored) && Array.isArray(before) && Array.isArray(after))
-      return this.#elements(stored, before, after);
+    if (Array.isArray(after)) return this.#elements(asArray(stored), asArray(before), after);
     // The schema may have replaced a value that it does not know, such as a new member of an enum, with a fallback.
     return isPrimitive(stored) && typeof stored === typeof after && before === after ? stored : after;
   }
@@ -90,18 +115,25 @@ class Merge {
   #fields(stored: Fields, before: Fields, after: Fields): Fields {
     const known = Object.entries(after).map(([name, part]) => [
       name,
-      Object.hasOwn(before, name) ? this.of(stored[name], before[name], part) : part,
+      Object.hasOwn(before, name) ? this.of(stored[name], before[name], part) : this.of(undefined, undefined, part),
     ]);
     const unknown = Object.entries(stored).filter(
-      ([name]) => !Object.hasOwn(before, name) && !Object.hasOwn(after, name),
+      ([name]) => !Object.hasOwn(before, name) && !Object.hasOwn(after, name) && this.#keeps(name),
     );
-    return Object.fromEntries(this.#keepsUnknown ? [...known, ...unknown] : known);
+    return Object.fromEntries([...known, ...unknown]);
   }
 
   #elements(stored: unknown[], before: unknown[], after: unknown[]): unknown[] {
+    // The schema has at most sorted or filtered these elements, so their positions say nothing about their sources.
+    const storedElements = new Set(stored);
+    if (before.every((element) => storedElements.has(element)))
+      return after.map((element) => this.of(element, element, element));
     const unmatched = new Set(before.keys());
-    const origins = after.map((element) => (isFields(element) ? element[ORIGIN] : undefined));
-    for (const origin of origins) if (typeof origin === 'number') unmatched.delete(origin);
+    const origins = after.map((element) => {
+      const origin = originOf(element);
+      return origin && before.indexOf(origin.before);
+    });
+    for (const origin of origins) if (origin !== undefined) unmatched.delete(origin);
     for (const matches of [isSame, hasSameIdentity]) {
       for (const [index, element] of after.entries()) {
         if (origins[index] !== undefined) continue;
@@ -114,24 +146,39 @@ class Merge {
     if (origins.includes(undefined) && unmatched.values().some(isDropped)) this.#hooks.onUnmatchedElement();
     return after.map((element, index) => {
       const origin = origins[index];
-      const source = typeof origin === 'number' ? sourceOf(stored, before, origin) : undefined;
-      return typeof origin === 'number' && source !== undefined ? this.of(source, before[origin], element) : element;
+      const source = origin === undefined ? undefined : sourceOf(stored, before, origin);
+      return this.of(source, origin === undefined || source === undefined ? undefined : before[origin], element);
     });
   }
 }
 
-/** Marks the array elements in `value` that differ from their stored form. */
-function markElements(stored: unknown, value: unknown): void {
-  if (isFields(stored) && isFields(value)) {
-    for (const [name, part] of Object.entries(value)) markElements(stored[name], part);
-  } else if (Array.isArray(stored) && Array.isArray(value)) {
+/** Marks the array elements in `value` that cannot be stored as they are. `before` is an unmarked copy of `value`. */
+function markElements(stored: unknown, before: unknown, value: unknown, isIdempotent: boolean): void {
+  if (isFields(stored) && isFields(before) && isFields(value)) {
+    for (const [name, part] of Object.entries(value)) markElements(stored[name], before[name], part, isIdempotent);
+  } else if (Array.isArray(stored) && Array.isArray(before) && Array.isArray(value)) {
     for (const [index, element] of value.entries()) {
       const source = sourceOf(stored, value, index);
-      if (source === undefined || isDeepStrictEqual(source, element)) continue;
-      markElements(source, element);
-      if (isFields(element)) Reflect.set(element, ORIGIN, index);
+      if (source === undefined || (isIdempotent ? contains(element, source) : isSame(element, source))) continue;
+      markElements(source, before[index], element, isIdempotent);
+      if (isFields(element)) Reflect.set(element, ORIGIN, { stored: source, before: before[index] });
     }
   }
+}
+
+function originOf(value: unknown): Origin | undefined {
+  const marked: Marked | null = isFields(value) ? value : null;
+  return marked?.[ORIGIN];
+}
+
+function asArray(value: unknown): unknown[] {
+  return Array.isArray(value) ? value : [];
+}
+
+/** Whether the schema has only added to what is stored, as a default does. */
+function contains(output: unknown, stored: unknown): boolean {
+  if (isPrimitive(stored) || isPrimitive(output)) return output === stored;
+  return Object.entries(Object(stored)).every(([name, part]) => contains(Object(output)[name], part));
 }
 
 /** Returns the stored element that the schema turned into `output[index]`. The schema may have sorted or filtered. */
