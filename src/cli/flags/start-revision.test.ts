@@ -67,3 +67,32 @@ test('restore warns of a backup from before 0.4, unless it is given a revision',
   const oneOfTwo = ['--name', 'a', '--cluster', 'a=127.0.0.1:1,b=127.0.0.1:2', '--data', newPath()];
   assert.match((await runRecorded(['restore', old, ...oneOfTwo])).stderr, /before 0\.4.*must start at the same/s);
 });
+
+test('a topic skips no message of a transaction at a revision that is too large for thousandths', async () => {
+  const { directory } = await create('copy', '--revision', '1800000000000000', source);
+  await using store = await open(directory);
+  const topic = store.topic('news');
+  const start = await topic.publish(0);
+  await store.transact((tx) => {
+    for (const value of [1, 2, 3, 4, 5, 6]) topic.in(tx).publish(value);
+  });
+  const end = await topic.publish(7);
+  const read = async (after) => {
+    const messages = [];
+    for await (const message of topic.subscribe({ after, onPossibleGap: () => {} })) {
+      if (message.value === 7) return messages;
+      messages.push(message);
+    }
+  };
+  const check = async () => {
+    const positions = [start, ...(await read(start)).map(({ revision }) => revision)];
+    const resumed = await Promise.all(positions.map(read));
+    assert.deepEqual(
+      resumed.map((messages) => messages.map(({ value }) => value).join('')),
+      ['123456', '23456', '3456', '456', '456', '456', ''],
+    );
+  };
+  await check();
+  await store.compact(end);
+  await check();
+});

@@ -3,9 +3,8 @@
  * history that a subscriber needs is compacted, it reads the messages that remained at the oldest revision instead.
  *
  * A message that expired before that revision has left no trace. It took one revision to publish and one to delete, so
- * there was none if all compacted revisions but one published a message that remains.
- * An older message that remains is no proof, because messages
- * expire out of order: publishers have their own leases, and may differ in `keepSeconds`.
+ * there was none if all compacted revisions but one published a message that remains. An older message that remains is
+ * no proof, because messages expire out of order: publishers have their own leases, and may differ in `keepSeconds`.
  */
 import { isWaiter } from '../../../api/lock-keys.ts';
 import { RefusedError } from '../../kv/errors.ts';
@@ -14,7 +13,7 @@ import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { op, type ReadShape } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
 import { WatchCompactedError } from '../../kv/watch.ts';
-import { positionOf } from './positions.ts';
+import { comparePositions, isAfter } from './positions.ts';
 
 /** A part of a topic in which messages may have expired before a subscriber received them. */
 export interface PossibleGap {
@@ -57,7 +56,7 @@ export class Subscription {
     // As at the start of a watch, the read never runs, so the revision is available even while the topic's shard is down.
     const start = after ?? (await this.#store.commit({ failure: [op.count(this.#keys)] }, { signal })).revision;
     this.#next = Math.floor(start) + 1;
-    const isWanted = (kv: KeyValue): boolean => !isWaiter(kv) && positionOf(kv) > start;
+    const isWanted = (kv: KeyValue): boolean => !isWaiter(kv) && isAfter(kv, start);
     for (;;) {
       try {
         for await (const { revision, kv } of this.#store.watch(this.#keys, { revision: this.#next, signal })) {
@@ -113,7 +112,7 @@ export class Subscription {
       }
       const older = await read({ maxCreateRevision: this.#next, limit: 1, keysOnly: true });
       const hasOlderMessage = older.some((kv) => !isWaiter(kv));
-      return { kvs: kvs.toSorted((a, b) => positionOf(a) - positionOf(b)), last, hasOlderMessage };
+      return { kvs: kvs.toSorted(comparePositions), last, hasOlderMessage };
     } catch (error) {
       if (error instanceof RefusedError && error.code === 'compacted') return null;
       throw error;
