@@ -109,6 +109,23 @@ export function transactionCases(current: () => Store): void {
     assert.equal(await store.get('tx-fenced'), null);
   });
 
+  it('job.transact adds jobs to the group that its own job leaves', async () => {
+    const queue = current().queue<number>('tx-own-group');
+    const handled: number[] = [];
+    await queue.add(1, { group: 'g' });
+    const last = Promise.withResolvers<void>();
+    const successors = (value: number) => (value === 1 ? [2, 3] : value === 2 ? [4] : []);
+    const handler = async (job: Job<number>): Promise<void> => {
+      handled.push(job.value);
+      const added = successors(job.value).map((value) => ({ value, group: 'g' }));
+      await job.transact((tx) => queue.in(tx).addMany(added));
+      if (job.value === 4) last.resolve();
+    };
+    await using _worker = queue.work(handler, { concurrency: 3, onError: last.reject });
+    await last.promise;
+    assert.deepEqual(handled, [1, 2, 3, 4]);
+  });
+
   it('a job that adds a successor with its own id is told why it cannot', async () => {
     const queue = current().queue<number>('tx-steps');
     for (const options of [{ id: 'order-7' }, {}]) {
