@@ -52,7 +52,7 @@ export {
   UnavailableError,
   UnknownOutcomeError,
 } from './kv/errors.ts';
-export { isCoterieError } from './kv/is-coterie-error.ts';
+export { type CoterieError, isCoterieError } from './kv/is-coterie-error.ts';
 export type { KeyValue } from './kv/key-value.ts';
 export type { Lease, LeaseOptions } from './kv/lease.ts';
 export type { RangeOptions } from './kv/operations.ts';

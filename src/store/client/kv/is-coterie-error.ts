@@ -18,33 +18,34 @@ import type {
   UnknownOutcomeError,
 } from './errors.ts';
 
-type PublicError =
-  | AnswerGoneError
-  | CertificateError
-  | ClosedError
-  | CronError
-  | DirectoryError
-  | InUseError
-  | InvalidArgumentError
-  | InvalidValueError
-  | JobError
-  | LeaseLostError
-  | MemberError
-  | NonRetryableError
-  | RefusedError
-  | UnavailableError
-  | UnknownOutcomeError;
-
-type ClassWithCode<Code, Class extends PublicError = PublicError> = Class extends unknown
-  ? Code extends Class['code']
-    ? Class
+/** An error of this package with one of the codes: the class that has the code, or `Error` if that class is not exported. */
+export type CoterieError<Code extends ErrorCode = ErrorCode> = Code extends unknown
+  ? (
+        | AnswerGoneError
+        | CertificateError
+        | ClosedError
+        | CronError
+        | DirectoryError
+        | InUseError
+        | InvalidArgumentError
+        | InvalidValueError
+        | JobError
+        | LeaseLostError
+        | MemberError
+        | NonRetryableError
+        | RefusedError
+        | UnavailableError
+        | UnknownOutcomeError extends infer Class
+        ? Class extends { readonly code: infer Codes }
+          ? Code extends Codes
+            ? Class
+            : never
+          : never
+        : never
+    ) extends infer Found
+    ? ([Found] extends [never] ? Error : Found) & { readonly code: Code }
     : never
   : never;
-
-/** The error for each of the codes. A code without an exported class has a plain `Error`. */
-type ErrorWithCode<Code extends ErrorCode> = Code extends PublicError['code']
-  ? ClassWithCode<Code> & { readonly code: Code }
-  : Error & { readonly code: Code };
 
 /**
  * Whether `error` is an error of this package with one of `codes`, or with any code if none is given. It narrows the
@@ -63,11 +64,11 @@ type ErrorWithCode<Code extends ErrorCode> = Code extends PublicError['code']
  * }
  * ```
  */
-export function isCoterieError(error: unknown): error is ErrorWithCode<ErrorCode>;
+export function isCoterieError(error: unknown): error is CoterieError;
 export function isCoterieError<Code extends ErrorCode>(
   error: unknown,
   ...codes: readonly Code[]
-): error is ErrorWithCode<Code>;
+): error is CoterieError<Code>;
 export function isCoterieError(error: unknown, ...codes: readonly string[]): boolean {
   return isBrandedError(error) && (codes.length === 0 || codes.includes(error.code));
 }

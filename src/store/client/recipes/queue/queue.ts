@@ -35,11 +35,6 @@ export type { QueueOptions, WorkOptions } from './queue-options.ts';
 /** Runs a job. It resolves with the job's result, or with nothing after `job.done()`, `doneWith()` or `release()`. */
 export type JobHandler<T, Result = unknown> = (job: Job<T, Result>) => Promise<Result | undefined> | Promise<void>;
 
-/** It is not part of `JobHandler`, whose callers may rely on getting a promise. */
-type SyncJobHandler<T, Result> = (
-  job: Job<T, Result>,
-) => Result | void | PromiseLike<Result | undefined> | PromiseLike<void>;
-
 /** A durable job queue with at-least-once delivery. Each job is held by one worker at a time. */
 export interface Queue<T, Result = unknown> {
   /** Adds a job. Resolves with the job's id once the job is durable. */
@@ -61,7 +56,10 @@ export interface Queue<T, Result = unknown> {
    * Starts a worker in this process. A job completes when the handler resolves, and is retried if the handler throws.
    * What the handler resolves with is the job's result.
    */
-  work(handler: JobHandler<T, Result> | SyncJobHandler<T, Result>, options?: WorkOptions<T>): Worker<T, Result>;
+  work(
+    handler: (job: Job<T, Result>) => Result | void | PromiseLike<Result | undefined> | PromiseLike<void>,
+    options?: WorkOptions<T>,
+  ): Worker<T, Result>;
   /**
    * Waits until a job has completed, which it may have already, and resolves with its result. It waits through retries
    * and outages: pass `signal` to limit that.
@@ -160,7 +158,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
     };
   }
 
-  work(handler: JobHandler<T, Result> | SyncJobHandler<T, Result>, options: WorkOptions<T> = {}): Worker<T, Result> {
+  work(handler: (job: Job<T, Result>) => unknown, options: WorkOptions<T> = {}): Worker<T, Result> {
     warnOfUnknownOptions('work', options, WORK_OPTIONS);
     const { concurrency = 1, ttlSeconds = 10, onError } = options;
     const { name, timeoutMs, rateLimit, groupConcurrency } = this.#settings;
