@@ -5,6 +5,8 @@
 import { NonRetryableError } from 'coterie';
 import { z } from 'zod';
 
+/** The id is part of the idempotency keys, and an HTTP header trims spaces and cannot hold every character. */
+export const OrderId = z.string().regex(/^[\w-]{1,64}$/);
 export const OrderRequest = z.object({
   item: z.string().min(1),
   quantity: z.int().positive(),
@@ -47,26 +49,32 @@ export function openOrders(store, providerUrl) {
     if (!response.ok) throw new Error(`the provider answered ${response.status}`);
   }
 
-  const setState = (tx, id, state) => orders.in(tx).update(id, (order) => ({ ...order, state }));
+  /** Returns false if the order has moved on, as when an operator retries a failed job of a cancelled order. */
+  async function advance(tx, id, { from, to }) {
+    const { value: current } = await orders.in(tx).get(id);
+    if (!from.includes(current.state)) return false;
+    await orders.in(tx).update(id, (order) => ({ ...order, state: to }));
+    return true;
+  }
 
   async function pay(job) {
     await callProvider('charges', job, { 'idempotency-key': `charge-${job.value.id}` });
     await job.transact(async (tx) => {
-      await setState(tx, job.value.id, 'paid');
+      if (!(await advance(tx, job.value.id, { from: ['placed'], to: 'paid' }))) return;
       await shipments.in(tx).add(job.value);
     });
   }
 
   async function ship(job) {
     await callProvider('shipments', job, { 'idempotency-key': `ship-${job.value.id}` });
-    await job.transact((tx) => setState(tx, job.value.id, 'shipped'));
+    await job.transact((tx) => advance(tx, job.value.id, { from: ['paid'], to: 'shipped' }));
   }
 
   // A charge that timed out may have succeeded, so always ask for the refund. The provider ignores it if there was none.
   async function cancel(job) {
     await callProvider('refunds', job, { 'idempotency-key': `refund-${job.value.id}` });
     await job.transact(async (tx) => {
-      await setState(tx, job.value.id, 'cancelled');
+      if (!(await advance(tx, job.value.id, { from: ['placed', 'paid'], to: 'cancelled' }))) return;
       await tx.increment(`stock/${job.value.item}`, job.value.quantity);
     });
   }

@@ -1,6 +1,7 @@
 /**
  * A model of the company that takes the shop's payments and ships its parcels. It declines the card "stolen", and cannot
  * deliver to "the moon". It answers a repeated idempotency key as it did the first time, and does nothing more.
+ * A refund closes its order, so that a late charge or shipment is refused. A shipped order cannot be refunded.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -11,11 +12,15 @@ import { setTimeout } from 'node:timers/promises';
 export async function serveProvider(port, host) {
   const done = { charges: [], shipments: [], refunds: [] };
   const answers = new Map();
+  const closed = new Set();
 
   function perform(path, { id, card, address }) {
     if (!Object.hasOwn(done, path)) return [404, 'not found'];
     if (path === 'charges' && card === 'stolen') return [422, 'the card was declined'];
     if (path === 'shipments' && address === 'the moon') return [422, 'the address cannot be reached'];
+    if (path !== 'refunds' && closed.has(id)) return [422, 'the order is closed'];
+    if (path === 'refunds' && done.shipments.includes(id)) return [422, 'the order has been shipped'];
+    if (path === 'refunds') closed.add(id);
     if (path === 'refunds' && !done.charges.includes(id)) return [200, 'nothing was charged'];
     done[path].push(id);
     return [201, 'done'];

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect } from 'coterie';
 import express from 'express';
-import { OrderRequest, OutOfStockError, openOrders } from './orders.js';
+import { OrderId, OrderRequest, OutOfStockError, openOrders } from './orders.js';
 
 const {
   COTERIE_ENDPOINTS = '127.0.0.1:2379',
@@ -17,6 +17,8 @@ const workers = orders.startWorkers();
 const app = express().use(express.json());
 
 app.put('/orders/:id', async (request, response) => {
+  if (!OrderId.safeParse(request.params.id).success)
+    return response.status(400).json({ error: 'an order id is 1 to 64 ASCII letters, digits, "_" or "-"' });
   const { data, error } = OrderRequest.safeParse(request.body);
   if (error) return response.status(400).json({ error: error.issues });
   response.status(202).json(await orders.place(request.params.id, data));

@@ -45,6 +45,13 @@ async function finishedOrders(store) {
   }
 }
 
+/** Does what an operator might do in the console, although the orders of these jobs are already cancelled. */
+async function retryFailedJobs(store) {
+  for (const queue of [store.queue('payments'), store.queue('shipments')]) {
+    for (const { id } of await Array.fromAsync(queue.list('failed'))) await queue.retry(id);
+  }
+}
+
 const setup = ({ store }) => store.put('stock/lamp', String(STOCK));
 
 await simulate({ setup }, async ({ start, store, endpoints, healed }) => {
@@ -53,6 +60,8 @@ await simulate({ setup }, async ({ start, store, endpoints, healed }) => {
   const file = new URL('shop.js', import.meta.url);
   const instances = await Promise.all(SHOPS.map((shop) => start(shop, file, { env, restart: true })));
   await Promise.all([...ORDERS.map(buy), deploy(instances), healed()]);
+  await finishedOrders(store);
+  await retryFailedJobs(store);
 
   const orders = await finishedOrders(store);
   let sold = 0;

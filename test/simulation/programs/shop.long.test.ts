@@ -35,9 +35,22 @@ describe('the example shop', () => {
     assert.deepEqual([stdout, stderr], ['no order was charged or refunded twice, and no stock was lost\n', '']);
   });
 
+  it('refuses an order id that an idempotency key cannot hold', () => {
+    const scenario = `
+      await simulate({ seed: 1, faults: [], setup }, async ({ start, endpoints }) => {
+        await start('shop', new URL('shop.js', import.meta.url), { env: { COTERIE_ENDPOINTS: endpoints, HOST: '0.0.0.0' } });
+        const request = { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify(PLAIN) };
+        for (const id of ['o1%20', '%E6%97%A5'])
+          assert.equal((await fetch('http://shop:3000/orders/' + id, request)).status, 400);
+      });`;
+    const { status, stderr } = simulateCopy({ 'simulation.js': [/await simulate\(.*/s, scenario] });
+    assert.deepEqual([status, stderr], [0, '']);
+  });
+
   for (const [mistake, edit, failure] of [
     ["without the charge's idempotency key", [/, { 'idempotency-key': `charge.*` }/, ''], /was charged [2-9] times/],
     ['if it returns no stock', [/await tx.increment\(.*job.value.quantity\);/, ''], /lamps are sold/],
+    ['if it cancels an order twice', ['if (!from.includes(current.state)) return false;', ''], /lamps are sold/],
   ] as const) {
     it(`fails with the default seeds ${mistake}`, () => {
       const { status, stderr } = simulateCopy({
