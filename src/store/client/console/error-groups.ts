@@ -1,4 +1,4 @@
-/** Groups errors whose messages differ only in ids and numbers. */
+/** Groups errors whose messages differ only in ids and numbers. Status and error codes tell errors apart. */
 import { hash } from 'node:crypto';
 import type { StateKey } from '../recipes/queue/job-keys.ts';
 
@@ -12,16 +12,28 @@ const EMAIL_ADDRESS = /(?<![\w.+-])[\w.+-]+@[\w-]+(?:\.[\w-]+)+/g;
 /** What is left of a time, an address, a decimal or a list of ids. */
 const PLACEHOLDERS = /(?:(?<![\w#])-)?#(?:(?:[.:/+-]|, ?| )#)*/g;
 
+/** A status of HTTP or SMTP, at the start of a message or after a word that announces it. */
+const STATUS =
+  /(?<=^|(?:http(?:\/[\d.]{1,3})?|smtp|status|code|error|response|returned|responded|failed)(?: with)?[ :="'([]{1,4})[1-5]\d\d/;
+const ERROR_CODE = /(?<=\b(?:(?:exit|error|with)[ _]?(?:code|status)|errno|sqlstate)[ :="'([]{1,4})-?\d[\dA-Z]{0,4}/;
+/** Matches a code that is neither the start of a longer number or id, nor a quantity. */
+const CODE = new RegExp(`(${STATUS.source}|${ERROR_CODE.source})(?![\\w-]|[.,:]\\d| (?:ms|bytes)\\b)`, 'i');
+
 /** Returns null if no attempt has failed. Workers of 0.2 may store an error that is not a string. */
 export function errorOf({ progress: { error } }: StateKey): string | null {
   if (error === undefined || error === null) return null;
   return typeof error === 'string' ? error : JSON.stringify(error);
 }
 
-/** Replaces ids, numbers and email addresses with `#`. */
+/** Replaces ids, email addresses and numbers other than codes with `#`. */
 export function errorPattern(message: string): string {
-  return message
-    .slice(0, COMPARED_CHARACTERS_MAX)
+  const parts = message.slice(0, COMPARED_CHARACTERS_MAX).split(CODE);
+  // The codes are at the odd indexes.
+  return parts.map((part, at) => (at % 2 === 1 ? part : maskAll(part))).join('');
+}
+
+function maskAll(text: string): string {
+  return text
     .replace(EMAIL_ADDRESS, PLACEHOLDER)
     .replace(WORD, (word) => (/\d/.test(word) || ID_WITHOUT_DIGIT.test(word) ? mask(word) : word))
     .replace(PLACEHOLDERS, PLACEHOLDER);

@@ -87,6 +87,9 @@ export function queueTests(getStore: () => Store, visit: Visit): void {
     const partial = await visit('queue?name=grouped');
     assert.match(partial.text, /the newest 10 of 30 failed jobs.* 8\+ timeout # .* 2\+ card /);
     assert.deepEqual(ids(await visit(linkTo(partial, 'Count older'))), newestFirst.slice(10, 20));
+    FAILED_LIMITS.readJobs = 1;
+    assert.match((await visit('queue?name=grouped')).text, / 1\+ timeout # /, 'the group has other messages too');
+    FAILED_LIMITS.readJobs = 10;
     await storeFailed('grouped', ['card 30 declined'], 30);
     const run = async (target: string | undefined): Promise<string> => {
       let reply = await visit(target, 'POST');

@@ -65,9 +65,11 @@ export async function failedJobs(context: PageContext, name: string, total: numb
   const largest = [...groups].sort(([, a], [, b]) => b.length - a.length);
   const shown = error === '' ? largest.slice(0, GROUPS_SHOWN) : [[error, matching] as const];
   const rest = error === '' ? largest.slice(GROUPS_SHOWN).flatMap(([, each]) => each) : [];
+  // The total was counted at an earlier revision than the one to which the buttons apply.
+  const affected = isComplete ? jobs.length : total;
   const heading =
     error === ''
-      ? html`<h2>Failed jobs by error</h2><span class="actions">${bulkButtons(listing, '', `all ${countJobs(total, 'failed')}`, `all ${total.toLocaleString('en')}`)}</span>`
+      ? html`<h2>Failed jobs by error</h2><span class="actions">${bulkButtons(listing, '', `all ${countJobs(affected, 'failed')}`, `all ${affected.toLocaleString('en')}`)}</span>`
       : html`<h2>Failed jobs with one error</h2><span class="actions">${all}</span>`;
   const partial = html`These counts cover ${before === '' ? 'the newest ' : ''}${jobs.length} of ${countJobs(total, 'failed')}${before !== '' && ', from this page on'}. An action on a group applies to its other jobs too. ${next !== null && link(url('queue', { ...list, before: toCursor(next) }), 'Count older jobs')}`;
   return html`<div class="heading">${heading}</div>
@@ -87,7 +89,8 @@ function groupRow(listing: Listing, error: string, jobs: readonly StateKey[]): C
   const [newest, oldest] = [jobs[0], jobs.at(-1)];
   if (newest === undefined || oldest === undefined) return null;
   const message = errorOf(newest) ?? '';
-  const pattern = jobs.every((job) => errorOf(job) === message) ? message : errorPattern(message);
+  // A group's action also applies to the jobs that this page has not read, whose messages may differ.
+  const pattern = isComplete && jobs.every((job) => errorOf(job) === message) ? message : errorPattern(message);
   const title = pattern.trim() === '' ? 'No error message' : inline(pattern, PATTERN_BYTES_SHOWN);
   const count = isComplete
     ? countJobs(jobs.length, 'failed')
