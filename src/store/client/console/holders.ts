@@ -1,6 +1,5 @@
 /** Finds the processes behind the waiters of locks, semaphores and elections. See `recipes/lock/holder.ts`. */
 import { type Content, html } from '../../../kernel/html/template.ts';
-import { SLASH } from '../../api/lock-keys.ts';
 import type { KeyValue } from '../kv/key-value.ts';
 import { candidateKey, type Holder, parseHolder } from '../recipes/lock/holder.ts';
 import type { Store } from '../store.ts';
@@ -37,8 +36,7 @@ export function waiterReader(store: Store): WaiterReader {
     bytes += own.value.length;
     const inValue = parseHolder(own.value);
     if (inValue !== null) return { holder: inValue, process: describeProcess(inValue), value: null };
-    const name = key.subarray(0, key.lastIndexOf(SLASH));
-    const record = await orRefusal('permissionDenied', store.get(candidateKey(name, lease)));
+    const record = await orRefusal('permissionDenied', store.get(candidateKey(lease)));
     if (record === 'permissionDenied') return unknown('hidden by your roles', own.value);
     bytes += record?.value.length ?? 0;
     const holder = record && parseHolder(record.value);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { it } from 'node:test';
+import { until } from '../../../../test/e2e/until.ts';
 import type { Store } from '../index.ts';
 import { actionOf, linkTo, type Reply, toForm, toReply } from './console.fixture.ts';
 import { respond } from './respond.ts';
@@ -55,6 +56,10 @@ export function consoleKeyTests(getStore: () => Store): void {
     await using _first = await semaphore.acquire({ ttlSeconds: 600 });
     await using _second = await semaphore.acquire({ ttlSeconds: 600 });
     await using _term = await store.elect('named/office', { ttlSeconds: 600 });
+    await until(
+      async () => !(await visit('locks?name=named/office')).text.includes('not recorded') || undefined,
+      () => "the record of the candidate's process",
+    );
     assert.match(
       (await visit('locks?name=named/permits')).text,
       new RegExp(`holder \\w+ ${here} .* holder \\w+ ${here} `),
@@ -62,7 +67,7 @@ export function consoleKeyTests(getStore: () => Store): void {
     const { text } = await visit('locks');
     assert.match(text, new RegExp(`named/office .* 0 ${here} named/permits .* 0 ${here} and 1 more `));
     assert.doesNotMatch(text, /candidate/);
-    assert.equal(await store.count({ prefix: 'named/office/' }), 1);
+    assert.equal(await store.count({ prefix: 'named/office' }), 1);
     for await (const leader of store.leaders('named/office')) return assert.equal(leader?.valueText, '');
   });
 }

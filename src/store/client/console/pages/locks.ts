@@ -6,11 +6,9 @@
 import { type Content, type Html, html } from '../../../../kernel/html/template.ts';
 import { fromByteString, toByteString } from '../../../api/byte-string.ts';
 import { isWaiter, SLASH, waiterPrefix } from '../../../api/lock-keys.ts';
-import { successor } from '../../../api/span.ts';
 import { leaseDigits } from '../../../machine/lease/leases.ts';
 import { note } from '../../../pages/elements.ts';
-import type { KeyValue } from '../../kv/key-value.ts';
-import { CANDIDATE_SUFFIX } from '../../recipes/lock/holder.ts';
+import { CANDIDATES } from '../../recipes/lock/holder.ts';
 import { orRefusal, type PageContext } from '../context.ts';
 import type { View } from '../frame.ts';
 import { waiterReader } from '../holders.ts';
@@ -53,7 +51,7 @@ async function listLocks(context: PageContext): Promise<Content> {
   const rows: Content[][] = [];
   let isRestricted = context.readable !== null;
   for (const text of [...names].sort()) {
-    if (WORKERS.test(text)) continue;
+    if (WORKERS.test(text) || text === CANDIDATES) continue;
     const name = fromByteString(text);
     const scan = await orRefusal('permissionDenied', readWaiters(context, name, KEYS_IN_LIST));
     if (scan === 'permissionDenied') {
@@ -62,8 +60,6 @@ async function listLocks(context: PageContext): Promise<Content> {
     }
     const { found, last } = scan;
     const [first] = found;
-    if (first !== undefined && text.endsWith(CANDIDATE_SUFFIX) && (await isCandidateRecord(context, name, first)))
-      continue;
     const title =
       name.length > URL_KEY_BYTES_MAX ? inline(name) : link(url('locks', { name: escapeBytes(name) }), inline(name));
     // Keys are not in the order of arrival, so the holder is known only if all of them were read.
@@ -92,16 +88,6 @@ async function listLocks(context: PageContext): Promise<Content> {
     pager(context.query.has('after') ? 'locks' : null, next, 'Look for more locks'),
     note(SEMAPHORES),
   ];
-}
-
-/** Tells the record of an election's candidate from a lock whose name happens to end in the same way. */
-async function isCandidateRecord({ store }: PageContext, name: Uint8Array, { lease }: KeyValue): Promise<boolean> {
-  const key = waiterKey(name.subarray(0, -CANDIDATE_SUFFIX.length), lease);
-  return (await orRefusal('permissionDenied', store.count({ from: key, to: successor(key) }))) !== 0;
-}
-
-function waiterKey(name: Uint8Array, lease: bigint): Uint8Array {
-  return Buffer.concat([waiterPrefix(name), Buffer.from(lease.toString(16))]);
 }
 
 interface FoundWaiters {

@@ -2,9 +2,9 @@
  * Records which process holds or awaits a lock, for the console.
  *
  * A lock or semaphore stores the record as the value of its waiter's key, which no lock client reads. The value of an
- * election belongs to the candidate, so its record is a second key on the same lease, `NAME.candidate/LEASE_ID`. That key
- * is outside `NAME/`, where etcd's clients would take it for a waiter. It has the form of a waiter's key, so collections
- * and topics skip it.
+ * election belongs to the candidate, so its record is a second key on the same lease, `_coterie/candidates/LEASE_ID`.
+ * That key is not near `NAME`, where programs list and watch their own data. It has the form of a waiter's key, so a
+ * collection over the whole store skips it.
  */
 import { count, record, text } from '../../../../kernel/data/schema.ts';
 import { toText } from '../../kv/bytes.ts';
@@ -15,7 +15,7 @@ export interface Holder {
   readonly permits: number;
 }
 
-export const CANDIDATE_SUFFIX = '.candidate';
+export const CANDIDATES = '_coterie/candidates';
 /** Tells a record from an election's value that has the same fields. */
 const TAG = 'coterie-holder ';
 
@@ -36,6 +36,6 @@ export function parseHolder(value: Uint8Array): Holder | null {
   }
 }
 
-export function candidateKey(name: Uint8Array, lease: bigint): Uint8Array {
-  return Buffer.concat([name, Buffer.from(`${CANDIDATE_SUFFIX}/${lease.toString(16)}`)]);
+export function candidateKey(lease: bigint): string {
+  return `${CANDIDATES}/${lease.toString(16)}`;
 }

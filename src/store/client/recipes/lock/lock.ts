@@ -85,6 +85,8 @@ export const ELECT_OPTIONS: OptionNames<ElectOptions & IfAvailable> = { value: t
 const TTL_SECONDS = 10;
 /** How often a holder checks that its key still exists, in case an operator deleted it. */
 const CHECK_INTERVAL_MS = 1_000;
+/** How long an election waits for the write that records its process. */
+const RECORD_MS_MAX = 250;
 
 /**
  * Acquires a lock, permit or leadership: grants a lease, joins the wait queue, and waits to reach the front. The lease
@@ -102,8 +104,7 @@ export async function acquire(store: KeyValueStore, request: AcquireRequest): Pr
     const queue = waitQueueStore(store, signal === undefined ? lease.signal : AbortSignal.any([lease.signal, signal]));
     const [entry] = await Promise.all([
       enqueue(queue, bytes, lease.id, valueBytes),
-      // The election does not depend on this key, which a role for only `NAME/` may not write.
-      value !== undefined && store.put(candidateKey(bytes, lease.id), holder, { lease, signal }).catch(() => {}),
+      value !== undefined && recordCandidate(store, lease, holder),
     ]);
     const outcome = await waitToAcquire(queue, bytes, entry, { permits, ifAvailable });
     if (outcome === 'gone')
@@ -118,6 +119,15 @@ export async function acquire(store: KeyValueStore, request: AcquireRequest): Pr
   }
   await lease.close();
   return null;
+}
+
+/** The election does not depend on this key: a role for only `NAME/` may not write it, and its shard may be down. */
+function recordCandidate(store: KeyValueStore, lease: Lease, holder: Uint8Array): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const cancel = store.clock.after(RECORD_MS_MAX, resolve);
+  const done = (): void => resolve();
+  store.put(candidateKey(lease.id), holder, { lease, signal: lease.signal }).then(done, done);
+  return promise.finally(cancel);
 }
 
 export async function* observeLeaders(
