@@ -125,7 +125,8 @@ function findProblems(cluster: Cluster): Problem[] {
     add('Replicas differ', `CORRUPT alarm: ${corruption}. ${CORRUPTION_ADVICE}`, status.corruptReplicas?.[0]?.member);
   const voters = members.filter(({ learner }) => !learner);
   const quorum = `${Math.floor(voters.length / 2) + 1} of the ${voters.length} voters`;
-  if (leader === null)
+  if (leader === null && voters.length === 0) add('No leader', 'This member has not joined its cluster yet.');
+  else if (leader === null)
     add('No leader', `This member cannot accept writes until ${quorum} are running and can reach each other.`);
   else if (leaderlessGroups)
     add(

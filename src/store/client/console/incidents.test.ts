@@ -54,6 +54,20 @@ test('the home page links to the problems of queues and crons, and only for thos
   }
 });
 
+test('a mounted console shows a leader that was lost while it checked the queues', async (t) => {
+  await using store = await open(':memory:');
+  let status = await store.status();
+  t.mock.method(store, 'status', async () => status);
+  t.mock.method(store, 'range', () => {
+    status = { ...status, leader: null };
+    throw new Error('no quorum');
+  });
+  const base = await mount(t, store);
+  assert.match((await send(base)).text, /✕ No leader .* no quorum/);
+  status = { ...status, members: [] };
+  assert.match((await send(base)).text, /✕ No leader This member has not joined its cluster yet/);
+});
+
 test('a user is told what their roles hide, and is offered only their own actions', async (t) => {
   await using served = await serveMember();
   const store = new BackedStore(new EmbeddedBackend(served.member));

@@ -9,8 +9,10 @@ import { inline } from '../text.ts';
 
 export async function clusterPage(context: PageContext): Promise<View> {
   const { store } = context;
-  const status = await store.status();
-  const data = await findProblems(context, status);
+  const before = await store.status();
+  const data = await findProblems(context, before);
+  // A check fails when the quorum has just been lost, which the earlier status does not show yet.
+  const status = data.unchecked.length === 0 ? before : await store.status();
   const { content } = renderCluster({ status, data, nowMs: store.clock.date().getTime() });
   const main = html`${content}
 ${status.members.length > 1 && note(html`Reported by ${inline(status.name)}. For the versions and certificates of all members, open a member's own page or run coterie status.`)}`;
