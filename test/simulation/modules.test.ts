@@ -39,7 +39,8 @@ async function outputs(entry: string, machines: readonly string[] = ['a']): Prom
 for (const [title, files] of Object.entries(PROGRAMS)) {
   test(`as in Node, and on each machine anew: ${title}`, async () => {
     const entry = write(files);
-    const { stdout } = await promisify(execFile)(process.execPath, [entry]);
+    const env = { ...process.env, NODE_OPTIONS: '' }; // a preloaded module would be in `require.cache`
+    const { stdout } = await promisify(execFile)(process.execPath, [entry], { env });
     assert.deepEqual(await outputs(entry, ['a', 'b']), [stdout, stdout]);
   });
 }

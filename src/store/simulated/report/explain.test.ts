@@ -66,7 +66,7 @@ test('a failure is shrunk to the faults that cause the same error, and told with
     '  12.0 ms  stderr: retrying\\u001b[2J',
     'bank:',
     '   7.0 ms  from shop: POST /charges {"order":7} → 200',
-    `to view: npx coterie studio ${tracePath}`,
+    `to view: coterie studio ${tracePath}`,
   ]);
 });
 

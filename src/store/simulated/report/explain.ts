@@ -80,7 +80,7 @@ function describeOwnError(original: RunRecord, { failure }: RunRecord): string[]
 async function describeSavedTrace(run: RunRecord, path: string | undefined): Promise<string> {
   try {
     if (path !== undefined) await saveTrace(run, path);
-    return `to view: npx coterie studio ${shellWord(path === undefined ? await saveTemporaryTrace(run) : resolve(path))}`;
+    return `to view: coterie studio ${shellWord(path === undefined ? await saveTemporaryTrace(run) : resolve(path))}`;
   } catch (error) {
     return `the trace could not be saved: ${error instanceof Error ? error.message : error}`;
   }
