@@ -23,7 +23,7 @@ async function statusOf({ address }: Served, ...flags: string[]): Promise<string
 }
 
 async function pageOf({ monitor, member }: Served): Promise<string> {
-  return String((await monitor.renderPage(member.status())).body);
+  return String((await monitor.renderPage(member.status(), false, { found: [], unchecked: [] })).body);
 }
 
 for (const isSharded of [false, true]) {
