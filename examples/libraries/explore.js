@@ -2,7 +2,7 @@ import { simulate } from 'coterie/testing';
 
 /**
  * Runs a test with each of SEEDS seeds (default: 100) and prints each outcome, where `simulate` would stop at the first
- * failure. With SEED, runs only that seed, and tells the story of its failure.
+ * failure. With SEED, runs only that seed, and prints the full report of its failure.
  */
 export async function explore(options, test) {
   const { SEED, SEEDS = 100 } = process.env;

@@ -3,7 +3,7 @@ import type { Program } from './program.ts';
 
 /** A chain of this many steps takes no virtual time. */
 const FREE_STEPS = 10_000;
-/** A longer chain waits for a millisecond after every so many further steps. */
+/** Number of steps that a longer chain takes in each further millisecond. */
 const STEPS_PER_MS = 20;
 
 /**

@@ -21,7 +21,7 @@ export function replaceInContexts(replacements: Replacements): void {
   });
 }
 
-/** Tells a context's own object from one that the program has given to it. */
+/** Distinguishes a context's own object from one that the program has given to it. */
 function isOfOtherRealm(value: unknown): boolean {
   return Object(value) === value && !(value instanceof Object);
 }

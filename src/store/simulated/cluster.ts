@@ -49,7 +49,7 @@ export async function runOnce<R>(
   return { record, result };
 }
 
-/** A `disconnect` loses only the packets in flight, which TCP would send again, so the machines must be told of it. */
+/** A `disconnect` loses only the packets in flight, which TCP would send again, so the machines must be notified. */
 class ResettingSimulation extends Simulation {
   onDisconnect: (link: DirectedLink) => void = () => undefined;
 

@@ -193,7 +193,7 @@ export class FaultPlan {
       if (group !== 'given' && shifted.atMs < simulation.nowMs) continue;
       this.healedAtMs = Math.max(this.healedAtMs, lastFaultEndsAtMs([shifted]));
       const fault = this.#select(shifted, `${group} ${index}`);
-      // Without the earlier faults, the setup may end at another time.
+      // Without the clock skew, the setup may end at another time.
       if (fault !== null) simulation.at(shifted.atMs, () => this.#start(simulation, { ...fault, atMs: shifted.atMs }));
     }
   }

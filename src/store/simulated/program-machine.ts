@@ -182,7 +182,7 @@ export function exitError(machine: NodeId, exitCode: number, cause: unknown): Er
 
 /** Describes a thrown value, even one that cannot be converted to a string. */
 export function errorText(error: unknown): string {
-  // `fetch` tells why it has failed only in the cause.
+  // `fetch` gives the reason for a failure only in the cause.
   if (error instanceof TypeError && error.cause instanceof Error) return `${error} (caused by ${error.cause})`;
   return error instanceof Error || typeof error !== 'object'
     ? String(error)

@@ -29,7 +29,7 @@ const SIMULATE_OPTIONS: OptionNames<SimulateOptions> = {
   trace: true,
 };
 
-/** A simulated run has failed. The message tells how it came about, and how to reproduce it. */
+/** A simulated run has failed. The message shows what led to the failure, and how to reproduce it. */
 export class SimulationError extends Error {
   override readonly name = 'SimulationError';
   readonly code = 'simulationFailed';
@@ -90,13 +90,13 @@ async function runSeed<R>(options: SimulateOptions, program: (cluster: Simulated
     if (options.trace !== undefined) await saveTrace(record, options.trace);
     return result as R;
   }
-  const story = await explainFailure(record, {
+  const explanation = await explainFailure(record, {
     rerun: async (faults) => (await run({ faults })).record,
     shrinkRunsMax: options.shrink === false ? 0 : SHRINK_RUNS_MAX,
     tracePath: options.trace,
   });
   const headline = `seed ${options.seed}, after ${failure.atMs} ms: ${failure.summary}`;
-  throw new SimulationError([headline, ...story].join('\n'), options, failure.cause);
+  throw new SimulationError([headline, ...explanation].join('\n'), options, failure.cause);
 }
 
 function checkArguments(options: Partial<SimulateOptions>, program: unknown): void {

@@ -71,7 +71,7 @@ class DatagramHandle extends Handle {
     return 0;
   }
 
-  /** A connected socket is given no port and address. Returns the length plus one, which tells Node that it is done. */
+  /** A connected socket is given no port and address. Returns the length plus one, which Node takes as a completed send. */
   send(_request: object, parts: readonly Uint8Array[], _count: number, port: unknown, address?: string): number {
     const bytes = join(parts.map(bytesOf));
     if (this.isClosed) return bytes.length + 1;

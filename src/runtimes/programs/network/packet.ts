@@ -4,9 +4,9 @@ interface Ports {
 }
 
 export interface TcpHeader extends Ports {
-  /** A random number from the client, which tells this connection from earlier ones between the same ports. */
+  /** A random number from the client, which distinguishes this connection from earlier ones between the same ports. */
   readonly connection: number;
-  /** A random number from the server, which tells its answers to two copies of a `syn` apart. Absent until it is known. */
+  /** A random number from the server, which distinguishes its answers to two copies of a `syn`. Absent until it is known. */
   readonly acceptance?: number | undefined;
   /** Offset of the next byte that the sender expects. */
   readonly acknowledged: number;

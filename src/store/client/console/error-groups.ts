@@ -1,4 +1,4 @@
-/** Groups errors whose messages differ only in ids and numbers. Status and error codes tell errors apart. */
+/** Groups errors whose messages differ only in ids and numbers. Different status or error codes make different groups. */
 import { hash } from 'node:crypto';
 import type { StateKey } from '../recipes/queue/job-keys.ts';
 

@@ -2,8 +2,7 @@ import { hostname } from 'node:os';
 import { isTimeFaked, keepProcess, monotonicNow, repeat, sleep, Timeout } from '../../../runtimes/host/time.ts';
 
 /**
- * The source of time, timers and randomness for a store's client: the real machine, or a simulation. Code that uses
- * only this interface behaves the same in both, so it can be tested with `simulate()`.
+ * The source of time, timers and randomness for a store's client: the real machine, or a simulation.
  */
 export interface Clock {
   /** Monotonic time in milliseconds, from an arbitrary origin. Use it to measure durations. */

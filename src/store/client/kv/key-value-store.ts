@@ -13,10 +13,7 @@ import type { TxnBuilder } from './txn-builder.ts';
 
 /** The part of `Store` that recipes are written against: keys, transactions, watches and leases. */
 export interface KeyValueStore {
-  /**
-   * Time, timers and randomness for this store. Use it instead of `Date`, `setTimeout` and `Math.random` in code that
-   * you want to test with `simulate()`.
-   */
+  /** Time, timers and randomness for this store. Under `simulate()` they are those of the store's simulated machine. */
   readonly clock: Clock;
 
   /**

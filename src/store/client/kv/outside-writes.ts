@@ -1,7 +1,7 @@
 /**
  * Warns of a write that the body of a transaction makes outside that transaction.
  *
- * An `AsyncLocalStorage` tells cheaply whether code descends from a running body. That also holds for timers, workers and
+ * An `AsyncLocalStorage` shows cheaply whether code descends from a running body. That also holds for timers, workers and
  * other tasks that the body has merely started. So the asynchronous stack trace decides: it has the frame that called the
  * body only if the body is making the call, or is waiting for the code that makes it.
  */

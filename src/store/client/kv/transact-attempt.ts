@@ -19,7 +19,7 @@ import type { TxnResult } from './results.ts';
 import { type Selection, toKeyRange } from './selection.ts';
 import { type OwnWrite, RangeRead } from './transact-range.ts';
 import type { Transaction, TransactionRangeOptions } from './transaction.ts';
-import type { Footprint } from './turns.ts';
+import type { ReadWriteSet } from './turns.ts';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
 
 const RANGE_OPTIONS: OptionNames<TransactionRangeOptions> = {
@@ -154,7 +154,7 @@ export class Attempt implements OpenTransaction {
     return [...this.#writes.values(), ...Array.from(this.#appended.values(), (build) => build())];
   }
 
-  footprint(): Footprint {
+  readWriteSet(): ReadWriteSet {
     return { reads: new Set(this.#reads.keys()), ranges: this.#spans, writes: [...this.#writes.keys()] };
   }
 

@@ -60,7 +60,7 @@ export async function retryOnConflict<R>(
     // A read-only transaction needs no validation, because it read one snapshot.
     if (!attempt.hasWrites && commit === undefined) return true;
     const compares = attempt.compares();
-    if (compares.length > 0 && turn.mustYield(attempt.footprint())) return false;
+    if (compares.length > 0 && turn.mustYield(attempt.readWriteSet())) return false;
     const writes = attempt.writes();
     try {
       return await asWrite(
@@ -87,7 +87,7 @@ export async function retryOnConflict<R>(
         // If the attempt's snapshot was compacted, retry at a newer revision.
         if (!(error instanceof RefusedError && error.code === 'compacted')) throw error;
       }
-      await turn.wait(attempt.footprint(), signal);
+      await turn.wait(attempt.readWriteSet(), signal);
     }
   } finally {
     turn.leave();

@@ -14,7 +14,7 @@ import { ClosedError } from './errors.ts';
 import { untilAborted } from './until-aborted.ts';
 
 /** The keys that one run of a transaction used, as byte strings. */
-export interface Footprint {
+export interface ReadWriteSet {
   readonly reads: ReadonlySet<string>;
   readonly ranges: readonly Span[];
   readonly writes: readonly string[];
@@ -42,16 +42,16 @@ interface Backoff {
 }
 
 interface Place {
-  readonly ticket: number;
-  readonly footprint: Footprint;
+  readonly arrival: number;
+  readonly readWriteSet: ReadWriteSet;
   readonly left: PromiseWithResolvers<Backoff>;
 }
 
 /** The transactions of one client that wait for their turn, or have it. */
 export class TurnQueue {
-  /** Sorted by ticket. */
+  /** Sorted by arrival. */
   readonly places: Place[] = [];
-  lastTicket = 0;
+  lastArrival = 0;
   isClosed = false;
 
   /** Ends every wait. */
@@ -66,8 +66,8 @@ const NO_BACKOFF: Backoff = { window: 0, turns: 0, runMs: 0 };
 export class Turn {
   readonly #queue: TurnQueue;
   readonly #clock: Clock;
-  /** Infinite until the first conflict. */
-  #ticket = Number.POSITIVE_INFINITY;
+  /** Order of arrival in the queue. Infinite until the first conflict. */
+  #arrival = Number.POSITIVE_INFINITY;
   #place: Place | null = null;
   #backoff = NO_BACKOFF;
   /** Number of conflicts in spite of having the turn. */
@@ -83,12 +83,14 @@ export class Turn {
   }
 
   /** Whether a commit would cause a conflict for a transaction that came first. */
-  mustYield(footprint: Footprint): boolean {
-    return this.#queue.places.some((place) => place.ticket < this.#ticket && invalidates(footprint, place.footprint));
+  mustYield(readWriteSet: ReadWriteSet): boolean {
+    return this.#queue.places.some(
+      (place) => place.arrival < this.#arrival && invalidates(readWriteSet, place.readWriteSet),
+    );
   }
 
   /** Call this after a conflict. Resolves when the transaction should run again. */
-  async wait(footprint: Footprint, signal: AbortSignal | undefined): Promise<void> {
+  async wait(readWriteSet: ReadWriteSet, signal: AbortSignal | undefined): Promise<void> {
     const runMs = this.#clock.now() - this.#startedAtMs;
     this.#isRunning = false;
     this.#requireOpen();
@@ -98,7 +100,7 @@ export class Turn {
       this.#backoff = { ...this.#backoff, window, runMs };
     }
     const previous = this.#place;
-    const place = this.#enter(footprint);
+    const place = this.#enter(readWriteSet);
     this.#stopTimer?.();
     if (previous !== null) this.#vacate(previous);
     const releaseProcess = this.#clock.keepProcess();
@@ -122,14 +124,14 @@ export class Turn {
     this.#vacate(this.#place);
   }
 
-  #enter(footprint: Footprint): Place {
+  #enter(readWriteSet: ReadWriteSet): Place {
     const queue = this.#queue;
     if (this.#place === null) {
-      queue.lastTicket += 1;
-      this.#ticket = queue.lastTicket;
+      queue.lastArrival += 1;
+      this.#arrival = queue.lastArrival;
     }
-    this.#place = { ticket: this.#ticket, footprint, left: Promise.withResolvers() };
-    queue.places.splice(queue.places.findLastIndex(({ ticket }) => ticket < this.#ticket) + 1, 0, this.#place);
+    this.#place = { arrival: this.#arrival, readWriteSet, left: Promise.withResolvers() };
+    queue.places.splice(queue.places.findLastIndex(({ arrival }) => arrival < this.#arrival) + 1, 0, this.#place);
     return this.#place;
   }
 
@@ -139,9 +141,10 @@ export class Turn {
     place.left.resolve(this.#backoff);
   }
 
-  async #waitForEarlier({ ticket, footprint }: Place, signal: AbortSignal | undefined): Promise<void> {
+  async #waitForEarlier({ arrival, readWriteSet }: Place, signal: AbortSignal | undefined): Promise<void> {
     const isInTheWay = (other: Place): boolean =>
-      other.ticket < ticket && (invalidates(footprint, other.footprint) || invalidates(other.footprint, footprint));
+      other.arrival < arrival &&
+      (invalidates(readWriteSet, other.readWriteSet) || invalidates(other.readWriteSet, readWriteSet));
     const { places } = this.#queue;
     for (let other = places.findLast(isInTheWay); other !== undefined; other = places.findLast(isInTheWay)) {
       const { window, turns, runMs } = await untilAborted(other.left.promise, signal);
@@ -173,7 +176,7 @@ function gap(turns: number): number {
   return Math.min(1 + largestPowerOfTwo, GAP_RUNS_MAX);
 }
 
-function invalidates({ writes }: Footprint, { reads, ranges }: Footprint): boolean {
+function invalidates({ writes }: ReadWriteSet, { reads, ranges }: ReadWriteSet): boolean {
   return writes.some((name) => reads.has(name) || ranges.some((range) => includes(range, name)));
 }
 

@@ -1,4 +1,4 @@
-/** Tells how a run came to fail: checks that it repeats, shrinks its faults, and lists what the machines did. */
+/** Explains a failed run: checks that it repeats, shrinks its faults, and lists what the machines did. */
 import { resolve } from 'node:path';
 import { printable } from '../../../kernel/printable.ts';
 import { shellWord } from '../../../kernel/shell.ts';
@@ -24,7 +24,7 @@ const FAULTS_SHOWN_MAX = 10;
 const ERROR_LINES_MAX = 25;
 const RESTART_ADVICE = 'if a supervisor would restart the program after this exit, pass restart: true to start()';
 
-/** Returns the lines that tell how a run came to fail. It never throws, which would hide the failure itself. */
+/** Returns the lines that explain a failed run. It never throws, which would hide the failure itself. */
 export async function explainFailure(run: RunRecord, options: ExplainOptions): Promise<string[]> {
   const rerun: ExplainOptions['rerun'] = (faults) => options.rerun(faults).then(withoutInternalFrames);
   const lines = await explain(withoutInternalFrames(run), { ...options, rerun }).catch((error: unknown) => [

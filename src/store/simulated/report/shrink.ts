@@ -121,7 +121,7 @@ const FRAME_POSITION = /^\s+at (?!.*\bnode:).*(:\d+:\d+)\)?$/m;
 
 /**
  * Returns what two failures share if they show the same bug: the kind, the first line of the error without its numbers
- * and ids, and where it was thrown. Further lines hold data, such as a diff. The position tells apart assertions
+ * and ids, and where it was thrown. Further lines hold data, such as a diff. The position distinguishes assertions
  * that have the same generated message.
  */
 function signatureOf(failure: RunFailure | null): string | null {

@@ -16,7 +16,7 @@ export interface Holder {
 }
 
 export const CANDIDATES = '_coterie/candidates';
-/** Tells a record from an election's value that has the same fields. */
+/** Distinguishes a record from an election's value that has the same fields. */
 const TAG = 'coterie-holder ';
 
 const holderV1 = record<Holder>({ host: ['host', text], pid: ['pid', count], permits: ['permits', count] });

@@ -23,7 +23,7 @@ export function addInTransaction(
 ): string {
   const isFirst = transaction.append(keys.body(id), () => op.txn(txn()));
   if (onDuplicate === null) return id;
-  // The commit's response may be lost. A read, which the commit validates, tells as well whether the id is taken.
+  // The commit's response may be lost. A read, which the commit validates, also shows whether the id is taken.
   const report = async (): Promise<void> => {
     if (!isFirst || (await transaction.get(keys.body(id))) !== null) transaction.afterCommit(() => onDuplicate(id));
   };
