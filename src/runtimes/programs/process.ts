@@ -14,7 +14,7 @@ import { refuseOrWarn } from './real-call.ts';
 import type { Replacements } from './replacements.ts';
 
 /** A process that a signal ends has this exit code plus the signal's number. */
-const SIGNAL_EXIT_BASE = 128;
+export const SIGNAL_EXIT_BASE = 128;
 /** Node's exit code if the event loop empties while the entry file waits at a top-level `await`. */
 const UNSETTLED_AWAIT_EXIT = 13;
 /** Signals that do not end a Node process, even if it has no listener for them. */

@@ -76,8 +76,6 @@ class Cluster implements SimulatedCluster {
   readonly #histories = new Histories(() => this.simulation.nowMs);
   #failure: RunFailure | null = null;
   #isOver = false;
-  /** Virtual time at which the setup ended. */
-  #beganAtMs = 0;
   /** Whether an event has reached hosted code since the simulator was last resumed. */
   #isWoken = false;
 
@@ -205,7 +203,6 @@ class Cluster implements SimulatedCluster {
     const { seed, setup } = this.#options;
     const setUpAndTest = async (): Promise<void> => {
       if (setup !== undefined) await setup(this);
-      this.#beganAtMs = this.simulation.nowMs;
       plan.begin(this.simulation);
       await test(this);
       this.#histories.check();
@@ -245,7 +242,7 @@ class Cluster implements SimulatedCluster {
     this.#isWoken = false;
     for (const program of this.#filePrograms) program.exitIfDone();
     const { withinMs = WITHIN_MS } = this.#options;
-    const limits = { untilMs: this.#beganAtMs + withinMs, until: () => this.#isWoken };
+    const limits = { untilMs: this.#context.plan.beganAtMs + withinMs, until: () => this.#isWoken };
     // Callbacks that the test gives to the simulator are part of the test.
     if (this.#observer.program.run(() => this.simulation.run(limits)) === 'condition') return true;
     const unready = this.#filePrograms.filter(({ port, isReady }) => port !== undefined && !isReady);

@@ -48,6 +48,8 @@ export class FaultPlan {
   readonly faults: PlannedFault[] = [];
   /** The network, disks and clocks with which to create the simulation. */
   readonly environment: Pick<SimulationOptions, 'network' | 'disk' | 'clocks'>;
+  /** Virtual time at which the setup ended and the faults began. */
+  beganAtMs = 0;
   /** Virtual time by which the faults of the machines so far have ended. Omitting faults does not change it. */
   healedAtMs = 0;
   readonly #options: SimulateOptions;
@@ -66,7 +68,6 @@ export class FaultPlan {
   readonly #sendCounts = new Map<string, number>();
   /** Null until the faults have begun. */
   #simulation: Simulation | null = null;
-  #beganAtMs = 0;
 
   constructor(
     options: SimulateOptions,
@@ -93,13 +94,13 @@ export class FaultPlan {
   }
 
   get #untilMs(): number {
-    return this.#beganAtMs + (this.#options.faultsUntilMs ?? FAULTS_UNTIL_MS);
+    return this.beganAtMs + (this.#options.faultsUntilMs ?? FAULTS_UNTIL_MS);
   }
 
   /** Lets the faults begin. Their times count from now. */
   begin(simulation: Simulation): void {
     this.#simulation = simulation;
-    this.#beganAtMs = simulation.nowMs;
+    this.beganAtMs = simulation.nowMs;
     this.healedAtMs = simulation.nowMs;
     this.#schedule(simulation, 'given', this.#options.faults ?? []);
     if (this.#kinds.length === 0) return;
@@ -189,7 +190,7 @@ export class FaultPlan {
 
   #schedule(simulation: Simulation, group: string, faults: readonly Fault[]): void {
     for (const [index, drawn] of faults.entries()) {
-      const shifted = { ...drawn, atMs: drawn.atMs + this.#beganAtMs };
+      const shifted = { ...drawn, atMs: drawn.atMs + this.beganAtMs };
       if (group !== 'given' && shifted.atMs < simulation.nowMs) continue;
       this.healedAtMs = Math.max(this.healedAtMs, lastFaultEndsAtMs([shifted]));
       const fault = this.#select(shifted, `${group} ${index}`);

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { NodeId } from '../../kernel/address.ts';
 import { loadEntry } from '../../runtimes/programs/modules/loader.ts';
-import { exitIfDone, handleUncaught, sendSignal } from '../../runtimes/programs/process.ts';
+import { exitIfDone, handleUncaught, SIGNAL_EXIT_BASE, sendSignal } from '../../runtimes/programs/process.ts';
 import { outsidePrograms, type Program, type ProgramFile } from '../../runtimes/programs/program.ts';
 import { describe } from '../client/kv/bytes.ts';
 import { InvalidArgumentError } from '../client/kv/errors.ts';
@@ -14,7 +14,6 @@ import type { SimulatedProgram, StartOptions } from './types.ts';
 
 const START_OPTIONS: OptionNames<StartOptions> = { env: true, args: true, port: true, restart: true };
 const RESTART_DELAY_MS = 1_000;
-const SIGNAL_EXIT_MIN = 129;
 const PORT_MAX = 65_535;
 
 export class FileProgram implements SimulatedProgram {
@@ -102,7 +101,7 @@ export class FileProgram implements SimulatedProgram {
   #onExit(code: number, error: unknown): void {
     const { name, program } = this.machine;
     const { simulation, loop } = this.#context;
-    const isSignalled = this.#signalled === program && code >= SIGNAL_EXIT_MIN;
+    const isSignalled = this.#signalled === program && code > SIGNAL_EXIT_BASE;
     const failure = (code === 0 && error === undefined) || isSignalled ? null : exitError(name, code, error);
     const exit = this.#exit;
     this.#context.asTest(() => (failure === null ? exit?.resolve() : exit?.reject(failure)));
