@@ -188,7 +188,7 @@ for (const { name, skip, start } of SERVERS) {
         'lock',
         'job',
         '--ttl',
-        '2',
+        '6',
         '--endpoints',
         address,
         '--',

@@ -62,19 +62,19 @@ describe('leases, beside a real etcd', { skip: isEtcdMissing }, () => {
     });
   });
 
-  it('deletes the keys of a lease that nobody keeps alive: after its time, and not long after', async () => {
+  it('deletes the keys of a lease that nobody keeps alive: after its time, and not before', async () => {
     await Promise.all(
       [etcd.address, ours.address].map(async (address) => {
         const ctl = etcdctl(address);
         const askedAtMs = performance.now();
-        const [, id = ''] = (await ctl('lease', 'grant', '3')).split(' ');
+        const [, id = ''] = (await ctl('lease', 'grant', '6')).split(' ');
         await ctl('put', 'short', 'v', `--lease=${id}`);
         await until(
           async () => (await ctl('get', 'short')) === '' || undefined,
           () => `the key is still there at ${address}`,
         );
         const tookMs = performance.now() - askedAtMs;
-        assert(tookMs >= 3_000, `it ended after ${tookMs} ms`);
+        assert(tookMs >= 6_000, `it ended after ${tookMs} ms`);
       }),
     );
   });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { type Change, compare, type KeyValue, op, type Store } from './index.ts';
+import { watchUntilRefused } from './kv/compaction.fixture.ts';
 import { keysSuite } from './kv/keys.suite.ts';
 
 /** Gives an empty store of its own, and takes it down again. */
@@ -217,10 +218,11 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
     });
 
     it('keeps a lease alive beyond its time', async () => {
-      await using lease = await store.lease(1);
-      assert.equal(lease.ttlSeconds, 2, 'the least there is');
+      await using shortest = await store.lease(1);
+      assert.equal(shortest.ttlSeconds, 2, 'the least there is');
+      await using lease = await store.lease(4);
       await store.put('k', '', { lease });
-      await setTimeout(3_500);
+      await setTimeout(5_000);
       assert.equal(lease.signal.aborted, false);
       assert.notEqual(await store.get('k'), null);
     });
@@ -459,11 +461,7 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
       }
       assert.deepEqual(seen, ['2', '3', '4']);
       await store.compact(last.revision);
-      // The member that is watched may compact a moment after the one that has answered.
-      const watchUntilRefused = async (): Promise<never> => {
-        for (;;) for await (const _ of store.watch('k', { revision })) break;
-      };
-      await assert.rejects(watchUntilRefused, {
+      await assert.rejects(watchUntilRefused(store, 'k', revision), {
         code: 'compacted',
         message: /read the current keys and watch from their revision/,
       });

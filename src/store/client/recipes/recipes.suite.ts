@@ -62,7 +62,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
         begun.resolve(run);
         await once(run.signal, 'abort');
       };
-      await mortal.cron('mortal', '* * * * * *', hang, { ttlSeconds: 2 });
+      await mortal.cron('mortal', '* * * * * *', hang, { ttlSeconds: 4 });
       const lost = await begun.promise;
       const again = Promise.withResolvers<Run>();
       await using _other = await store.cron('mortal', '* * * * * *', async (run) => again.resolve(run));
@@ -82,7 +82,7 @@ export function recipesSuite(name: string, setUp: () => Promise<LockFixture>): v
     });
 
     it('a lease that is not to be kept alive ends after its time, and not before', async () => {
-      const brief = await store.lease(2, { keepAlive: false });
+      const brief = await store.lease(4, { keepAlive: false });
       const long = await store.lease(365 * 86_400, { keepAlive: false });
       await store.put('brief', '', { lease: brief });
       for await (const { type } of store.watch('brief', { initial: true })) if (type === 'delete') break;

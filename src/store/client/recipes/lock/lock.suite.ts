@@ -73,7 +73,7 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
     });
 
     it('a former holder cannot write, and its signal aborts', async () => {
-      const late = await store.lock('late', { ttlSeconds: 2 });
+      const late = await store.lock('late', { ttlSeconds: 4 });
       const aborted = once(late.signal, 'abort');
       const write = (lock: Held) =>
         store
@@ -94,7 +94,7 @@ export function lockSuite(name: string, setUp: () => Promise<LockFixture>): void
 
     it('waiting ends when the holder dies, which knows it first', async () => {
       const mortal = fixture.connect();
-      const held = await mortal.lock('mortal', { ttlSeconds: 2 });
+      const held = await mortal.lock('mortal', { ttlSeconds: 4 });
       await mortal.close(); // its lease is not kept alive any more
       await using next = await store.lock('mortal');
       assert.equal(held.signal.aborted, true);

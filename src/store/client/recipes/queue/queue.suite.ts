@@ -133,7 +133,7 @@ export function queueSuite(name: string, setUp: () => Promise<LockFixture>): voi
           taken.resolve(job);
           await once(job.signal, 'abort');
         },
-        { ttlSeconds: 2 },
+        { ttlSeconds: 4 },
       );
       const id = await queue.add('x');
       const lost = await taken.promise;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { Message, Store, SubscribeOptions, Topic } from '../../index.ts';
+import { watchUntilRefused } from '../../kv/compaction.fixture.ts';
 import { collectWarnings } from '../../kv/warnings.fixture.ts';
 
 async function first<T>(count: number, topic: Topic<T>, options: SubscribeOptions): Promise<Message<T>[]> {
@@ -15,8 +16,10 @@ function values<T>(messages: readonly Message<T>[]): T[] {
 
 export function topicTests(current: () => Store): void {
   const compact = async (): Promise<number> => {
+    const { revision: older } = await current().put('unrelated', '');
     const { revision } = await current().put('unrelated', '');
     await current().compact(revision);
+    await assert.rejects(watchUntilRefused(current(), 'unrelated', older), { code: 'compacted' });
     return revision;
   };
 
