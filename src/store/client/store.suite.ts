@@ -218,8 +218,9 @@ export function storeSuite(name: string, setUp: () => Promise<StoreFixture>): vo
     });
 
     it('keeps a lease alive beyond its time', async () => {
-      await using shortest = await store.lease(1);
+      const shortest = await store.lease(1);
       assert.equal(shortest.ttlSeconds, 2, 'the least there is');
+      await shortest.close();
       await using lease = await store.lease(4);
       await store.put('k', '', { lease });
       await setTimeout(5_000);
