@@ -251,7 +251,8 @@ async function joiningOptionsOf(
   access: ConnectOptions,
   security: Security,
 ): Promise<ServeOptions> {
-  if (given.has('cluster'))
+  // The settings of a machine may still list the initial members when it joins again, as after the loss of its disk.
+  if (given.isTyped('cluster'))
     throw new UsageError(
       '--join cannot be combined with --cluster: a joining member gets the membership from the cluster',
     );

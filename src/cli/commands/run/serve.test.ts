@@ -1,0 +1,13 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runRecorded } from '../../recorded-terminal.fixture.ts';
+
+const CLUSTER = 'a=127.0.0.1:2380';
+
+test('--join overrides a cluster from the settings, but not one on the command line', async () => {
+  // A malformed address stops the command at the check that follows, before it dials anything.
+  const fromSettings = await runRecorded(['serve', '--join', 'no:port'], { env: { COTERIE_CLUSTER: CLUSTER } });
+  assert.match(fromSettings.stderr, /--join must be/);
+  const typed = await runRecorded(['serve', '--cluster', CLUSTER], { env: { COTERIE_JOIN: 'no:port' } });
+  assert.match(typed.stderr, /--join cannot be combined with --cluster/);
+});
