@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 const DIRECTORIES = [
   fileURLToPath(new URL('../.tmp/kubernetes/bin', import.meta.url)),
+  fileURLToPath(new URL('../.tmp/helm/bin', import.meta.url)),
   ...(process.env['PATH'] ?? '').split(delimiter),
   '/usr/sbin',
   ...globSync('/usr/lib/postgresql/*/bin'),

@@ -67,6 +67,20 @@ export class ApiServer {
     );
   }
 
+  /** Writes the administrator's kubeconfig, and returns its path. */
+  async writeKubeconfig(): Promise<string> {
+    const file = join(this.#directory, 'kubeconfig');
+    const cluster = { server: `https://127.0.0.1:${this.#port}`, 'certificate-authority': 'apiserver.crt' };
+    const config = {
+      clusters: [{ name: 'test', cluster }],
+      users: [{ name: 'admin', user: { token: this.#token } }],
+      contexts: [{ name: 'test', context: { cluster: 'test', user: 'admin' } }],
+      'current-context': 'test',
+    };
+    await writeFile(file, JSON.stringify(config), { mode: 0o600 });
+    return file;
+  }
+
   async kill(): Promise<void> {
     await this.#program?.kill();
     this.#program = null;
