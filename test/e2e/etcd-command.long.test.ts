@@ -14,6 +14,7 @@ import { fixture } from '../etcd-snapshots/snapshots.ts';
 import { unpack } from '../releases/archives.ts';
 import { skipWithout, tool } from '../tools.ts';
 import { MAIN } from './cluster.ts';
+import { at, call, clusterOf, launch, start, wordsOf } from './etcd-command.ts';
 import { freePorts } from './ports.ts';
 import { Program } from './program.ts';
 import { until } from './until.ts';
@@ -21,8 +22,6 @@ import { until } from './until.ts';
 const root = mkdtempSync(join(tmpdir(), 'coterie-etcd-command-'));
 after(() => rmSync(root, { recursive: true }));
 
-const at = (port, scheme = 'http') => `${scheme}://127.0.0.1:${port}`;
-const wordsOf = (flags) => Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
 const refusal = (flags) => runRecorded(['etcd', ...wordsOf(flags)]);
 
 /** Returns the flags of a member with its own directory and ports. */
@@ -37,39 +36,6 @@ async function flagsOf(name, { clientScheme = 'http', peerScheme = 'http' } = {}
     'initial-advertise-peer-urls': at(peer, peerScheme),
   };
 }
-
-/** Starts a member, which stops after the test. */
-function launch(t, flags) {
-  const [serving, interrupt] = [Promise.withResolvers(), Promise.withResolvers()];
-  const log = [];
-  const ended = runRecorded(['etcd', ...wordsOf(flags)], {
-    warn: (line) => log.push(line),
-    interrupted: () => interrupt.promise,
-    notifyParent: () => serving.resolve(null),
-  });
-  const stop = () => {
-    interrupt.resolve();
-    return ended;
-  };
-  t.after(stop);
-  const ready = async () => assert.equal(await Promise.race([serving.promise, ended]), null, log.join('\n'));
-  return { log, stop, ready };
-}
-
-async function start(t, flags) {
-  const member = launch(t, flags);
-  await member.ready();
-  return member;
-}
-
-async function call(url, path, body = {}) {
-  return (await fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) })).json();
-}
-
-const clusterOf = (...members) =>
-  members
-    .flatMap((flags) => flags['initial-advertise-peer-urls'].split(',').map((url) => `${flags.name}=${url}`))
-    .join(',');
 
 describe('coterie etcd', () => {
   it("prints etcd's version line", async () => {
@@ -92,8 +58,7 @@ describe('coterie etcd', () => {
     assert.deepEqual([member.name, member.peerURLs], [undefined, peerURLs]);
     const joined = await start(t, joining);
     const listed = await until(
-      async () =>
-        (await call(url, 'cluster/member/list')).members.find(({ ID, isLearner }) => ID === member.ID && !isLearner),
+      async () => (await call(url, 'cluster/member/list')).members.find(({ ID, name }) => ID === member.ID && name),
       () => 'the new member was not promoted',
     );
     assert.deepEqual(
@@ -144,6 +109,7 @@ describe('coterie etcd', () => {
       [{ 'initial-cluster': `b=${at(1)}` }, /must include this member, 'a'/],
       [{ 'initial-cluster': `a=${at(1)}` }, /but --initial-advertise-peer-urls is/],
       [{ 'initial-cluster': `${clusterOf(flags)},b=${at(1, 'https')}` }, /same scheme/],
+      [{ 'initial-cluster': `${clusterOf(flags)},b=${at(0)}` }, /only a cluster of one may have port 0/],
       [{ 'initial-cluster-state': 'existing' }, /requires the other members/],
       [{ 'discovery-srv': 'example.invalid' }, /list the members in --initial-cluster/],
     ])

@@ -12,7 +12,7 @@ const STDERR_OUTPUTS = ['default', 'stderr', 'systemd/journal', '/dev/stderr'];
 
 /** Creates the member's logger from `--log-level`, `--log-format` and `--log-outputs`. */
 export function createEtcdLog(values: FlagValues, name: string, terminal: Terminal): Log {
-  const levelMin = LEVELS.indexOf(values.oneOf('log-level', LEVELS) ?? 'info');
+  const levelMin = LEVELS.indexOf(parseLevel(values));
   const form = values.oneOf('log-format', ['json', 'console']) === 'json' ? 'json' : 'text';
   const outputs = values.list('log-outputs').map((output) => (STDERR_OUTPUTS.includes(output) ? 'stderr' : output));
   const writers = [...new Set(outputs.length === 0 ? ['stderr'] : outputs)].map((output) =>
@@ -24,6 +24,15 @@ export function createEtcdLog(values: FlagValues, name: string, terminal: Termin
   return (line, fields) => {
     if (LEVELS.indexOf(fields?.level ?? 'info') >= levelMin) logger.note(line, fields);
   };
+}
+
+/** etcd's logger takes a level in any case, and `warning` for `warn`. */
+function parseLevel(values: FlagValues): (typeof LEVELS)[number] {
+  const given = values
+    .text('log-level')
+    ?.toLowerCase()
+    .replace(/^warning$/, 'warn');
+  return LEVELS.find((level) => level === given) ?? values.oneOf('log-level', LEVELS) ?? 'info';
 }
 
 function writerOf(output: string, values: FlagValues, terminal: Terminal): (line: string) => void {

@@ -25,7 +25,7 @@ export async function runMember(values: FlagValues, terminal: Terminal): Promise
   const migration = await findEtcdData(values, config);
   if (migration !== null) refuseEtcdData(migration, terminal);
   const prepared = await prepareMember(values, config, () => createEtcdLog(values, config.name, terminal));
-  const { advertised, onLog } = prepared;
+  const { onLog } = prepared;
 
   tuneGarbageCollector();
   const interrupted = terminal.interrupted();
@@ -38,8 +38,8 @@ export async function runMember(values: FlagValues, terminal: Terminal): Promise
   const stopped = Promise.race([interrupted, failed.promise]);
   const stopping = new AbortController();
   void stopped.then(() => stopping.abort());
-  const onReady = (): void => announceReady(config, terminal, onLog);
-  publish(server.member, advertised, stopping.signal, onReady).catch((error) => failed.resolve(asError(error)));
+  const onReady = (): void => announceReady({ ...config, clientListeners: server.clientListeners }, terminal, onLog);
+  publish(server.member, server.advertised, stopping.signal, onReady).catch((error) => failed.resolve(asError(error)));
   const failure = await runUntilStopped(server, stopped, onLog);
   if (failure !== null) throw withRemedy(failure, config);
 }

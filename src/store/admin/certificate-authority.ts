@@ -60,7 +60,7 @@ export class CertificateAuthority {
    */
   async issue(name: string, hosts: readonly string[], days: number): Promise<CertificateFiles> {
     const { publicKey, privateKey } = await newKeys();
-    const names = hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }) as const);
+    const names = hosts.map(alternativeName);
     const certificate = await x509.X509CertificateGenerator.create({
       ...{ subject: `CN=${name}`, publicKey, ...validity(days), ...this.#signing() },
       extensions: [
@@ -93,6 +93,30 @@ export class CertificateAuthority {
   #signing() {
     return { issuer: this.#certificate.subject, signingKey: this.#signingKey, signingAlgorithm: ALGORITHM };
   }
+}
+
+/** Creates a server certificate for `hosts` that no authority has signed, and saves it with its key. */
+export async function createSelfSigned(
+  pair: CertificateFiles,
+  hosts: readonly string[],
+  days: number,
+): Promise<CertificateFiles> {
+  const keys = await newKeys();
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
+    // The name is unique, so that a client can trust the certificates of several members at once.
+    name: `O=Coterie self-signed ${randomBytes(4).toString('hex')}`,
+    ...{ keys, signingAlgorithm: ALGORITHM, ...validity(days) },
+    extensions: [
+      new x509.BasicConstraintsExtension(false, undefined, true),
+      new x509.ExtendedKeyUsageExtension([USAGE.serverAuth]),
+      new x509.SubjectAlternativeNameExtension(hosts.map(alternativeName)),
+    ],
+  });
+  return save(pair, certificate, keys.privateKey);
+}
+
+function alternativeName(value: string): x509.JsonGeneralName {
+  return { type: isIP(value) === 0 ? 'dns' : 'ip', value };
 }
 
 async function createAuthority(pair: CertificateFiles): Promise<void> {

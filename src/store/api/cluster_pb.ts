@@ -16,13 +16,16 @@ export interface Member {
   readonly reserved: string;
   /** Coterie extension: the member does not listen for peers, and `peer_urls` only repeats its client URL. */
   readonly hasNoPeerPort: boolean;
+  /** Coterie extension: the member does not vote, although `learner` is false. New in 0.4. */
+  readonly isHiddenLearner: boolean;
 }
 export const Member: Codec<Member> = message(() => ({
   id: read.uint64(1), name: read.text(2), peerUrls: read.list(3, TEXT), clientUrls: read.list(4, TEXT),
-  learner: read.bool(5), reserved: read.text(1001), hasNoPeerPort: read.bool(1002)
+  learner: read.bool(5), reserved: read.text(1001), hasNoPeerPort: read.bool(1002), isHiddenLearner: read.bool(1003)
 }), (m) => {
-  write.bool(1002, m.hasNoPeerPort); write.text(1001, m.reserved); write.bool(5, m.learner);
-  write.list(4, TEXT, m.clientUrls); write.list(3, TEXT, m.peerUrls); write.text(2, m.name); write.uint64(1, m.id);
+  write.bool(1003, m.isHiddenLearner); write.bool(1002, m.hasNoPeerPort); write.text(1001, m.reserved);
+  write.bool(5, m.learner); write.list(4, TEXT, m.clientUrls); write.list(3, TEXT, m.peerUrls); write.text(2, m.name);
+  write.uint64(1, m.id);
 });
 
 export interface MemberAddRequest {

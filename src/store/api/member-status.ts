@@ -95,8 +95,11 @@ export interface MemberStatus {
 export type RetentionPolicy = { readonly revisions: number } | { readonly seconds: number };
 
 export interface CertificateExpiry {
-  /** The certificate that the member shows to clients, the one it shows to peers, or their CA that expires first. */
-  readonly kind: 'client' | 'peer' | 'ca';
+  /**
+   * The certificate that the member shows to clients, the one it shows to peers, their CA that expires first, or the
+   * revocation list that expires first.
+   */
+  readonly kind: 'client' | 'peer' | 'ca' | 'crl';
   /** Milliseconds since the Unix epoch. */
   readonly expiresAtMs: number;
 }
@@ -111,6 +114,8 @@ export interface MemberDescription {
   readonly clientAddress: string;
   /** True for a member that receives the log but does not vote. */
   readonly learner: boolean;
+  /** Present for a learner that will be promoted automatically. @internal */
+  readonly isJoining?: true;
   /**
    * Whether the member that responded can reach this member. A member that hangs becomes `unreachable` after about three
    * seconds. It is `unknown` if etcd or a release before 0.4 responded, in a simulation, and while a member that has just

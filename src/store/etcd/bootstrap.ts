@@ -70,6 +70,12 @@ async function checkInitialCluster(
       `has ${name}=${listed}, but --initial-advertise-peer-urls is ${advertised}: they must be the same`,
     );
   }
+  const unreachable = [...cluster.values()].flat().find(({ port }) => port === 0);
+  if (unreachable !== undefined && cluster.size > 1)
+    throw values.error(
+      'initial-cluster',
+      `has ${formatUrl(unreachable)}, where other members cannot connect: only a cluster of one may have port 0 for peers`,
+    );
   const isAlone = cluster.size === 1 && values.text('initial-advertise-peer-urls') === undefined;
   const other = [...cluster.values()].find((urls) => !urls.some(({ scheme }) => scheme === peerScheme))?.[0];
   if (other !== undefined && !isAlone)

@@ -67,7 +67,10 @@ describe("etcd's command line", () => {
       ['--listen-peer-urls=http://0.0.0.0:2379', /cannot listen at both/],
       ['--auto-compaction-mode=daily', /must be periodic or revision/],
       ['--auto-compaction-retention=1d', /must be a number of hours, or a duration/],
-      ['--auth-token=jwt,sign-method=RS256', /must be simple/],
+      ['--auth-token=oauth', /must start with simple or jwt/],
+      ['--auth-token=jwt,ttl', /NAME=VALUE/],
+      ['--auth-token=jwt,ttl=1m,ttl=2m', /ttl twice/],
+      ['--auth-token=jwt,ttl=10', /positive ttl with a unit/],
       ['--proxy=on', /not supported/],
     ])
       await assert.rejects(configOf(line), { code: 'wrongUse', message }, line);
@@ -222,6 +225,14 @@ describe("etcd's settings", () => {
     assert.deepEqual(parseInitialCluster(values, config), new Map([['default', config.peerUrls]]));
   });
 
+  it("take etcd's default initial cluster for an unset one, and accept absolute host names", async () => {
+    const values = await read(
+      '--name a --initial-cluster default=http://localhost:2380 --initial-advertise-peer-urls http://a.example.:1',
+    );
+    const url = { scheme: 'http', host: 'a.example.', port: 1 };
+    assert.deepEqual(parseInitialCluster(values, parseConfig(values)), new Map([['a', [url]]]));
+  });
+
   it("use etcd's units", async () => {
     for (const [line, option, expected] of [
       ['--auto-compaction-retention=0', 'keepHistory', undefined],
@@ -231,6 +242,9 @@ describe("etcd's settings", () => {
       ['--quota-backend-bytes=0', 'quotaBytes', 2 ** 31],
       ['--quota-backend-bytes=-1', 'quotaBytes', undefined],
       ['--auth-token-ttl=60', 'tokenTtlMs', 60_000],
+      ['--auth-token=jwt,priv-key=k.pem,sign-method=RS256,ttl=10m', 'tokenTtlMs', 600_000],
+      ['--auth-token=jwt --auth-token-ttl=60', 'tokenTtlMs', 300_000],
+      ['--auth-token=jwt', 'hasFixedTokenTtl', true],
       ['--experimental-watch-progress-notify-interval=1ms', 'watchProgressIntervalMs', 100],
       [
         '--max-request-bytes=33554432 --max-txn-ops=9',
@@ -245,22 +259,23 @@ describe("etcd's settings", () => {
     const [client, peer] = ['--cert-file=c --key-file=k', '--peer-cert-file=c --peer-key-file=k'];
     for (const [side, line, message] of [
       ['client', '', /https:\/\/127.0.0.1:1 requires --cert-file and --key-file/],
-      ['client', '--auto-tls', /--auto-tls is not supported/],
+      ['client', '--auto-tls --cert-file=c', /requires --key-file/],
+      ['client', '--auto-tls --self-signed-cert-validity=0', /must be at least 1 year/],
       ['client', `${client} --client-cert-auth`, /--client-cert-auth requires --trusted-ca-file/],
       ['client', `${client} --client-cert-allowed-hostname=a`, /requires --trusted-ca-file/],
       ['client', '--tls-min-version=TLS1.1', /must be TLS1.2 or TLS1.3/],
       ['client', '--tls-min-version=TLS1.3 --tls-max-version=TLS1.2', /must not be above/],
       ['client', '--cipher-suites=ROT13', /got 'ROT13'/],
-      ['peer', '--peer-auto-tls', /--peer-auto-tls is not supported/],
-      ['peer', peer, /require --peer-trusted-ca-file/],
+      ['peer', `${peer} --peer-client-cert-auth`, /requires --peer-trusted-ca-file/],
       [
         'peer',
         `${peer} --peer-trusted-ca-file=a --peer-client-cert-file=b`,
         /--peer-client-cert-file is not supported/,
       ],
     ]) {
-      const values = await read(line);
-      assert.throws(() => loadTls(values, side, [{ scheme: 'https', host: '127.0.0.1', port: 1 }]), { message }, line);
+      const url = 'https://127.0.0.1:1';
+      const values = await read(`${line} --listen-${side}-urls=${url} --advertise-client-urls=${url}`);
+      await assert.rejects(loadTls(values, parseConfig(values), side), { message }, line);
     }
   });
 });

@@ -6,6 +6,7 @@ import { allowedHostsProblem } from '../api/security/allowed-hosts.ts';
 import { DEFAULT_REQUEST_LIMITS, HIGHEST_REQUEST_LIMITS } from '../machine/validate.ts';
 import type { MemberOptions } from '../server/index.ts';
 import { advertisedHosts } from '../server/transport/udp/advertised-hosts.ts';
+import { parseJwtTtlMs } from './auth-token.ts';
 import { EtcdConfigError } from './errors.ts';
 import type { FlagValues } from './flag-values.ts';
 import { FEATURE_GATES, type FlagName } from './flags.ts';
@@ -28,7 +29,7 @@ export interface EtcdConfig {
   readonly servesGateway: boolean;
   readonly member: Pick<
     MemberOptions,
-    'quotaBytes' | 'keepHistory' | 'tokenTtlMs' | 'watchProgressIntervalMs' | 'requestLimits'
+    'quotaBytes' | 'keepHistory' | 'tokenTtlMs' | 'hasFixedTokenTtl' | 'watchProgressIntervalMs' | 'requestLimits'
   >;
 }
 
@@ -62,7 +63,8 @@ export function parseConfig(values: FlagValues): EtcdConfig {
     peerListeners.some(({ scheme }) => scheme === url.scheme),
   )?.scheme;
   const progressMs = values.durationMs('watch-progress-notify-interval') ?? 0;
-  const tokenSeconds = values.integer('auth-token-ttl') ?? 0;
+  const jwtTtlMs = parseJwtTtlMs(values);
+  const tokenTtlMs = jwtTtlMs ?? (values.integer('auth-token-ttl') ?? 0) * 1_000;
   return {
     name,
     directory: values.text('data-dir') ?? `${name}.etcd`,
@@ -83,7 +85,8 @@ export function parseConfig(values: FlagValues): EtcdConfig {
           parseLimit(values, 'max-txn-ops', TXN_OPERATIONS_MAX) ?? DEFAULT_REQUEST_LIMITS.txnOperationsMax,
       },
       keepHistory: parseRetention(values),
-      tokenTtlMs: tokenSeconds === 0 ? undefined : Math.min(tokenSeconds * 1_000, TIMER_MS_MAX),
+      tokenTtlMs: tokenTtlMs === 0 ? undefined : Math.min(tokenTtlMs, TIMER_MS_MAX),
+      hasFixedTokenTtl: jwtTtlMs !== null,
       watchProgressIntervalMs:
         progressMs <= 0 ? undefined : Math.min(Math.max(Math.ceil(progressMs), WATCH_PROGRESS_MS_MIN), TIMER_MS_MAX),
     },
@@ -109,12 +112,6 @@ function checkApart(listeners: readonly Url[]): void {
 function refuseUnsupported(values: FlagValues): void {
   if ((values.text('proxy') ?? 'off') !== 'off')
     throw values.error('proxy', "is not supported: etcd's v2 proxy was removed in 3.6. Give clients the members' URLs");
-  const [tokenType = 'simple'] = values.list('auth-token');
-  if (tokenType !== 'simple')
-    throw values.error(
-      'auth-token',
-      `must be simple: got '${tokenType}'. Remove it: tokens are replicated, so every member accepts them`,
-    );
 }
 
 function checkFeatureGates(values: FlagValues): void {

@@ -42,9 +42,12 @@ export async function findEtcdData(values: FlagValues, config: EtcdConfig): Prom
   if (found === undefined) return null;
   const endpoint = clientUrls[0] === undefined ? '' : formatUrl(clientUrls[0]);
   const [ca, cert, key] = (['trusted-ca-file', 'cert-file', 'key-file'] as const).map((flag) => values.text(flag));
-  const trust = flagWords('cacert', ca ?? cert ?? 'CA_FILE');
+  const isSelfSigned = cert === undefined && values.boolean('auto-tls') === true;
+  const trust = isSelfSigned ? ['--insecure-skip-tls-verify'] : flagWords('cacert', ca ?? cert ?? 'CA_FILE');
   const identity =
-    ca === undefined ? [] : [...flagWords('cert', cert ?? 'CERT_FILE'), ...flagWords('key', key ?? 'KEY_FILE')];
+    ca === undefined || isSelfSigned
+      ? []
+      : [...flagWords('cert', cert ?? 'CERT_FILE'), ...flagWords('key', key ?? 'KEY_FILE')];
   const members = [...initialClusterIfValid(values, config)].flatMap(([member, [url]]) =>
     url === undefined || member === '' ? [] : `${nodeIdOf(member)}=${formatUrl(url)}`,
   );

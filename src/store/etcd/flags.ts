@@ -36,11 +36,15 @@ const HONOURED = {
   'peer-crl-file': 'string',
   'peer-cert-allowed-cn': 'list',
   'peer-cert-allowed-hostname': 'list',
+  'auto-tls': 'boolean',
+  'peer-auto-tls': 'boolean',
+  'self-signed-cert-validity': 'unsigned',
   'tls-min-version': 'string',
   'tls-max-version': 'string',
   'cipher-suites': 'list',
   'host-whitelist': 'list',
   'enable-grpc-gateway': 'boolean',
+  'auth-token': 'string',
   'auth-token-ttl': 'unsigned',
   'log-level': 'string',
   'log-format': 'string',
@@ -49,9 +53,6 @@ const HONOURED = {
 
 /** These are errors when they would have an effect in etcd. The code that reads each flag has the exact condition. */
 const REFUSED = {
-  'auth-token': 'string',
-  'auto-tls': 'boolean',
-  'peer-auto-tls': 'boolean',
   'peer-client-cert-file': 'string',
   'peer-client-key-file': 'string',
   discovery: 'string',
@@ -134,7 +135,6 @@ const IGNORED = {
   'proxy-write-timeout': 'unsigned',
   'raft-read-timeout': 'duration',
   'raft-write-timeout': 'duration',
-  'self-signed-cert-validity': 'unsigned',
   'snapshot-catchup-entries': 'unsigned',
   'snapshot-count': 'unsigned',
   'socket-reuse-address': 'boolean',

@@ -8,11 +8,15 @@ import { formatUrl, parseUrl, type Url } from './urls.ts';
 /** Peer URLs by etcd member name. `etcdctl member add` prints an empty name for a member that has not started. */
 export type InitialCluster = ReadonlyMap<string, readonly Url[]>;
 
+const ETCD_DEFAULT = 'default=http://localhost:2380';
+
 /** Parses `NAME=URL,…`, in which a name repeats for each of its URLs. The default is this member alone. */
 export function parseInitialCluster(values: FlagValues, { name, peerUrls }: EtcdConfig): InitialCluster {
   const cluster = new Map<string, Url[]>();
   const addresses = new Set<string>();
-  for (const item of values.list('initial-cluster').sort()) {
+  // etcd takes its own default for an unset flag, and packages ship it in their settings beside another name.
+  const isDefault = name !== 'default' && values.text('initial-cluster') === ETCD_DEFAULT;
+  for (const item of isDefault ? [] : values.list('initial-cluster').sort()) {
     const [, member, text] = /^([^=]*)=(.*)$/s.exec(item) ?? [];
     if (member === undefined || text === undefined)
       throw values.error('initial-cluster', `must be NAME=URL,…, such as a=http://10.0.0.1:2380: got '${item}'`);

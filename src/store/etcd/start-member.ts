@@ -3,7 +3,6 @@
 import type { Log } from '../../runtimes/host/log.ts';
 import { isLoopback } from '../../runtimes/host/net/endpoint.ts';
 import type { ServerTls } from '../../runtimes/host/tls/tls.ts';
-import { checkPort } from '../admin/ports.ts';
 import type { MemberDescription, MemberStatus } from '../api/member-status.ts';
 import { acceptAnyHost, type HostCheck, hostCheck, onlyForWebPages } from '../api/security/host-check.ts';
 import { checkAdvertised } from '../machine/member-checks.ts';
@@ -19,13 +18,14 @@ import {
 import { membersSite } from '../server/services/http/members.ts';
 import { type MemberConsole, publicSite } from '../server/services/http/site.ts';
 import { type Listener, type Server, type ServerParts, startServer } from '../server/start.ts';
-import { listen } from '../server/transport/listener.ts';
+import { type ConnectionServer, listen } from '../server/transport/listener.ts';
 import { bootstrap } from './bootstrap.ts';
 import type { EtcdConfig } from './config.ts';
 import { EtcdConfigError, EtcdMemberError } from './errors.ts';
 import { checkParentDirectory } from './etcd-data.ts';
 import type { FlagValues } from './flag-values.ts';
 import { initialClusterIfValid } from './initial-cluster.ts';
+import { bindAddressOf, checkListeners, withBoundPorts } from './listeners.ts';
 import { explainCertificates, loadTls } from './tls.ts';
 import { formatUrl, type Url } from './urls.ts';
 
@@ -39,8 +39,19 @@ interface PreparedMember {
   readonly peerTls: ServerTls | null;
   /** For connections to peers. */
   readonly dialTls: ServerTls | null;
+  /** The listen URLs at `0.0.0.0` that also answer over IPv6. */
+  readonly dualStack: ReadonlySet<Url>;
   readonly onLog: Log;
 }
+
+export interface EtcdServer extends Server {
+  /** The client listeners, with the ports that the system chose for port 0. */
+  readonly clientListeners: readonly Url[];
+  readonly advertised: PreparedMember['advertised'];
+}
+
+/** Opens a client or metrics listener. */
+type Listen = (server: ConnectionServer, url: Url) => Promise<Listener>;
 
 /** The options that etcd has no flag for. */
 interface StartOptions {
@@ -50,7 +61,8 @@ interface StartOptions {
 }
 
 /**
- * Checks the settings, loads the certificates and finds the member's cluster. It does not change the data directory.
+ * Checks the settings, loads the certificates and finds the member's cluster. It writes only self-signed certificates to
+ * the data directory.
  * @param openLog  is called once the settings are known to be valid, because it may create a file
  */
 export async function prepareMember(
@@ -58,7 +70,7 @@ export async function prepareMember(
   config: EtcdConfig,
   openLog: () => Log,
 ): Promise<PreparedMember> {
-  const { name, clientListeners, peerListeners, metricsListeners, peerScheme } = config;
+  const { name, peerScheme } = config;
   const advertised = {
     name,
     peerUrls: config.peerUrls.map((url) => formatUrl({ ...url, scheme: peerScheme })),
@@ -67,28 +79,32 @@ export async function prepareMember(
   const problem = checkAdvertised(advertised);
   if (problem !== null) throw new EtcdConfigError(problem);
   await checkParentDirectory(config);
-  const clientTls = loadTls(values, 'client', [...clientListeners, ...metricsListeners]);
-  const peerTls = loadTls(values, 'peer', peerListeners);
+  const clientTls = await loadTls(values, config, 'client');
+  const peerTls = await loadTls(values, config, 'peer');
   const dialTls = peerScheme === 'https' ? peerTls : null;
   const onLog = openLog();
   const initial = await bootstrap(values, config, dialTls?.credentials ?? null);
   const own = initial.cluster?.get(initial.name);
-  if (own !== undefined && initial.cluster?.size !== 1)
+  if (own !== undefined && initial.cluster?.size !== 1 && dialTls?.isMutual)
     explainCertificates('peer', () => dialTls?.credentials.requireMember(own.host));
-  for (const url of clientListeners) await checkPort(url, 'clients');
-  for (const url of peerListeners) await checkPort(url, 'peers');
-  for (const url of metricsListeners) await checkPort(url, 'metrics');
+  const dualStack = await checkListeners(config, values.warnings);
   logWarnings(values, config, onLog);
   for (const tls of [clientTls, peerTls]) if (tls !== null) tls.credentials.onLog = onLog;
-  return { values, config, advertised, initial, clientTls, peerTls, dialTls, onLog };
+  return { values, config, advertised, initial, clientTls, peerTls, dialTls, dualStack, onLog };
 }
 
 /** Starts the member and its listeners. It is ready for clients once the caller has published `advertised`. */
 export async function startEtcdMember(
-  { values, config, initial, clientTls, peerTls, dialTls, onLog }: PreparedMember,
+  { values, config, advertised, initial, clientTls, peerTls, dialTls, dualStack, onLog }: PreparedMember,
   { memoryBytes, console, onFailed }: StartOptions,
-): Promise<Server> {
+): Promise<EtcdServer> {
   const { name, directory, peerListeners, metricsListeners } = config;
+  const boundPorts = new Map<Url, number>();
+  const open: Listen = async (server, url) => {
+    const listener = await listen(server, bindAddressOf(url, dualStack), tlsOf(url, clientTls));
+    boundPorts.set(url, listener.port);
+    return listener;
+  };
   const server = await startServer({
     ...initial,
     ...config.member,
@@ -97,11 +113,14 @@ export async function startEtcdMember(
     announces: false,
     tls: dialTls ?? undefined,
     clientTls,
-    peerListeners: peerListeners.map((url) => ({ at: url, tls: tlsOf(url, peerTls) ?? null })),
+    peerListeners: peerListeners.map((url) => ({
+      at: bindAddressOf(url, dualStack),
+      tls: tlsOf(url, peerTls) ?? null,
+    })),
     peerPortListener: ({ member }) => createSiteServer(membersSite(member)),
     listeners: [
-      (parts) => serveClients(parts, config, clientTls, console),
-      ...metricsListeners.map((url) => (parts: ServerParts) => serveMetrics(parts, url, clientTls)),
+      (parts) => serveClients(parts, config, clientTls, console, open),
+      ...metricsListeners.map((url) => (parts: ServerParts) => serveMetrics(parts, url, open)),
     ],
     onLog,
     onFailed,
@@ -113,7 +132,14 @@ export async function startEtcdMember(
       node: initial.name,
     });
   if (initial.joins === undefined) warnIfAlone(server.member.status(), values, config, onLog);
-  return server;
+  const bound = (url: Url): Url => ({ ...url, port: boundPorts.get(url) ?? url.port });
+  for (const url of metricsListeners.filter(({ port }) => port === 0))
+    onLog(`serving metrics at ${formatUrl(bound(url))}`, { level: 'info', event: 'listening' });
+  return {
+    ...server,
+    clientListeners: config.clientListeners.map(bound),
+    advertised: { ...advertised, clientUrls: withBoundPorts(config, boundPorts).map(formatUrl) },
+  };
 }
 
 function tlsOf({ scheme }: Url, tls: ServerTls | null): ServerTls | undefined {
@@ -126,6 +152,7 @@ async function serveClients(
   config: EtcdConfig,
   clientTls: ServerTls | null,
   console: MemberConsole | undefined,
+  open: Listen,
 ): Promise<Listener> {
   const opened: Listener[] = [];
   const close = async (): Promise<void> => void (await Promise.all(opened.map((listener) => listener.close())));
@@ -133,7 +160,7 @@ async function serveClients(
     for (const url of config.clientListeners) {
       const tls = tlsOf(url, clientTls);
       const server = createMemberServer(member, tls, hostCheckOf(url, config), monitor, { ...config, console });
-      opened.push(await listen(server, url, tls));
+      opened.push(await open(server, url));
     }
   } catch (error) {
     await close();
@@ -149,12 +176,11 @@ function hostCheckOf({ scheme, host }: Url, { allowedHosts, clientUrls }: EtcdCo
   return allowedHosts === null && !isLoopback(host) ? onlyForWebPages(check) : check;
 }
 
-function serveMetrics({ member, monitor }: ServerParts, url: Url, clientTls: ServerTls | null): Promise<Listener> {
+function serveMetrics({ member, monitor }: ServerParts, url: Url, open: Listen): Promise<Listener> {
   const site = publicSite(member, monitor);
-  return listen(
+  return open(
     createSiteServer(async (request) => (request.url.pathname === '/version' ? null : site(request))),
     url,
-    tlsOf(url, clientTls),
   );
 }
 

@@ -4,10 +4,12 @@ import { CertificateError } from '../../runtimes/host/tls/certificates.ts';
 import { Credentials } from '../../runtimes/host/tls/credentials.ts';
 import type { TlsPolicy } from '../../runtimes/host/tls/policy.ts';
 import type { ServerTls } from '../../runtimes/host/tls/tls.ts';
+import { provideSelfSigned } from './auto-tls.ts';
+import type { EtcdConfig } from './config.ts';
 import { EtcdConfigError, EtcdMemberError } from './errors.ts';
 import type { FlagValues } from './flag-values.ts';
 import type { FlagName } from './flags.ts';
-import { formatUrl, type Url } from './urls.ts';
+import { formatUrl } from './urls.ts';
 
 const FLAGS = {
   client: {
@@ -56,10 +58,15 @@ const CIPHER_SUITES = new Map<string, string>(
 );
 
 /**
- * Loads the certificates for the `https` URLs among `urls`. Returns null if there are none.
+ * Loads the certificates for one side's `https` listeners. Returns null if there are none.
  * @throws EtcdConfigError  if a flag is missing, or asks for something that cannot be enforced
  */
-export function loadTls(values: FlagValues, side: 'client' | 'peer', urls: readonly Url[]): ServerTls | null {
+export async function loadTls(
+  values: FlagValues,
+  config: EtcdConfig,
+  side: 'client' | 'peer',
+): Promise<ServerTls | null> {
+  const urls = side === 'peer' ? config.peerListeners : [...config.clientListeners, ...config.metricsListeners];
   const flags = FLAGS[side];
   const protocol = parseProtocolPolicy(values);
   const isSet = (flag: FlagName): boolean => values.boolean(flag) ?? values.text(flag) !== undefined;
@@ -70,20 +77,30 @@ export function loadTls(values: FlagValues, side: 'client' | 'peer', urls: reado
     flags.hostnames,
     ...(side === 'peer' ? (['peer-cert-allowed-cn'] as const) : []),
   ].filter(isSet);
+  const warnOfUnused = (cause: string, candidates: readonly FlagName[]): void => {
+    const sources = candidates.filter(isSet).map((flag) => values.sourceOf(flag));
+    if (sources.length > 0)
+      values.warnings.push(`${cause}, so these have no effect, as in etcd: ${sources.join(', ')}`);
+  };
   if (secure === undefined) {
-    const unused = [flags.cert, flags.key, flags.ca, flags.auto, ...restrictions].filter(isSet);
-    const sources = unused.map((flag) => values.sourceOf(flag)).join(', ');
-    if (unused.length > 0)
-      values.warnings.push(`no ${side} URL has https://, so these have no effect, as in etcd: ${sources}`);
+    warnOfUnused(`no ${side} URL has https://`, [flags.cert, flags.key, flags.ca, flags.auto, ...restrictions]);
     return null;
   }
   const [cert, key, ca, crl] = [flags.cert, flags.key, flags.ca, flags.crl].map((flag) => values.text(flag));
+  if (isSet(flags.auto) && cert === undefined && key === undefined) {
+    const files = await provideSelfSigned(values, config, side);
+    const source = values.sourceOf(flags.auto);
+    values.warnings.push(`${source} uses the self-signed "${files.cert}": it encrypts, and anyone can connect`);
+    warnOfUnused(`${source} verifies no certificates`, [flags.ca, ...restrictions]);
+    const policy = { ...protocol, acceptsAnonymousPeers: true, acceptsAnyServer: true };
+    return { credentials: explainCertificates(side, () => new Credentials(files, policy)), isMutual: false };
+  }
   if (cert === undefined || key === undefined) {
     const missing = [flags.cert, flags.key].filter((flag) => values.text(flag) === undefined);
     const remedy = `--${missing.join(' and --')} ('coterie certs' creates certificates)`;
-    if (values.boolean(flags.auto)) throw values.error(flags.auto, `is not supported: give ${remedy}`);
     throw new EtcdConfigError(`${formatUrl(secure)} requires ${remedy}`);
   }
+  warnOfUnused(`${values.sourceOf(flags.cert)} is set`, [flags.auto]);
   const [restriction] = restrictions;
   if (ca === undefined && restriction !== undefined)
     throw values.error(
@@ -93,6 +110,8 @@ export function loadTls(values: FlagValues, side: 'client' | 'peer', urls: reado
   if (side === 'peer') checkPeerFlags(values);
   const policy = {
     ...protocol,
+    readsOnlyRevokedSerials: true,
+    acceptsAnonymousPeers: ca === undefined,
     allowedHostnames: values.list(flags.hostnames),
     allowedCommonNames: side === 'peer' ? values.list('peer-cert-allowed-cn') : [],
   };
@@ -115,8 +134,8 @@ export function explainCertificates<Result>(side: 'client' | 'peer', work: () =>
 
 function checkPeerFlags(values: FlagValues): void {
   if (values.text('peer-trusted-ca-file') === undefined)
-    throw new EtcdConfigError(
-      "https peer URLs require --peer-trusted-ca-file: members always verify each other's certificates",
+    values.warnings.push(
+      'without --peer-trusted-ca-file anyone can connect to the peer port, and the certificates of other members must be from a public authority, as in etcd',
     );
   for (const [flag, usual] of [
     ['peer-client-cert-file', 'peer-cert-file'],

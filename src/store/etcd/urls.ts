@@ -22,8 +22,10 @@ export function parseUrl(text: string, flag: FlagName, values: FlagValues): Url 
   if (/^unixs?:/.test(text))
     throw values.error(flag, `has '${text}', but Unix sockets are not supported: use a loopback address`);
   const { scheme, rest } = splitScheme(text);
-  const endpoint = parseEndpoint(rest);
-  if (scheme !== null && endpoint !== null) return { scheme, ...endpoint };
+  // `parseEndpoint` rejects port 0, which asks the system for a free port.
+  const isAnyPort = rest.endsWith(':0');
+  const endpoint = parseEndpoint(isAnyPort ? rest.replace(/0$/, '1') : rest);
+  if (scheme !== null && endpoint !== null) return { scheme, host: endpoint.host, port: isAnyPort ? 0 : endpoint.port };
   throw values.error(
     flag,
     `must list URLs with a scheme, a host and a port, such as http://10.0.0.1:2379: got '${text}'`,
@@ -50,7 +52,7 @@ export function parseListenUrls(values: FlagValues, flag: FlagName, fallback?: s
 
 /** Returns whether two listeners would compete for one port. */
 export function overlap(one: Endpoint, other: Endpoint): boolean {
-  if (one.port !== other.port) return false;
+  if (one.port !== other.port || one.port === 0) return false;
   const covers = (wide: string, host: string): boolean => isWildcard(wide) && (isIP(wide) === 6 || isIP(host) === 4);
   return one.host === other.host || covers(one.host, other.host) || covers(other.host, one.host);
 }

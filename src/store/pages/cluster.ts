@@ -5,6 +5,7 @@
 import { type Content, type Html, html } from '../../kernel/html/template.ts';
 import { formatBytes } from '../../kernel/size.ts';
 import {
+  CERTIFICATE_NAMES,
   CORRUPTION_ADVICE,
   describeCorruption,
   describeExpiry,
@@ -243,7 +244,7 @@ function detailsRow(name: string, cluster: Cluster): Content {
   if (details === undefined && reportOf(name, cluster) === undefined) return null;
   const { version, etcdVersion, certificates = [] } = details ?? {};
   const expiries = certificates.map((certificate) => {
-    const text = `${certificate.kind === 'ca' ? 'CA' : certificate.kind} certificate until ${expiryDate(certificate)}`;
+    const text = `${CERTIFICATE_NAMES[certificate.kind]} until ${expiryDate(certificate)}`;
     return [' · ', expiresSoon(certificate, cluster.nowMs) ? html`<b class="wrong">${text}</b>` : text];
   });
   const release =

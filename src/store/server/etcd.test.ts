@@ -23,6 +23,7 @@ import {
 } from '../api/kv_pb.ts';
 import { AlarmRequest, DowngradeRequest, HashKVRequest, maintenanceService } from '../api/maintenance_pb.ts';
 import { refuse } from '../api/refusal.ts';
+import { describeMember } from '../client/backends/remote.ts';
 import { isReadOnly, isStale } from '../machine/validate.ts';
 import { createMemberServer, type EtcdServer, serveEtcd } from './etcd.ts';
 import { FakeMember } from './member/fake-member.fixture.ts';
@@ -299,6 +300,7 @@ test('status reports the member as etcd does its own', async (t) => {
     coterieVersion: VERSION,
     ...{ historyBytes: 0, isMostlyHistory: false, keepHistoryMs: 0, keepHistoryRevisions: 0 },
     ...{ clientCertificateExpiresAtMs: 0, peerCertificateExpiresAtMs: 0, caCertificateExpiresAtMs: 0 },
+    crlExpiresAtMs: 0,
     storageVersion: '3.6.0',
     downgrade: { enabled: false, targetVersion: '' },
   });
@@ -323,9 +325,30 @@ test('the member list has URLs, and none for a client address not announced yet'
       learner: false,
       reserved: '',
       hasNoPeerPort: false,
+      isHiddenLearner: false,
     },
-    { id: 2n, name: '', peerUrls, clientUrls: [], learner: true, reserved: 'b', hasNoPeerPort: false },
+    {
+      id: 2n,
+      name: '',
+      peerUrls,
+      clientUrls: [],
+      learner: true,
+      reserved: 'b',
+      hasNoPeerPort: false,
+      isHiddenLearner: false,
+    },
   ]);
+});
+
+test('under coterie etcd, a joining member is an unstarted voter for etcd, and a learner for Coterie', async (t) => {
+  const { member, client } = await start(t);
+  const [self] = member.status().members;
+  const advertised = { name: 'given', peerUrls: [], clientUrls: [] };
+  const joining = { ...self, id: 2n, name: 'b', learner: true, isJoining: true, advertised };
+  member.standing = { members: [{ ...self, advertised }, joining] };
+  const [, listed] = (await client.call(clusterService.memberList, MemberListRequest.of())).members;
+  assert.deepEqual([listed.name, listed.learner], ['', false]);
+  assert.partialDeepStrictEqual(describeMember(listed), { name: 'b', learner: true });
 });
 
 test("a downgrade is refused with etcd's errors", async (t) => {

@@ -43,7 +43,8 @@ export interface ConnectionOptions {
   readonly knownPeers: KnownPeers | null;
   /** The peer that this node dialed, or null for an accepted connection. */
   readonly dialled: NodeId | null;
-  readonly hasTls: boolean;
+  /** Whether a peer that connects must prove its identity with a certificate. */
+  readonly checksCertificates: boolean;
   /** Returns the hosts in a peer's configured addresses. Empty if they are unknown. */
   readonly hostsOf: (peer: NodeId) => readonly string[];
   /**
@@ -241,13 +242,14 @@ export class Connection {
   }
 
   #onGreeting(greeting: Greeting): void {
-    const { dialled, knownPeers, hasTls, hostsOf } = this.#options;
+    const { dialled, knownPeers, checksCertificates, hostsOf } = this.#options;
     if (this.#isUnverified)
       throw new Error(
         'the connecting node has not proved its identity, and sent more data before the handshake was complete',
       );
     const hosts = greeting.type === 'hello' ? hostsOf(greeting.from) : [];
-    const certificateProblem = dialled === null && hasTls ? checkCallerCertificate(this.#socket, hosts) : null;
+    const certificateProblem =
+      dialled === null && checksCertificates ? checkCallerCertificate(this.#socket, hosts) : null;
     if (certificateProblem !== null) {
       const { cluster, clusterId } = greeting;
       this.#write({
@@ -263,7 +265,7 @@ export class Connection {
     const rejection = checkGreeting(greeting, { ...this.#options, expected: dialled });
     if (rejection !== null || greeting.type === 'refused')
       return this.#refuse(greeting, rejection ?? { reason: 'refused', verdict: null });
-    const canCallBack = dialled === null && !hasTls && knownPeers !== null && hosts.length > 0;
+    const canCallBack = dialled === null && !checksCertificates && knownPeers !== null && hosts.length > 0;
     this.#isUnverified = canCallBack && !knowsIncarnation(greeting, this.#options);
     if (this.#isUnverified) return this.#options.onUnverified(greeting);
     this.#peer = greeting.from;
@@ -280,14 +282,15 @@ export class Connection {
    * an incoming one. A verdict names the cluster of the refused node, and is ignored if it names another.
    */
   #refuse(greeting: Greeting, { reason, verdict }: Rejection): void {
-    const { node, names, dialled, hasTls, clientAddress } = this.#options;
+    const { node, names, dialled, checksCertificates, clientAddress } = this.#options;
     const isForeign = isOtherCluster(greeting, names);
     const isOwnId = names.clusterId === '' || greeting.clusterId === names.clusterId;
     if (dialled === null && verdict !== null) {
       const { cluster, clusterId } = greeting;
       this.#write({ type: 'refused', cluster, clusterId, reason, verdict, clientAddress });
     } else if (dialled === null) {
-      const isKnown = hasTls && greeting.type === 'hello' && this.#options.hostsOf(greeting.from).length > 0;
+      const isKnown =
+        checksCertificates && greeting.type === 'hello' && this.#options.hostsOf(greeting.from).length > 0;
       const disclosed = isKnown ? { ...names, reason } : redactRefusal(greeting, reason, this.#options);
       this.#write({ type: 'refused', ...disclosed, verdict, clientAddress: '' });
       // The incoming connection names another cluster. Confirm that by dialing the peer's configured address. Only the

@@ -72,5 +72,11 @@ export function isAdvertisable(host: string): boolean {
 
 /** A name whose last label is numeric is rejected as a malformed IPv4 address. */
 function isHostName(host: string): boolean {
-  return host.length <= HOST_CHARACTERS_MAX && /^[\w-]{1,63}(\.[\w-]{1,63})*$/.test(host) && !/(^|\.)\d+$/.test(host);
+  const name = withoutRootDot(host);
+  return name.length <= HOST_CHARACTERS_MAX && /^[\w-]{1,63}(\.[\w-]{1,63})*$/.test(name) && !/(^|\.)\d+$/.test(name);
+}
+
+/** Drops the final dot of an absolute DNS name, which certificates and TLS handshakes never include. */
+export function withoutRootDot(host: string): string {
+  return host.replace(/\.$/, '');
 }

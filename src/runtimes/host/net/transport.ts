@@ -108,6 +108,10 @@ export class MessageTooLargeError extends Error {
   }
 }
 
+function checksCertificates(tls: ServerTls | null): boolean {
+  return tls !== null && !tls.credentials.policy.acceptsAnonymousPeers;
+}
+
 function outdatedPeerError(node: NodeId): Error {
   return new Error(
     `node "${node}" runs an earlier version that cannot read the cluster's upgraded format: upgrade that node to this version`,
@@ -215,7 +219,9 @@ export class Transport {
     return new Promise((resolve, reject) => {
       const { onClient } = this.#options;
       const take = (socket: Socket): void => {
-        this.#accepted.add(new Connection(socket, { ...this.#connectionOptions(null), hasTls: tls !== null }));
+        this.#accepted.add(
+          new Connection(socket, { ...this.#connectionOptions(null), checksCertificates: checksCertificates(tls) }),
+        );
         this.#startChecks();
       };
       const acceptor = tls ? new TlsAcceptor({ ...tls, isMutual: tls.isMutual || !onClient }, 'members', take) : null;
@@ -451,7 +457,7 @@ export class Transport {
       ...(onClient === undefined || dialled !== null ? {} : { onClient: onOther }),
       ...this.#handshakeContext(),
       dialled,
-      hasTls: this.#options.tls !== undefined,
+      checksCertificates: checksCertificates(this.#options.tls ?? null),
       hostsOf: (node) => this.#peers.get(node)?.endpoints.map(({ host }) => host) ?? [],
       onUnverified: (hello) => this.#callBack(hello),
       echo: this.#peers.get(dialled ?? '')?.echo ?? '',

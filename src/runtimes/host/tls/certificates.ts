@@ -5,6 +5,7 @@ import { brandErrors } from '../../../kernel/error-brand.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { splitLines } from '../../../kernel/text-file.ts';
 import { decodeText } from '../decode-text.ts';
+import { withoutRootDot } from '../net/endpoint.ts';
 
 /** TLS settings. Each is either PEM content or the path of a PEM file, which is reloaded when it changes. */
 export interface TlsOptions {
@@ -119,7 +120,9 @@ export function checkMemberCertificate(certificate: X509Certificate, hosts: read
 /** Returns whether a host name or IP address is among the certificate's subject alternative names. */
 export function isForHost(certificate: X509Certificate, host: string): boolean {
   return (
-    (isIP(host) === 0 ? certificate.checkHost(host, { subject: 'never' }) : certificate.checkIP(host)) !== undefined
+    (isIP(host) === 0
+      ? certificate.checkHost(withoutRootDot(host), { subject: 'never' })
+      : certificate.checkIP(host)) !== undefined
   );
 }
 

@@ -42,6 +42,7 @@ interface Loaded {
    * expires or becomes valid.
    */
   readonly staleAtMs: number;
+  readonly expiry: Expiry;
 }
 
 /**
@@ -58,7 +59,6 @@ export class Credentials {
   #identity: Identity | null = null;
   #trust: Trust | null = null;
   #loaded: Loaded | null = null;
-  #expiry: { readonly of: Loaded; readonly times: Expiry } | null = null;
   #memberHosts: readonly string[] | null = null;
   #problems: readonly string[] = [];
   readonly #sockets = new Set<TLSSocket>();
@@ -102,9 +102,7 @@ export class Credentials {
 
   /** Returns when the certificates in use expire, after reloading the files if they have changed. */
   expiry(): Expiry {
-    const loaded = this.current();
-    if (this.#expiry?.of !== loaded) this.#expiry = { of: loaded, times: findExpiry(this.#identity, this.#trust) };
-    return this.#expiry.times;
+    return this.current().expiry;
   }
 
   /** Returns whether these settings still have the current authorities and revocation lists. */
@@ -154,8 +152,10 @@ export class Credentials {
 function load(identity: Identity | null, trust: Trust | null, policy: TlsPolicy): Loaded {
   const authorities = trust?.ca.map((block) => new X509Certificate(block)) ?? [];
   const anchors = authorities.filter((authority) => isIntermediateAnchor(authority, authorities));
-  const checker = anchors.length === 0 ? null : new RevocationChecker(authorities, trust?.crl ?? []);
-  const revocation = anchors.some((anchor) => checker?.hasListOf(anchor)) ? checker : null;
+  const lists = trust?.crl ?? [];
+  const isLenient = policy.readsOnlyRevokedSerials === true && lists.length > 0;
+  const checker = isLenient || anchors.length > 0 ? new RevocationChecker(authorities, lists, policy) : null;
+  const revocation = isLenient || anchors.some((anchor) => checker?.hasListOf(anchor)) ? checker : null;
   const nowMs = Date.now();
   const validAnchors = anchors.filter((anchor) => isValidAt(anchor, nowMs));
   // The intermediate authorities appear twice: marked as trusted, and unchanged in `trust.ca`. The marked copies must
@@ -174,6 +174,7 @@ function load(identity: Identity | null, trust: Trust | null, policy: TlsPolicy)
     trust,
     revocation,
     staleAtMs: nextChangeMs(anchors, nowMs),
+    expiry: findExpiry(identity, trust, policy),
   };
 }
 

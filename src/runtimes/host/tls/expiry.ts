@@ -1,10 +1,14 @@
 import { X509Certificate } from 'node:crypto';
 import type { Identity, Trust } from './certificates.ts';
+import type { TlsPolicy } from './policy.ts';
+import { findListExpiryMs } from './revocation.ts';
 
 /** Times in milliseconds since the Unix epoch, or null if there is no such certificate. */
 export interface Expiry {
   readonly certificateMs: number | null;
   readonly authorityMs: number | null;
+  /** When an expired revocation list starts to reject certificates. */
+  readonly revocationListMs: number | null;
 }
 
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
@@ -13,7 +17,7 @@ const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE---
  * Returns when the certificate expires, and when the first of the authorities above it does. Unrelated authorities in a
  * bundle count only if none has issued the certificate: the one that lasts longest then stands for the bundle.
  */
-export function findExpiry(identity: Identity | null, trust: Trust | null): Expiry {
+export function findExpiry(identity: Identity | null, trust: Trust | null, policy: TlsPolicy): Expiry {
   const parse = (block: string): X509Certificate => new X509Certificate(block);
   const endOf = ({ validToDate }: X509Certificate): number => validToDate.getTime();
   const [own, ...intermediates] = (identity?.cert.match(PEM_CERTIFICATE) ?? []).map(parse);
@@ -31,5 +35,6 @@ export function findExpiry(identity: Identity | null, trust: Trust | null): Expi
   return {
     certificateMs: own === undefined ? null : endOf(own),
     authorityMs: relevant.length === 0 ? null : Math.min(...relevant.map(endOf)),
+    revocationListMs: policy.readsOnlyRevokedSerials ? null : findListExpiryMs(authorities, trust?.crl ?? []),
   };
 }

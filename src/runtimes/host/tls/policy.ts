@@ -4,7 +4,7 @@ import { isForHost } from './certificates.ts';
 
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3';
 
-/** Restrictions on TLS connections, in addition to the verification of certificates. An empty list allows anything. */
+/** How TLS connections are restricted, and how certificates are verified. An empty list allows anything. */
 export interface TlsPolicy {
   /** Default: TLS 1.2. */
   readonly minVersion?: TlsVersion | undefined;
@@ -16,6 +16,15 @@ export interface TlsPolicy {
   readonly allowedCommonNames?: readonly string[];
   /** The other side's certificate must be valid for one of these hosts. */
   readonly allowedHostnames?: readonly string[];
+  /**
+   * Reads only the serial numbers of revocation lists, as etcd does. A list then never expires, and an authority needs
+   * none. Default: false.
+   */
+  readonly readsOnlyRevokedSerials?: boolean;
+  /** Members that connect to this one need no certificate. Default: false. */
+  readonly acceptsAnonymousPeers?: boolean;
+  /** Connects to a server whatever its certificate, so TLS only encrypts. Default: false. */
+  readonly acceptsAnyServer?: boolean;
 }
 
 const TLS_1_3_SUITES = ['TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256', 'TLS_AES_128_GCM_SHA256'];

@@ -3,9 +3,12 @@
  * Node.js configures it, cannot do this: it also demands a verified CRL for the intermediate's own certificate, and
  * verifying that needs the root. As in etcd, the CRLs are trusted like the rest of the configuration, without a
  * signature check.
+ *
+ * It also checks the lists under `readsOnlyRevokedSerials`, because OpenSSL cannot be told to accept an expired one.
  */
 import type { X509Certificate } from 'node:crypto';
 import { childrenOf, type DerValue, fromPem, isConstructed, readValues, TAG } from './der.ts';
+import type { TlsPolicy } from './policy.ts';
 import { isIssuedBy } from './trust-anchors.ts';
 
 /**
@@ -23,10 +26,12 @@ interface RevocationList {
 export class RevocationChecker {
   readonly #authorities: readonly X509Certificate[];
   readonly #lists: readonly RevocationList[];
+  readonly #readsOnlySerials: boolean;
 
   /** @param lists  the certificate revocation lists, each as one PEM block */
-  constructor(authorities: readonly X509Certificate[], lists: readonly string[]) {
+  constructor(authorities: readonly X509Certificate[], lists: readonly string[], policy: TlsPolicy) {
     this.#authorities = authorities;
+    this.#readsOnlySerials = policy.readsOnlyRevokedSerials === true;
     this.#lists = lists.map(parseList);
   }
 
@@ -50,13 +55,39 @@ export class RevocationChecker {
       const isTrusted = this.#authorities.includes(certificate);
       const candidates = [...unused].filter((candidate) => !isTrusted || this.#authorities.includes(candidate));
       link = candidates.find((candidate) => isIssuedBy(certificate, candidate));
-      if (link === undefined) return isTrusted ? null : 'INCOMPLETE_CHAIN';
+      if (link === undefined) return isTrusted || this.#cannotRevokeAbove(issuer) ? null : 'INCOMPLETE_CHAIN';
+      unused.delete(link);
+      if (this.#readsOnlySerials) continue;
       if (lists.length === 0) return 'UNABLE_TO_GET_CRL';
       if (lists.every(({ nextUpdateMs }) => nextUpdateMs < Date.now())) return 'CRL_HAS_EXPIRED';
-      unused.delete(link);
     }
     return 'INCOMPLETE_CHAIN';
   }
+
+  /** Returns whether the certificates of `issuer` and of the authorities above it pass without being seen. */
+  #cannotRevokeAbove(issuer: string): boolean {
+    return (
+      this.#readsOnlySerials && this.#lists.every((list) => list.issuer === issuer || list.serialNumbers.size === 0)
+    );
+  }
+}
+
+/**
+ * Returns the first time at which all revocation lists of one of these authorities have expired, or null if that never
+ * happens.
+ * @param lists  the certificate revocation lists, each as one PEM block
+ */
+export function findListExpiryMs(authorities: readonly X509Certificate[], lists: readonly string[]): number | null {
+  if (lists.length === 0) return null;
+  const subjects = new Set(authorities.map((authority) => identify(authority).subject));
+  const used = lists
+    .map((block) => headerOf(signedFields(fromPem(block))))
+    .filter(({ issuer }) => subjects.has(issuer));
+  const ends = [...Map.groupBy(used, ({ issuer }) => issuer).values()].map((own) =>
+    Math.max(...own.map(({ nextUpdateMs }) => nextUpdateMs)),
+  );
+  const firstMs = Math.min(...ends);
+  return Number.isFinite(firstMs) ? firstMs : null;
 }
 
 /** Returns the fields of a TBSCertificate or TBSCertList (RFC 5280, 4.1 and 5.1). */
@@ -72,13 +103,17 @@ function identify({ raw }: X509Certificate): Readonly<Record<'issuer' | 'subject
 
 function parseList(block: string): RevocationList {
   const fields = signedFields(fromPem(block));
-  const [, issuer, entries] = fields.filter(({ tag }) => tag === TAG.sequence);
-  const [, nextUpdate] = fields.filter(({ tag }) => tag === TAG.utcTime || tag === TAG.generalizedTime);
+  const [, , entries] = fields.filter(({ tag }) => tag === TAG.sequence);
   const revoked = entries === undefined ? [] : childrenOf(entries);
+  return { ...headerOf(fields), serialNumbers: new Set(revoked.map((entry) => serialNumberIn(childrenOf(entry)))) };
+}
+
+function headerOf(fields: readonly DerValue[]): Omit<RevocationList, 'serialNumbers'> {
+  const [, issuer] = fields.filter(({ tag }) => tag === TAG.sequence);
+  const [, nextUpdate] = fields.filter(({ tag }) => tag === TAG.utcTime || tag === TAG.generalizedTime);
   return {
     issuer: nameOf(issuer),
     nextUpdateMs: nextUpdate === undefined ? Number.POSITIVE_INFINITY : timeOf(nextUpdate),
-    serialNumbers: new Set(revoked.map((entry) => serialNumberIn(childrenOf(entry)))),
   };
 }
 

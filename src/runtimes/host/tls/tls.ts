@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { connect, isIP, type Server, type Socket } from 'node:net';
 import type { ConnectionOptions, DetailedPeerCertificate, TLSSocket } from 'node:tls';
-import type { Endpoint } from '../net/endpoint.ts';
+import { type Endpoint, withoutRootDot } from '../net/endpoint.ts';
 import { countRefusal, type ListenerKind } from '../net/refusals.ts';
 import { checkMemberCertificate } from './certificates.ts';
 import { type Credentials, chainOf, nodeTls } from './credentials.ts';
@@ -142,8 +142,8 @@ export function dial({ host, port }: Endpoint, credentials: Credentials | null, 
   if (credentials === null) return connect({ host, port });
   const loaded = credentials.current();
   const socket = nodeTls().connect({
-    ...{ host, port, secureContext: loaded.context, rejectUnauthorized: true, ...more },
-    ...(isIP(host) === 0 && { servername: host }),
+    ...{ host, port, secureContext: loaded.context, rejectUnauthorized: !credentials.policy.acceptsAnyServer, ...more },
+    ...(isIP(host) === 0 && { servername: withoutRootDot(host) }),
     checkServerIdentity: (_host, peer) => {
       // Node passes the whole chain, although its types say otherwise.
       const failure = loaded.revocation?.check(chainOf(peer as DetailedPeerCertificate));
@@ -171,12 +171,13 @@ export function dial({ host, port }: Endpoint, credentials: Credentials | null, 
  */
 export function onTlsFailure(socket: Socket, report: (why: string | null) => void): void {
   if (!isEncrypted(socket)) return;
+  let isSecure = false;
   let hasSentCertificate = false;
   let isReported = false;
   const ended = (error?: Error): void => {
     if (isReported) return;
     isReported = true;
-    const isCutOff = !socket.authorized && codeOf(error) === 'ECONNRESET';
+    const isCutOff = !isSecure && codeOf(error) === 'ECONNRESET';
     const isRejected = hasSentCertificate && socket.bytesRead === 0;
     const guess = isCutOff
       ? 'it closed the connection during the handshake: it may not speak TLS'
@@ -186,7 +187,8 @@ export function onTlsFailure(socket: Socket, report: (why: string | null) => voi
     report((error && explainTls(error)) ?? guess);
   };
   socket.once('secureConnect', () => {
-    hasSentCertificate = Object.keys(socket.getCertificate() ?? {}).length > 0;
+    isSecure = true;
+    hasSentCertificate = socket.authorized && Object.keys(socket.getCertificate() ?? {}).length > 0;
   });
   socket.prependOnceListener('error', ended).prependOnceListener('close', () => ended());
 }

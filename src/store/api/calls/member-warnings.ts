@@ -4,7 +4,12 @@ import type { CertificateExpiry, MemberStatus, RetentionPolicy } from '../member
 
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
 const LISTED_GROUPS_MAX = 5;
-const CERTIFICATE_NAMES = { client: 'client certificate', peer: 'peer certificate', ca: 'CA certificate' } as const;
+export const CERTIFICATE_NAMES: Readonly<Record<CertificateExpiry['kind'], string>> = {
+  client: 'client certificate',
+  peer: 'peer certificate',
+  ca: 'CA certificate',
+  crl: 'revocation list',
+};
 
 export function describeHistory({
   historyBytes = 0,
@@ -52,7 +57,7 @@ export function describeExpiry(member: string, certificate: CertificateExpiry, n
   return `${subject} expires in ${left}, on ${expiryDate(certificate)}`;
 }
 
-export const RENEWAL_ADVICE = 'Replace the certificate files. A member reloads them without a restart.';
+export const RENEWAL_ADVICE = 'Replace the TLS files. A member reloads them without a restart.';
 
 /** Returns one line about the CORRUPT alarms, or null if there are none. */
 export function describeCorruption({ corruptReplicas = [], groups }: MemberStatus): string | null {

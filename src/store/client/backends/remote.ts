@@ -453,6 +453,7 @@ function detailsOf(status: StatusResponse): Partial<StoreStatus> {
     { kind: 'client', expiresAtMs: status.clientCertificateExpiresAtMs },
     { kind: 'peer', expiresAtMs: status.peerCertificateExpiresAtMs },
     { kind: 'ca', expiresAtMs: status.caCertificateExpiresAtMs },
+    { kind: 'crl', expiresAtMs: status.crlExpiresAtMs },
   ] as const;
   return {
     ...{ version, historyBytes, isMostlyHistory },
@@ -463,10 +464,10 @@ function detailsOf(status: StatusResponse): Partial<StoreStatus> {
 }
 
 export function describeMember(member: Member): MemberDescription {
-  const { id, name, reserved, peerUrls, clientUrls, learner, hasNoPeerPort } = member;
+  const { id, name, reserved, peerUrls, clientUrls, learner, isHiddenLearner, hasNoPeerPort } = member;
   const peerAddress = hasNoPeerPort ? '' : withoutScheme(peerUrls[0]);
   const clientAddress = withoutScheme(clientUrls[0]);
-  return { id, name: reserved || name, peerAddress, clientAddress, learner };
+  return { id, name: reserved || name, peerAddress, clientAddress, learner: learner || isHiddenLearner };
 }
 
 function withoutScheme(url = ''): string {

@@ -69,6 +69,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   readonly name: string;
   readonly auth: Member['auth'];
   readonly tokenTtlMs: number | undefined;
+  readonly hasFixedTokenTtl: boolean | undefined;
   readonly watchProgressIntervalMs: number | undefined;
   readonly requestLimits: Member['requestLimits'];
   readonly memoryBytes: number;
@@ -113,6 +114,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.name = options.name;
     this.auth = core.machine.auth;
     this.tokenTtlMs = options.tokenTtlMs;
+    this.hasFixedTokenTtl = options.hasFixedTokenTtl;
     this.watchProgressIntervalMs = options.watchProgressIntervalMs;
     this.requestLimits = options.requestLimits;
     this.memoryBytes = options.memoryBytes ?? MEMORY_BYTES_DEFAULT;

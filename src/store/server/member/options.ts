@@ -46,6 +46,8 @@ export interface MemberOptions extends Security, MaintenanceOptions {
   readonly timing?: Partial<Timing>;
   /** How long an auth token stays valid after its last use at this member. Default: five minutes. */
   readonly tokenTtlMs?: number | undefined;
+  /** Counts `tokenTtlMs` from the login, as for a JWT, instead of from the last use. Default: false. */
+  readonly hasFixedTokenTtl?: boolean | undefined;
   /** Interval of the progress notifications for idle watches that ask for them. Default: one minute. */
   readonly watchProgressIntervalMs?: number | undefined;
   /** Limits on the requests that this member accepts. Default: etcd's defaults. */

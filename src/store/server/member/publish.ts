@@ -11,7 +11,8 @@ const RETRY_MS = 100;
  *
  * Retries until it has succeeded. A cluster in an older format can store only the addresses, so there it publishes again
  * after the upgrade.
- * @param onReady  called after the first success, which shows that the member is part of a cluster with a quorum
+ * @param onReady  called after the first success, which shows that the member is part of a cluster with a quorum. A
+ *   member that was added as a voter also waits until it votes
  * @throws if `signal` is aborted or the member stops
  */
 export async function publish(
@@ -21,10 +22,19 @@ export async function publish(
   onReady: () => void,
 ): Promise<void> {
   const isComplete = await publishOnce(member, wanted, signal);
+  while (isAwaitingPromotion(member)) {
+    signal.throwIfAborted();
+    await member.environment.sleep(RETRY_MS);
+  }
   onReady();
   if (isComplete) return;
   while (!signal.aborted && !storesUrls(member.core.learner.membership)) await member.environment.sleep(RETRY_MS);
   await publishOnce(member, wanted, signal);
+}
+
+function isAwaitingPromotion({ name, core }: RunningMember): boolean {
+  const { joining, learners } = core.learner.membership;
+  return joining.has(name) && learners.includes(name);
 }
 
 /** Returns whether the name and URLs were stored, and not only the addresses. */

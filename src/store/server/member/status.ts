@@ -85,11 +85,15 @@ export function memberStatus(
 function certificatesOf({ tls, clientTls = tls }: MemberOptions, hasPeerPort: boolean): CertificateExpiry[] {
   const client = clientTls?.credentials.expiry();
   const peer = clientTls === tls ? (hasPeerPort ? client : undefined) : tls?.credentials.expiry();
-  const authorities = [client, peer].flatMap((expiry) => expiry?.authorityMs ?? []);
+  const firstOf = (field: 'authorityMs' | 'revocationListMs'): number | null => {
+    const times = [client, peer].flatMap((expiry) => expiry?.[field] ?? []);
+    return times.length === 0 ? null : Math.min(...times);
+  };
   const times = [
     ['client', client?.certificateMs ?? null],
     ['peer', peer?.certificateMs ?? null],
-    ['ca', authorities.length === 0 ? null : Math.min(...authorities)],
+    ['ca', firstOf('authorityMs')],
+    ['crl', firstOf('revocationListMs')],
   ] as const;
   return times.flatMap(([kind, expiresAtMs]) => (expiresAtMs === null ? [] : [{ kind, expiresAtMs }]));
 }
@@ -127,7 +131,7 @@ function describeMember(
   name: NodeId,
   learner: boolean,
   reachability: Reachability,
-  { cluster, addresses }: Membership,
+  { cluster, addresses, joining }: Membership,
 ): MemberDescription {
   const { peer = null, client = '', advertised } = addresses.get(name) ?? {};
   const peerAddress = peer === null ? '' : formatEndpoint(peer);
@@ -137,6 +141,7 @@ function describeMember(
     peerAddress,
     clientAddress: client,
     learner,
+    ...(learner && joining.has(name) && { isJoining: true }),
     reachability,
     ...(advertised && { advertised }),
   };

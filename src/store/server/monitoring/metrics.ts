@@ -110,7 +110,7 @@ function releaseMetrics({ version = '', certificates = [] }: MemberStatus): Fami
     ['coterie_build_info', "This member's release of Coterie. The value is always 1.", [[{ version }, 1]]],
     [
       'coterie_certificate_expiry_timestamp_seconds',
-      'When the client, peer or CA certificate of this member expires, in seconds since the Unix epoch.',
+      'When the client, peer or CA certificate, or the revocation list, of this member expires, in seconds since the Unix epoch.',
       certificates.map(({ kind, expiresAtMs }): Series => [{ kind }, expiresAtMs / 1000]),
       'gauge',
     ],

@@ -14,7 +14,7 @@ import {
 import type { Message } from '../../../kernel/process.ts';
 import { VERSION } from '../../../kernel/version.ts';
 import type { ReplicaOutput } from '../../../replication/messages.ts';
-import { FORMAT_UNNAMED } from '../../../runtimes/host/directory/format.ts';
+import { FORMAT_0_3, FORMAT_UNNAMED } from '../../../runtimes/host/directory/format.ts';
 import { Histogram } from '../../../runtimes/host/histogram.ts';
 import type { Host } from '../../../runtimes/host/host.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
@@ -23,6 +23,7 @@ import type { CertificateExpiry, MemberStatus, Reachability } from '../../api/me
 import type { StoreMachine } from '../../machine/machine.ts';
 import type { DataProblems } from '../../pages/problems.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
+import { clusterFormat } from '../keyspace/cluster-format.ts';
 import type { KeyspaceStats } from '../keyspace/keyspace.ts';
 import type { DiskSpaceMonitor } from '../maintenance/disk-space.ts';
 import { realEnvironment } from '../real-environment.ts';
@@ -68,7 +69,10 @@ const memberDetailsV7 = record<MemberDetails>({
   certificates: [
     'certificates',
     list(
-      record<CertificateExpiry>({ kind: ['kind', oneOf('client', 'peer', 'ca')], expiresAtMs: ['expiresAtMs', time] }),
+      record<CertificateExpiry>({
+        kind: ['kind', oneOf('client', 'peer', 'ca', 'crl')],
+        expiresAtMs: ['expiresAtMs', time],
+      }),
     ),
   ],
   hasRetention: ['hasRetention', flag],
@@ -323,7 +327,10 @@ export class Monitor implements Monitoring {
 
   #readDetails(): MemberDetails {
     const { certificates = [], keepHistory } = this.sources.status();
-    return { version: VERSION, certificates, hasRetention: keepHistory !== undefined };
+    // Release 0.3 drops a reply with a kind that it does not know, and then shows this member as down.
+    const knowsLists = clusterFormat(this.sources.replica().learner.membership) > FORMAT_0_3;
+    const known = certificates.filter(({ kind }) => kind !== 'crl' || knowsLists);
+    return { version: VERSION, certificates: known, hasRetention: keepHistory !== undefined };
   }
 
   #send(node: NodeId, message: MonitorMessage): void {

@@ -14,7 +14,7 @@ const CERTIFICATE_CHECK_INTERVAL_MS = 60_000;
 const RETENTION_ADVICE =
   "Unless programs read old revisions, set a retention period: keepHistory: '1h' for open(), or --keep-history 1h for a server";
 
-/** Logs once that history is most of the store, that a certificate expires soon, or that the CORRUPT alarms have changed. */
+/** Logs once that history is most of the store, that a certificate expires soon or has expired, or that the CORRUPT alarms have changed. */
 export class WarningLog {
   readonly #onLog: Log;
   readonly #loggedCertificates = new Set<string>();
@@ -55,7 +55,7 @@ export class WarningLog {
     if (Math.abs(nowMs - this.#certificatesCheckedAtMs) < CERTIFICATE_CHECK_INTERVAL_MS) return;
     this.#certificatesCheckedAtMs = nowMs;
     for (const certificate of status.certificates ?? []) {
-      const id = `${certificate.kind} ${certificate.expiresAtMs}`;
+      const id = `${certificate.kind} ${certificate.expiresAtMs} ${certificate.expiresAtMs <= nowMs}`;
       if (!expiresSoon(certificate, nowMs) || this.#loggedCertificates.has(id)) continue;
       this.#loggedCertificates.add(id);
       const fields = { level: 'warn', event: 'certificateExpiring', ...certificate } as const;

@@ -9,6 +9,7 @@ import { range } from '../../machine/requests.ts';
 import type { Member } from '../api.ts';
 import { Failure } from './failure.ts';
 import { memberHeader } from './header.ts';
+import { appearsAsLearner, runsAsEtcd, waitForPromotions } from './joining.ts';
 import type { ServiceRegistry } from './registry.ts';
 
 /** The membership changes that an operator can request. Upgrades and demotions are automatic. */
@@ -30,7 +31,7 @@ const REFUSAL_TEXTS: { readonly [Type in Change['type']]: string } = {
 
 /**
  * Serves etcd's Cluster service. A new member starts as a learner. Unless it was explicitly added as one, it is
- * promoted automatically once it has caught up.
+ * promoted automatically once it has caught up: see joining.ts.
  */
 export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 'http' | 'https'): void {
   const find = (id: bigint): MemberDescription | undefined =>
@@ -41,10 +42,11 @@ export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 
       .members.filter(({ id }) => id !== except?.id)
       .flatMap(({ peerAddress, advertised }) => [peerAddress, ...(advertised?.peerUrls ?? []).map(withoutScheme)])
       .some((taken) => urls.map(withoutScheme).includes(taken));
-  /** Returns the addresses to store for a member with these peer URLs. URLs that `peer` implies are not stored. */
+  /** Returns the addresses to store for a member with these peer URLs. `coterie serve` omits URLs that `peer` implies. */
   const addressesOf = (peer: Endpoint, urls: readonly string[], known: MemberDescription | null): NodeAddresses => {
     const addresses = { peer, client: known?.clientAddress ?? '' };
-    if (known?.advertised === undefined && urls.length === 1) return addresses;
+    const storesUrls = known === null ? runsAsEtcd(member.status()) : known.advertised !== undefined;
+    if (!storesUrls && urls.length === 1) return addresses;
     const peerUrls = urls.map((url) => withScheme(url, peerScheme(member.status(), scheme)));
     return { ...addresses, advertised: { name: '', clientUrls: [], ...known?.advertised, peerUrls } };
   };
@@ -86,19 +88,23 @@ export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 
       : ({ type: 'join', node, to, replaces: replaced?.name ?? null } as const);
     const response = await change(added);
     if (response instanceof Failure) return response;
-    return {
-      ...response,
-      member: response.members.find((listed) => (listed.reserved || listed.name) === node) ?? null,
-    };
+    const isAdded = (listed: ListedMember): boolean => (listed.reserved || listed.name) === node;
+    // etcdctl reports the kind of member that this response shows, and scripts compare that with what they asked for.
+    const listed = response.members.map((each) =>
+      isAdded(each) ? { ...each, learner, isHiddenLearner: !learner } : each,
+    );
+    return { ...response, members: listed, member: listed.find(isAdded) ?? null };
   });
-  registry.unary(clusterService.memberRemove, ({ id }) => {
+  registry.unary(clusterService.memberRemove, async ({ id }) => {
+    if (find(id)?.learner === false) await waitForPromotions(member);
     const node = find(id)?.name;
     return node === undefined ? NOT_FOUND : change({ type: 'remove', node });
   });
   registry.unary(clusterService.memberPromote, ({ id }) => {
     const found = find(id);
     if (found === undefined) return NOT_FOUND;
-    return found.learner ? change({ type: 'promote', node: found.name }) : NOT_A_LEARNER;
+    const isLearner = appearsAsLearner(found, member.status());
+    return isLearner ? change({ type: 'promote', node: found.name }) : NOT_A_LEARNER;
   });
   registry.unary(clusterService.memberUpdate, ({ id, peerUrls }) => {
     const found = find(id);
@@ -166,9 +172,13 @@ function unusedName(name: string, used: ReadonlySet<string>): string {
 
 function listResponse(of: MemberStatus, scheme: string): MemberListResponse {
   const urls = (address: string, prefix: string): string[] => (address === '' ? [] : [`${prefix}://${address}`]);
-  const members = of.members.map(({ id, name, peerAddress, clientAddress, learner, advertised }): ListedMember => {
-    // As in etcd, a member that was added has no name until it starts.
-    const shown = learner && clientAddress === '' ? '' : advertised?.name || name;
+  const members = of.members.map((listed): ListedMember => {
+    const { id, name, peerAddress, clientAddress, isJoining, advertised } = listed;
+    const learner = appearsAsLearner(listed, of);
+    const isHiddenLearner = listed.learner && !learner;
+    // As in etcd, a member that was added has no name until it starts, and a voter with a name does vote.
+    const isUnstarted = clientAddress === '' && (listed.learner || advertised?.name === '');
+    const shown = isUnstarted || (isHiddenLearner && isJoining) ? '' : advertised?.name || name;
     // An etcd member always has a peer URL, and tools read the first one without checking that there is one.
     const hasNoPeerPort = advertised === undefined && peerAddress === '' && clientAddress !== '';
     const listedAddress = hasNoPeerPort ? clientAddress : peerAddress;
@@ -180,6 +190,7 @@ function listResponse(of: MemberStatus, scheme: string): MemberListResponse {
       hasNoPeerPort,
       clientUrls: advertised?.clientUrls.length ? [...advertised.clientUrls] : urls(clientAddress, scheme),
       learner,
+      isHiddenLearner,
     };
   });
   return { ...memberHeader(of), revision: 0, members }; // etcd also puts revision 0 in this response's header

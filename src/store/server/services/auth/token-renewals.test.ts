@@ -19,11 +19,12 @@ import { TokenRenewals } from './token-renewals.ts';
 const TTL_MS = 10_000;
 
 /** A member with a manual clock, which has just granted the token `digest`. */
-function grantToken() {
+function grantToken(hasFixedTokenTtl = false) {
   const [auth, storage] = [new Auth(), new MemoryStorage()];
   const state = { nowMs: 0, writes: 0, hasLeader: true };
   const renewals = new TokenRenewals({
     tokenTtlMs: TTL_MS,
+    hasFixedTokenTtl,
     environment: { now: () => state.nowMs },
     call: async (request) => {
       state.writes += 1;
@@ -52,6 +53,13 @@ test('a token is valid for its TTL after any use, and for at most a tenth longer
     assert.equal(state.writes, Math.floor(lastUseMs / 1_000));
     assert.deepEqual([isValidAt(lastUseMs + TTL_MS), isValidAt(lastUseMs + TTL_MS + 1_000)], [true, false]);
   }
+});
+
+test('a token with a fixed TTL expires although it is used', () => {
+  const { renewals, isValidAt } = grantToken(true);
+  assert.ok(isValidAt(TTL_MS - 1));
+  renewals.onUse('digest');
+  assert.equal(isValidAt(TTL_MS), false);
 });
 
 test('a renewal neither revives nor shortens a token, and only members can ask for it', () => {

@@ -16,19 +16,24 @@ const INTERVAL_MS_MAX = 30_000;
 /** After a failed renewal, the first use after this delay tries again. */
 const RETRY_DELAY_MS = 1_000;
 
+interface TokenIssuer extends Pick<Member, 'tokenTtlMs' | 'environment' | 'call'> {
+  /** If true, the TTL counts from the login, and use does not renew a token. */
+  readonly hasFixedTokenTtl?: boolean | undefined;
+}
+
 export class TokenRenewals {
   /** The time for which a login or a renewal makes a token valid. */
   readonly validMs: number;
-  readonly #member: Member;
+  readonly #member: TokenIssuer;
   readonly #intervalMs: number;
   /** By token digest, the time before which this member does not renew the token. In order of the last renewal. */
   readonly #dueAtMs = new Map<string, number>();
 
-  constructor(member: Member) {
+  constructor(member: TokenIssuer) {
     const ttlMs = member.tokenTtlMs ?? TOKEN_TTL_DEFAULT_MS;
     this.#member = member;
     this.#intervalMs = Math.min(Math.ceil(ttlMs / INTERVALS_PER_TTL), INTERVAL_MS_MAX);
-    this.validMs = ttlMs + this.#intervalMs;
+    this.validMs = member.hasFixedTokenTtl ? ttlMs : ttlMs + this.#intervalMs;
   }
 
   /** Call before a token is granted for `validMs`, so that its first uses need no renewal. */
@@ -44,6 +49,7 @@ export class TokenRenewals {
 
   /** Renews a valid token in the background, if that is due. */
   onUse(digest: string): void {
+    if (this.#member.hasFixedTokenTtl) return;
     const dueAtMs = this.#dueAtMs.get(digest);
     if (dueAtMs !== undefined && this.#member.environment.now() < dueAtMs) return;
     this.onGrant(digest);

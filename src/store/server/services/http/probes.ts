@@ -1,5 +1,5 @@
 import { VERSION } from '../../../../kernel/version.ts';
-import { describeUnwritable, isQuarantinedMember } from '../../../api/calls/member-warnings.ts';
+import { describeExpiry, describeUnwritable, isQuarantinedMember } from '../../../api/calls/member-warnings.ts';
 import { EVERYTHING, range } from '../../../machine/requests.ts';
 import type { Member } from '../../api.ts';
 import type { HttpResponse } from '../../transport/http/site.ts';
@@ -27,6 +27,7 @@ const PROBES = new Map<string, Readonly<Record<string, Check>>>([
         const isLearner = member?.status().members.some(({ name, learner }) => learner && name === member.name);
         return isLearner && !member?.isSharded ? 'not supported for learner' : null; // most nodes of a sharded store are learners in the core group
       },
+      revocation_list: checkRevocationList,
     },
   ],
 ]);
@@ -40,7 +41,9 @@ export async function probe(member: Member | null, { pathname, searchParams }: U
   if (checks.length === 0) return null;
   const wanted = checks.filter(([check]) => !searchParams.has('exclude', check));
   const found = await Promise.all(wanted.map(async ([check, run]) => ({ check, problem: await run(member) })));
-  const lines = found.map(({ check, problem }) =>
+  // etcd lacks the check of the revocation list, so a healthy member's response omits it.
+  const shown = found.filter(({ check, problem }) => check !== 'revocation_list' || problem !== null);
+  const lines = shown.map(({ check, problem }) =>
     problem === null ? `[+]${check} ok\n` : `[-]${check} failed: ${problem}\n`,
   );
   if (found.some(({ problem }) => problem !== null)) return { status: 503, body: `${lines.join('')}\n` };
@@ -67,8 +70,16 @@ async function unhealthyReason(member: Member | null, query: URLSearchParams): P
   if (isWholeStoreFull(member) && !query.has('exclude', 'NOSPACE')) return 'ALARM NOSPACE';
   if (isCorrupt(member) && !query.has('exclude', 'CORRUPT')) return 'ALARM CORRUPT';
   const problem = await (query.has('serializable', 'true') ? checkLiveness(member) : read(member, false));
-  if (problem === null) return query.has('serializable', 'true') ? '' : unwritableReason(member, query);
-  return problem === NO_LEADER ? 'RAFT NO LEADER' : `RANGE ERROR:${problem}`;
+  if (problem !== null) return problem === NO_LEADER ? 'RAFT NO LEADER' : `RANGE ERROR:${problem}`;
+  if (query.has('serializable', 'true')) return '';
+  return checkRevocationList(member) ?? unwritableReason(member, query);
+}
+
+/** An expired list rejects every certificate of its authority. A restart would not help, so liveness ignores it. */
+function checkRevocationList(member: Member | null): string | null {
+  const nowMs = Date.now();
+  const expired = member?.status().certificates?.find(({ kind, expiresAtMs }) => kind === 'crl' && expiresAtMs < nowMs);
+  return member === null || expired === undefined ? null : describeExpiry(member.name, expired, nowMs);
 }
 
 /** Unlike in etcd, only an alarm that names this member counts, so that the other members keep receiving traffic. */
