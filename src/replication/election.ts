@@ -77,10 +77,11 @@ export class Election extends Role {
 
   /**
    * Starts an election early if `node` is the leader and seems to be down. A false alarm is harmless: followers that
-   * still hear from the leader do not grant their pre-votes.
+   * still hear from the leader do not grant their pre-votes. A closed connection does not shorten `toleratedStallMs`,
+   * because connections to a stalled leader close too.
    */
   suspect(node: NodeId, why: LeaderLoss, replica: Replica): void {
-    if (node !== this.leader) return;
+    if (node !== this.leader || (why === 'disconnected' && replica.timing.toleratedStallMs !== undefined)) return;
     replica.quiescence?.wake(replica);
     this.loseLeader(why);
     this.setTimer('election', 0, replica.timing.heartbeatMs);

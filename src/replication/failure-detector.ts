@@ -1,10 +1,10 @@
 import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
 import type { Heartbeat } from './messages.ts';
-import { LEASE_MS_MAX, type Timing } from './options.ts';
+import { electionTimeoutMs, LEASE_MS_MAX, type Timing } from './options.ts';
 
 /** The timeout is this multiple of the longest recent gap between heartbeats. */
 const GAPS = 3;
-/** Maximum timeout, as a multiple of `electionMs`. */
+/** Maximum timeout, as a multiple of `electionMs`. Only `toleratedStallMs` can raise the timeout further. */
 const WIDENING_MAX = 16;
 /** Time constant of the timeout's exponential decay while heartbeats arrive on time. */
 const NARROWING_MS = 10_000;
@@ -21,8 +21,8 @@ export class FailureDetector {
   /** Latest ballot whose failed election has been counted. Each ballot doubles the timeout only once. */
   failed: Ballot = NO_BALLOT;
 
-  constructor({ electionMs }: Timing) {
-    this.timeoutMs = electionMs;
+  constructor(timing: Timing) {
+    this.timeoutMs = electionTimeoutMs(timing);
   }
 
   /**
@@ -56,7 +56,7 @@ export class FailureDetector {
     this.limit(2 * this.timeoutMs, timing);
   }
 
-  private limit(timeoutMs: number, { electionMs }: Timing): void {
-    this.timeoutMs = Math.min(timeoutMs, WIDENING_MAX * electionMs);
+  private limit(timeoutMs: number, { electionMs, toleratedStallMs = 0 }: Timing): void {
+    this.timeoutMs = Math.max(toleratedStallMs, Math.min(timeoutMs, WIDENING_MAX * electionMs));
   }
 }

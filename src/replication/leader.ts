@@ -16,7 +16,7 @@ import type {
   Value,
 } from './messages.ts';
 import { untilBeatMs } from './node-heartbeat.ts';
-import { driftFactor, LEASE_MS_MAX } from './options.ts';
+import { driftFactor, electionTimeoutMs, LEASE_MS_MAX, leaseGapMs } from './options.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 import { acknowledgesItself } from './sessions.ts';
@@ -41,6 +41,8 @@ const ANNOUNCE_DELAY_MS = 1;
  * Number of election timeouts after which the leader considers a member down. Followers detect a dead leader sooner.
  */
 const SILENT_TIMEOUTS = 4;
+/** Replaces `SILENT_TIMEOUTS` if the operator has chosen the election timeout, which then has its own margin. */
+const SILENT_TIMEOUTS_CHOSEN = 2;
 /** Factors applied to the lease length at each heartbeat: it grows if the lease has lapsed, and shrinks otherwise. */
 const LEASE_WIDENING = 1.25;
 const LEASE_NARROWING = 0.99;
@@ -424,7 +426,7 @@ export class Leader extends Role {
     const { term } = this;
     if (term === null) return;
     const { timing } = replica;
-    if (this.now() - term.beatAtMs > timing.electionMs) term.awakeSinceMs = this.now();
+    if (this.now() - term.beatAtMs > electionTimeoutMs(timing)) term.awakeSinceMs = this.now();
     term.beatAtMs = this.now();
     if (!this.hasActiveQuorum(replica)) return replica.resign('noQuorum');
     if (replica.isLowOnSpace && this.hasTransfereeWithSpace(term, replica)) return this.transferLeadership(replica);
@@ -433,7 +435,7 @@ export class Leader extends Role {
     term.leaseMs = this.nextLeaseMs(term, replica);
     this.sendHeartbeat(replica.participants(), replica);
     this.resendProposals(term, replica);
-    if (replica.holdsLease(this.now())) this.collectDue(term, replica);
+    if (this.isRenewingOnTime(replica)) this.collectDue(term, replica);
     if (term.due.length > 0) this.propose(replica);
     if (replica.soleMember?.tryPause(term, replica)) return;
     this.setTimer('heartbeat', replica.quiescence === null ? timing.heartbeatMs : untilBeatMs(this.now(), timing));
@@ -471,8 +473,13 @@ export class Leader extends Role {
    */
   private nextLeaseMs({ leaseMs, isWaiting }: Term, replica: Replica): number {
     const wasGranted = !isWaiting && this.isAcknowledged(replica.learner.membership, () => true);
-    const factor = wasGranted && !replica.holdsLease(this.now()) ? LEASE_WIDENING : LEASE_NARROWING;
+    const factor = wasGranted && !this.isRenewingOnTime(replica) ? LEASE_WIDENING : LEASE_NARROWING;
     return Math.floor(Math.min(LEASE_MS_MAX, Math.max(replica.timing.leaseMs, factor * leaseMs)));
+  }
+
+  /** Returns whether the leader lease holds, or has lapsed only because the heartbeat interval is long. */
+  private isRenewingOnTime(replica: Replica): boolean {
+    return replica.holdsLease(this.now() - leaseGapMs(replica.timing));
   }
 
   /**
@@ -554,8 +561,9 @@ export class Leader extends Role {
   }
 
   /** Returns the liveness cutoff: a member counts as alive if it has acknowledged a heartbeat sent after this time. */
-  private activityCutoffMs({ detector }: Replica): number {
-    return this.now() - SILENT_TIMEOUTS * Math.max(detector.timeoutMs, this.term?.leaseMs ?? 0);
+  private activityCutoffMs({ detector, timing }: Replica): number {
+    const timeouts = timing.toleratedStallMs === undefined ? SILENT_TIMEOUTS : SILENT_TIMEOUTS_CHOSEN;
+    return this.now() - timeouts * Math.max(detector.timeoutMs, this.term?.leaseMs ?? 0);
   }
 
   /** Returns whether the latest acknowledgements of a phase-2 quorum satisfy `counts`. */

@@ -254,10 +254,17 @@ export type Consult = {
   readonly client: Address;
   readonly id: number;
   readonly question: Uint8Array;
+  /** The sender does not trust the leader lease; see `ReadMode`. Leaders before format 8 ignore this. */
+  readonly needsQuorum?: boolean;
 };
 export type ReadReply = { readonly type: 'readReply'; readonly id: number; readonly reply: unknown };
 /** Read index request: a follower asks which slot it must execute before it may answer its pending reads. */
-export type ReadIndex = { readonly type: 'readIndex'; readonly id: number };
+export type ReadIndex = {
+  readonly type: 'readIndex';
+  readonly id: number;
+  /** As in `Consult`. */
+  readonly needsQuorum?: boolean;
+};
 export type ReadIndexReply = {
   readonly type: 'readIndexReply';
   readonly id: number;
@@ -365,7 +372,7 @@ export type ReplicaTimer =
   | 'propose' // proposes the commands that have arrived, as one batch
   | 'news'
   | 'fetch'
-  | 'askIndex'
+  | 'askIndex' // a follower requests a read index, or the leader starts a round of confirmation
   | 'flush';
 
 /** Acceptor state that must survive a crash. It is stored in the node's write-ahead log. */

@@ -9,6 +9,11 @@ export interface Timing {
    * 250.
    */
   readonly electionMs: number;
+  /**
+   * An election timeout that the operator has chosen. No follower gives up on its leader sooner, even if their connection
+   * closes. Default: none, so a closed connection starts an election at once.
+   */
+  readonly toleratedStallMs?: number;
   /** Time after which an unanswered message is resent. Default: 250. */
   readonly retryMs: number;
   /**
@@ -17,6 +22,13 @@ export interface Timing {
    */
   readonly driftMax: number;
 }
+
+/**
+ * How a leader knows that it still leads when it answers a linearizable read.
+ * - `lease`: from the leader lease. This needs no message, and assumes that no clock stops or drifts beyond `driftMax`.
+ * - `quorum`: a quorum acknowledges a heartbeat that was sent after the read arrived. This assumes nothing about clocks.
+ */
+export type ReadMode = 'lease' | 'quorum';
 
 /** Bounds on a replica's memory, messages and log. `DEFAULT_LIMITS` has the defaults. */
 export interface Limits {
@@ -91,6 +103,19 @@ export const DEFAULT_TIMING: Timing = {
   retryMs: 250,
   driftMax: 0.01,
 };
+
+/** Returns the shortest silence after which a follower gives up on its leader. */
+export function electionTimeoutMs({ electionMs, toleratedStallMs = 0 }: Timing): number {
+  return Math.max(electionMs, toleratedStallMs);
+}
+
+/**
+ * Returns by how much an operator has lengthened the heartbeat interval. The leader lease does not grow with the
+ * interval, so it may lapse for this long before each heartbeat.
+ */
+export function leaseGapMs({ heartbeatMs, toleratedStallMs }: Timing): number {
+  return toleratedStallMs === undefined ? 0 : Math.max(0, heartbeatMs - DEFAULT_TIMING.heartbeatMs);
+}
 
 /** Fraction of a lease that the leader may rely on if its own clock runs slow and the acceptor's clock runs fast. */
 export function driftFactor({ driftMax }: Pick<Timing, 'driftMax'>): number {

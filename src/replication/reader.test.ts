@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Group } from '../../test/simulation/group.ts';
 import { address, nodeOf } from '../kernel/index.ts';
 import { HandGroup, run, type SentMessage } from './by-hand.fixture.ts';
 
@@ -52,4 +53,32 @@ test('a follower answers no read from a snapshot that it has received in part', 
   assert.equal(group.journal('c').length, 4);
   group.deliver(late);
   assert.deepEqual(readResults(group), ['refused']);
+});
+
+test('quorum reads share rounds, and a read that arrives during a round waits only for the next one', () => {
+  const network = { latency: { minMs: 5, meanMs: 5, maxMs: 5 } };
+  const timing = { heartbeatMs: 400, electionMs: 2_000 };
+  const group = new Group('abc', { reads: 'quorum', timing, simulation: { network } });
+  const leader = group.lead();
+  group.execute(leader, 'first');
+  group.run(100);
+  const { term } = group.replica(leader).leader;
+  const [beat, startMs] = [term?.beat ?? 0, group.sim.nowMs];
+  const ids = Array.from({ length: 40 }, () => {
+    const id = group.query(leader);
+    group.run(0.2);
+    return id;
+  });
+  for (const id of ids) assert.deepEqual(group.outcome(id), { type: 'answered', id, reply: ['first'] });
+  assert.equal((term?.beat ?? 0) - beat, 2);
+  assert.ok(group.sim.nowMs - startMs < 25);
+});
+
+test('a sole voter answers quorum reads without a heartbeat', () => {
+  const group = new Group('a', { reads: 'quorum' });
+  group.execute(group.lead(), 'first');
+  const { term } = group.replica('a').leader;
+  const beat = term?.beat;
+  assert.equal(group.outcome(group.query('a')).type, 'answered');
+  assert.equal(term?.beat, beat);
 });

@@ -5,6 +5,10 @@
  * knows that while it holds the leader lease, or when a quorum acknowledges a heartbeat that was sent after the read
  * arrived.
  *
+ * With quorum reads (`ReadMode`), only the second way counts, so no clock is trusted. One round of heartbeats confirms
+ * all reads that arrived before it was sent. Reads that arrive during a round share the next one. Leases are still
+ * granted and waited out, so the members of a group may differ in mode and in version.
+ *
  * A follower batches its reads:
  *   1. It sends one `readIndex` for all reads that have arrived.
  *   2. The leader confirms its leadership as above, and replies with the last slot that it had started to execute.
@@ -21,6 +25,7 @@ import type { Address } from '../kernel/address.ts';
 import type { Term } from './leader.ts';
 import type { Slot } from './log.ts';
 import type { Consult, Read, ReadIndex, ReadIndexReply } from './messages.ts';
+import { leaseGapMs, type ReadMode } from './options.ts';
 import type { Replica, ReplicaOptions } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 
@@ -31,6 +36,11 @@ export type PendingRead =
   | { readonly type: 'index'; readonly follower: Address; readonly id: number };
 
 export const READ_INDEX_IDS_PER_BOOT: number = 2 ** 32;
+
+/** Returns the fields with which a `consult` or `readIndex` message asks the leader for a read mode. */
+export function readModeFields(mode: ReadMode): Pick<Consult, 'needsQuorum'> {
+  return mode === 'quorum' ? { needsQuorum: true } : {};
+}
 
 export class Reader extends Role {
   /**
@@ -46,9 +56,16 @@ export class Reader extends Role {
   awaiting: { readonly index: Slot; readonly readings: readonly PendingRead[] }[] = [];
   /** Ids are unique across restarts, so that a late reply from before a crash cannot match a new request. @internal */
   nextReadIndexId: number;
+  /** @internal */
+  readonly mode: ReadMode;
+  /** At the leader: whether a member has asked for quorum reads in this term. All reads are then confirmed so. @internal */
+  isQuorumRequested = false;
+  /** At the leader: number of the heartbeat that began the last round of confirmation in this term, or 0. @internal */
+  roundBeat = 0;
 
-  constructor({ life }: ReplicaOptions) {
+  constructor({ life, reads = 'lease' }: ReplicaOptions) {
     super();
+    this.mode = reads;
     this.nextReadIndexId = life * READ_INDEX_IDS_PER_BOOT;
   }
 
@@ -64,9 +81,26 @@ export class Reader extends Role {
 
   onConsult(consult: Consult, replica: Replica): void {
     const { leader } = replica.election;
+    this.noteReadMode(consult, replica);
     if (replica.isLeader) this.confirm(consult, replica);
     else if (leader === null || leader === replica.node) this.refuseRead(consult);
-    else this.send(this.peer(leader), consult, EARLY);
+    else this.send(this.peer(leader), { ...consult, ...readModeFields(this.mode) }, EARLY);
+  }
+
+  /** Must be called before a request from another member is confirmed. */
+  noteReadMode({ needsQuorum }: Consult | ReadIndex, { isLeader }: Replica): void {
+    if (needsQuorum === true && isLeader) this.isQuorumRequested = true;
+  }
+
+  /** Returns whether the leader may answer a read now, without a round of heartbeats. */
+  isConfirmedByLease(replica: Replica): boolean {
+    return this.trustsLease(replica) && replica.holdsLease(this.now());
+  }
+
+  /** A sole voter is a quorum by itself, so its lease is safe with any clock. */
+  protected trustsLease({ learner: { membership }, node }: Replica): boolean {
+    if (this.mode === 'lease' && !this.isQuorumRequested) return true;
+    return membership.voters.length === 1 && membership.voters[0] === node;
   }
 
   /**
@@ -77,10 +111,46 @@ export class Reader extends Role {
     if (term === null) return this.refuseRead(reading);
     const { lastStartedSlot: begun } = replica.learner;
     const index = Math.max(begun, term.recoveredThrough) as Slot;
-    if (this.canAnswer(reading, index, term, replica) && replica.holdsLease(this.now()))
+    if (this.canAnswer(reading, index, term, replica) && this.isConfirmedByLease(replica))
       return this.answer(reading, index, replica);
-    if (this.unconfirmed.length === 0) this.setTimer('heartbeat', 0);
-    this.unconfirmed.push({ index, beat: term.beat + 1, reading });
+    const beat = this.confirmingBeat(term);
+    const previous = this.unconfirmed.at(-1);
+    this.unconfirmed.push({ index, beat, reading });
+    if (previous?.beat !== beat && this.needsRounds(replica)) this.scheduleRound(replica);
+    else if (previous === undefined) this.setTimer('heartbeat', 0);
+  }
+
+  /** Returns the first heartbeat that can confirm a read which arrives now. One that was already sent cannot. */
+  protected confirmingBeat(term: Term): number {
+    return term.beat + 1;
+  }
+
+  /** Returns whether reads need heartbeats of their own, because the regular ones do not keep up a usable lease. */
+  private needsRounds(replica: Replica): boolean {
+    return !this.trustsLease(replica) || leaseGapMs(replica.timing) > 0;
+  }
+
+  private scheduleRound(replica: Replica): void {
+    if (this.isRoundDue(replica)) this.setTimer('askIndex', 0);
+  }
+
+  /**
+   * Returns whether a read waits for a heartbeat that is not sent yet, and no round is in flight. If a round is lost, the
+   * next regular heartbeat replaces it.
+   */
+  private isRoundDue(replica: Replica): boolean {
+    const { term } = replica.leader;
+    if (term === null || (this.unconfirmed.at(-1)?.beat ?? 0) <= term.beat || !this.needsRounds(replica)) return false;
+    return this.roundBeat === 0 || this.isConfirmedByQuorum(this.roundBeat, replica);
+  }
+
+  private startRound(term: Term, replica: Replica): void {
+    replica.leader.sendHeartbeat(replica.learner.membership.voters, replica);
+    this.roundBeat = term.beat;
+  }
+
+  protected isConfirmedByQuorum(beat: number, { leader, learner }: Replica): boolean {
+    return leader.isAcknowledged(learner.membership, (progress) => progress.beat >= beat);
   }
 
   /**
@@ -108,20 +178,22 @@ export class Reader extends Role {
   answerConfirmed(replica: Replica): void {
     const { term } = replica.leader;
     if (term === null || term.isWaiting || this.unconfirmed.length === 0) return;
-    const { membership } = replica.learner;
-    const holdsLease = replica.holdsLease(this.now());
+    const isConfirmedByLease = this.isConfirmedByLease(replica);
     this.unconfirmed = this.unconfirmed.filter(({ index, beat, reading }) => {
-      const isConfirmed = holdsLease || replica.leader.isAcknowledged(membership, (progress) => progress.beat >= beat);
+      const isConfirmed = isConfirmedByLease || this.isConfirmedByQuorum(beat, replica);
       if (!isConfirmed || !this.canAnswer(reading, index, term, replica)) return true;
       this.answer(reading, index, replica);
       return false;
     });
+    this.scheduleRound(replica);
   }
 
   /** Refuses the reads that were waiting for this replica to confirm its leadership. */
   stepDown(): void {
     for (const { reading } of this.unconfirmed) this.refuseRead(reading);
     this.unconfirmed = [];
+    this.isQuorumRequested = false;
+    this.roundBeat = 0;
   }
 
   private answer(reading: PendingRead, index: Slot, { acceptor, learner: { machine } }: Replica): void {
@@ -146,11 +218,13 @@ export class Reader extends Role {
     if (this.batched.length > 0) this.setTimer('askIndex', 0);
   }
 
-  /** Sends one read index request for the whole batch of reads. */
+  /** Sends one read index request, or at the leader one round of heartbeats, for the whole batch of reads. */
   onReadIndexTimer(replica: Replica): void {
     const { leader } = replica.election;
-    if (replica.isLeader) {
+    const { term } = replica.leader;
+    if (term !== null) {
       for (const reading of this.batched.splice(0)) this.confirm(reading, replica);
+      if (this.isRoundDue(replica)) this.startRound(term, replica);
     } else if (leader !== null && this.batched.length > 0) {
       const id = this.nextReadIndexId;
       this.nextReadIndexId += 1;
@@ -159,12 +233,13 @@ export class Reader extends Role {
       // Clients retry after a timeout, so the oldest unanswered request can be dropped.
       const [oldest = id] = this.requested.keys();
       if (this.requested.size > replica.limits.pendingReadIndexesMax) this.requested.delete(oldest);
-      this.send(this.peer(leader), { type: 'readIndex', id }, EARLY);
+      this.send(this.peer(leader), { type: 'readIndex', id, ...readModeFields(this.mode) }, EARLY);
     }
   }
 
-  onReadIndex(follower: Address, { id }: ReadIndex, replica: Replica): void {
-    this.confirm({ type: 'index', follower, id }, replica);
+  onReadIndex(follower: Address, request: ReadIndex, replica: Replica): void {
+    this.noteReadMode(request, replica);
+    this.confirm({ type: 'index', follower, id: request.id }, replica);
   }
 
   onReadIndexReply({ id, index }: ReadIndexReply): void {

@@ -32,7 +32,7 @@ import type {
   Room,
   TakeOver,
 } from './messages.ts';
-import { DEFAULT_LIMITS, LEASE_MS_MAX, type Limits, type Timing } from './options.ts';
+import { DEFAULT_LIMITS, LEASE_MS_MAX, type Limits, type ReadMode, type Timing } from './options.ts';
 import { PassiveLearners } from './passive-learners.ts';
 import { Quiescence } from './quiescence.ts';
 import { Reader } from './reader.ts';
@@ -45,6 +45,8 @@ import type { StateMachine } from './state-machine.ts';
 export interface ReplicaOptions extends Pick<Boot, 'node' | 'life'> {
   readonly timing: Timing;
   readonly limits: Limits;
+  /** How linearizable reads are confirmed. Default: `lease`. */
+  readonly reads?: ReadMode | undefined;
   /** Membership of a new group, or null for a node that joins an existing group. */
   readonly initial: Membership | null;
   /**
@@ -313,11 +315,14 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     this.learner.recover(this);
     if (this.forcesNewCluster) this.reconfiguration.forceNewCluster(this);
     const { membership } = this.learner;
-    const { electionMs } = this.timing;
+    const { electionMs, toleratedStallMs } = this.timing;
     this.detector.failed = this.acceptor.promised;
     if (membership.voters.length === 1 && isVoter(membership, this.node)) this.election.campaign(null, this);
-    else if (this.acceptor.promised.round > 0) this.election.awaitLeader(this);
-    else this.setTimer('election', electionMs / 4, electionMs); // a new group has no leader to wait for
+    else if (this.acceptor.promised.round === 0)
+      this.setTimer('election', electionMs / 4, electionMs); // a new group has no leader to wait for
+    else if (toleratedStallMs === undefined) this.election.awaitLeader(this);
+    // Like etcd's initial tick advance, so that a restarted group does not wait. Voters with a leader refuse the pre-vote.
+    else this.setTimer('election', electionMs, 2 * electionMs);
   }
 
   // ---------------------------------------------------------------------------------------- phase 1: election

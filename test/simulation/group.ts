@@ -93,7 +93,7 @@ class Asker extends Process<PaxosMessage> {
   }
 }
 
-export interface GroupOptions extends Pick<ReplicaOptions, 'rests' | 'audienceFrom'> {
+export interface GroupOptions extends Pick<ReplicaOptions, 'rests' | 'audienceFrom' | 'reads'> {
   readonly initial?: Membership;
   readonly timing?: Partial<Timing>;
   readonly limits?: Partial<Limits>;

@@ -34,7 +34,7 @@ export type {
 } from '../../replication/messages.ts';
 export type { PulseMessage } from '../../replication/node-heartbeat.ts';
 export { PULSE, Pulse } from '../../replication/node-heartbeat.ts';
-export { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../replication/options.ts';
+export { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type ReadMode, type Timing } from '../../replication/options.ts';
 export { Reconfiguration } from '../../replication/reconfiguration.ts';
 export type { ReplicaOptions } from '../../replication/replica.ts';
 export { EARLY } from '../../replication/role.ts';

@@ -2,7 +2,7 @@ import { address } from '../../kernel/address.ts';
 import type { AnyProcess, Boot, NodeDefinition } from '../../kernel/process.ts';
 import type { Membership } from '../../replication/membership.ts';
 import type { Room } from '../../replication/messages.ts';
-import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type Timing } from '../../replication/options.ts';
+import { DEFAULT_LIMITS, DEFAULT_TIMING, type Limits, type ReadMode, type Timing } from '../../replication/options.ts';
 import { Replica } from '../../replication/replica.ts';
 import type { Call, Query, Question } from '../../replication/session-client.ts';
 import { SessionClient } from '../../replication/session-client.ts';
@@ -19,6 +19,8 @@ export interface StoreNodeOptions extends StoreMachineOptions {
   /** Starts a new single-member cluster from this node's data, after a quorum is permanently lost. Default: false. */
   readonly forceNewCluster?: boolean;
   readonly timing?: Partial<Timing>;
+  /** How linearizable reads are confirmed. Default: `lease`. */
+  readonly reads?: ReadMode | undefined;
   readonly limits?: Partial<Limits & StoreLimits>;
   /** Replacements for the default classes, used by a shardable store and by tests that inject bugs. */
   readonly replica?: typeof Replica;
@@ -30,6 +32,7 @@ export function storeNode({
   initial,
   forceNewCluster = false,
   timing,
+  reads,
   limits,
   replica: ReplicaClass = Replica,
   machine: Machine = StoreMachine,
@@ -41,7 +44,7 @@ export function storeNode({
     const storage = storageOf(REPLICA);
     const machine = new Machine(storage, { ...options, limits });
     const common = { node, life, timing: time, limits: limit };
-    const replica = new ReplicaClass({ ...common, initial, forceNewCluster, storage, machine });
+    const replica = new ReplicaClass({ ...common, reads, initial, forceNewCluster, storage, machine });
     const gateway = new SessionClient({
       node,
       life,

@@ -17,6 +17,9 @@ import { GroupReplica } from './shard/replica.ts';
 /** Memory limits per group. They are lower than the core's because a node hosts many groups. */
 const GROUP_LIMITS = { flushBytes: 8 << 20, retainedBytes: 16 << 20 };
 
+/** Routers count their timeouts in heartbeat intervals. With a longer interval, those would outlast a request. */
+const ROUTER_HEARTBEAT_MS_MAX = 250;
+
 export interface ShardableNodeOptions extends StoreNodeOptions {
   readonly limits?: StoreNodeOptions['limits'] & Partial<ShardingLimits>;
   /** Overrides `limits` for the replicas of shards. */
@@ -40,14 +43,15 @@ export interface ShardableNodeOptions extends StoreNodeOptions {
  */
 export function shardableNode(options: ShardableNodeOptions): NodeDefinition {
   const timing = { ...DEFAULT_TIMING, ...options.timing };
+  const routing = routerTiming(timing);
   const limits = { ...DEFAULT_LIMITS, ...GROUP_LIMITS, ...options.limits, ...options.groupLimits };
   const core = storeNode({ replica: CoreReplica, machine: CoreMachine, ...options });
   const definition = (boot: Boot) =>
     new Map<string, AnyProcess>([
       ...processesOf(core, boot),
-      [ROUTER, new (options.router ?? Router)({ ...options, node: boot.node, life: boot.life, timing })],
+      [ROUTER, new (options.router ?? Router)({ ...options, node: boot.node, life: boot.life, timing: routing })],
       [PULSE, new Pulse({ life: boot.life, timing: { ...timing, ...options.pulse } })],
-      [REPLICA_MANAGER, new ReplicaManager({ node: boot.node, domain: options.domain ?? boot.node, timing })],
+      [REPLICA_MANAGER, new ReplicaManager({ node: boot.node, domain: options.domain ?? boot.node, timing: routing })],
     ]);
   const spawn = ({ node, life, storage: own }: Boot, name: string, seed: unknown): AnyProcess => {
     const { group, initial, predecessor } = loadStored(seedV6, `the record that starts process "${name}"`, seed);
@@ -57,6 +61,7 @@ export function shardableNode(options: ShardableNodeOptions): NodeDefinition {
       node,
       life,
       timing,
+      reads: options.reads,
       limits,
       initial,
       predecessor,
@@ -66,4 +71,11 @@ export function shardableNode(options: ShardableNodeOptions): NodeDefinition {
     });
   };
   return Object.assign(definition, { spawn, relays: true });
+}
+
+/** Keeps a heartbeat interval that an operator has chosen within the range that suits routers and replica managers. */
+function routerTiming(timing: Timing): Timing {
+  if (timing.toleratedStallMs === undefined) return timing;
+  const heartbeatMs = Math.max(DEFAULT_TIMING.heartbeatMs, Math.min(timing.heartbeatMs, ROUTER_HEARTBEAT_MS_MAX));
+  return { ...timing, heartbeatMs };
 }

@@ -1,6 +1,6 @@
 import type { Membership } from '../../../replication/membership.ts';
 import type { ReplicaOutput } from '../../../replication/messages.ts';
-import { DEFAULT_TIMING, type Timing } from '../../../replication/options.ts';
+import { DEFAULT_TIMING, electionTimeoutMs, type Timing } from '../../../replication/options.ts';
 import type { LogFields } from '../../../runtimes/host/log.ts';
 import { INDEX } from '../../machine/mvcc/index-nodes.ts';
 import { ROWS, rowPosition } from '../../machine/mvcc/row.ts';
@@ -51,14 +51,14 @@ export function logTransferEvent(event: TransferEvent, { onLog }: MemberOptions)
 }
 
 /** Returns the log message for an event. The message omits the member's name, which the logger puts in front. */
-export function describeEvent(event: CoreEvent, { electionMs }: Timing): string {
+export function describeEvent(event: CoreEvent, timing: Timing): string {
   switch (event.type) {
     case 'leading':
       return `was elected leader in round ${event.ballot.round}`;
     case 'following':
       return `follows "${event.leader}"`;
     case 'leaderless':
-      return describeLeaderLoss(event, electionMs);
+      return describeLeaderLoss(event, electionTimeoutMs(timing));
     case 'lagging':
       return 'lags too far to catch up from the log; receiving the state from a peer';
     case 'damaged':

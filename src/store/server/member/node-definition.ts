@@ -33,6 +33,7 @@ export function defineMemberNode(options: MemberOptions, clusterExists: boolean)
     initial,
     domain,
     timing,
+    reads: options.reads,
     forceNewCluster,
     limits,
     groupLimits,

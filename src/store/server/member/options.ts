@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { NodeId } from '../../../kernel/address.ts';
-import type { Timing } from '../../../replication/options.ts';
+import type { ReadMode, Timing } from '../../../replication/options.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { Endpoint } from '../../../runtimes/host/net/endpoint.ts';
 import type { ServerTls } from '../../../runtimes/host/tls/tls.ts';
@@ -44,6 +44,8 @@ export interface MemberOptions extends Security, MaintenanceOptions {
   /** Failure domain, such as a rack or zone. A sharded store spreads each group's replicas across domains. Default: `name`. */
   readonly domain?: string | undefined;
   readonly timing?: Partial<Timing>;
+  /** How linearizable reads are confirmed. Default: `lease`. */
+  readonly reads?: ReadMode | undefined;
   /** How long an auth token stays valid after its last use at this member. Default: five minutes. */
   readonly tokenTtlMs?: number | undefined;
   /** Counts `tokenTtlMs` from the login, as for a JWT, instead of from the last use. Default: false. */

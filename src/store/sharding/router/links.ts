@@ -2,6 +2,7 @@ import { type Address, address, type NodeId, nodeOf } from '../../../kernel/addr
 import { assert } from '../../../kernel/assert.ts';
 import { Part } from '../../../kernel/process.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
+import { readModeFields } from '../../../replication/reader.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { NO_BYTES } from '../../api/wire.ts';
@@ -149,11 +150,17 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
     };
   }
 
-  private messageOf(id: number, call: PendingCall): PaxosMessage {
+  private messageOf(id: number, call: PendingCall, { reads }: Router): PaxosMessage {
     const { content } = call;
     call.message ??=
       content.type === 'question'
-        ? { type: 'consult', client: this.self, id, question: encodeEnvelope(queryV6, content.query) }
+        ? {
+            type: 'consult',
+            client: this.self,
+            id,
+            question: encodeEnvelope(queryV6, content.query),
+            ...readModeFields(reads),
+          }
         : this.commandMessage(id, encodeEnvelope(commandV6, content.command));
     return call.message;
   }
@@ -222,10 +229,10 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
    * Sends another copy of a call that has been unanswered for a heartbeat interval. The regular retries, which also look
    * for a new leader, keep their schedule.
    */
-  repeat(id: number, { timing }: Router): void {
+  repeat(id: number, router: Router): void {
     const call = this.calls.get(id);
-    if (call === undefined || call.sentTo === null || this.now() - call.sentAtMs < timing.heartbeatMs) return;
-    this.send(address(call.sentTo, replicaName(call.group)), this.messageOf(id, call));
+    if (call === undefined || call.sentTo === null || this.now() - call.sentAtMs < router.timing.heartbeatMs) return;
+    this.send(address(call.sentTo, replicaName(call.group)), this.messageOf(id, call, router));
   }
 
   private isOverdue({ sentAtMs, sendCount }: PendingCall, { timing }: Router): boolean {
@@ -244,7 +251,7 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
     this.markSent(call, to);
     const isBroadcast = call.content.type === 'question' && call.content.isBroadcast;
     for (const node of isBroadcast ? this.replicasOf(group, router) : [to])
-      this.send(address(node, replicaName(group)), this.messageOf(id, call));
+      this.send(address(node, replicaName(group)), this.messageOf(id, call, router));
   }
 
   /** Returns false unless the call has been sent in a batch, none of whose calls has ended. */

@@ -4,7 +4,7 @@ import { hash } from '../../../kernel/data/hash.ts';
 import { renewed } from '../../../kernel/data/renewed.ts';
 import { type Boot, Process } from '../../../kernel/process.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
-import type { Timing } from '../../../replication/options.ts';
+import type { ReadMode, Timing } from '../../../replication/options.ts';
 import type { CallOutcome, Cancel } from '../../../replication/session-client.ts';
 import type { Blocker, GroupId, Shard } from '../../api/shard.ts';
 import { Auth } from '../../machine/auth/auth.ts';
@@ -183,6 +183,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   readonly node: NodeId;
   readonly ageFraction: number;
   readonly timing: Timing;
+  readonly reads: ReadMode;
   readonly limits: ShardingLimits;
   readonly leavesLongAnswers: boolean;
 
@@ -190,13 +191,17 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     node,
     life,
     timing,
+    reads = 'lease',
     limits,
     defersLongResponses: leavesLongAnswers = false,
-  }: Pick<Boot, 'node' | 'life'> & StoreMachineOptions & ShardingOptions & { readonly timing: Timing }) {
+  }: Pick<Boot, 'node' | 'life'> &
+    StoreMachineOptions &
+    ShardingOptions & { readonly timing: Timing; readonly reads?: ReadMode | undefined }) {
     super();
     this.node = node;
     this.ageFraction = ((hash(node).low >>> 0) % AGE_FRACTIONS) / AGE_FRACTIONS;
     this.timing = timing;
+    this.reads = reads;
     this.limits = resolveShardingLimits({ limits });
     this.leavesLongAnswers = leavesLongAnswers;
     this.lastId = life * IDS_PER_INCARNATION;

@@ -282,7 +282,8 @@ export class GroupReplica extends Replica {
     if (leaderState !== null && !isOutdated(query, this.machine))
       this.agent.loadSampler.count(consult.question, this.machine.shard);
     const pending = { client: consult.client, id: consult.id, query, sequence: this.lastSequence, atMs: this.now() };
-    if (leaderState !== null && this.holdsLease(this.now())) {
+    this.reader.noteReadMode(consult, this);
+    if (leaderState !== null && this.reader.isConfirmedByLease(this)) {
       leaderState.confirmedSequence = pending.sequence;
       this.quiescence?.wake(this); // stay awake to keep the leader lease while there are reads
     }
