@@ -11,6 +11,7 @@ import { formatUrl } from '../../store/etcd/urls.ts';
 import { publish } from '../../store/server/member/publish.ts';
 import { consoleModeFromEnvironment } from '../flags/console.ts';
 import { parseMemory } from '../flags/memory.ts';
+import { readModeFromEnvironment } from '../flags/timing.ts';
 import { onStartError, runUntilStopped, tuneGarbageCollector } from '../processes/member-process.ts';
 import type { Terminal } from '../terminal.ts';
 import { createEtcdLog } from './log.ts';
@@ -19,7 +20,7 @@ import { notifyReady } from './systemd.ts';
 
 /** Resolves after a requested stop, and throws if the member fails. */
 export async function runMember(values: FlagValues, terminal: Terminal): Promise<void> {
-  const config = parseConfig(values);
+  const config = parseConfig(values, readModeFromEnvironment(terminal.env));
   const console = memberConsole(consoleModeFromEnvironment(terminal.env));
   const memoryBytes = parseMemory(terminal.env['COTERIE_MEMORY'] || undefined, 'COTERIE_MEMORY', terminal);
   const migration = await findEtcdData(values, config);

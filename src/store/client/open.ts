@@ -8,6 +8,7 @@ import { type ConnectOptions, connectNatively, toEndpoint } from './connect.ts';
 import { type OpenConsoleOptions, toConsoleSettings } from './console/open-option.ts';
 import { toRetentionPolicy } from './embedded/keep-history.ts';
 import { toMemoryBytes } from './embedded/memory-option.ts';
+import { toTimingSettings } from './embedded/timing-options.ts';
 import { describe } from './kv/bytes.ts';
 import type { CallOptions } from './kv/call-options.ts';
 import { DirectoryError, InvalidArgumentError } from './kv/errors.ts';
@@ -43,6 +44,18 @@ export interface OpenOptions
    */
   readonly memory?: string | number | undefined;
   /**
+   * How a cluster confirms linearizable reads. `'lease'` needs no message, and assumes that no machine's clock stops, as
+   * it can in a suspended VM. `'quorum'` asks a majority, and trusts no clock. Default: `'lease'`.
+   */
+  readonly reads?: 'lease' | 'quorum' | undefined;
+  /**
+   * How long a cluster keeps a leader that is silent or disconnected, at most 50,000. Default: from 250 ms, growing under
+   * load, and no wait if the leader's connections close. With `heartbeatIntervalMs`, the default is at least 1,000.
+   */
+  readonly electionTimeoutMs?: number | undefined;
+  /** Interval between the leader's heartbeats, at most a fifth of `electionTimeoutMs`. Default: 50. */
+  readonly heartbeatIntervalMs?: number | undefined;
+  /**
    * Serves the web console on this port of 127.0.0.1, read-only. Pass an object for another address or to allow
    * writes. Default: no port, but an instance of a `cluster` serves the console on its own port unless this is false.
    */
@@ -55,6 +68,9 @@ const OPEN_OPTIONS: OptionNames<OpenOptions> = {
   listen: true,
   keepHistory: true,
   memory: true,
+  reads: true,
+  electionTimeoutMs: true,
+  heartbeatIntervalMs: true,
   console: true,
   ca: true,
   cert: true,
@@ -108,6 +124,9 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
     signal,
     keepHistory: retention,
     memory,
+    reads,
+    electionTimeoutMs,
+    heartbeatIntervalMs,
     console: consoleOption,
     ...access
   } = options;
@@ -117,6 +136,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   const keepHistory = toRetentionPolicy(retention);
   const consoleSettings = toConsoleSettings(consoleOption, cluster !== undefined);
   const memoryBytes = toMemoryBytes(memory);
+  const consensus = toTimingSettings(reads, electionTimeoutMs, heartbeatIntervalMs);
   const onConsole = (typeof consoleOption === 'object' && consoleOption.onListening) || (() => {});
   const hostsProblem = allowedHostsProblem(access.allowedHosts ?? []);
   if (hostsProblem !== null) throw new InvalidArgumentError(`allowedHosts ${hostsProblem}`);
@@ -136,7 +156,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
       await EmbeddedBackend.start(
         directory === MEMORY ? null : directory,
         name,
-        { keepHistory, memoryBytes },
+        { keepHistory, memoryBytes, ...consensus },
         listeners,
       ),
     );
@@ -175,7 +195,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   const config = { directory, name, access, cluster: members, listen: listen === undefined ? own : toEndpoint(listen) };
   const { ThreadedBackend } = await import('./backends/threaded.ts');
   const backend = await ThreadedBackend.start(
-    { ...config, keepHistory, memoryBytes, console: consoleSettings },
+    { ...config, keepHistory, memoryBytes, consensus, console: consoleSettings },
     signal,
     onConsole,
   );

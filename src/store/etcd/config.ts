@@ -11,6 +11,7 @@ import { EtcdConfigError } from './errors.ts';
 import type { FlagValues } from './flag-values.ts';
 import { FEATURE_GATES, type FlagName } from './flags.ts';
 import { parseGoBoolean, parseGoDuration } from './go-values.ts';
+import { parseTiming } from './timing.ts';
 import { formatUrl, overlap, parseListenUrls, parseUrls, type Url } from './urls.ts';
 
 export interface EtcdConfig {
@@ -29,7 +30,14 @@ export interface EtcdConfig {
   readonly servesGateway: boolean;
   readonly member: Pick<
     MemberOptions,
-    'quotaBytes' | 'keepHistory' | 'tokenTtlMs' | 'hasFixedTokenTtl' | 'watchProgressIntervalMs' | 'requestLimits'
+    | 'quotaBytes'
+    | 'reads'
+    | 'timing'
+    | 'keepHistory'
+    | 'tokenTtlMs'
+    | 'hasFixedTokenTtl'
+    | 'watchProgressIntervalMs'
+    | 'requestLimits'
   >;
 }
 
@@ -41,7 +49,8 @@ const WATCH_PROGRESS_MS_MIN = 100;
 /** The longest delay of a Node.js timer. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-export function parseConfig(values: FlagValues): EtcdConfig {
+/** @param reads  has no flag, because etcd always reads by quorum */
+export function parseConfig(values: FlagValues, reads: MemberOptions['reads'] = 'quorum'): EtcdConfig {
   refuseUnsupported(values);
   checkFeatureGates(values);
   const name = values.text('name') ?? 'default';
@@ -78,6 +87,8 @@ export function parseConfig(values: FlagValues): EtcdConfig {
     servesGateway: values.boolean('enable-grpc-gateway') ?? true,
     member: {
       quotaBytes: parseQuota(values),
+      reads,
+      timing: parseTiming(values),
       requestLimits: {
         requestBytesMax:
           parseLimit(values, 'max-request-bytes', REQUEST_BYTES_MAX) ?? DEFAULT_REQUEST_LIMITS.requestBytesMax,

@@ -31,6 +31,7 @@ import {
   type RequestReplyFlags,
 } from '../../flags/request-reply.ts';
 import { DEFAULT_ENDPOINT, parseConnectOptions } from '../../flags/store-access.ts';
+import { parseTiming, TIMING_FLAGS } from '../../flags/timing.ts';
 import { clientWords, readSecurity, SECURITY_FLAGS, securityWords } from '../../flags/tls.ts';
 import { parseTokenTtlMs, SERVE_USER_FLAGS } from '../../flags/user.ts';
 import { diagnose } from '../../output/diagnosis.ts';
@@ -77,6 +78,7 @@ export const serve: Command = {
     domain: { value: 'NAME', help: 'Failure domain (rack or zone); a sharded store spreads replicas across domains' },
     ...MAINTENANCE_FLAGS,
     ...MEMORY_FLAG,
+    ...TIMING_FLAGS,
     'watch-progress-interval': {
       value: 'TIME',
       help: 'Interval of progress notifications for idle watches that ask for them (default: 60s)',
@@ -118,6 +120,7 @@ Example:
     const tokenTtlMs = parseTokenTtlMs(given);
     const watchProgressIntervalMs = given.duration('watch-progress-interval', WATCH_PROGRESS_INTERVAL);
     const maintenance = parseMaintenance(given);
+    const timing = parseTiming(given);
     const memoryBytes = parseMemory(given.text('memory'), '--memory', terminal);
     const console = memberConsole(parseConsoleMode(given));
     const security = readSecurity(given);
@@ -153,6 +156,7 @@ Example:
       ...options,
       ...recording,
       ...maintenance,
+      ...timing,
       ...security,
       memoryBytes,
       tokenTtlMs,

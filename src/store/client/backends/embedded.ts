@@ -47,7 +47,7 @@ export class EmbeddedBackend implements Backend {
   static async start(
     directory: string | null,
     name: string,
-    settings: Pick<MemberOptions, 'keepHistory' | 'memoryBytes'> = {},
+    settings: Pick<MemberOptions, 'keepHistory' | 'memoryBytes' | 'reads' | 'timing'> = {},
     listeners: readonly ((parts: ServerParts) => Promise<Listener>)[] = [],
   ): Promise<EmbeddedBackend> {
     // Load LMDB before anything is written to the directory, because loading fails if a bundler has inlined this

@@ -51,6 +51,7 @@ export interface InstanceOptions {
   readonly access: ConnectOptions & SecurityOptions;
   readonly keepHistory?: MemberOptions['keepHistory'];
   readonly memoryBytes?: MemberOptions['memoryBytes'];
+  readonly consensus?: Pick<MemberOptions, 'reads' | 'timing'>;
   readonly console?: ConsoleSettings;
   /** Receives the URL of the console's own port, if it has one. */
   readonly onConsole: (url: string) => void;
@@ -98,6 +99,7 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
   const server = await startServer({
     ...identity,
     ...security,
+    ...options.consensus,
     directory,
     listen,
     peerAddress: advertised,

@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { open } from '../index.ts';
+
+test('open() takes a read mode and an election timeout, and refuses invalid ones', async () => {
+  await using store = await open(':memory:', { reads: 'quorum', electionTimeoutMs: 5_000, heartbeatIntervalMs: 500 });
+  await store.put('key', 'value');
+  assert.notEqual(await store.get('key'), null);
+  for (const [options, message] of [
+    [{ reads: 'fast' }, /reads must be 'lease' or 'quorum'/],
+    [{ electionTimeoutMs: '1s' }, /electionTimeoutMs must be a whole number of milliseconds/],
+    [{ electionTimeoutMs: 100, heartbeatIntervalMs: 50 }, /at least 5 times heartbeatIntervalMs/],
+  ])
+    await assert.rejects(open(':memory:', options), { name: 'InvalidArgumentError', message });
+});
