@@ -117,6 +117,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'store/migrations',
       'store/server',
       'store/admin',
+      'store/etcd/snapshot',
     ],
   },
   'store/admin': {
@@ -182,6 +183,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'store/verification/recordings',
       'store/admin',
       'store/etcd',
+      'store/etcd/snapshot',
       'rpc',
       'runtimes/host',
       'store/api/calls',

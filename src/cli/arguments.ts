@@ -160,9 +160,9 @@ export function parse(command: Command, words: readonly string[]): Arguments {
   const { tokens } = parseArgs({
     args: [...typed],
     options: Object.fromEntries(
-      Object.entries(known).map(([name, { value }]) => [
+      Object.entries(known).map(([name, { value, short = name === 'help' ? 'h' : undefined }]) => [
         name,
-        { type: value === undefined ? 'boolean' : 'string', ...(name === 'help' ? { short: 'h' } : {}) },
+        { type: value === undefined ? 'boolean' : 'string', ...(short === undefined ? {} : { short }) },
       ]),
     ),
     strict: false,

@@ -39,6 +39,8 @@ export const EXIT_OF: ReadonlyMap<string, ExitCode> = new Map<string, ExitCode>(
 export interface Flag {
   /** Placeholder for the flag's value in the help. Absent for boolean flags. */
   readonly value?: string;
+  /** A letter that stands for the flag after a single dash. */
+  readonly short?: string;
   readonly help: string;
   readonly isSetting?: boolean;
 }

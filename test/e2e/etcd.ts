@@ -4,6 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '../../src/store/client/index.ts';
+import { execute } from './command.ts';
 import { freePorts } from './ports.ts';
 
 // Debian packages etcd itself. Where checks must be complete, its absence is a failure.
@@ -12,7 +13,7 @@ if (isEtcdMissing && process.env['CI'] === 'true') throw new Error('etcd is miss
 if (isEtcdMissing)
   console.error('SKIPPED: the comparison with etcd, as it is not installed (apt-get install etcd-server)');
 
-/** Runs one member of etcd, alone and empty. */
+/** Runs one member of etcd, alone. */
 export class Etcd {
   readonly address: string;
   readonly #process: ChildProcess;
@@ -26,7 +27,23 @@ export class Etcd {
 
   static async start(tls?: Readonly<Record<'ca' | 'cert' | 'key', string>>, ...flags: string[]): Promise<Etcd> {
     const [client, peer] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    return Etcd.#run(await mkdtemp(join(tmpdir(), 'coterie-etcd-')), client, peer, tls, flags);
+  }
+
+  /** Restores a snapshot with etcd's own tool, and starts from it. */
+  static async restore(snapshot: string, address?: string): Promise<Etcd> {
+    const [client, peer] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
     const directory = await mkdtemp(join(tmpdir(), 'coterie-etcd-'));
+    await rm(directory, { recursive: true }); // etcdctl 3.4 refuses a directory that exists
+    const { code, stderr } = await execute('etcdctl', [
+      ...['snapshot', 'restore', snapshot, '--data-dir', directory],
+      ...['--initial-cluster', `default=http://${peer}`, '--initial-advertise-peer-urls', `http://${peer}`],
+    ]);
+    if (code !== 0) throw new Error(`etcdctl cannot restore the snapshot: ${stderr}`);
+    return Etcd.#run(directory, address ?? client, peer, undefined, []);
+  }
+
+  static async #run(directory: string, client: string, peer: string, tls, flags: readonly string[]): Promise<Etcd> {
     const url = `${tls ? 'https' : 'http'}://${client}`;
     const child = spawn(
       'etcd',

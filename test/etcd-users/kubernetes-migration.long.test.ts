@@ -35,7 +35,7 @@ async function follow(api: ApiServer, list, last: string): Promise<string[]> {
   return until(resume, () => `the watch from revision ${revision} never reported ${last}`);
 }
 
-test("a running kube-apiserver's data moves from etcd by snapshot, and a resumed watch misses nothing", {
+test("a running kube-apiserver's data moves from etcd and back by snapshot, and a resumed watch misses nothing", {
   skip: skipWithout('kube-apiserver', 'etcd', 'etcdctl'),
 }, async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-migration-'));
@@ -61,11 +61,13 @@ test("a running kube-apiserver's data moves from etcd by snapshot, and a resumed
   etcd = null;
   const restored = await coterie(['restore', snapshot, '--data', data, '--name', 'default']);
   assert.equal(restored.code, 0, restored.stderr);
-  const [client, peer] = [`http://${address}`, `http://127.0.0.1:${(await freePorts(1))[0]}`];
-  const member = new Program(process.execPath, [
-    ...[MAIN, 'etcd', '--data-dir', data, '--listen-client-urls', client, '--advertise-client-urls', client],
-    ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
-  ]);
+  const peer = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+  const startMember = (client: string) =>
+    new Program(process.execPath, [
+      ...[MAIN, 'etcd', '--data-dir', data, '--listen-client-urls', client, '--advertise-client-urls', client],
+      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+    ]);
+  const member = startMember(`http://${address}`);
 
   await member.during(api.createConfigMap('created-after'));
   await api.ok('DELETE', `${CONFIG_MAPS}/deleted-after`);
@@ -78,5 +80,28 @@ test("a running kube-apiserver's data moves from etcd by snapshot, and a resumed
   await api.start();
   assert.deepEqual(await follow(api, list, 'last'), expected);
   assert.deepEqual(await api.ok('GET', `${CONFIG_MAPS}/kept`), kept);
-  await api.ok('PUT', `${CONFIG_MAPS}/kept`, { ...kept, data: { edited: 'again' } });
+  const edited = await api.ok('PUT', `${CONFIG_MAPS}/kept`, { ...kept, data: { edited: 'again' } });
+
+  const listInCoterie = await api.ok('GET', CONFIG_MAPS);
+  await api.ok('DELETE', `${CONFIG_MAPS}/created-before`);
+  // The API server keeps running, so it is cut off first: it must see no revision that the snapshot lacks.
+  await member.kill();
+  const hidden = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+  const source = startMember(hidden);
+  const back = await source.during(
+    execute('etcdctl', [`--endpoints=${hidden}`, '--dial-timeout=60s', 'snapshot', 'save', snapshot]),
+  );
+  assert.equal(back.code, 0, back.stderr);
+  await source.kill();
+  etcd = await Etcd.restore(snapshot, address);
+  await api.createConfigMap('in-etcd');
+  assert.deepEqual(await follow(api, listInCoterie, 'in-etcd'), ['created-after', 'in-etcd', 'kept', 'last']);
+  assert.deepEqual(await api.ok('GET', `${CONFIG_MAPS}/kept`), edited);
+  await api.ok('PUT', `${CONFIG_MAPS}/kept`, { ...edited, data: { edited: 'in etcd' } });
+  const { code, stdout } = await execute('etcdctl', [
+    `--endpoints=${address}`,
+    'get',
+    '/registry/configmaps/default/last',
+  ]);
+  assert.deepEqual([code, stdout.includes('ConfigMap')], [0, true]);
 });

@@ -48,6 +48,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
   'Backup and maintenance': {
     backup: async () => [(await import('./backup/backup.ts')).backup],
     restore: async () => [(await import('./backup/restore.ts')).restore],
+    snapshot: async () => (await import('./backup/snapshot.ts')).snapshot,
     copy: async () => [(await import('./backup/copy.ts')).copy],
     compact: async () => [(await import('./backup/compact.ts')).compact],
     migrate: async () => [(await import('./backup/migrate.ts')).migrate],

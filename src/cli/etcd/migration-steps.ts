@@ -7,12 +7,11 @@ import { checkLookAlike } from '../../runtimes/host/directory/look-alike.ts';
 import { describeMixedData, holdsEtcdData, type Migration } from '../../store/etcd/etcd-data.ts';
 import type { Arguments } from '../arguments.ts';
 import { CommandFailure } from '../command.ts';
+import { REVISION_BUMP } from '../flags/start-revision.ts';
 import { programName } from '../program-name.ts';
 import type { Terminal } from '../terminal.ts';
 
 const SNAPSHOT_FILE = 'etcd-snapshot.db';
-/** Unlike the default of `restore`, which depends on the time, this gives all members the same revision. etcd's docs use it too. */
-const REVISION_BUMP = 1_000_000_000;
 
 /** Checks the directory of `coterie serve`. Data that an earlier version stored beside etcd's still opens, with a warning. */
 export async function checkServeDirectory(given: Arguments, terminal: Terminal): Promise<void> {

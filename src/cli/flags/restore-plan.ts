@@ -16,7 +16,7 @@ export const ETCDUTL_FLAGS: Readonly<Record<string, Flag>> = {
   'initial-cluster-token': { value: 'TOKEN', help: 'Ignored, because a restored cluster always has a new ID' },
 };
 
-interface Plan extends Omit<RestoreOptions, 'revision'> {
+export interface Plan extends Omit<RestoreOptions, 'revision'> {
   /** Command lines that start the restored members. */
   readonly starts: readonly (readonly string[])[];
 }
@@ -61,7 +61,7 @@ function planForUp(count: number, data: string): Plan {
 }
 
 /** Restores one member for `coterie etcd`, with etcdutl's defaults. */
-function planForEtcd(given: Arguments): Plan {
+export function planForEtcd(given: Arguments): Plan {
   const own = ['data', 'cluster', 'nodes', 'into'].find((flag) => given.has(flag));
   if (own !== undefined)
     throw new UsageError(

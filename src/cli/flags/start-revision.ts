@@ -8,6 +8,9 @@ import type { Terminal } from '../terminal.ts';
 /** Highest starting revision. It leaves half of the safe integer range for future writes. */
 const REVISION_MAX = 2 ** 52;
 
+/** Unlike the default of `restore`, which depends on the time, this gives all members the same revision. etcd's docs use it too. */
+export const REVISION_BUMP = 1_000_000_000;
+
 /** The last two are those of `etcdutl snapshot restore`. */
 export const REVISION_FLAGS: Readonly<Record<string, Flag>> = {
   revision: { value: 'N', help: 'Starting revision (default: 100,000 for each second since 2026-01-01)' },

@@ -26,6 +26,7 @@ import { checkParentDirectory } from './etcd-data.ts';
 import type { FlagValues } from './flag-values.ts';
 import { initialClusterIfValid } from './initial-cluster.ts';
 import { bindAddressOf, checkListeners, withBoundPorts } from './listeners.ts';
+import { etcdSnapshotWriter } from './snapshot/serve-snapshot.ts';
 import { explainCertificates, loadTls } from './tls.ts';
 import { formatUrl, type Url } from './urls.ts';
 
@@ -119,7 +120,7 @@ export async function startEtcdMember(
     })),
     peerPortListener: ({ member }) => createSiteServer(membersSite(member)),
     listeners: [
-      (parts) => serveClients(parts, config, clientTls, console, open),
+      (parts) => serveClients(parts, config, clientTls, console, open, onLog),
       ...metricsListeners.map((url) => (parts: ServerParts) => serveMetrics(parts, url, open)),
     ],
     onLog,
@@ -153,13 +154,15 @@ async function serveClients(
   clientTls: ServerTls | null,
   console: MemberConsole | undefined,
   open: Listen,
+  onLog: Log,
 ): Promise<Listener> {
+  const options = { ...config, console, writeSnapshot: etcdSnapshotWriter(onLog), passwordScheme: 'bcrypt' } as const;
   const opened: Listener[] = [];
   const close = async (): Promise<void> => void (await Promise.all(opened.map((listener) => listener.close())));
   try {
     for (const url of config.clientListeners) {
       const tls = tlsOf(url, clientTls);
-      const server = createMemberServer(member, tls, hostCheckOf(url, config), monitor, { ...config, console });
+      const server = createMemberServer(member, tls, hostCheckOf(url, config), monitor, options);
       opened.push(await open(server, url));
     }
   } catch (error) {

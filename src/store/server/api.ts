@@ -163,7 +163,10 @@ export interface PinnedState extends Disposable {
   readonly revision: number;
   /** Upper bound on the value of the cluster's replicated clock at the time of the snapshot. */
   readonly timeMs: number;
+  /** The contents of a backup. They can be read once. */
   readonly pages: AsyncIterable<Page>;
+  /** Reads the same data with all of its history, and with the rows in revision order. Each call yields the same rows. */
+  history(): AsyncIterable<Page>;
 }
 
 /** A native client's connection to a member. The client gets an address on the member, to which any replica can reply. */

@@ -10,7 +10,7 @@ import { createClientServer, createSiteServer } from './client-server.ts';
 import { planMemory } from './memory/plan.ts';
 import { realEnvironment } from './real-environment.ts';
 import { ALLOWED_HOSTS_SETTING, hostCheckFor } from './security.ts';
-import { createPlaceholderServices, createServices } from './services/assemble.ts';
+import { createPlaceholderServices, createServices, type ServiceOptions } from './services/assemble.ts';
 import { clientSite, type MemberConsole, type Monitoring, publicSite } from './services/http/site.ts';
 import { type ConnectionServer, listen, type TcpListener } from './transport/listener.ts';
 
@@ -38,17 +38,25 @@ export interface EtcdServerOptions {
 
 export type EtcdServer = TcpListener;
 
+interface MemberServerOptions
+  extends Pick<EtcdServerOptions, 'console'>,
+    Pick<ServiceOptions, 'writeSnapshot' | 'passwordScheme'> {
+  readonly servesGateway?: boolean;
+}
+
 /** Serves etcd's API, the native protocol and the web page of a member, on connections accepted elsewhere. */
 export function createMemberServer(
   member: Member,
   tls?: ServerTls,
   checkHost: HostCheck = hostCheck([], ALLOWED_HOSTS_SETTING),
   monitor?: Monitoring,
-  { servesGateway = true, console }: Pick<EtcdServerOptions, 'console'> & { readonly servesGateway?: boolean } = {},
+  { servesGateway = true, console, writeSnapshot, passwordScheme }: MemberServerOptions = {},
 ): ConnectionServer {
   const services = createServices(member, {
     scheme: tls === undefined ? 'http' : 'https',
     calls: monitor?.calls,
+    writeSnapshot,
+    passwordScheme,
   });
   return createClientServer(
     services,

@@ -11,11 +11,12 @@ import {
 import { LONG_REVISION, revisionClock, unseenRevision } from '../../../store/admin/start-revision.ts';
 import type { ConnectOptions } from '../../../store/client/connect.ts';
 import { holdsEtcdData } from '../../../store/etcd/etcd-data.ts';
+import { describePasswordLoss } from '../../../store/etcd/snapshot/passwords.ts';
 import type { RestoreSource } from '../../../store/server/maintenance/restore-source.ts';
 import type { Arguments } from '../../arguments.ts';
-import { type Command, CommandFailure, UsageError } from '../../command.ts';
-import { ETCDUTL_FLAGS, parseRestorePlan } from '../../flags/restore-plan.ts';
-import { parseStartRevision, REVISION_FLAGS, warnOfStartRevision } from '../../flags/start-revision.ts';
+import { type Command, CommandFailure, type Flag, UsageError } from '../../command.ts';
+import { ETCDUTL_FLAGS, type Plan, parseRestorePlan } from '../../flags/restore-plan.ts';
+import { parseStartRevision, REVISION_BUMP, REVISION_FLAGS, warnOfStartRevision } from '../../flags/start-revision.ts';
 import { ENDPOINT_FLAGS, parseConnectOptions, useStore } from '../../flags/store-access.ts';
 import { printResult, printWarning } from '../../output/json.ts';
 import { describeBytes, ProgressLine } from '../../output/progress-line.ts';
@@ -23,6 +24,13 @@ import { programName } from '../../program-name.ts';
 import type { Terminal } from '../../terminal.ts';
 
 const ACCESS_FLAGS = Object.fromEntries(Object.entries(ENDPOINT_FLAGS).filter(([flag]) => flag !== 'endpoints'));
+
+export const SKIP_HASH_CHECK_FLAG: Flag = {
+  help: "Accept etcd's member/snap/db, which has no checksum and may lack recent writes",
+};
+
+/** Whose command line is parsed. That of etcdutl has no way to agree on a starting revision. */
+type Syntax = 'coterie' | 'etcdutl';
 
 export const restore: Command = {
   name: 'restore',
@@ -42,7 +50,7 @@ export const restore: Command = {
     },
     ...REVISION_FLAGS,
     check: { help: 'Verify the backup and describe it, without restoring' },
-    'skip-hash-check': { help: "Accept etcd's member/snap/db, which has no checksum and may lack recent writes" },
+    'skip-hash-check': SKIP_HASH_CHECK_FLAG,
     ...ETCDUTL_FLAGS,
     ...ACCESS_FLAGS,
   },
@@ -62,69 +70,90 @@ Example:
 
   $0 backup store.backup && $0 restore store.backup --data ./restored
 `,
-  async run(given, terminal) {
-    const { members, directories, starts } = parseRestorePlan(given);
-    if (await holdsEtcdData(given.at(0))) {
-      const remedy = "start etcd, run 'etcdctl snapshot save FILE', and restore that file";
-      throw new CommandFailure(`"${given.at(0)}" is an etcd data directory, not a snapshot: ${remedy}`);
-    }
-    using progress = new ProgressLine(terminal, given.has('json'));
-    const onProgress = (phase: string, done: number, total: number | null): void =>
-      progress.update(
-        () => `${phase}: ${phase === 'splitting' ? `${done} of ${total} ranges` : describeBytes(done, total)}`,
-      );
-    const print = (json: Record<string, unknown>, text: string): Promise<number> => {
-      terminal.progress(null);
-      return printResult(given, terminal, json, text);
-    };
-    const backup = await checkRestoreFile(given.at(0), { skipHashCheck: given.has('skip-hash-check'), onProgress });
-    const { file, format, takenAt, bytes } = backup;
-    const found = { file, format, revision: backup.revision, bytes, takenAt };
-    const what = `revision ${backup.revision} of ${takenAt === null ? 'etcd' : printable(takenAt)}`;
-    if (!backup.hasChecksum) {
-      const risk = `damaged values cannot be detected, and any writes after revision ${backup.revision} are missing`;
-      printWarning(given, terminal, `${printable(file)} has no checksum: ${risk}`);
-    }
-    const verdict = backup.hasChecksum ? 'intact' : 'readable';
-    if (given.has('check')) return print(found, `${printable(file)} is ${verdict} and contains ${what}\n`);
-    const revision = revisionOf(given, terminal, backup, directories.size < members.size);
-    const isLongExpected = backup.revision >= LONG_REVISION || backup.isBefore04;
-    const into = given.text('into');
-    if (into !== undefined) {
-      const restored = await restoreIntoCluster(
-        backup.source,
-        splitList(into),
-        parseConnectOptions(given, terminal.env),
-        {
-          revision,
-          onProgress,
-        },
-      );
-      if (restored.revision < revision && (given.has('revision') || given.has('bump-revision'))) {
-        const why = `this run finished an interrupted restore, which had already chosen revision ${restored.revision}`;
-        printWarning(given, terminal, `${why}. To start at revision ${revision}, restore into a new cluster`);
-      }
-      warnOfStartRevision(given, terminal, restored.revision, { isLongExpected });
-      const { isAuthEnabled } = restored;
-      const users =
-        isAuthEnabled === null
-          ? ''
-          : `Users and roles are now those of the backup, and authentication is ${isAuthEnabled ? 'enabled' : 'disabled'}\n`;
-      return print(
-        { revision: restored.revision, backup: found },
-        `restored ${what} into ${printable(into)}, at revision ${restored.revision}\n${users}`,
-      );
-    }
-    // Imported lazily, so that other commands do not load the storage engine.
-    const server = await import('../../../store/server/maintenance/restore.ts');
-    const id = await server.restore(backup.state, { members, directories, revision, onProgress });
-    warnOfStartRevision(given, terminal, revision, { isLongExpected });
-    const json = { clusterId: BigInt(`0x${id}`), revision, data: Object.fromEntries(directories), backup: found };
-    const lines = starts.map((words) => `  ${programName()} ${shellLine(words)}\n`).join('');
-    const start = 'Start it with this command, plus any other flags that you used before';
-    return print(json, `restored ${what} as cluster ${id}, at revision ${revision}\n${start}:\n${lines}`);
-  },
+  run: (given, terminal) => runRestore(given, terminal, parseRestorePlan(given), 'coterie'),
 };
+
+export async function runRestore(
+  given: Arguments,
+  terminal: Terminal,
+  { members, directories, starts }: Plan,
+  syntax: Syntax,
+): Promise<number> {
+  if (await holdsEtcdData(given.at(0))) {
+    const remedy = "start etcd, run 'etcdctl snapshot save FILE', and restore that file";
+    throw new CommandFailure(`"${given.at(0)}" is an etcd data directory, not a snapshot: ${remedy}`);
+  }
+  using progress = new ProgressLine(terminal, given.has('json'));
+  const onProgress = (phase: string, done: number, total: number | null): void =>
+    progress.update(
+      () => `${phase}: ${phase === 'splitting' ? `${done} of ${total} ranges` : describeBytes(done, total)}`,
+    );
+  const print = (json: Record<string, unknown>, text: string): Promise<number> => {
+    terminal.progress(null);
+    return printResult(given, terminal, json, text);
+  };
+  const backup = await checkRestoreFile(given.at(0), { skipHashCheck: given.has('skip-hash-check'), onProgress });
+  const { file, format, takenAt, bytes } = backup;
+  const found = { file, format, revision: backup.revision, bytes, takenAt };
+  const what = `revision ${backup.revision} of ${takenAt === null ? 'etcd' : printable(takenAt)}`;
+  warnAboutFile(given, terminal, backup, { isForEtcd: given.has('check') });
+  const verdict = backup.hasChecksum ? 'intact' : 'readable';
+  if (given.has('check')) return print(found, `${printable(file)} is ${verdict} and contains ${what}\n`);
+  const revision = revisionOf(given, terminal, backup, directories.size < members.size, syntax);
+  const isLongExpected = backup.revision >= LONG_REVISION || backup.isBefore04;
+  const into = given.text('into');
+  if (into !== undefined) {
+    const restored = await restoreIntoCluster(
+      backup.source,
+      splitList(into),
+      parseConnectOptions(given, terminal.env),
+      {
+        revision,
+        onProgress,
+      },
+    );
+    if (restored.revision < revision && (given.has('revision') || given.has('bump-revision'))) {
+      const why = `this run finished an interrupted restore, which had already chosen revision ${restored.revision}`;
+      printWarning(given, terminal, `${why}. To start at revision ${revision}, restore into a new cluster`);
+    }
+    warnOfStartRevision(given, terminal, restored.revision, { isLongExpected });
+    const { isAuthEnabled } = restored;
+    const users =
+      isAuthEnabled === null
+        ? ''
+        : `Users and roles are now those of the backup, and authentication is ${isAuthEnabled ? 'enabled' : 'disabled'}\n`;
+    return print(
+      { revision: restored.revision, backup: found },
+      `restored ${what} into ${printable(into)}, at revision ${restored.revision}\n${users}`,
+    );
+  }
+  // Imported lazily, so that other commands do not load the storage engine.
+  const server = await import('../../../store/server/maintenance/restore.ts');
+  // etcdutl keeps two restores of one file apart by their token, because they start at the same revision.
+  const token = syntax === 'etcdutl' ? given.text('initial-cluster-token') : undefined;
+  const state = token === undefined ? backup.state : { ...backup.state, id: `${backup.state.id} ${token}` };
+  const id = await server.restore(state, { members, directories, revision, onProgress });
+  warnOfStartRevision(given, terminal, revision, { isLongExpected });
+  const json = { clusterId: BigInt(`0x${id}`), revision, data: Object.fromEntries(directories), backup: found };
+  const lines = starts.map((words) => `  ${programName()} ${shellLine(words)}\n`).join('');
+  const start = 'Start it with this command, plus any other flags that you used before';
+  return print(json, `restored ${what} as cluster ${id}, at revision ${revision}\n${start}:\n${lines}`);
+}
+
+/** @param isForEtcd  whether the file may yet be restored into etcd */
+export function warnAboutFile(
+  given: Arguments,
+  terminal: Terminal,
+  { file, revision, hasChecksum, usersNeedingPasswords }: RestoreFile,
+  { isForEtcd }: { readonly isForEtcd: boolean },
+): void {
+  if (!hasChecksum) {
+    const risk = `damaged values cannot be detected, and any writes after revision ${revision} are missing`;
+    printWarning(given, terminal, `${printable(file)} has no checksum: ${risk}`);
+  }
+  if (isForEtcd && usersNeedingPasswords.length > 0)
+    printWarning(given, terminal, describePasswordLoss(usersNeedingPasswords));
+}
 
 async function restoreIntoCluster(
   source: RestoreSource,
@@ -139,7 +168,13 @@ async function restoreIntoCluster(
   return await restoreInto(source, destination, options);
 }
 
-function revisionOf(given: Arguments, terminal: Terminal, backup: RestoreFile, isOneOfSeveral: boolean): number {
+function revisionOf(
+  given: Arguments,
+  terminal: Terminal,
+  backup: RestoreFile,
+  isOneOfSeveral: boolean,
+  syntax: Syntax,
+): number {
   const typed = parseStartRevision(given, backup.revision);
   if (backup.isBefore04 && backup.revision < LONG_REVISION && !given.has('revision')) {
     printWarning(
@@ -153,6 +188,12 @@ function revisionOf(given: Arguments, terminal: Terminal, backup: RestoreFile, i
   if (typed !== undefined) return typed;
   const unseen = unseenRevision(backup, Date.now());
   if (!isOneOfSeveral) return unseen;
+  if (syntax === 'etcdutl') {
+    const start = backup.revision + REVISION_BUMP;
+    const risk = `if clients may have seen revision ${start}, as after an earlier restore, their watches will miss events`;
+    printWarning(given, terminal, `${risk}: then restore every member with --revision ${unseen} instead`);
+    return start;
+  }
   const orCopy = given.has('cluster') ? ', or omit --name and copy the restored directories to them' : '';
   throw new UsageError(
     `all members must start at the same revision: add --revision ${unseen} here and on the other machines${orCopy}`,

@@ -15,11 +15,13 @@ export interface RestoreFile {
   readonly format: 'coterie' | 'etcd';
   readonly revision: number;
   readonly bytes: number;
-  /** In ISO 8601. Null for an etcd snapshot, which does not record it. */
+  /** In ISO 8601. Null for a snapshot that etcd wrote, which does not record it. */
   readonly takenAt: string | null;
   readonly hasChecksum: boolean;
   /** Whether a release of Coterie before 0.4 wrote the file. */
   readonly isBefore04: boolean;
+  /** The users whose passwords etcd cannot verify, if the file has etcd's format. */
+  readonly usersNeedingPasswords: readonly string[];
   /** The contents for a running cluster. */
   readonly source: RestoreSource;
   /** The contents for new data directories. */
@@ -31,7 +33,7 @@ export async function checkRestoreFile(file: string, options: SnapshotOptions): 
   try {
     if (await isEtcdSnapshot(file)) {
       const snapshot = await checkEtcdSnapshot(file, options);
-      return { ...snapshot, file, format: 'etcd', takenAt: null, isBefore04: false, state: stateOf(snapshot.source) };
+      return { ...snapshot, file, format: 'etcd', isBefore04: false, state: stateOf(snapshot.source) };
     }
   } catch (error) {
     const remedy = "Give the path of a file written by 'coterie backup' or 'etcdctl snapshot save'";
@@ -42,6 +44,7 @@ export async function checkRestoreFile(file: string, options: SnapshotOptions): 
     ...backup,
     format: 'coterie',
     hasChecksum: true,
+    usersNeedingPasswords: [],
     isBefore04: backup.format <= FORMAT_0_3,
     source: backupSource(backup),
     state: backupState(backup),

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import type { ChannelCredentials, Client, experimental, Metadata, ServiceError } from '@grpc/grpc-js';
+import { VERSION } from '../../../kernel/version.ts';
 import { importCommonJs } from '../../../runtimes/host/installation.ts';
 import { type Endpoint as HostPort, parseEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { clampDelay, Timeout } from '../../../runtimes/host/time.ts';
@@ -65,6 +66,8 @@ export class GrpcEndpoint implements Endpoint {
       // proxy too, and would not say why a proxy failed.
       'grpc.enable_http_proxy': 0,
       'grpc.default_authority': this.address,
+      // Under `coterie etcd`, the user agent decides the format of a snapshot.
+      'grpc.primary_user_agent': `coterie/${VERSION}`,
       'grpc.enable_retries': 0,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.min_reconnect_backoff_ms': 50,

@@ -10,6 +10,18 @@
  */
 import type { FileHandle } from 'node:fs/promises';
 import { bytesAt } from '../../../runtimes/host/read-at.ts';
+import {
+  BRANCH_PAGE,
+  BUCKET_ELEMENT,
+  BUCKET_HEADER_BYTES,
+  ELEMENT_BYTES,
+  LEAF_PAGE,
+  MAGIC,
+  META,
+  metaChecksum,
+  PAGE_HEADER_BYTES,
+  VERSION,
+} from './bbolt-layout.ts';
 
 export class BboltError extends Error {
   override readonly name = 'BboltError';
@@ -36,19 +48,6 @@ interface Walk {
   pagesLeft: number;
 }
 
-const MAGIC = 0xed0cdaed;
-const VERSION = 2;
-/** id: u64, flags: u16, count: u16, overflow: u32. */
-const PAGE_HEADER_BYTES = 16;
-/** Branch: offset: u32, key size: u32, page: u64. Leaf: flags, offset, key size, value size: u32 each. */
-const ELEMENT_BYTES = 16;
-/** root page: u64, which is 0 if the bucket is inline, and sequence: u64. */
-const BUCKET_HEADER_BYTES = 16;
-/** Offsets of the fields of a meta page. */
-const META = { magic: 16, version: 20, pageBytes: 24, root: 32, pageCount: 56, transaction: 64, checksum: 72, end: 80 };
-const BRANCH_PAGE = 0x01;
-const LEAF_PAGE = 0x02;
-const BUCKET_ELEMENT = 0x01;
 /** The page sizes that bbolt tries when it looks for the second meta page: 1 KiB to 16 MiB. */
 const PAGE_SIZES = Array.from({ length: 15 }, (_, power) => 1024 << power);
 const NODE_BYTES_MAX = 2 ** 31 - 1;
@@ -84,6 +83,11 @@ export class Bbolt {
       for (const { key, value, isBucket } of leaf) if (isBucket) database.#buckets.set(key.toString('latin1'), value);
     }
     return database;
+  }
+
+  /** The names of the buckets, in key order. */
+  get buckets(): readonly string[] {
+    return [...this.#buckets.keys()];
   }
 
   has(bucket: string): boolean {
@@ -159,7 +163,7 @@ async function metaAt(handle: FileHandle, at: number): Promise<Meta | null> {
     page.readUInt32LE(META.magic) === MAGIC &&
     page.readUInt32LE(META.version) === VERSION &&
     page.readUInt32LE(META.pageBytes) >= META.end &&
-    page.readBigUInt64LE(META.checksum) === fnv1a(page.subarray(META.magic, META.checksum));
+    page.readBigUInt64LE(META.checksum) === metaChecksum(page);
   if (!isValid) return null;
   return {
     pageBytes: page.readUInt32LE(META.pageBytes),
@@ -167,11 +171,6 @@ async function metaAt(handle: FileHandle, at: number): Promise<Meta | null> {
     pageCount: Number(page.readBigUInt64LE(META.pageCount)),
     transaction: page.readBigUInt64LE(META.transaction),
   };
-}
-
-/** The 64-bit FNV-1a hash. */
-function fnv1a(bytes: Uint8Array): bigint {
-  return bytes.reduce((hash, byte) => BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n), 0xcbf29ce484222325n);
 }
 
 function slice(bytes: Buffer, at: number, length: number): Buffer {

@@ -11,10 +11,20 @@ import { isBcryptHash } from '../../server/services/auth/passwords.ts';
 import { type Bbolt, type BboltEntry, BboltError } from './bbolt.ts';
 
 /** A revision is stored as main: u64, '_', sub: u64, big-endian. A tombstone's key has a 't' after that. */
-const REVISION_BYTES = 17;
-const SEPARATOR = '_'.charCodeAt(0);
-const TOMBSTONE = 't'.charCodeAt(0);
+export const REVISION_BYTES = 17;
+export const SEPARATOR: number = '_'.charCodeAt(0);
+export const TOMBSTONE: number = 't'.charCodeAt(0);
 const SUB_MAX = 2 ** 32 - 1;
+
+/** Coterie's bucket for facts about the snapshot. etcd ignores the buckets that it does not know, but keeps them. */
+export const ORIGIN_BUCKET = 'coterie';
+/** Coterie's bucket for the password hashes that etcd cannot verify, by user name. */
+export const PASSWORDS_BUCKET = 'coteriePasswords';
+/**
+ * Stands for such a hash in etcd's record of the user. No password matches it there. Once etcd has replaced it with a
+ * new password, the hash in Coterie's bucket no longer applies.
+ */
+export const FOREIGN_PASSWORD = '!coterie';
 
 export function isEtcdDatabase(database: Bbolt): boolean {
   return database.has('key') && database.has('meta');
@@ -23,6 +33,12 @@ export function isEtcdDatabase(database: Bbolt): boolean {
 /** Returns the version of the schema, such as `3.6.0`. Returns null for etcd 3.5 and earlier, which do not store it. */
 export async function readStorageVersion(database: Bbolt): Promise<string | null> {
   return (await readBucket(database, 'meta')).get('storageVersion')?.toString() ?? null;
+}
+
+/** Returns when Coterie took the snapshot, in ISO 8601. Returns null if etcd wrote it, or has used it since. */
+export async function readTakenAt(database: Bbolt): Promise<string | null> {
+  if ((await readBucket(database, 'meta')).has('consistent_index')) return null;
+  return (await readBucket(database, ORIGIN_BUCKET)).get('takenAt')?.toString() ?? null;
 }
 
 /** Reads every key, so that damage is found, and returns the revision at which etcd would start from this database. */
@@ -94,9 +110,13 @@ export async function readLeases(database: Bbolt): Promise<Map<bigint, number>> 
 export async function readUsers(database: Bbolt): Promise<Users> {
   const state = noUsers();
   const stamp = state.revision;
-  state.revision += 1;
-  state.isEnabled = (await readBucket(database, 'auth')).get('authEnabled')?.[0] === 1;
-  for (const stored of (await readBucket(database, 'authUsers')).values()) {
+  const auth = await readBucket(database, 'auth');
+  const storedRevision = auth.get('authRevision');
+  const revision = storedRevision?.length === 8 ? Number(storedRevision.readBigUInt64BE()) : 0;
+  state.revision = Math.max(stamp + 1, Number.isSafeInteger(revision) ? revision : 0);
+  state.isEnabled = auth.get('authEnabled')?.[0] === 1;
+  const ownHashes = await readBucket(database, PASSWORDS_BUCKET);
+  for (const [key, stored] of await readBucket(database, 'authUsers')) {
     const { name, password, roles, options } = decode(stored, () => ({
       name: read.text(1),
       password: read.bytes(2),
@@ -105,7 +125,8 @@ export async function readUsers(database: Bbolt): Promise<Users> {
     }));
     // etcd stores whatever a client sends as a hash. If that is no bcrypt hash, no password matches it.
     const hash = Buffer.from(password).toString('latin1');
-    const passwordHash = options?.noPassword || !isBcryptHash(hash) ? '' : hash;
+    const usable = hash === FOREIGN_PASSWORD ? ownHashes.get(key)?.toString() : isBcryptHash(hash) && hash;
+    const passwordHash = options?.noPassword || !usable ? '' : usable;
     state.users.set(name, { passwordHash, stamp, roles: roles.sort() });
   }
   for (const stored of (await readBucket(database, 'authRoles')).values()) {

@@ -17,13 +17,26 @@ import {
 } from '../../server/maintenance/backup-file.ts';
 import type { RestoreRecord, RestoreSource } from '../../server/maintenance/restore-source.ts';
 import { Bbolt, BboltError } from './bbolt.ts';
-import { isEtcdDatabase, readLeases, readStorageVersion, readUsers, readVersions, scanRevision } from './schema.ts';
+import { usersNeedingPasswords } from './passwords.ts';
+import {
+  isEtcdDatabase,
+  readLeases,
+  readStorageVersion,
+  readTakenAt,
+  readUsers,
+  readVersions,
+  scanRevision,
+} from './schema.ts';
 
 /** An etcd snapshot that has passed verification. */
 export interface EtcdSnapshot {
   readonly revision: number;
   readonly bytes: number;
   readonly hasChecksum: boolean;
+  /** In ISO 8601. Null if etcd wrote the snapshot, because it does not record the time. */
+  readonly takenAt: string | null;
+  /** The users who cannot log in to an etcd that is restored from the snapshot. */
+  readonly usersNeedingPasswords: readonly string[];
   readonly source: RestoreSource;
 }
 
@@ -71,7 +84,15 @@ export async function checkEtcdSnapshot(file: string, options: SnapshotOptions):
       for (const [id, ttlSeconds] of leases) yield { type: 'lease', id, ttlSeconds };
       yield { type: 'users', users };
     }
-    return { revision, bytes, hasChecksum, source: { id, records } };
+    const takenAt = await readTakenAt(database);
+    return {
+      revision,
+      bytes,
+      hasChecksum,
+      takenAt,
+      usersNeedingPasswords: usersNeedingPasswords(users),
+      source: { id, records },
+    };
   } catch (error) {
     throw explainDamage(error, what);
   }

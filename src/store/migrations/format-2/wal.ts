@@ -2,6 +2,7 @@
  * Decodes version 1 of the write-ahead log. Its segments and batches are laid out as in the current version, but it
  * uses CRC-32C checksums and a different record header.
  */
+import { crc32c } from '../../../runtimes/host/crc32c.ts';
 import { localDisk } from '../../../runtimes/host/disk.ts';
 import { recover, type WalDecoders } from '../../../runtimes/host/wal/recovery.ts';
 
@@ -64,17 +65,4 @@ export async function readRecords(
 
 function hasChecksum(bytes: Buffer, at: number, length: number, seed: number): boolean {
   return crc32c(bytes.subarray(at, at + length), seed) === bytes.readUInt32LE(at + length);
-}
-
-const CASTAGNOLI = 0x82f6_3b78;
-const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
-  let remainder = byte;
-  for (let bit = 0; bit < 8; bit += 1) remainder = (remainder >>> 1) ^ (remainder & 1 ? CASTAGNOLI : 0);
-  return remainder;
-});
-
-function crc32c(bytes: Uint8Array, seed: number): number {
-  let crc = ~seed;
-  for (const byte of bytes) crc = (crc >>> 8) ^ (TABLE[(crc ^ byte) & 0xff] as number);
-  return ~crc >>> 0;
 }

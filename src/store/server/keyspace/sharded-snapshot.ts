@@ -1,24 +1,29 @@
 /**
  * Takes a consistent snapshot of a sharded store, in the format of a single group: users, live keys and leases.
- * History is left out, because a restore would compact it.
+ * A backup leaves out the history, because a restore would compact it. A snapshot for etcd includes it.
  *
- *   1. Place a compaction hold on every group, so that the snapshot's revision stays readable.
+ *   1. Place a compaction hold on every group, so that the history stays readable.
  *   2. Read all leases. Leases have no history, so the lease group chooses the snapshot's revision.
  *   3. Read each shard at that revision, page by page, and renew the hold along the way.
  *
  * If the reader stalls or crashes, the hold expires and compaction resumes.
  */
+
+import { toByteString } from '../../api/byte-string.ts';
 import { ShardUnavailableError, ShardUnknownOutcomeError, UnavailableError } from '../../api/calls/errors.ts';
+import { CompactionProgress } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { LEASES, type Shard } from '../../api/shard.ts';
 import { leaseRow } from '../../machine/lease/leases.ts';
-import { ROWS } from '../../machine/mvcc/row.ts';
+import { COMPACTION } from '../../machine/mvcc/compaction.ts';
+import { ROWS, rowKey } from '../../machine/mvcc/row.ts';
 import type { Page } from '../../machine/portable-state.ts';
 import type { QueryReplies, SequencerReply } from '../../sharding/messages.ts';
 import type { BackupCursor, BackupPage } from '../../sharding/router/backup.ts';
 import type { PinnedState } from '../api.ts';
 import type { Environment } from '../environment.ts';
 import type { JobRunner } from './keyspace.ts';
+import { mergeRows, type RunPage } from './merge-rows.ts';
 
 /** Long enough for a job to outlast a split. The router gives up earlier if a group is down. */
 const JOB_OPTIONS = { timeoutMs: 30_000 };
@@ -32,9 +37,17 @@ interface GroupHolds {
   readonly releaseAndThrow: (error: unknown) => never;
 }
 
-/** Places a compaction hold on every group. Any revision that is fetched afterwards stays readable. */
-export async function holdGroups(jobs: JobRunner, environment: Environment): Promise<GroupHolds> {
-  const hold = { name: environment.randomBytes(16).toString('hex'), revision: await fetchPosition(jobs) };
+/**
+ * Places a compaction hold on every group. Any revision that is fetched afterwards stays readable.
+ * @param at  `compacted` also keeps the history, back to any compaction revision that is fetched afterwards
+ */
+export async function holdGroups(
+  jobs: JobRunner,
+  environment: Environment,
+  at: 'position' | 'compacted' = 'position',
+): Promise<GroupHolds> {
+  const revision = Math.max(0, (await fetchPosition(jobs))[at]);
+  const hold = { name: environment.randomBytes(16).toString('hex'), revision };
   const holdFor = (forMs: number): Promise<Shard[]> =>
     jobs.runJob<Shard[]>({ type: 'reprieve', reprieve: { ...hold, forMs } }, JOB_OPTIONS).catch((error) => {
       // Whether a group has executed the hold does not matter to the caller.
@@ -62,40 +75,61 @@ export async function snapshotGroups(
   authPages: readonly Page[],
   timeMs: number,
 ): Promise<PinnedState> {
-  const { shards, renewIfDue, release, releaseAndThrow } = await holdGroups(jobs, environment);
-  const leases = await readLeases(jobs).catch(releaseAndThrow);
-  async function* pages(): AsyncGenerator<Page> {
+  const { shards, renewIfDue, release, releaseAndThrow } = await holdGroups(jobs, environment, 'compacted');
+  // Fetch the revisions again: a group may have compacted past the hold's revision before the hold reached it.
+  const { position, compacted } = await fetchPosition(jobs).catch(releaseAndThrow);
+  const leases = await readLeases(jobs, position).catch(releaseAndThrow);
+  const { revision } = leases;
+  const cursorsAt = (part: Omit<BackupCursor, 'type' | 'shard'>): BackupCursor[] =>
+    shards.map((shard) => ({ type: 'unsaved', shard, ...part }));
+  const read = async (cursor: BackupCursor): Promise<RunPage<BackupCursor>> => {
+    await renewIfDue();
+    return readPage(jobs, cursor);
+  };
+  async function* liveRows(): AsyncGenerator<Page> {
+    const cursors = cursorsAt({ revision, from: ROWS });
+    for (let cursor = cursors.shift(); cursor !== undefined; cursor = cursors.shift()) {
+      const { rows, rest } = await read(cursor);
+      cursors.unshift(...rest);
+      yield rows;
+    }
+  }
+  // The groups sweep at their own pace. Reading only what a finished sweep leaves gives the same rows each time.
+  async function* allRows(): AsyncGenerator<Page> {
+    const historyFrom = Math.max(0, compacted);
+    const from = rowKey(historyFrom, 0);
+    if (compacted > 0) {
+      yield [[COMPACTION, CompactionProgress.encodePart({ revision: compacted })]];
+      for await (const page of mergeRows(cursorsAt({ revision: compacted, from: ROWS }), read))
+        yield page.filter(([key]) => key < from);
+    }
+    yield* mergeRows(cursorsAt({ revision, from, historyFrom }), read);
+  }
+  async function* pages(rows: AsyncIterable<Page>): AsyncGenerator<Page> {
     yield* authPages;
-    for await (const page of appendLeases(readShards(jobs, shards, leases.revision), leases)) {
+    for await (const page of appendLeases(rows, leases)) {
       if (page.length > 0) yield page;
       await renewIfDue();
     }
   }
-  return { revision: leases.revision, timeMs, pages: pages(), [Symbol.dispose]: release };
+  return { revision, timeMs, pages: pages(liveRows()), history: () => pages(allRows()), [Symbol.dispose]: release };
 }
 
-async function fetchPosition(jobs: JobRunner): Promise<number> {
-  return (await jobs.runJob<SequencerReply>({ type: 'position' }, JOB_OPTIONS)).position;
+function fetchPosition(jobs: JobRunner): Promise<SequencerReply> {
+  return jobs.runJob({ type: 'position' }, JOB_OPTIONS);
 }
 
-async function readLeases(jobs: JobRunner): Promise<QueryReplies['allLeases']> {
-  // Fetch the current revision again: a group may have compacted past the hold's revision before the hold reached it.
-  const query = { type: 'allLeases', revision: await fetchPosition(jobs) } as const;
+function readLeases(jobs: JobRunner, revision: number): Promise<QueryReplies['allLeases']> {
+  const query = { type: 'allLeases', revision } as const;
   return jobs.runJob({ type: 'question', group: LEASES.group, query, isStale: false }, JOB_OPTIONS);
 }
 
-async function* readShards(jobs: JobRunner, shards: readonly Shard[], revision: number): AsyncGenerator<Page> {
-  const cursors = shards.map((shard): BackupCursor => ({ type: 'unsaved', shard, revision, from: ROWS }));
-  for (let cursor = cursors.shift(); cursor !== undefined; cursor = cursors.shift()) {
-    const page = await jobs.runJob<BackupPage>(cursor, JOB_OPTIONS);
-    if (page === 'compacted') {
-      throw new UnavailableError(
-        `the client stopped reading the backup stream for over a minute, and meanwhile the revision being backed up (${revision}) was compacted: start a new backup`,
-      );
-    }
-    cursors.unshift(...page.rest);
-    yield page.rows;
-  }
+async function readPage(jobs: JobRunner, cursor: BackupCursor): Promise<RunPage<BackupCursor>> {
+  const page = await jobs.runJob<BackupPage>(cursor, JOB_OPTIONS);
+  if (page !== 'compacted') return page;
+  throw new UnavailableError(
+    `the client stopped reading the backup stream for over a minute, and meanwhile the revision being backed up (${cursor.historyFrom ?? cursor.revision}) was compacted: start a new backup`,
+  );
 }
 
 /**
@@ -107,10 +141,18 @@ async function* appendLeases(
   { granted, ending }: QueryReplies['allLeases'],
 ): AsyncGenerator<Page> {
   const revoked = new Set(ending);
+  /** The keys whose latest version so far has one of those leases. */
+  const attached = new Map<string, bigint>();
   for await (const page of rows) {
-    if (revoked.size > 0) for (const [, row] of page) revoked.delete(KeyValue.decode(row).lease);
+    for (const [at, row] of revoked.size > 0 ? page : []) {
+      if (!at.startsWith(ROWS)) continue;
+      const { key, lease } = KeyValue.decode(row);
+      if (revoked.has(lease)) attached.set(toByteString(key), lease);
+      else attached.delete(toByteString(key));
+    }
     yield page;
   }
+  for (const lease of attached.values()) revoked.delete(lease);
   yield granted
     .filter(([id]) => !revoked.has(id))
     .map(([id, ttlSeconds]) => leaseRow(id, { ttlSeconds, grantedAt: 1 }));

@@ -160,6 +160,7 @@ export class SingleGroupKeyspace implements Keyspace {
       revision: revisionIn(view()),
       timeMs,
       pages: this.#yieldBetween(statePages(view)),
+      history: () => this.#yieldBetween(statePages(view)),
       [Symbol.dispose]: release,
     };
   }

@@ -1,5 +1,5 @@
 /**
- * The backup file format. `coterie backup` and `etcdctl snapshot save` write the same bytes:
+ * The backup file format. `coterie backup` writes it, and so does `etcdctl snapshot save` except under `coterie etcd`:
  *
  *     "coterie backup\n" · head · page · page · … · at least four zero bytes · SHA-256 of all preceding bytes
  *
@@ -16,7 +16,7 @@ import { encode } from '../../../kernel/data/encode.ts';
 import { count, finite, record, type Schema, text, type UnknownFields } from '../../../kernel/data/schema.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
 import { isError } from '../../../kernel/realms.ts';
-import { FORMAT } from '../../../runtimes/host/directory/format.ts';
+import { FORMAT, FORMAT_0_2 } from '../../../runtimes/host/directory/format.ts';
 import { syncDirectory } from '../../../runtimes/host/disk.ts';
 import { bytesAt } from '../../../runtimes/host/read-at.ts';
 import type { Page } from '../../machine/portable-state.ts';
@@ -67,12 +67,20 @@ const LENGTH_BYTES = 4;
 const FRAME_BYTES_MAX = 2 ** 31 - 1;
 export const BLOCK_BYTES = 512;
 export const CHECKSUM_BYTES = 32;
+/** Releases before 0.4 do not name themselves. They send the user agent of the grpc-js version that they all pin. */
+export const OLD_USER_AGENT = 'grpc-node-js/1.14.7';
 
 /**
  * Streams a backup of every write acknowledged before the call, with backpressure. The checksum is a chunk of its own,
  * as etcdctl expects.
+ * @param caller  the client, if any. A release refuses to save a backup of a later format than its own. The rows of a
+ *   backup are the same since 0.2, so an older release gets that number.
  */
-export async function* streamBackup(member: Pick<Member, 'pin'>): AsyncGenerator<Uint8Array> {
+export async function* streamBackup(
+  member: Pick<Member, 'pin'>,
+  caller?: { readonly headers: ReadonlyMap<string, string> },
+): AsyncGenerator<Uint8Array> {
+  const format = caller?.headers.get('user-agent') === OLD_USER_AGENT ? FORMAT_0_2 : FORMAT;
   using state = await member.pin();
   const checksum = createHash('sha256');
   let bytes = 0;
@@ -83,10 +91,7 @@ export async function* streamBackup(member: Pick<Member, 'pin'>): AsyncGenerator
     return chunk;
   };
   const { revision, timeMs } = state;
-  yield addToChecksum(
-    MAGIC,
-    ...frame(headV6.save({ format: FORMAT, revision, timeMs, takenAt: new Date().toISOString() })),
-  );
+  yield addToChecksum(MAGIC, ...frame(headV6.save({ format, revision, timeMs, takenAt: new Date().toISOString() })));
   for await (const page of state.pages) yield addToChecksum(...frame(page));
   yield addToChecksum(Buffer.alloc(2 * BLOCK_BYTES - (bytes % BLOCK_BYTES)));
   yield checksum.digest();
@@ -99,14 +104,25 @@ function frame(data: unknown): Uint8Array[] {
   return [length, body];
 }
 
-/**
- * Writes a backup atomically, readable only by its owner. The file gets its name after it has been synced and verified.
- */
 export async function saveBackup(
   chunks: AsyncIterable<Uint8Array>,
   file: string,
   onProgress: OnProgress = () => {},
 ): Promise<Backup> {
+  const backup = await saveVerified(chunks, file, onProgress, async (temporary) => {
+    await checkReceived(temporary);
+    return checkBackup(temporary, 'the backup received from the server', onProgress);
+  });
+  return { ...backup, file };
+}
+
+/** Writes a file atomically, readable only by its owner. It gets its name after it has been synced and verified. */
+export async function saveVerified<Verified>(
+  chunks: AsyncIterable<Uint8Array>,
+  file: string,
+  onProgress: OnProgress,
+  verify: (temporary: string) => Promise<Verified>,
+): Promise<Verified> {
   const temporary = `${file}.${randomBytes(4).toString('hex')}.part`;
   try {
     await writeFile(
@@ -114,11 +130,10 @@ export async function saveBackup(
       counting(chunks, (bytes) => onProgress('saving', bytes, null)),
       { flag: 'wx', mode: 0o600, flush: true },
     );
-    await checkReceived(temporary);
-    const backup = await checkBackup(temporary, 'the backup received from the server', onProgress);
+    const verified = await verify(temporary);
     await rename(temporary, file);
     await syncDirectory(dirname(file));
-    return { ...backup, file };
+    return verified;
   } catch (error) {
     await rm(temporary, { force: true }).catch(() => {});
     throw explainFileError(
@@ -230,16 +245,29 @@ function loadChecked<T>(
   return schema.load(stored);
 }
 
-export async function* readPages({ file, bytes }: Backup, onProgress: OnProgress = () => {}): AsyncGenerator<Page> {
+export async function* readPages(backup: Backup, onProgress: OnProgress = () => {}): AsyncGenerator<Page> {
+  for await (const { page, next } of readFrames(backup)) {
+    yield page;
+    onProgress('loading', next, backup.bytes - CHECKSUM_BYTES);
+  }
+}
+
+/** Yields each page with its offset and that of the next page. `from` is such an offset. Default: the first page. */
+export async function* readFrames(
+  { file, bytes }: Backup,
+  from: number = MAGIC.length,
+): AsyncGenerator<{ readonly page: Page; readonly at: number; readonly next: number }> {
   await using handle = await open(file);
   const source = { handle, what: `"${file}"`, end: bytes - CHECKSUM_BYTES };
-  for (let at = MAGIC.length; ; ) {
+  for (let at = from; ; ) {
     const length = await lengthAt(source, at);
     if (length === 0) return;
-    if (at > MAGIC.length)
-      yield loadChecked(pageV6, await decodeAt(source, at, length), 'refuse', source.what, `the page at byte ${at}`);
-    at += LENGTH_BYTES + length;
-    onProgress('loading', at, source.end);
+    const next = at + LENGTH_BYTES + length;
+    if (at > MAGIC.length) {
+      const stored = await decodeAt(source, at, length);
+      yield { page: loadChecked(pageV6, stored, 'refuse', source.what, `the page at byte ${at}`), at, next };
+    }
+    at = next;
   }
 }
 

@@ -32,7 +32,7 @@ export function backupSource(backup: Backup): RestoreSource {
   async function* records(): AsyncGenerator<RestoreRecord> {
     for await (const page of readPages(backup)) {
       for (const [key, row] of page) {
-        const record = decodeRecord(backup, key, row);
+        const record = decodeBackupRecord(backup, key, row);
         if (record !== null) yield record;
       }
     }
@@ -40,17 +40,27 @@ export function backupSource(backup: Backup): RestoreSource {
   return { id: backup.sha256, records };
 }
 
-function decodeRecord({ file }: Backup, key: string, row: Uint8Array): RestoreRecord | null {
+function decodeBackupRecord({ file }: Backup, key: string, row: Uint8Array): RestoreRecord | null {
   try {
-    if (key.startsWith(ROWS)) return { type: 'key', kv: KeyValue.decode(row), sub: rowPosition(key).sub };
-    if (key === USERS_ROW) return { type: 'users', users: decodeRow(usersRowV6, key, row) };
-    if (!key.startsWith(LEASE_PREFIX)) return null;
-    const id = BigInt.asIntN(64, BigInt(`0x${key.slice(LEASE_PREFIX.length)}`));
-    return { type: 'lease', id, ttlSeconds: GrantedLease.decode(row).ttlSeconds };
+    return decodeRecord(key, row);
   } catch (error) {
-    if (!(error instanceof WireError || error instanceof SyntaxError)) throw error;
-    throw new BackupError('backupDamaged', `"${file}" has a malformed row (${error.message}): use another backup`);
+    throw explainMalformedRow(error, file);
   }
+}
+
+/** Returns null for a row that holds no key, lease or users. */
+export function decodeRecord(key: string, row: Uint8Array): RestoreRecord | null {
+  if (key.startsWith(ROWS)) return { type: 'key', kv: KeyValue.decode(row), sub: rowPosition(key).sub };
+  if (key === USERS_ROW) return { type: 'users', users: decodeRow(usersRowV6, key, row) };
+  if (!key.startsWith(LEASE_PREFIX)) return null;
+  const id = BigInt.asIntN(64, BigInt(`0x${key.slice(LEASE_PREFIX.length)}`));
+  return { type: 'lease', id, ttlSeconds: GrantedLease.decode(row).ttlSeconds };
+}
+
+/** Wraps an error of `decodeRecord` in a `BackupError`. Returns any other error unchanged. */
+export function explainMalformedRow(error: unknown, file: string): unknown {
+  if (!(error instanceof WireError || error instanceof SyntaxError)) return error;
+  return new BackupError('backupDamaged', `"${file}" has a malformed row (${error.message}): use another backup`);
 }
 
 /** Converts records to the rows of a data directory. */

@@ -8,6 +8,7 @@ import { MethodTable } from '../transport/call.ts';
 import type { NativeAcceptor } from '../transport/native/link.ts';
 import { serveAdminSteps } from './admin-steps.ts';
 import { Authenticator } from './auth/authenticator.ts';
+import type { PasswordScheme } from './auth/passwords.ts';
 import { serveAuth } from './auth/service.ts';
 import { CallCounts, metricsInterceptor } from './call-counts.ts';
 import { serveCluster } from './cluster.ts';
@@ -17,7 +18,7 @@ import { HealthService } from './health.ts';
 import { serveKv } from './kv.ts';
 import { serveLease } from './lease.ts';
 import { serveLock } from './lock.ts';
-import { serveMaintenance } from './maintenance.ts';
+import { type SnapshotWriter, serveMaintenance } from './maintenance.ts';
 import { serveLargeResponses } from './native/large-responses.ts';
 import { NativeService } from './native/service.ts';
 import { ServiceRegistry } from './registry.ts';
@@ -44,13 +45,17 @@ export interface ServiceOptions {
   readonly scheme?: 'http' | 'https';
   /** Where calls are counted for `/metrics`. Default: counters that nothing reads. */
   readonly calls?: CallCounts | undefined;
+  /** Default: every caller of Snapshot gets a backup in Coterie's format. */
+  readonly writeSnapshot?: SnapshotWriter | undefined;
+  /** How new passwords are hashed, where possible. Default: `'scrypt'`. */
+  readonly passwordScheme?: PasswordScheme | undefined;
 }
 
 export function createServices(
   member: Member,
-  { scheme = 'http', calls = new CallCounts(member.environment) }: ServiceOptions = {},
+  { scheme = 'http', calls = new CallCounts(member.environment), writeSnapshot, passwordScheme }: ServiceOptions = {},
 ): Services {
-  const authenticator = new Authenticator(member);
+  const authenticator = new Authenticator(member, passwordScheme);
   const methods = new MethodTable(
     [metricsInterceptor(calls), requireLeaderInterceptor(member), authenticator.interceptor],
     member.requestLimits?.requestBytesMax,
@@ -58,7 +63,7 @@ export function createServices(
   const registry = new ServiceRegistry(methods, () => member.hasLeader);
   serveKv(registry, member);
   serveLease(registry, member, authenticator);
-  serveMaintenance(registry, member);
+  serveMaintenance(registry, member, writeSnapshot);
   serveShards(registry, member);
   serveAdminSteps(registry, member);
   serveCluster(registry, member, scheme);

@@ -21,7 +21,7 @@ import { CHECKSUM_BYTES, streamBackup } from '../maintenance/backup-file.ts';
 import { changeCorruptAlarms } from '../maintenance/corrupt-alarms.ts';
 import { Failure, refusalFailure, timedOut } from './failure.ts';
 import { memberHeader } from './header.ts';
-import type { ServiceRegistry } from './registry.ts';
+import type { Caller, ServiceRegistry } from './registry.ts';
 
 /**
  * The etcd API version that a member reports. Clients parse it as a semantic version, and some use it to detect
@@ -49,8 +49,15 @@ const TRANSFER_TIMED_OUT = new Failure(
   'etcdserver: request timed out, leader transfer took too long',
 );
 
+/** Streams the file that a caller of Snapshot gets. The last chunk is its checksum, as etcdctl expects. */
+export type SnapshotWriter = (member: Member, caller: Pick<Caller, 'headers' | 'signal'>) => AsyncIterable<Uint8Array>;
+
 /** Serves etcd's Maintenance service. */
-export function serveMaintenance(registry: ServiceRegistry, member: Member): void {
+export function serveMaintenance(
+  registry: ServiceRegistry,
+  member: Member,
+  writeSnapshot: SnapshotWriter = streamBackup,
+): void {
   const versionHeader = [['coterie-version', VERSION]] as const;
   registry.unary(maintenanceService.status, async (_request, caller) => {
     caller.sendHeaders(versionHeader);
@@ -62,7 +69,9 @@ export function serveMaintenance(registry: ServiceRegistry, member: Member): voi
     const status = member.status();
     return alarms instanceof Failure ? alarms : { ...memberHeader(status), revision: status.revision, alarms };
   });
-  registry.serverStream(maintenanceService.snapshot, () => snapshotParts(member));
+  registry.serverStream(maintenanceService.snapshot, (_request, caller) =>
+    snapshotParts(member, writeSnapshot(member, caller)),
+  );
   // Unlike HashKV, this hash covers history, leases and users. Members agree on it only while no write or compaction is
   // running.
   registry.unary(maintenanceService.hash, async (_request, { signal }) => {
@@ -161,12 +170,12 @@ function activeAlarms({ alarms = [], isFull, memberId, members, corruptReplicas 
  * Streams a backup. Its size is unknown in advance, so `remainingBytes` is an estimate. It is 0 only in the last part,
  * which holds the checksum.
  */
-async function* snapshotParts(member: Member): AsyncGenerator<SnapshotPart> {
+async function* snapshotParts(member: Member, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<SnapshotPart> {
   const status = member.status();
   const common = { ...memberHeader(status), revision: status.revision, version: ETCD_API_VERSION };
   let remainingBytes = status.storageBytesInUse;
   let blob: Uint8Array | undefined;
-  for await (const next of streamBackup(member)) {
+  for await (const next of chunks) {
     if (blob !== undefined) yield { ...common, remainingBytes, blob };
     remainingBytes = Math.max(CHECKSUM_BYTES, remainingBytes - next.length);
     blob = next;

@@ -22,6 +22,8 @@ export interface Caller {
   /** The authenticated user, or the anonymous principal. */
   readonly principal: string;
   readonly origin: Origin;
+  /** Request metadata, by lower-case name. */
+  readonly headers: ReadonlyMap<string, string>;
   /** Identifies the client's connection. */
   readonly connection: object;
   /** Aborts when the client cancels or disconnects, when its deadline passes, and when shutdown stops waiting. */
@@ -174,6 +176,10 @@ class SingleRequestCall implements Caller, InFlightCall {
 
   get origin(): Origin {
     return this.#call.origin;
+  }
+
+  get headers(): ReadonlyMap<string, string> {
+    return this.#call.headers;
   }
 
   get connection(): object {

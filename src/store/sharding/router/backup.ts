@@ -47,6 +47,8 @@ export interface BackupCursor {
   readonly shard: Shard;
   readonly revision: number;
   readonly from: string;
+  /** Reads every row, which needs the history since this revision. Default: only the rows that are live at `revision`. */
+  readonly historyFrom?: number;
 }
 
 export type BackupPage = { readonly rows: Page; readonly rest: readonly BackupCursor[] } | 'compacted';
@@ -64,7 +66,7 @@ export class BackupPageTask extends Task<BackupPage> {
   }
 
   begin({ map }: TaskContext): Continuation<BackupPage> {
-    const { shard, revision, from } = this.cursor;
+    const { shard, revision, from, historyFrom } = this.cursor;
     const rest = successorsOf(map, shard).map((successor) => ({
       ...this.cursor,
       shard: { ...successor, from: ascending(successor.from, shard.from)[1], to: ascending(successor.to, shard.to)[0] },
@@ -72,16 +74,14 @@ export class BackupPageTask extends Task<BackupPage> {
     if (rest.some((one) => one.shard.group !== shard.group || one.shard.epoch !== shard.epoch))
       return done({ rows: [], rest });
     const span = { single: false, from: shard.from, to: shard.to };
-    return this.after(
-      sendQuery(shard.group, { type: 'liveRows', epoch: shard.epoch, span, revision, writes: 0, from }),
-      'onRows',
-    );
+    const type = historyFrom === undefined ? 'liveRows' : 'rows';
+    return this.after(sendQuery(shard.group, { type, epoch: shard.epoch, span, revision, writes: 0, from }), 'onRows');
   }
 
   onRows(context: TaskContext, page: QueryReplies['liveRows']): Continuation<BackupPage> {
     const { cursor } = this;
     if (page === 'outdated') return this.after(this.backOff(context), 'begin');
-    if (page.compacted > cursor.revision) return done('compacted');
+    if (page.compacted > (cursor.historyFrom ?? cursor.revision)) return done('compacted');
     return done({
       rows: page.rows,
       rest: page.to < rowKey(cursor.revision + 1, 0) ? [{ ...cursor, from: page.to }] : [],

@@ -18,7 +18,7 @@ import { toPrincipal } from '../../../machine/auth/principal.ts';
 import type { Member } from '../../api.ts';
 import type { Call, CallHandler, Interceptor, Origin } from '../../transport/call.ts';
 import { errorFailure, Failure, NO_LEADER, refusalFailure } from '../failure.ts';
-import { verifyPassword } from './passwords.ts';
+import { BCRYPT_FORMAT, type PasswordScheme, verifyPassword } from './passwords.ts';
 import { type AccessRule, accessRule } from './rules.ts';
 import { TokenRenewals } from './token-renewals.ts';
 
@@ -48,15 +48,22 @@ interface LocalToken {
 
 export class Authenticator {
   readonly #member: Member;
+  readonly #passwordScheme: PasswordScheme;
   readonly #renewals: TokenRenewals;
   /** The tokens issued while there was no leader, by digest. */
   readonly #localTokens = new Map<string, LocalToken>();
   /** The digest of the last local token that each client connection got. */
   readonly #lastLocalTokens = new WeakMap<object, string>();
 
-  constructor(member: Member) {
+  constructor(member: Member, passwordScheme: PasswordScheme = 'scrypt') {
     this.#member = member;
+    this.#passwordScheme = passwordScheme;
     this.#renewals = new TokenRenewals(member);
+  }
+
+  /** The scheme of new password hashes. It is scrypt while some member may be too old to verify bcrypt. */
+  get passwordScheme(): PasswordScheme {
+    return this.#member.clusterFormat >= BCRYPT_FORMAT ? this.#passwordScheme : 'scrypt';
   }
 
   /** Enforces each method's access rule before its handler runs. */
@@ -109,7 +116,7 @@ export class Authenticator {
     const { isEnabled, users } = this.#member.auth.state;
     if (!isEnabled) return reject(refuse('authOff'));
     const { passwordHash = '', stamp = 0 } = users.get(name) ?? {};
-    if (!(await verifyPassword(password, passwordHash, origin.address)))
+    if (!(await verifyPassword(password, passwordHash, origin.address, this.passwordScheme)))
       return reject(countAuthRefusal('grpc', refuse('wrongPassword')));
     const token = this.#member.environment.randomBytes(24).toString('base64url');
     if (!isUpToDate) return this.#grantLocally(LOCAL_TOKEN_PREFIX + token, toPrincipal(name, stamp), connection);

@@ -1,6 +1,8 @@
-/** Checks one password against a bcrypt hash. bcryptjs is plain JavaScript, and would block the member's thread. */
+/** Hashes one password with bcrypt, or checks it. bcryptjs is plain JavaScript, and would block the member's thread. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { compareSync } from 'bcryptjs';
+import { compareSync, hashSync } from 'bcryptjs';
 
-const { password, hash }: { readonly password: string; readonly hash: string } = workerData;
-parentPort?.postMessage(compareSync(password, hash));
+export type BcryptTask = { readonly password: string } & ({ readonly hash: string } | { readonly cost: number });
+
+const task: BcryptTask = workerData;
+parentPort?.postMessage('hash' in task ? compareSync(task.password, task.hash) : hashSync(task.password, task.cost));

@@ -2,8 +2,20 @@ import { createHmac, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { startThread } from '../../../../runtimes/host/installation.ts';
 import { OverloadedError } from '../../../api/calls/errors.ts';
+import type { BcryptTask } from './bcrypt.thread.ts';
+
+/** scrypt is the stronger scheme. bcrypt is the only one that etcd can verify. */
+export type PasswordScheme = 'scrypt' | 'bcrypt';
 
 export const PASSWORD_LENGTH_MAX = 1_024;
+/** The first format in which members can verify bcrypt hashes. */
+export const BCRYPT_FORMAT = 7;
+/** bcrypt ignores the rest of a longer password. */
+const BCRYPT_PASSWORD_BYTES_MAX = 72;
+/** etcd's default. */
+const BCRYPT_COST = 10;
+/** Takes as long to check as a real hash. */
+const BCRYPT_DECOY = `$2b$${BCRYPT_COST}$${'.'.repeat(53)}`;
 /** Prefix of each stored hash. It names the scrypt parameters, so that they can be changed later. */
 const SCHEME = 'scrypt15';
 const COST = { N: 2 ** 15, r: 8, p: 1, maxmem: 64 * 1024 * 1024 };
@@ -30,11 +42,13 @@ const verified = new Set<string>();
 const PROOF_KEY = randomBytes(32);
 
 /**
- * Hashes a password with a random salt.
+ * Hashes a password with a random salt. A password that is too long for bcrypt is hashed with scrypt.
  * @param source  the client's address, for fair queueing
  * @throws OverloadedError  if too many hashes are queued
  */
-export function hashPassword(password: string, source: string): Promise<string> {
+export function hashPassword(password: string, source: string, scheme: PasswordScheme = 'scrypt'): Promise<string> {
+  if (scheme === 'bcrypt' && Buffer.byteLength(password) <= BCRYPT_PASSWORD_BYTES_MAX)
+    return enqueue(source, async () => String(await runBcrypt({ password, cost: BCRYPT_COST })));
   const salt = randomBytes(16).toString('base64url');
   return enqueue(source, async () => [SCHEME, salt, (await derive(password, salt)).toString('base64url')].join('$'));
 }
@@ -42,33 +56,42 @@ export function hashPassword(password: string, source: string): Promise<string> 
 /**
  * Checks a password against a stored hash.
  * @param hash  empty for an unknown user; the check then takes just as long, so timing does not reveal user names
+ * @param usual  the scheme of new hashes, whose time such a check takes
  * @throws OverloadedError  if too many hashes are queued
  */
-export async function verifyPassword(password: string, hash: string, source: string): Promise<boolean> {
+export async function verifyPassword(
+  password: string,
+  hash: string,
+  source: string,
+  usual: PasswordScheme = 'scrypt',
+): Promise<boolean> {
   if (password.length > PASSWORD_LENGTH_MAX) return false;
   // Even a password in the `verified` cache goes through the queue. Otherwise a correct guess would be answered at
   // once, and an attacker could take any delay to mean a wrong guess and move on, bypassing the queue's rate limit.
   return enqueue(source, async () => {
     const proof = createHmac('sha256', PROOF_KEY).update(`${hash.length} ${hash}${password}`).digest('base64');
     if (verified.has(proof)) return true;
-    if (!(await (isBcryptHash(hash) ? matchesBcrypt : matchesScrypt)(password, hash))) return false;
+    const checked = hash === '' && usual === 'bcrypt' ? BCRYPT_DECOY : hash;
+    const isMatch = await (isBcryptHash(checked) ? matchesBcrypt : matchesScrypt)(password, checked);
+    if (!isMatch || hash === '') return false;
     if (verified.size >= VERIFIED_MAX) verified.clear();
     verified.add(proof);
     return true;
   });
 }
 
-/**
- * Returns whether a hash has etcd's format. Only a restore from an etcd snapshot stores such hashes. It needs cluster
- * format 7, so no member that cannot verify them ever holds one.
- */
+/** Returns whether a hash has etcd's format. Such hashes are stored only from `BCRYPT_FORMAT` on. */
 export function isBcryptHash(hash: string): boolean {
   return BCRYPT_HASH.test(hash);
 }
 
 async function matchesBcrypt(password: string, hash: string): Promise<boolean> {
-  const [isMatch] = await once(startThread('bcrypt', { workerData: { password, hash } }), 'message');
-  return isMatch === true;
+  return (await runBcrypt({ password, hash })) === true;
+}
+
+async function runBcrypt(workerData: BcryptTask): Promise<unknown> {
+  const [result] = await once(startThread('bcrypt', { workerData }), 'message');
+  return result;
 }
 
 async function matchesScrypt(password: string, hash: string): Promise<boolean> {

@@ -45,11 +45,11 @@ export function serveAuth(registry: ServiceRegistry, member: Member, authenticat
     const token = await authenticator.logIn(credentials, caller);
     return typeof token === 'string' ? { ...currentHeader(member), token } : token;
   });
-  serveChanges(registry, member);
+  serveChanges(registry, member, authenticator);
   serveQueries(registry, member);
 }
 
-function serveChanges(registry: ServiceRegistry, member: Member): void {
+function serveChanges(registry: ServiceRegistry, member: Member, authenticator: Authenticator): void {
   let inFlightBytes = 0;
   const serve = <Q>(
     method: Method<Q, Done>,
@@ -78,9 +78,11 @@ function serveChanges(registry: ServiceRegistry, member: Member): void {
   serve(authService.userAdd, (request, caller) =>
     request.options?.noPassword
       ? { action: 'addUser', user: request.name }
-      : withPasswordHash('addUser', request, caller),
+      : withPasswordHash('addUser', request, caller, authenticator),
   );
-  serve(authService.userChangePassword, (request, caller) => withPasswordHash('setPassword', request, caller));
+  serve(authService.userChangePassword, (request, caller) =>
+    withPasswordHash('setPassword', request, caller, authenticator),
+  );
   serve(authService.userDelete, ({ name }) => ({ action: 'deleteUser', user: name }));
   serve(authService.userGrantRole, (request) => ({ action: 'grantRole', ...request }));
   serve(authService.userRevokeRole, (request) => ({ action: 'revokeRole', ...request }));
@@ -137,10 +139,11 @@ async function withPasswordHash(
   action: 'addUser' | 'setPassword',
   { name, password, hashedPassword }: ChangePasswordRequest,
   { origin }: Caller,
+  { passwordScheme }: Authenticator,
 ): Promise<AuthChange> {
   if (password === '' && hashedPassword !== '') return HASHED;
   if (password.length > PASSWORD_LENGTH_MAX) return TOO_LONG;
-  return { action, user: name, hash: await hashPassword(password, origin.address) };
+  return { action, user: name, hash: await hashPassword(password, origin.address, passwordScheme) };
 }
 
 function currentHeader(member: Member): Done {

@@ -1,0 +1,16 @@
+import { open } from 'node:fs/promises';
+import { crc32c } from '../../../runtimes/host/crc32c.ts';
+import { Bbolt } from './bbolt.ts';
+
+/** Returns the hash that `etcdutl snapshot status` shows: the CRC-32C of each bucket's name, keys and values. */
+export async function statusHash(file: string): Promise<number> {
+  await using handle = await open(file);
+  const database = await Bbolt.open(handle, (await handle.stat()).size);
+  let hash = 0;
+  for (const bucket of database.buckets) {
+    hash = crc32c(Buffer.from(bucket, 'latin1'), hash);
+    for await (const leaf of database.leaves(bucket))
+      for (const { key, value } of leaf) hash = crc32c(value, crc32c(key, hash));
+  }
+  return hash;
+}
