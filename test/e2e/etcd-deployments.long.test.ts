@@ -9,6 +9,7 @@ import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import * as x509 from '@peculiar/x509';
+import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { CertificateAuthority, createSelfSigned } from '../../src/store/admin/certificate-authority.ts';
 import { serveMetrics } from '../../src/store/server/etcd.ts';
 import { loadSecurity } from '../../src/store/server/security.ts';
@@ -168,6 +169,8 @@ describe('a revocation list', async () => {
     const probe = async (path) => (await fetch(`http://${probes.address}${path}`)).text();
     served.monitor.checkWarnings();
     assert.match(log.join('\n'), /the revocation list of a expires in 5 days/);
+    const { stdout } = await runRecorded(['status', '--endpoints', served.address, '--ca', ca]);
+    assert.match(stdout, /the revocation list of a expires in 5 days/);
     await writeList('serve.crl', -1);
     assert.match(await probe('/readyz'), /\[-\]revocation_list failed: the revocation list of a expired on/);
     assert.match(await probe('/health'), /"false"/);

@@ -21,6 +21,7 @@ import { CHECKSUM_BYTES, streamBackup } from '../maintenance/backup-file.ts';
 import { changeCorruptAlarms } from '../maintenance/corrupt-alarms.ts';
 import { Failure, refusalFailure, timedOut } from './failure.ts';
 import { memberHeader } from './header.ts';
+import { appearsAsLearner, waitForPromotions } from './joining.ts';
 import type { Caller, ServiceRegistry } from './registry.ts';
 
 /**
@@ -88,6 +89,7 @@ export function serveMaintenance(
     return { ...memberHeader(member.status()), revision: member.status().revision };
   });
   registry.unary(maintenanceService.moveLeader, async ({ target }) => {
+    await waitForPromotions(member);
     const { leaderId, memberId, members } = member.status();
     if (leaderId !== memberId) return NOT_LEADER;
     const transferee = members.find(({ id, learner }) => id === target && !learner);
@@ -230,6 +232,7 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
     clientCertificateExpiresAtMs: expiryOf('client'),
     peerCertificateExpiresAtMs: expiryOf('peer'),
     caCertificateExpiresAtMs: expiryOf('ca'),
-    learner: members.some(({ id, learner }) => id === status.memberId && learner),
+    crlExpiresAtMs: expiryOf('crl'),
+    learner: members.some((listed) => listed.id === status.memberId && appearsAsLearner(listed, status)),
   });
 }
