@@ -7,6 +7,10 @@ const read = (file: string): string => readFileSync(new URL(`../../${file}`, imp
 
 test('the package, the manual and the deployment files state the same version', () => {
   for (const file of ['package.json', 'package-lock.json']) assert.equal(JSON.parse(read(file)).version, VERSION, file);
+  assert.deepEqual(read('deploy/helm/coterie/Chart.yaml').match(/(?<=^(?:version|appVersion): ).*/gm), [
+    VERSION,
+    VERSION,
+  ]);
   for (const file of [
     'README.md',
     'docs/operations/running.md',

@@ -1,10 +1,9 @@
 /** Runs the command lines, settings and probes of the deployment files. Only paths, hosts and ports are replaced. */
 import assert from 'node:assert/strict';
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { parseAllDocuments } from 'yaml';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { execute } from './command.ts';
 import { freePorts } from './ports.ts';
@@ -25,15 +24,11 @@ const IMAGE: Environment = Object.fromEntries(
     .map((pair) => pair.split('=')),
 );
 
-/** Moves what a machine says to this one, where each has three of the ports. */
-function moved(text: string, ports: readonly number[], machine = 0): string {
+/** Replaces the addresses and paths of a machine with the test's ports and directory. */
+function moved(text: string, ports: readonly number[]): string {
   return text
-    .replaceAll(
-      /(?:coterie-(\d)\.coterie\.default\.svc|[\d.]+):(\d+)/g,
-      (_, other = machine, port) => `127.0.0.1:${ports[3 * other + (port - 2379)]}`,
-    )
-    .replaceAll(/coterie-\d\.coterie\.default\.svc/g, '127.0.0.1')
-    .replaceAll('/var/lib/coterie', join(directory, String(ports[3 * machine])))
+    .replaceAll(/[\d.]+:(\d+)/g, (_, port) => `127.0.0.1:${ports[port - 2379]}`)
+    .replaceAll('/var/lib/coterie', join(directory, String(ports[0])))
     .replaceAll('/etc/coterie', directory);
 }
 
@@ -77,35 +72,4 @@ test('the unit starts a member, whose file of settings serves clients too', asyn
   writeFileSync(config, moved(read('deploy/coterie.json'), ports));
   await start(t, moved(lineOf('deploy/coterie.service', 'ExecStart=/usr/bin/env coterie '), ports).split(' '), {});
   assert.equal((await runRecorded(['put', 'a', 'b', '--config', config])).code, 0);
-});
-
-test('a pod alone is alive and not ready; three are a cluster that wants certificates', async (t) => {
-  const { spec } = parseAllDocuments(read('deploy/kubernetes.yaml')).at(-1)?.toJS() ?? {};
-  const [container] = spec.template.spec.containers;
-  const ports = await freePorts(3 * spec.replicas);
-  await runRecorded(['certs', 'tls', '--out', directory]);
-  for (const name of ['ca', 'tls']) copyFileSync(join(directory, `${name}.pem`), join(directory, `${name}.crt`));
-  const envOf = (pod: number): Environment => {
-    const fields: Environment = { 'metadata.name': `coterie-${pod}`, 'metadata.namespace': 'default' };
-    const env = { ...IMAGE };
-    for (const { name, value, valueFrom } of container.env)
-      env[name] =
-        value?.replaceAll(/\$\((\w+)\)/g, (_: string, other: string) => env[other]) ??
-        fields[valueFrom.fieldRef.fieldPath];
-    return JSON.parse(moved(JSON.stringify(env), ports, pod));
-  };
-  const passes = async (probe: string): Promise<boolean> => {
-    const { path, port } = container[`${probe}Probe`].httpGet;
-    const { containerPort } = container.ports.find(({ name }: { name: string }) => name === port);
-    return (await fetch(moved(`http://0.0.0.0:${containerPort}${path}`, ports))).ok;
-  };
-  await start(t, container.args, envOf(0));
-  assert.deepEqual(await Promise.all(['startup', 'liveness', 'readiness'].map(passes)), [true, true, false]);
-  for (let pod = 1; pod < spec.replicas; pod += 1) await start(t, container.args, envOf(pod));
-  await soon('it is ready', () => passes('readiness'));
-  await soon('all are well', async () =>
-    /healthy: .* tolerates 1 failure/.test((await runRecorded(['status'], { env: envOf(0) })).stdout),
-  );
-  const stranger = await runRecorded(['status'], { env: { ...envOf(0), COTERIE_CERT: '', COTERIE_KEY: '' } });
-  assert.match(stranger.stderr, /requires a client certificate/);
 });

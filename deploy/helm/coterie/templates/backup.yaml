@@ -1,0 +1,49 @@
+{{- if .Values.backup.schedule }}
+{{- if not .Values.backup.existingClaim }}
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ include "coterie.backupClaim" . }}
+  annotations: { helm.sh/resource-policy: keep }
+spec:
+  {{- include "coterie.claim" .Values.backup | nindent 2 }}
+---
+{{- end }}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ .Release.Name }}-backup
+spec:
+  schedule: {{ quote .Values.backup.schedule }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 3
+      # A job that hangs would block all later backups.
+      activeDeadlineSeconds: 21600
+      template:
+        metadata:
+          # Not the members' label, which the service and the disruption budget select.
+          labels: { app: {{ .Release.Name }}-backup }
+        spec:
+          {{- include "coterie.pod" . | nindent 10 }}
+          restartPolicy: Never
+          containers:
+            - name: backup
+              {{- include "coterie.container" . | nindent 14 }}
+              args: [backup, /backups, --keep, {{ int .Values.backup.keep | quote }}]
+              env:
+                {{- include "coterie.env" . | nindent 16 }}
+                - name: COTERIE_ENDPOINTS
+                  value: {{ range $index := until (int .Values.members) }}{{ if $index }},{{ end }}{{ $.Release.Name }}-{{ $index }}.$(DOMAIN):2379{{ end }}
+              resources:
+                requests: { cpu: 100m, memory: 256Mi }
+                limits: { memory: 1Gi }
+              volumeMounts:
+                - { name: backups, mountPath: /backups }
+                {{- include "coterie.mounts" . | nindent 16 }}
+          volumes:
+            - name: backups
+              persistentVolumeClaim: { claimName: {{ include "coterie.backupClaim" . }} }
+            {{- include "coterie.volumes" . | nindent 12 }}
+{{- end }}

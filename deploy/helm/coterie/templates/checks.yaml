@@ -1,0 +1,54 @@
+{{- /* Renders nothing. values.schema.json checks names and types; these checks need a message of their own. */}}
+{{- $name := .Release.Name }}
+{{- /* A CronJob's name has at most 52 characters, and the chart appends "-backup". */}}
+{{- if not (regexMatch `^[a-z][a-z0-9-]{0,44}$` $name) }}
+  {{- fail (printf "the release name must start with a letter, and have at most 45 letters, digits and dashes: got %q" $name) }}
+{{- end }}
+
+{{- if regexMatch `:[^/]*$` .Values.image.repository }}
+  {{- fail (printf "image.repository must not include a tag or digest: got %q. Set image.tag instead" .Values.image.repository) }}
+{{- end }}
+
+{{- $cpu := toString .Values.cpu }}
+{{- if not (regexMatch `^(\d+m|\d+(\.\d+)?)$` $cpu) }}
+  {{- fail (printf "cpu must be a number of cores, such as 2 or 500m: got %q" $cpu) }}
+{{- end }}
+
+{{- range $field, $size := dict "storage.size" .Values.storage.size "backup.size" .Values.backup.size }}
+  {{- if not (regexMatch `^([1-9]\d*(\.\d+)?|0\.\d*[1-9]\d*)[MGT]i?$` (toString $size)) }}
+    {{- fail (printf "%s must be a size with a Kubernetes unit, such as 10Gi: got %q" $field (toString $size)) }}
+  {{- end }}
+{{- end }}
+
+{{- with .Values.backup.schedule }}
+  {{- if not (regexMatch `^(@\w+.*|\S+(\s+\S+){4})$` .) }}
+    {{- fail (printf "backup.schedule must be a cron schedule with five fields, such as \"0 * * * *\": got %q" .) }}
+  {{- end }}
+{{- end }}
+
+{{- if not (regexMatch `^(\d+(ms|s|m|h))+$` .Values.serviceMonitor.interval) }}
+  {{- fail (printf "serviceMonitor.interval must be a duration, such as 30s: got %q" .Values.serviceMonitor.interval) }}
+{{- end }}
+
+{{- if and .Values.tls.secretName (not .Values.tls.enabled) }}
+  {{- fail "tls.secretName is set, but tls.enabled is false: remove one of them" }}
+{{- end }}
+
+{{- $valueOf := dict "memory" "memory" "cluster" "members" "user" "auth.secretName" "password" "auth.secretName" "insecure" "tls.enabled" "client-cert-auth" "tls.clientCertAuth" "ca" "tls.secretName" "cert" "tls.secretName" "key" "tls.secretName" }}
+{{- range $flag, $_ := .Values.settings }}
+  {{- if not (regexMatch `^[a-z]+(-[a-z]+)*$` $flag) }}
+    {{- fail (printf "a key of settings must be a flag of 'coterie serve' without the dashes, such as keep-history: got %q" $flag) }}
+  {{- else if hasKey $valueOf $flag }}
+    {{- fail (printf "settings.%s is set by the chart: use the value %s instead" $flag (get $valueOf $flag)) }}
+  {{- else if has $flag (list "name" "data" "client" "peer" "metrics" "advertise" "endpoints" "join" "replace") }}
+    {{- fail (printf "settings.%s is set by the chart: remove it" $flag) }}
+  {{- end }}
+{{- end }}
+
+{{- /* `lookup` finds nothing under `helm template`, so this check applies only to `helm upgrade`. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $isGrowing := and (gt (int .spec.replicas) 0) (lt (int .spec.replicas) (int $.Values.members)) }}
+  {{- if and $isGrowing (not (lookup "v1" "ConfigMap" $.Release.Namespace (printf "%s-join" $name))) }}
+    {{- fail (printf "new members must join the running cluster, but would try to found another. First run: %s" (include "coterie.createJoinConfigMap" $)) }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+import { parseAllDocuments } from 'yaml';
+import { execute } from '../e2e/command.ts';
+import { ROOT } from '../e2e/program.ts';
+import { skipWithout, tool } from '../tools.ts';
+
+const HEADER = `# Three members with mutual TLS: see "Without Helm" in docs/operations/helm.md.
+# Generated from deploy/helm/coterie by: npx node --test --test-update-snapshots test/helm/chart.test.ts
+`;
+
+function template(name: string, ...flags: string[]) {
+  return execute(tool('helm'), ['template', name, join(ROOT, 'deploy/helm/coterie'), ...flags]);
+}
+
+/** Returns the rendered objects by kind. */
+async function render(...flags: string[]) {
+  const { code, stdout, stderr } = await template('store', ...flags);
+  assert.equal(code, 0, stderr);
+  return Object.fromEntries(parseAllDocuments(stdout).map((document) => [document.get('kind'), document.toJS()]));
+}
+
+function envOf({ env }) {
+  return Object.fromEntries(env.map(({ name, value, valueFrom }) => [name, value ?? valueFrom]));
+}
+
+describe('the Helm chart', { skip: skipWithout('helm') }, () => {
+  it('renders deploy/kubernetes.yaml by default', async (t) => {
+    const { stdout } = await template('coterie');
+    const manifest = stdout.replaceAll(/^(# Source: .*)?\n/gm, '').replace(/^---\n/, HEADER);
+    t.assert.fileSnapshot(manifest, join(ROOT, 'deploy/kubernetes.yaml'), { serializers: [String] });
+  });
+
+  it('limits the container to 4/3 of --memory', async () => {
+    for (const [memory, setting, limit] of [
+      ['256Mi', '256MiB', '342Mi'],
+      ['1.5GiB', '1536MiB', '2048Mi'],
+    ]) {
+      const [container] = (await render(`--set=memory=${memory}`)).StatefulSet.spec.template.spec.containers;
+      assert.equal(envOf(container).COTERIE_MEMORY, setting);
+      assert.deepEqual(container.resources, { requests: { cpu: '500m', memory: limit }, limits: { memory: limit } });
+    }
+  });
+
+  it('passes settings and credentials on, and selects only members for the service and its monitor', async () => {
+    const objects = await render('--values', join(import.meta.dirname, 'all-values.yaml'));
+    const { StatefulSet, CronJob, Service, ServiceMonitor, PersistentVolumeClaim } = objects;
+    const [member, job] = [StatefulSet.spec.template, CronJob.spec.jobTemplate.spec.template];
+    const env = envOf(member.spec.containers[0]);
+    assert.deepEqual(
+      [env.COTERIE_QUOTA, env.COTERIE_RECORD, env.COTERIE_KEEP_HISTORY, env.COTERIE_INSECURE, env.COTERIE_CERT],
+      ['10000000000', 'true', undefined, 'true', undefined],
+    );
+    assert.equal(env.COTERIE_CLUSTER.split(',').length, 5);
+    for (const { spec } of [member, job])
+      assert.deepEqual(envOf(spec.containers[0]).COTERIE_PASSWORD, { secretKeyRef: { name: 'root', key: 'password' } });
+    assert.deepEqual(Service.spec.selector, member.metadata.labels);
+    assert.notDeepEqual(Service.spec.selector, job.metadata.labels);
+    assert.deepEqual(ServiceMonitor.spec.selector.matchLabels, Service.metadata.labels);
+    assert.equal(PersistentVolumeClaim, undefined);
+  });
+
+  it('says what is wrong with a value', async () => {
+    for (const [value, error] of [
+      ['members=4', /members.* one of.* 3, 5/],
+      ['replicas=5', /replicas.* not allowed/],
+      ['backup.keep=0', /keep.*minimum/],
+      ['memory=2G', /memory must be a size in Mi or Gi.*"2G"/],
+      ['memory=128Mi', /memory must be at least 256Mi/],
+      ['cpu=fast', /cpu must be a number of cores/],
+      ['storage.size=10GB', /storage.size must be a size with a Kubernetes unit/],
+      ['backup.schedule=1h', /backup.schedule must be a cron schedule/],
+      ['serviceMonitor.interval=often', /serviceMonitor.interval must be a duration/],
+      ['image.repository=coterie:1', /Set image.tag instead/],
+      ['tls.enabled=false,tls.secretName=mine', /tls.enabled is false/],
+      ['settings.memory=1GiB', /use the value memory instead/],
+      ['settings.data=/data', /settings.data is set by the chart/],
+      ['settings.keepHistory=1h', /such as keep-history/],
+    ]) {
+      const { code, stderr } = await template('store', `--set=${value}`);
+      assert.equal(code, 1, value);
+      assert.match(stderr, error);
+    }
+    assert.match((await template('my.store')).stderr, /the release name must start with a letter/);
+  });
+});

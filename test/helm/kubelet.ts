@@ -1,0 +1,207 @@
+/**
+ * Stands in for the scheduler, the kubelet, the volume provisioner and DNS. It runs each pod's container as a `coterie`
+ * process in a network namespace of its own, with directories as volumes. It must run inside the sandbox.
+ */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { shellLine } from '../../src/kernel/shell.ts';
+import { MAIN } from '../e2e/cluster.ts';
+import { Program } from '../e2e/program.ts';
+import type { ApiServer } from '../etcd-users/api-server.ts';
+import type { Machine, Network } from '../real-nodes/network.ts';
+
+const NAMESPACE = '/api/v1/namespaces/default';
+const SYNC_INTERVAL_MS = 400;
+/** The kubelet's first delay. Later ones are longer there. */
+const RESTART_DELAY_MS = 10_000;
+/** The hosts file is overwritten at a fixed size, so that no lookup finds it empty. */
+const HOSTS_FILE_BYTES = 2048;
+
+interface RunningPod {
+  readonly name: string;
+  readonly subdomain: string | undefined;
+  readonly machine: Machine;
+  /** The latest container, or null before the first start. */
+  program: Program | null;
+  /** How the latest container ended, or null while it runs. */
+  exit: { readonly code: number | null; readonly atMs: number } | null;
+  isReady: boolean;
+  isTerminating: boolean;
+}
+
+export class Kubelet {
+  /** Holds a script for each pod, which runs `coterie` with its arguments in that pod. */
+  readonly execDirectory: string;
+  readonly #api: ApiServer;
+  readonly #network: Network;
+  readonly #directory: string;
+  /** By the pod's UID. */
+  readonly #pods = new Map<string, RunningPod>();
+  readonly #containers: { readonly pod: string; readonly program: Program }[] = [];
+
+  constructor(api: ApiServer, network: Network, directory: string) {
+    this.#api = api;
+    this.#network = network;
+    this.#directory = directory;
+    this.execDirectory = join(directory, 'exec');
+    mkdirSync(this.execDirectory);
+    writeFileSync(join(directory, 'hosts'), '');
+    this.#writeHosts();
+    execFileSync('mount', ['--bind', join(directory, 'hosts'), '/etc/hosts']);
+  }
+
+  /** What all containers so far have written to stderr. */
+  get logs(): string {
+    return this.#containers.map(({ pod, program }) => `--- ${pod}\n${program.complaints}`).join('');
+  }
+
+  /** Returns the directory of a volume claim. */
+  async volume(claim: string): Promise<string> {
+    const { metadata } = await this.#api.ok('GET', `${NAMESPACE}/persistentvolumeclaims/${claim}`);
+    return join(this.#directory, metadata.uid);
+  }
+
+  /** Kills a pod's container, as a failure of its node does. */
+  async crash(pod: string): Promise<void> {
+    await this.#containers.findLast((container) => container.pod === pod)?.program.end('SIGKILL');
+  }
+
+  async run(): Promise<never> {
+    for (;;) {
+      const { items } = await this.#api.ok('GET', `${NAMESPACE}/pods`);
+      await Promise.all(items.map((pod) => this.#sync(pod)));
+      await setTimeout(SYNC_INTERVAL_MS);
+    }
+  }
+
+  async #sync(pod): Promise<void> {
+    const { name, uid, deletionTimestamp } = pod.metadata;
+    const path = `${NAMESPACE}/pods/${name}`;
+    const running = this.#pods.get(uid);
+    if (deletionTimestamp !== undefined) return this.#terminate(path, uid, running);
+    if (running === undefined) return this.#schedule(path, pod);
+    const { program, exit } = running;
+    if (exit !== null && pod.spec.restartPolicy === 'Never') {
+      const phase = exit.code === 0 ? 'Succeeded' : 'Failed';
+      if (pod.status.phase !== phase) await this.#api.ok('PATCH', `${path}/status`, { status: { phase } });
+      return;
+    }
+    if (program === null || (exit !== null && Date.now() - exit.atMs > RESTART_DELAY_MS))
+      return this.#start(pod, running);
+    const isReady = exit === null && (running.isReady || (await passesProbes(pod.spec.containers[0], running.machine)));
+    if (isReady === running.isReady && pod.status.phase === 'Running') return;
+    running.isReady = isReady;
+    const ready = { type: 'Ready', status: isReady ? 'True' : 'False', lastTransitionTime: new Date() };
+    await this.#api.ok('PATCH', `${path}/status`, { status: { phase: 'Running', conditions: [ready] } });
+  }
+
+  /** Binds a pod once its claims exist. As in Kubernetes, every new pod has a new IP address. */
+  async #schedule(path: string, { metadata: { name, uid }, spec }): Promise<void> {
+    for (const { persistentVolumeClaim: claim } of spec.volumes) {
+      if (claim === undefined) continue;
+      const { status, body } = await this.#api.call('GET', `${NAMESPACE}/persistentvolumeclaims/${claim.claimName}`);
+      if (status !== 200 || body.metadata.deletionTimestamp !== undefined) return;
+    }
+    const binding = { metadata: { name, uid }, target: { name: 'node' } };
+    if ((await this.#api.call('POST', `${path}/binding`, binding)).status !== 201) return; // deleted meanwhile
+    const state = { program: null, exit: null, isReady: false, isTerminating: false };
+    this.#pods.set(uid, { name, subdomain: spec.subdomain, machine: this.#network.addMachine(), ...state });
+    this.#writeHosts();
+  }
+
+  async #terminate(path: string, uid: string, running: RunningPod | undefined): Promise<void> {
+    if (running?.program && running.exit === null) {
+      if (!running.isTerminating) void running.program.end('SIGTERM');
+      running.isTerminating = true;
+      return;
+    }
+    this.#pods.delete(uid);
+    this.#writeHosts();
+    await this.#api.call('DELETE', `${path}?gracePeriodSeconds=0`);
+  }
+
+  async #start(pod, running: RunningPod): Promise<void> {
+    const [container] = pod.spec.containers;
+    assert.equal(container.command, undefined, "a container must use the image's entry point");
+    const env = await this.#environment(pod);
+    const mounts = new Map<string, string>();
+    for (const { name, mountPath } of container.volumeMounts) mounts.set(mountPath, await this.#mount(pod, name));
+    const onHost = (text: string): string =>
+      text.replace(
+        new RegExp(`(?<=^|=)(${[...mounts.keys()].join('|')})(?=/|$)`),
+        (mountPath) => mounts.get(mountPath) ?? mountPath,
+      );
+    const command = [
+      ...['ip', 'netns', 'exec', running.machine.namespace, 'env', '-i'],
+      ...Object.entries(env).map(([name, value]) => `${name}=${onHost(value)}`),
+      `NODE_COMPILE_CACHE=${process.env['NODE_COMPILE_CACHE']}`,
+      ...[process.execPath, MAIN],
+    ];
+    const script = join(this.execDirectory, running.name);
+    writeFileSync(script, `exec ${shellLine(command)} "$@"\n`);
+    const program = new Program('sh', [script, ...container.args.map((word) => onHost(expand(word, env)))]);
+    running.program = program;
+    running.exit = null;
+    running.isReady = false;
+    this.#containers.push({ pod: running.name, program });
+    void program.ended.then((code) => {
+      running.exit = { code, atMs: Date.now() };
+    });
+  }
+
+  async #environment({ metadata, spec }): Promise<Record<string, string>> {
+    const [container] = spec.containers;
+    const env: Record<string, string> = {};
+    for (const { configMapRef } of container.envFrom ?? []) {
+      const { status, body } = await this.#api.call('GET', `${NAMESPACE}/configmaps/${configMapRef.name}`);
+      assert(status === 200 || configMapRef.optional, `the ConfigMap ${configMapRef.name} is missing`);
+      Object.assign(env, body.data);
+    }
+    for (const { name, value, valueFrom: { fieldRef, secretKeyRef } = {} } of container.env) {
+      if (fieldRef) env[name] = metadata[fieldRef.fieldPath.replace('metadata.', '')];
+      else if (secretKeyRef) env[name] = (await this.#secret(secretKeyRef.name))[secretKeyRef.key];
+      else env[name] = expand(value, env);
+    }
+    return env;
+  }
+
+  async #mount({ metadata, spec }, name: string): Promise<string> {
+    const { persistentVolumeClaim: claim, secret } = spec.volumes.find((volume) => volume.name === name);
+    const directory = claim ? await this.volume(claim.claimName) : join(this.#directory, metadata.uid, name);
+    mkdirSync(directory, { recursive: true });
+    const files = secret ? await this.#secret(secret.secretName) : {};
+    for (const [file, content] of Object.entries(files)) writeFileSync(join(directory, file), content);
+    return directory;
+  }
+
+  async #secret(name: string): Promise<Record<string, string>> {
+    const { data } = await this.#api.ok('GET', `${NAMESPACE}/secrets/${name}`);
+    return Object.fromEntries(Object.keys(data).map((key) => [key, atob(data[key])]));
+  }
+
+  /** Writes the records of a headless service that publishes pods before they are ready. */
+  #writeHosts(): void {
+    const lines = [...this.#pods.values()].flatMap(({ name, subdomain, machine: { host } }) =>
+      subdomain ? [`${host} ${name}.${subdomain}.default.svc`, `${host} ${subdomain}.default.svc`] : [],
+    );
+    const text = ['127.0.0.1 localhost', ...lines].join('\n').padEnd(HOSTS_FILE_BYTES, '\n');
+    writeFileSync(join(this.#directory, 'hosts'), text, { flag: 'r+' });
+  }
+}
+
+function expand(text: string, env: Readonly<Record<string, string>>): string {
+  return text.replaceAll(/\$\((\w+)\)/g, (reference, name) => env[name] ?? reference);
+}
+
+async function passesProbes({ startupProbe, livenessProbe, readinessProbe, ports }, { host }: Machine) {
+  for (const { httpGet, timeoutSeconds } of [startupProbe, livenessProbe, readinessProbe].filter(Boolean)) {
+    const { containerPort } = ports.find(({ name }) => name === httpGet.port);
+    const signal = AbortSignal.timeout(1000 * timeoutSeconds);
+    const response = await fetch(`http://${host}:${containerPort}${httpGet.path}`, { signal }).catch(() => null);
+    if (!response?.ok) return false;
+  }
+  return true;
+}

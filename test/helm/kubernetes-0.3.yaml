@@ -1,0 +1,117 @@
+# Three members with mutual TLS. docs/operations/running.md says how to make the image and the secret.
+apiVersion: v1
+kind: Service
+metadata:
+  name: coterie
+spec:
+  clusterIP: None
+  # Members must resolve each other before any of them can become ready.
+  publishNotReadyAddresses: true
+  selector: { app: coterie }
+  ports:
+    - { name: client, port: 2379 }
+    - { name: peer, port: 2380 }
+    - { name: metrics, port: 2381 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: coterie
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: coterie }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: coterie
+spec:
+  serviceName: coterie
+  # Must match COTERIE_CLUSTER. Scaling the StatefulSet does not change the membership.
+  replicas: 3
+  # A single member has no quorum and would never become ready. Updates still roll one pod at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app: coterie }
+  template:
+    metadata:
+      labels: { app: coterie }
+    spec:
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { app: coterie }
+      containers:
+        - name: coterie
+          image: coterie:0.3.0
+          args: [serve, --json]
+          # With these, `kubectl exec coterie-0 -- coterie status` needs no flags.
+          env:
+            - name: COTERIE_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            - { name: DOMAIN, value: "coterie.$(NAMESPACE).svc" }
+            - { name: COTERIE_ADVERTISE, value: "$(COTERIE_NAME).$(DOMAIN)" }
+            - name: COTERIE_CLUSTER
+              value: coterie-0=coterie-0.$(DOMAIN):2380,coterie-1=coterie-1.$(DOMAIN):2380,coterie-2=coterie-2.$(DOMAIN):2380
+            # Remove this for a store behind kube-apiserver, which compacts by itself.
+            - { name: COTERIE_KEEP_HISTORY, value: 24h }
+            - { name: COTERIE_PEER, value: "0.0.0.0:2380" }
+            - { name: COTERIE_ENDPOINTS, value: "$(COTERIE_ADVERTISE):2379" }
+            - { name: COTERIE_CA, value: /etc/coterie/ca.crt }
+            - { name: COTERIE_CERT, value: /etc/coterie/tls.crt }
+            - { name: COTERIE_KEY, value: /etc/coterie/tls.key }
+            - { name: COTERIE_CLIENT_CERT_AUTH, value: "true" }
+          ports:
+            - { name: client, containerPort: 2379 }
+            - { name: peer, containerPort: 2380 }
+            - { name: metrics, containerPort: 2381 }
+          startupProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 900
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          # No CPU limit: throttling would delay heartbeats.
+          resources:
+            requests: { cpu: 500m, memory: 1Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/coterie }
+            - { name: tls, mountPath: /etc/coterie, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - name: tls
+          secret: { secretName: coterie-tls }
+        - name: tmp
+          emptyDir: {}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 10Gi }

@@ -1,0 +1,163 @@
+/**
+ * Runs the commands of docs/operations/helm.md against a real Kubernetes control plane, with `Kubelet` in place of the
+ * nodes. It runs inside the sandbox, which ends all its processes.
+ */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { connect } from '../../src/store/client/index.ts';
+import { MAIN } from '../e2e/cluster.ts';
+import { type CommandResult, execute } from '../e2e/command.ts';
+import { Etcd } from '../e2e/etcd.ts';
+import { Program, ROOT } from '../e2e/program.ts';
+import { PATIENCE_MS, until } from '../e2e/until.ts';
+import { ApiServer } from '../etcd-users/api-server.ts';
+import { blocksOf } from '../page.ts';
+import { Network } from '../real-nodes/network.ts';
+import { tool } from '../tools.ts';
+import { Kubelet } from './kubelet.ts';
+
+const PAGE = readFileSync(join(ROOT, 'docs/operations/helm.md'), 'utf8');
+const CONTROLLERS = 'statefulset,job,garbagecollector,pvc-protection,serviceaccount';
+const PASSWORD = 'root-password';
+
+const directory = process.argv[2] ?? assert.fail('missing directory');
+process.env['TMPDIR'] = directory;
+process.env['NODE_COMPILE_CACHE'] ??= join(directory, 'compile-cache');
+const network = new Network();
+const api = await ApiServer.create([(await Etcd.start()).address], '--enable-priority-and-fairness=false');
+await api.start();
+const kubeconfig = await api.writeKubeconfig();
+const controllers = new Program(tool('kube-controller-manager'), [
+  `--kubeconfig=${kubeconfig}`,
+  `--controllers=${CONTROLLERS}`,
+  ...['--leader-elect=false', '--secure-port=0'],
+]);
+const kubelet = new Kubelet(api, network, directory);
+
+/** Runs a script as an operator would. `kubectl exec POD -- coterie …` goes to the stand-in for the kubelet. */
+function shell(script: string, variables: Readonly<Record<string, string>> = {}): Promise<CommandResult> {
+  const functions = `
+    coterie() { "$NODE" "$MAIN" "$@"; }
+    kubectl() {
+      if [ "$1" != exec ]; then command kubectl "$@"; else [ "$3 $4" = '-- coterie' ] && sh "$PODS/$2" "\${@:5}"; fi
+    }`;
+  const env = {
+    PATH: [dirname(tool('helm')), dirname(tool('kubectl')), process.env['PATH']].join(':'),
+    ...{ HOME: directory, KUBECONFIG: kubeconfig, NODE: process.execPath, MAIN, PODS: kubelet.execDirectory, ROOT },
+    ...{ CHART: join(ROOT, 'deploy/helm/coterie'), ...variables },
+  };
+  return execute('bash', ['-euo', 'pipefail', '-c', `${functions}\n${script}`], { env, cwd: directory });
+}
+
+async function succeed(script: string, variables: Readonly<Record<string, string>> = {}): Promise<string> {
+  const { code, stdout, stderr } = await shell(script, variables);
+  assert.equal(code, 0, `${script}\n${stdout}${stderr}`);
+  return stdout;
+}
+
+/** Runs the commands in a section of the page. */
+function follow(heading: string, variables: Readonly<Record<string, string>> = {}): Promise<string> {
+  console.log(`${new Date().toISOString().slice(11, 19)}  ${heading}`);
+  const section = PAGE.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? assert.fail(heading);
+  const blocks = blocksOf(section).map(({ text }) => text);
+  return succeed(blocks.join(''), variables);
+}
+
+function connectAsRoot(endpoint = 'coterie.default.svc:2379') {
+  const [ca, cert, key] = ['ca.pem', 'app.pem', 'app.key'].map((file) => join(directory, 'certs', file));
+  return connect(endpoint, { ca, cert, key, user: 'root', password: PASSWORD, timeoutMs: PATIENCE_MS });
+}
+
+/** Waits until the cluster has exactly these voters, and checks that the last of them serves the first write. */
+async function expectVoters(...expected: string[]): Promise<void> {
+  await using store = connectAsRoot(`coterie-${expected.length - 1}.coterie.default.svc:2379`);
+  let found = '';
+  await until(
+    async () => {
+      const { members } = await store.status();
+      found = String(members.map(({ name, learner }) => (learner ? `${name} (learner)` : name)).sort());
+      return found === String(expected) || undefined;
+    },
+    () => `the members are ${found}, not ${expected}`,
+  );
+  assert.equal((await store.get('first'))?.valueText, 'kept');
+}
+
+/** Applies manifests without running their pods, in a namespace that the stand-in for the kubelet ignores. */
+async function applyManifests(): Promise<void> {
+  await api.ok('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+    metadata: { name: 'servicemonitors.monitoring.coreos.com' },
+    spec: {
+      group: 'monitoring.coreos.com',
+      scope: 'Namespaced',
+      names: { kind: 'ServiceMonitor', plural: 'servicemonitors' },
+      versions: [
+        {
+          ...{ name: 'v1', served: true, storage: true },
+          schema: { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } },
+        },
+      ],
+    },
+  });
+  const applied = await succeed(`
+    kubectl create namespace other
+    kubectl apply --namespace other -f "$ROOT/test/helm/kubernetes-0.3.yaml"
+    kubectl apply --namespace other -f "$ROOT/deploy/kubernetes.yaml"
+    kubectl wait --for=condition=established crd/servicemonitors.monitoring.coreos.com --timeout=10m
+    helm template store "$CHART" --values "$ROOT/test/helm/all-values.yaml" | kubectl apply --namespace other --dry-run=server -f -`);
+  assert.match(applied, /statefulset.apps\/coterie configured/);
+  assert.match(applied, /servicemonitor.monitoring.coreos.com\/store created/);
+}
+
+async function operate(): Promise<void> {
+  await applyManifests();
+  const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+  await api.ok('PATCH', '/api/v1/namespaces/default', { metadata: { labels } });
+
+  // The comma adds a second value to `--set`. Members ignore the credentials until authentication is enabled, below.
+  await succeed(`kubectl create secret generic root --from-literal=username=root --from-literal=password=${PASSWORD}`);
+  await follow('Install', { IMAGE: 'registry.example/coterie,auth.secretName=root' });
+  {
+    await using store = connectAsRoot();
+    await store.put('first', 'kept');
+  }
+  const stranger = await shell('coterie get first --endpoints coterie.default.svc:2379 --ca certs/ca.pem');
+  assert.match(stranger.stderr, /requires a client certificate/);
+
+  await succeed('kubectl delete configmap coterie-join');
+  const unprepared = await shell('helm upgrade coterie "$CHART" --reset-then-reuse-values --set members=5');
+  const [, remedy = assert.fail(unprepared.stderr)] = /First run: (.*)/.exec(unprepared.stderr) ?? [];
+  await succeed(remedy);
+
+  await follow('Scale up');
+  await expectVoters('coterie-0', 'coterie-1', 'coterie-2', 'coterie-3', 'coterie-4');
+  await follow('Scale down');
+  await expectVoters('coterie-0', 'coterie-1', 'coterie-2');
+
+  await succeed(`
+    echo ${PASSWORD} | kubectl exec coterie-0 -- coterie user add root
+    kubectl exec coterie-0 -- coterie user grant root root
+    kubectl exec coterie-0 -- coterie auth enable`);
+  await kubelet.crash('coterie-1');
+  rmSync(await kubelet.volume('data-coterie-1'), { recursive: true });
+  await follow('Replace a member whose volume was lost');
+  await expectVoters('coterie-0', 'coterie-1.2', 'coterie-2');
+
+  await follow('Back up');
+  {
+    await using store = connectAsRoot();
+    await store.put('first', 'changed after the backup');
+  }
+  const [backup = assert.fail('no backup')] = readdirSync(await kubelet.volume('coterie-backups'));
+  await follow('Restore', { BACKUP: backup });
+  await expectVoters('coterie-0', 'coterie-1', 'coterie-2');
+}
+
+try {
+  await controllers.during(Promise.race([kubelet.run(), operate()]));
+  process.exit(0);
+} catch (error) {
+  console.error(kubelet.logs, error);
+  process.exit(1);
+}
