@@ -1,9 +1,9 @@
-# docs/operations/running.md says how to run it.
+# docs/operations/install.md says how to run it. `npm run release` builds images with the same settings without Docker.
 FROM node:24-slim AS build
 WORKDIR /build
 COPY . .
 RUN npm ci --ignore-scripts && npm pack --silent && tar xzf coterie-*.tgz && chmod +x package/bin/coterie.cjs
-RUN cp package-lock.json package/ && cd package && npm ci --omit=dev --omit=peer --ignore-scripts
+RUN cp package-lock.json package/ && cd package && npm ci --omit=dev --ignore-scripts
 
 FROM node:24-slim AS base
 COPY --from=build /build/package /opt/coterie

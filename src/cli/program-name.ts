@@ -12,6 +12,8 @@ import { displayPath } from './output/thrown.ts';
 
 const PACKAGE = fileURLToPath(new URL('../../', import.meta.url));
 const BIN = join(PACKAGE, 'bin/coterie.cjs');
+/** Exists only in a release that includes Node. */
+const LAUNCHER = join(PACKAGE, 'bin/coterie');
 const MAIN = fileURLToPath(new URL(import.meta.url.endsWith('.ts') ? 'main.ts' : 'main.js', import.meta.url));
 
 /**
@@ -24,6 +26,7 @@ export function programName(directory?: string): string {
   const script = process.argv[1] ?? '';
   // Another program, such as a test or the generator of the manual, has imported the CLI.
   if (!isSameFile(script, BIN) && !isSameFile(script, MAIN)) return 'coterie';
+  if (existsSync(LAUNCHER)) return isOnPath('coterie', LAUNCHER) ? 'coterie' : shellLine([LAUNCHER]);
 
   const { npm_lifecycle_event: npmScript, INIT_CWD: startedIn = process.cwd() } = process.env;
   if (npmScript !== undefined) {

@@ -33,7 +33,7 @@ export async function runChild(
   const marker = randomUUID();
   const child = spawn(program, typed, {
     stdio: [isDetached ? 'pipe' : 'inherit', onOutput === undefined ? 'inherit' : 'pipe', 'inherit'],
-    env: markEnvironment({ ...process.env, ...env }, marker),
+    env: markEnvironment({ ...originalEnvironment(), ...env }, marker),
     detached: isDetached,
   });
   child.stdin?.on('error', () => {}); // the child may exit without reading its input
@@ -56,4 +56,14 @@ export async function runChild(
     signal.removeEventListener('abort', end);
     await ended;
   }
+}
+
+/** Restores the variables that scripts/release/launcher.sh hides from the bundled Node. */
+function originalEnvironment(): NodeJS.ProcessEnv {
+  const { ORIGINAL_NODE_OPTIONS: options, ORIGINAL_NODE_PATH: path, ...others } = process.env;
+  return {
+    ...(options !== undefined && { NODE_OPTIONS: options }),
+    ...(path !== undefined && { NODE_PATH: path }),
+    ...others,
+  };
 }

@@ -1,0 +1,36 @@
+/**
+ * Assembles the directory that the archive, the Debian package and the images all contain: the files of the npm
+ * package, its locked dependencies, Node as `libexec/node`, and the launcher `bin/coterie`.
+ */
+import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { thirdPartyLicenses } from './licenses.ts';
+import { install, ROOT, run } from './shared.ts';
+
+/** The Node that package.json pins, on which the tests run. */
+const NODE = join(ROOT, `node_modules/node/node_modules/node-linux-${process.arch}`);
+
+export function assembleTree(tree: string): void {
+  if (!existsSync(NODE)) throw new Error(`${NODE} is missing: run 'npm ci' without --ignore-scripts`);
+
+  // `npm pack` itself would leave a `dist` in the checkout, which would then run in place of the sources.
+  const [{ files }]: [{ files: { path: string }[] }] = JSON.parse(
+    run('npm', ['pack', '--dry-run', '--ignore-scripts', '--json']),
+  );
+  for (const { path } of files) if (!path.startsWith('dist/')) cpSync(join(ROOT, path), join(tree, path));
+  run(process.execPath, [join(ROOT, 'scripts/build.js'), join(tree, 'dist')]);
+
+  cpSync(join(ROOT, 'package-lock.json'), join(tree, 'package-lock.json'));
+  // The native modules are optional dependencies, and some libraries need their peers.
+  const selection = ['--omit=dev', '--include=optional', '--include=peer'];
+  run('npm', ['ci', '--prefix', tree, ...selection, '--ignore-scripts', '--prefer-offline', '--no-audit'], tree);
+  // These commands would look for a Node on the PATH.
+  rmSync(join(tree, 'node_modules/.bin'), { recursive: true, force: true });
+
+  cpSync(join(NODE, 'bin/node'), join(tree, 'libexec/node'));
+  install(join(tree, 'bin/coterie'), readFileSync(join(import.meta.dirname, 'launcher.sh')), 0o755);
+  install(join(tree, 'THIRD-PARTY-LICENSES'), thirdPartyLicenses(tree, NODE));
+  run('chmod', ['-R', 'u=rwX,go=rX', tree]);
+  // npm skips an optional dependency that it cannot download, without an error.
+  run(join(tree, 'libexec/node'), ['--eval', "require('lmdb'); require('koffi')"], tree);
+}
