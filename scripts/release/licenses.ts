@@ -48,7 +48,7 @@ function packageSection(directory: string): string {
     .sort()
     .map((file) => read(file));
   const text = texts.length > 0 ? [...new Set(texts)].join('\n\n') : declaredLicense(manifest, directory);
-  return section(`${manifest.name} ${manifest.version} (${manifest.license})`, text);
+  return section(`${manifest.name} ${manifest.version}: ${manifest.license}`, text);
 }
 
 /** Returns the text for a package that names its license but has no file for it. */

@@ -91,10 +91,10 @@ describe('a release', { skip }, () => {
     await shell(debian, `mkdir '/opt/with space'; tar -xzf /mnt/${FILES.archive} -C '/opt/with space'`);
     const user = { ...debian, user: '65534:65534', directory: '/tmp' };
     assert.match(await shell(user, `'${home}/bin/coterie' --version`), new RegExp(VERSION));
-    const suggestion = async (program: string) => await shell(user, `${program} stauts 2>&1 || true`);
-    assert.match(await suggestion(`'${home}/bin/coterie'`), /\/bin\/coterie'? (?:status|--help|help)/);
+    // The examples in the help must work as printed.
+    assert.ok((await shell(user, `'${home}/bin/coterie' put --help`)).includes(`  '${home}/bin/coterie' put `));
     await shell(debian, `ln -s '${home}/bin/coterie' /usr/local/bin/`);
-    assert.doesNotMatch(await suggestion('coterie'), /\/opt/);
+    assert.match(await shell(user, 'coterie put --help'), /^ {2}coterie put /m);
 
     const licenses = readFileSync(join(debian.root, home, 'THIRD-PARTY-LICENSES'), 'utf8');
     const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
