@@ -1,175 +1,238 @@
 /**
- * Compares three-member Coterie and etcd clusters on this machine. h2load sends the same gRPC puts and linearizable
- * gets of one 8-byte key to each leader. The clusters are loaded one at a time, and medians over the rounds are
- * reported.
- *
- *     node bench/etcd.ts [--bytes 256] [--writers 1,16,256] [--rounds 3] [--seconds 2] [--quick] [--record] [--json]
- *
- * With --record, the second cluster is Coterie with recording enabled, instead of etcd.
+ * Compares three members of the built package with three of etcd, on the loads of etcd's own benchmark, a Kubernetes-like
+ * mix and a million keys. The stores take turns, each on a new cluster, and only one cluster runs at a time.
+ * Prints Markdown tables with the medians of the rounds. See `--help`.
  */
-
-import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Cluster, COTERIE, ETCD, etcdVersion, RECORDED } from './etcd/cluster.ts';
-import { type Concurrency, calibrate, drive, type LoadResult, type Workload, workloads } from './etcd/load.ts';
+import { builtPackage, coterieIn } from './built-package.ts';
+import { Clients, scaled, type Timing } from './etcd/clients.ts';
+import { Cluster, ETCD, etcdVersion, type System } from './etcd/cluster.ts';
+import { kubernetesMix, type MixResult } from './etcd/kubernetes-mix.ts';
+import { type MillionResult, millionKeys } from './etcd/million-keys.ts';
 import { median } from './etcd/quantile.ts';
+import { LOADS, type Load } from './etcd/standard-loads.ts';
+import { positiveInteger, positiveNumber, someOf } from './flags.ts';
+import { figure, printTable } from './markdown.ts';
 
-/** One run of h2load against one cluster. */
-interface Sample extends LoadResult {
-  readonly system: string;
-  readonly workload: string;
-  readonly inFlight: number;
-  /** CPU time per request, summed over all three members. */
-  readonly cpuMicros: number;
+const LOAD_NAMES = [...LOADS.map(({ name }) => name), 'kubernetes', 'million'];
+const USAGE = `usage: npm run -s example bench/etcd.ts -- [flags]
+
+  --loads A,B        some of ${LOAD_NAMES.join(', ')}
+  --stores A,B       coterie, etcd or both. The variable ETCD names etcd's binary
+  --reads A,B        Coterie's read modes: lease, quorum or both. With both, gets run in each,
+                     kubernetes with quorum, and the rest with lease
+  --rounds 3         number of rounds. million fills the store once, and restarts a member this often
+  --scale 1          factor for the number of requests and keys
+  --package DIR      a built package, or a checkout to run its sources. Default: build this checkout if it has changed
+  --node-flag=FLAG   for Coterie's members, repeatable: --node-flag=--cpu-prof --node-flag=--cpu-prof-dir=profiles
+  --serve-flag=FLAG  for coterie serve, repeatable: --serve-flag=--memory=256MiB --serve-flag=--record`;
+/** A new cluster is left alone for this long, so that no load pays for its start. */
+const SETTLE_MS = 2_000;
+const MEMORY_SAMPLE_MS = 100;
+
+/** Own memory of the largest member, in MiB. */
+interface Memory {
+  readonly idle: number;
+  readonly peak: number;
+  readonly after: number;
+}
+
+/** Results by store, one for each round. */
+class Results<R extends Record<keyof R, number>> {
+  readonly #rounds = new Map<string, R[]>();
+
+  add(store: string, result: R): void {
+    this.#rounds.set(store, [...(this.#rounds.get(store) ?? []), result]);
+  }
+
+  /** Returns NaN for a store that was not measured. */
+  median(store: string, field: keyof R): number {
+    return median(this.#rounds.get(store)?.map((result) => result[field]) ?? []);
+  }
+
+  print(title: string, labels: { readonly [Field in keyof R]?: string }): void {
+    if (this.#rounds.size === 0) return;
+    const rows = Object.entries<string | undefined>(labels).map(([field, label = field]) => {
+      const [ours, theirs] = [this.median('coterie', field as keyof R), this.median('etcd', field as keyof R)];
+      return [label, ...[ours, theirs, ours / theirs].map(figure)];
+    });
+    printTable([title, 'Coterie', 'etcd', 'Ratio'], rows);
+  }
 }
 
 const { values: flags } = parseArgs({
   options: {
-    bytes: { type: 'string', default: '256' },
-    writers: { type: 'string', default: '1,16,256' },
+    loads: { type: 'string' },
+    stores: { type: 'string' },
+    reads: { type: 'string' },
     rounds: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '2' },
-    quick: { type: 'boolean', default: false },
-    record: { type: 'boolean', default: false },
-    json: { type: 'boolean', default: false },
+    scale: { type: 'string', default: '1' },
+    package: { type: 'string' },
+    'node-flag': { type: 'string', multiple: true, default: [] },
+    'serve-flag': { type: 'string', multiple: true, default: [] },
     help: { type: 'boolean', default: false },
   },
 });
 if (flags.help) {
-  console.log(
-    'usage: npm run -s example bench/etcd.ts -- [--bytes 256] [--writers 1,16,256] [--rounds 3] [--seconds 2] [--quick] [--record] [--json]',
-  );
+  console.log(USAGE);
   process.exit(0);
 }
-/** Warm-up requests. Until the JIT has compiled the hot paths, a request takes twice the CPU time. */
-const FIRST_REQUESTS = 2_000;
-const rounds = flags.quick ? 1 : Number(flags.rounds);
-const seconds = flags.quick ? 1 : Number(flags.seconds);
-const valueBytes = Number(flags.bytes);
-const concurrencies = flags.writers.split(',').map((writers): Concurrency => {
-  const inFlight = Number(writers);
-  return { inFlight, connections: inFlight > 16 ? 4 : 1 };
-});
+const chosen = someOf('--loads', flags.loads, LOAD_NAMES);
+const readModes = someOf('--reads', flags.reads, ['lease', 'quorum']);
+const rounds = positiveInteger('--rounds', flags.rounds);
+const scale = positiveNumber('--scale', flags.scale);
+const wanted = someOf('--stores', flags.stores, ['coterie', 'etcd']);
+const version = wanted.includes('etcd') ? etcdVersion() : null;
+if (wanted.includes('etcd') && version === null) console.error('etcd is not installed (apt-get install etcd-server)');
+const stores = wanted.filter((store) => store === 'coterie' || version !== null);
+const mainReadMode = readModes.includes('lease') ? 'lease' : 'quorum';
+const packageDirectory = stores.includes('coterie') ? resolve(flags.package ?? builtPackage()) : '';
 
-if (spawnSync('h2load', ['--version']).error !== undefined) {
-  console.error('bench/etcd: h2load drives the load and is not installed: apt-get install nghttp2-client');
-  process.exit(1);
-}
-const version = flags.record ? 'the others record' : etcdVersion();
-const OTHER = flags.record ? RECORDED : ETCD;
-if (version === null) {
-  console.error('bench/etcd: etcd is not installed (apt-get install etcd-server): measuring Coterie alone');
-}
+const interrupted = new AbortController();
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interrupted.abort());
 
-const directory = await mkdtemp(join(tmpdir(), 'coterie-bench-'));
-const clusters: Cluster[] = [];
-process.once('SIGINT', () => cleanUp().then(() => process.exit(130)));
-try {
-  for (const system of version === null ? [COTERIE] : [COTERIE, OTHER]) {
-    console.error(`starting three members of ${system.name} ...`);
-    clusters.push(await Cluster.start(system, directory));
+const peer = version?.replace('Version: ', '') ?? 'no etcd';
+console.log(`Node ${process.versions.node}, ${peer}, ${mainReadMode} reads, rounds: ${rounds}, scale: ${scale}\n`);
+await compareStandardLoads(LOADS.filter(({ name }) => chosen.includes(name)));
+if (chosen.includes('kubernetes')) await compareKubernetesMix();
+if (chosen.includes('million')) await compareMillionKeys();
+
+async function compareStandardLoads(loads: readonly Load[]): Promise<void> {
+  if (loads.length === 0) return;
+  const timings = new Map(loads.map((load) => [load, new Results<Timing>()]));
+  const memory = new Results<Memory>();
+  const gets = loads.filter(({ isGet }) => isGet);
+  const hasQuorumRows = mainReadMode === 'lease' && readModes.includes('quorum') && stores.includes('coterie');
+  const run = async (cluster: Cluster, store: string, some: readonly Load[]): Promise<void> => {
+    for (const load of some) timings.get(load)?.add(store, await measure(cluster, store, load));
+  };
+  for (const store of turns(rounds)) {
+    await withCluster(systemOf(store, mainReadMode), async (cluster) => {
+      memory.add(store, await memoryAround(cluster, () => run(cluster, store, loads)));
+    });
+    if (store === 'coterie' && hasQuorumRows && gets.length > 0)
+      await withCluster(systemOf(store, 'quorum'), (cluster) => run(cluster, 'quorum', gets));
   }
-  const samples = await measure();
-  if (flags.json) console.log(JSON.stringify({ etcd: version, rounds, seconds, samples }, null, 2));
-  else print(samples);
-} finally {
-  await cleanUp();
+  const rows = [...timings].flatMap(([{ title, isGet }, results]) => [
+    timingRow(title, results, 'coterie'),
+    ...(isGet && hasQuorumRows ? [timingRow(`${title}, quorum reads`, results, 'quorum')] : []),
+  ]);
+  printTable(['Load', 'Coterie/s', 'etcd/s', 'Ratio', 'Median ms', 'etcd', 'p99 ms', 'etcd', 'CPU µs', 'etcd'], rows);
+  memory.print('Own memory, MiB', { idle: 'Idle', peak: 'Peak during the loads', after: 'Right after the loads' });
 }
 
-async function cleanUp(): Promise<void> {
-  await Promise.all(clusters.map((cluster) => cluster.stop()));
-  await rm(directory, { recursive: true, force: true });
+async function measure(cluster: Cluster, store: string, load: Load): Promise<Timing> {
+  using clients = await Clients.connect(cluster, load.clients, load.connections);
+  const total = scaled(load.total, scale);
+  const timing = await clients.run(total, await load.prepare(clients, LOADS.indexOf(load) + 1, total));
+  logProgress(`${store} ${load.name}`, timing, cluster);
+  return timing;
 }
 
-/** Puts run first, so that gets find the key. The order of the clusters alternates between rounds. */
-async function measure(): Promise<Sample[]> {
-  const samples: Sample[] = [];
-  const asked = await workloads(directory, valueBytes);
-  for (const cluster of clusters) {
-    for (const workload of asked) await warmUp(cluster, workload);
-  }
-  for (let round = 0; round < rounds; round += 1) {
-    for (const workload of asked) {
-      for (const concurrency of concurrencies) {
-        for (const cluster of round % 2 === 0 ? clusters : clusters.toReversed()) {
-          const sample = await measureOne(cluster, workload, concurrency);
-          const { perSecond, p50Ms } = sample;
-          const what = `${cluster.name} ${workload.name} ×${concurrency.inFlight}`;
-          console.error(`${round + 1}/${rounds} ${what}: ${perSecond.toFixed(0)}/s, p50 ${p50Ms.toFixed(2)} ms`);
-          samples.push(sample);
-        }
-      }
+async function memoryAround(cluster: Cluster, work: () => Promise<void>): Promise<Memory> {
+  const idle = cluster.ownMebibytes();
+  let peak = idle;
+  using _sampler = setInterval(() => {
+    try {
+      peak = Math.max(peak, cluster.ownMebibytes());
+    } catch {
+      // A member has ended, which fails the load.
     }
-  }
-  return samples;
+  }, MEMORY_SAMPLE_MS);
+  await work();
+  const after = cluster.ownMebibytes();
+  return { idle, peak: Math.max(peak, after), after };
 }
 
-async function warmUp(cluster: Cluster, workload: Workload): Promise<void> {
-  await drive(await cluster.leader(), workload, { inFlight: 16, connections: 1 }, FIRST_REQUESTS);
-}
-
-async function measureOne(cluster: Cluster, workload: Workload, concurrency: Concurrency): Promise<Sample> {
-  const leader = await cluster.leader();
-  const requests = await calibrate(leader, workload, concurrency, { seconds, warmUpSeconds: seconds / 2 });
-  const [{ revision }, cpu] = [await cluster.status(), cluster.cpuSeconds()];
-  const result = await drive(leader, workload, concurrency, requests);
-  const [written, cpuSeconds] = [(await cluster.status()).revision - revision, cluster.cpuSeconds() - cpu];
-  verify(cluster, workload, result, written);
-  const cpuMicros = (cpuSeconds * 1e6) / requests;
-  return { system: cluster.name, workload: workload.name, inFlight: concurrency.inFlight, cpuMicros, ...result };
-}
-
-/** h2load counts every HTTP response as a success, so check that puts were applied and gets returned the value. */
-function verify(
-  { name }: Cluster,
-  workload: Workload,
-  { requests, bytesPerResponse }: LoadResult,
-  written: number,
-): void {
-  if (workload.name === 'put' && written !== requests) {
-    throw new Error(`${name} answered ${requests} puts and wrote ${written}: some failed`);
-  }
-  if (workload.name === 'get' && bytesPerResponse < valueBytes) {
-    throw new Error(`${name} answered gets with ${bytesPerResponse} bytes: some failed`);
-  }
-}
-
-function print(samples: readonly Sample[]): void {
-  const table = new Map<string, Sample[]>();
-  for (const sample of samples) {
-    const key = `${sample.workload} ×${sample.inFlight}`;
-    table.set(key, [...(table.get(key) ?? []), sample]);
-  }
-  const titles = [
-    '',
-    'coterie/s',
-    `${OTHER.name}/s`,
-    'ratio',
-    ...['p50 ms', 'p99 ms', 'CPU µs'].flatMap((title) => [title, OTHER.name]),
+function timingRow(title: string, results: Results<Timing>, store: string): string[] {
+  const pair = (field: keyof Timing): number[] => [results.median(store, field), results.median('etcd', field)];
+  const ratio = results.median(store, 'perSecond') / results.median('etcd', 'perSecond');
+  return [
+    title,
+    ...[...pair('perSecond'), ratio, ...pair('p50Ms'), ...pair('p99Ms'), ...pair('cpuMicros')].map(figure),
   ];
-  console.log(`three members each, ${version ?? 'no etcd'}, median of ${rounds} rounds of ${seconds} s\n`);
-  console.log(titles.map((title, column) => title.padStart(column === 0 ? 9 : 10)).join(''));
-  for (const [key, group] of table) console.log(rowText(key, group));
 }
 
-function rowText(key: string, group: readonly Sample[]): string {
-  const of = (system: string, field: 'perSecond' | 'p50Ms' | 'p99Ms' | 'cpuMicros'): number =>
-    median(group.filter((sample) => sample.system === system).map((sample) => sample[field]));
-  const ratio = of('coterie', 'perSecond') / of(OTHER.name, 'perSecond');
-  const pair = (field: 'p50Ms' | 'p99Ms' | 'cpuMicros', digits: number): string[] => [
-    of('coterie', field).toFixed(digits),
-    of(OTHER.name, field).toFixed(digits),
-  ];
-  const cells = [
-    of('coterie', 'perSecond').toFixed(0),
-    of(OTHER.name, 'perSecond').toFixed(0),
-    `${ratio.toFixed(2)}×`,
-    ...pair('p50Ms', 2),
-    ...pair('p99Ms', 2),
-    ...pair('cpuMicros', 0),
-  ].map((cell) => (cell.startsWith('NaN') ? '-' : cell));
-  return [key.padEnd(9), ...cells.map((cell) => cell.padStart(10))].join('');
+async function compareKubernetesMix(): Promise<void> {
+  const results = new Results<MixResult>();
+  // Kubernetes runs on `coterie etcd`, whose default is quorum reads.
+  const readMode = readModes.includes('quorum') ? 'quorum' : 'lease';
+  for (const store of turns(rounds)) {
+    await withCluster(systemOf(store, readMode), async (cluster) => {
+      const result = await kubernetesMix(cluster, scale);
+      logProgress(`${store} kubernetes`, result, cluster);
+      results.add(store, result);
+    });
+  }
+  results.print('Kubernetes-like mix', {
+    perSecond: 'Updates per second',
+    p50Ms: 'Update, median ms',
+    p99Ms: 'Update, p99 ms',
+    eventP99Ms: 'From an update to its watcher, p99 ms',
+    listMs: 'List of all objects, median ms',
+    cpuMicros: 'CPU per update, µs',
+    ownMebibytes: 'Own memory afterwards, MiB',
+  });
+}
+
+async function compareMillionKeys(): Promise<void> {
+  const results = new Results<MillionResult>();
+  for (const store of turns(1)) {
+    console.error(`${store} million ...`);
+    await withCluster(systemOf(store, mainReadMode), async (cluster) => {
+      results.add(store, await millionKeys(cluster, scale, rounds));
+    });
+  }
+  results.print('A million keys', {
+    keysPerSecond: 'Keys written per second',
+    cpuMicrosPerKey: 'CPU per key, µs',
+    ownMebibytes: 'Own memory after writing, MiB',
+    restartMs: 'Restart of a follower, ms',
+    restartCpuMs: 'CPU of that restart, ms',
+    restartedOwnMebibytes: 'Own memory after that restart, MiB',
+  });
+}
+
+/** The order of the stores alternates between rounds. */
+function turns(count: number): string[] {
+  return Array.from({ length: count }, (_, round) => (round % 2 === 0 ? stores : stores.toReversed())).flat();
+}
+
+function systemOf(store: string, readMode: string): System {
+  if (store === 'etcd') return ETCD;
+  return coterieIn(packageDirectory, flags['node-flag'], ['--reads', readMode, ...flags['serve-flag']]);
+}
+
+/** A failure is reported and sets the exit code. The other turns still run. */
+async function withCluster(system: System, work: (cluster: Cluster) => Promise<void>): Promise<void> {
+  const directory = await mkdtemp(join(tmpdir(), 'coterie-bench-'));
+  try {
+    const cluster = await Cluster.start(system, directory);
+    const { promise: interruption, reject } = Promise.withResolvers<never>();
+    interrupted.signal.onabort = () => reject(interrupted.signal.reason);
+    try {
+      interrupted.signal.throwIfAborted();
+      await Promise.race([delay(SETTLE_MS).then(() => work(cluster)), interruption]);
+    } finally {
+      interrupted.signal.onabort = null;
+      // A profile is only written by a process that exits by itself.
+      await (system !== ETCD && flags['node-flag'].length > 0 ? cluster.stop() : cluster.kill());
+    }
+  } catch (error) {
+    if (!interrupted.signal.aborted) console.log(`FAILED, a turn of ${system.name}: ${error}\n`);
+    process.exitCode = 1;
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+  if (interrupted.signal.aborted) process.exit(130);
+}
+
+function logProgress(what: string, timing: Timing, cluster: Cluster): void {
+  const cpu = `CPU ${figure(timing.cpuMicros)} µs (load generator ${figure(timing.generatorCpuMicros)} µs)`;
+  const memory = `own memory ${figure(cluster.ownMebibytes())} MiB`;
+  console.error(`${what}: ${figure(timing.perSecond)}/s, p99 ${figure(timing.p99Ms)} ms, ${cpu}, ${memory}`);
 }

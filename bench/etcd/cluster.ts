@@ -46,12 +46,6 @@ export const COTERIE: System = {
   ],
 };
 
-/** Coterie with input recording enabled. */
-export const RECORDED: System = {
-  name: 'recorded',
-  command: (member, members) => [...COTERIE.command(member, members), '--record'],
-};
-
 export const ETCD: System = {
   name: 'etcd',
   command: ({ name, directory, client, peer, advertised }, members) => [
@@ -134,6 +128,11 @@ export class Cluster {
     return Math.max(...this.#members.map((member) => member.memoryPeakMegabytes()));
   }
 
+  /** Returns the own memory (`RssAnon`) of the largest member. */
+  ownMebibytes(): number {
+    return Math.max(...this.#members.map((member) => member.ownMebibytes()));
+  }
+
   /** Kills a member that does not lead; it may be started again. */
   async killFollower(): Promise<{ readonly away: Member; readonly leader: Member }> {
     const { member: before } = await this.#leader();
@@ -156,6 +155,12 @@ export class Cluster {
 
   async stop(): Promise<void> {
     await Promise.all(this.#members.map((member) => member.stop()));
+  }
+
+  /** Faster than `stop()`: an etcd leader whose followers are stopping too waits for seconds to hand over. */
+  async kill(): Promise<void> {
+    await Promise.all(this.#members.map((member) => member.kill()));
+    await this.stop();
   }
 
   /** Waits until all members except `away` agree on a leader. */
@@ -212,8 +217,8 @@ export class Member {
     this.#child.kill(signal);
   }
 
-  async kill(): Promise<void> {
-    this.#child.kill('SIGKILL');
+  async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    this.#child.kill(signal);
     await this.#ended;
   }
 
@@ -248,6 +253,10 @@ export class Member {
 
   residentMb(): number {
     return (this.#statusKibibytes('VmRSS') || 0) / 1024;
+  }
+
+  ownMebibytes(): number {
+    return this.#statusKibibytes('RssAnon') / 1024;
   }
 
   /** Resident memory in MB: the process's own (heap and buffers), and the mapped files' pages, which the kernel can drop. */

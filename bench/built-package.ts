@@ -1,0 +1,46 @@
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { COTERIE, MAIN, type System } from './etcd/cluster.ts';
+
+const ROOT = fileURLToPath(new URL('..', import.meta.url));
+/** Below the checkout, where the package finds its dependencies. */
+const DIRECTORY = join(ROOT, '.tmp/bench-package');
+const STAMP = join(DIRECTORY, 'sources-changed-at');
+
+/** Returns the directory of the built package, after building it if the sources have changed. */
+export function builtPackage(): string {
+  const changedAt = String(lastChangeMs());
+  if (existsSync(STAMP) && readFileSync(STAMP, 'utf8') === changedAt) return DIRECTORY;
+  console.error('building the package ...');
+  rmSync(DIRECTORY, { recursive: true, force: true });
+  mkdirSync(DIRECTORY, { recursive: true });
+  execFileSync(process.execPath, [join(ROOT, 'scripts/build.js'), join(DIRECTORY, 'dist')]);
+  for (const file of ['bin', 'package.json']) cpSync(join(ROOT, file), join(DIRECTORY, file), { recursive: true });
+  writeFileSync(STAMP, changedAt);
+  return DIRECTORY;
+}
+
+/** Runs members with the `coterie` command of the package in `directory`. */
+export function coterieIn(
+  directory: string,
+  nodeFlags: readonly string[] = [],
+  serveFlags: readonly string[] = [],
+): System {
+  const program = [...nodeFlags, join(directory, 'bin/coterie.cjs')];
+  return {
+    name: COTERIE.name,
+    command: (member, members) => [
+      ...COTERIE.command(member, members).flatMap((word) => (word === MAIN ? program : word)),
+      ...serveFlags,
+    ],
+  };
+}
+
+function lastChangeMs(): number {
+  const files = ['src', 'bin', 'scripts'].flatMap((folder) =>
+    readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((file) => join(ROOT, folder, file)),
+  );
+  return Math.max(...files.map((file) => statSync(file).mtimeMs));
+}

@@ -1,0 +1,75 @@
+/** Fills a cluster with a million keys, and restarts a follower as a rolling upgrade does. */
+import assert from 'node:assert/strict';
+import { setTimeout as delay } from 'node:timers/promises';
+import { kvService } from '../../src/store/api/kv_pb.ts';
+import { EVERYTHING, range } from '../../src/store/machine/requests.ts';
+import { Clients, scaled } from './clients.ts';
+import type { Cluster, Member } from './cluster.ts';
+import { Connection } from './connection.ts';
+import { median } from './quantile.ts';
+import { checkedGet, keyOf, transactionOfPuts } from './standard-loads.ts';
+
+const KEYS = 1_000_000;
+const KEYS_PER_TRANSACTION = 100;
+const WRITERS = 12;
+const SPACE = 1;
+const RETRY_MS = 20;
+const RESTART_MS_MAX = 120_000;
+
+export interface MillionResult {
+  readonly keysPerSecond: number;
+  readonly cpuMicrosPerKey: number;
+  readonly ownMebibytes: number;
+  /** From the start of the process until it answers a linearizable get. */
+  readonly restartMs: number;
+  readonly restartCpuMs: number;
+  readonly restartedOwnMebibytes: number;
+}
+
+export async function millionKeys(cluster: Cluster, scale: number, restarts: number): Promise<MillionResult> {
+  const transactions = scaled(KEYS / KEYS_PER_TRANSACTION, scale);
+  const keys = transactions * KEYS_PER_TRANSACTION;
+  using writers = await Clients.connect(cluster, WRITERS, 3);
+  const { perSecond, cpuMicros } = await writers.run(transactions, transactionOfPuts(SPACE, KEYS_PER_TRANSACTION));
+  const ownMebibytes = cluster.ownMebibytes();
+  const [follower] = (await cluster.roles()).others;
+  assert(follower !== undefined);
+  await checkKeyCount(follower, keys);
+  const runs = [];
+  while (runs.length < restarts) {
+    await follower.kill('SIGTERM');
+    const startMs = performance.now();
+    follower.restart();
+    await awaitGet(follower, keyOf(SPACE, keys - 1));
+    runs.push({ ms: performance.now() - startMs, cpuMs: 1_000 * follower.cpuSeconds(), own: follower.ownMebibytes() });
+    await checkKeyCount(follower, keys);
+  }
+  return {
+    keysPerSecond: perSecond * KEYS_PER_TRANSACTION,
+    cpuMicrosPerKey: cpuMicros / KEYS_PER_TRANSACTION,
+    ownMebibytes,
+    restartMs: median(runs.map(({ ms }) => ms)),
+    restartCpuMs: median(runs.map(({ cpuMs }) => cpuMs)),
+    restartedOwnMebibytes: median(runs.map(({ own }) => own)),
+  };
+}
+
+async function awaitGet(member: Member, key: Uint8Array): Promise<void> {
+  const deadlineMs = performance.now() + RESTART_MS_MAX;
+  for (;;) {
+    try {
+      using connection = await Connection.open(member.address);
+      return await checkedGet(connection, key);
+    } catch (error) {
+      if (member.hasEnded) throw new Error(`the restarted member ended:\n${member.complaints}`);
+      if (error instanceof assert.AssertionError || performance.now() > deadlineMs) throw error;
+      await delay(RETRY_MS);
+    }
+  }
+}
+
+async function checkKeyCount(member: Member, keys: number): Promise<void> {
+  using connection = await Connection.open(member.address);
+  const { count } = await connection.call(kvService.range, range(EVERYTHING.key, { ...EVERYTHING, countOnly: true }));
+  assert.equal(count, keys, 'a member must have every key');
+}
