@@ -60,3 +60,20 @@ test('while nobody answers a client sends a few of many calls again, and the res
   assert.equal(sent({ type: 'timer', timer: 'retry' }, 100), 8);
   assert.equal(give({ type: 'reply', session: 7, sequence: 1, reply: null }, 150), 92);
 });
+
+for (const ending of ['time out', 'are cancelled']) {
+  test(`a lost request to open a session is resent, even if all calls ${ending} before their first retry`, () => {
+    const client = new SessionClient({ node: 'a', life: 1, replica: REPLICA, retryMs: 250 });
+    const sent = (event: Parameters<typeof step>[1], now: number): number =>
+      step(client, event, { self: address('a'), now, choose: () => 0 }).filter(({ type }) => type === 'send').length;
+    const give = (message: SessionClientMessage, now: number) => sent({ type: 'message', from: REPLICA, message }, now);
+    const sentAtMs = [];
+    for (let nowMs = 0; nowMs <= 1_200; nowMs += 100) {
+      if (ending === 'are cancelled') give({ type: 'cancel', id: nowMs - 100 }, nowMs);
+      const timeoutMs = ending === 'time out' ? 200 : 5_000;
+      const call = { type: 'call', id: nowMs, body: new Uint8Array(0), timeoutMs } as const;
+      if (give(call, nowMs) + sent({ type: 'timer', timer: 'retry' }, nowMs) > 0) sentAtMs.push(nowMs);
+    }
+    assert.deepEqual(sentAtMs, [0, 500, 1_000]);
+  });
+}

@@ -97,11 +97,13 @@ const PROBES_MAX = 8;
 const BLOCKED_RETRY_INTERVALS = 4;
 /** While requests are blocked, the client stays with each replica for this many retry intervals. */
 const BLOCKED_TARGET_INTERVALS = 2;
+/** A new call resends the request to open a session once that has gone unanswered for this many retry intervals. */
+const OPEN_RETRY_INTERVALS = 2;
 const SECRET = { isSecret: true } as const;
 
 type SessionState =
   | { readonly type: 'none' }
-  | { readonly type: 'opening'; readonly nonce: string }
+  | { readonly type: 'opening'; readonly nonce: string; readonly sentAtMs: number }
   | { readonly type: 'open'; readonly session: number };
 
 export interface SessionClientOptions extends Pick<Boot, 'node' | 'life'> {
@@ -225,7 +227,13 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     const outstanding = { call, deadlineMs: this.now() + call.timeoutMs, sentAtMs: this.now(), copies: 0 };
     this.calls = renewed(this.calls, sequence).set(sequence, outstanding);
     if (this.session.type === 'open') this.sendCopy(this.session.session, sequence, outstanding);
-    else if (this.session.type === 'none') this.open();
+    else if (this.session.type === 'none' || this.isOpenOverdue()) this.open();
+  }
+
+  /** The retry timer resends `open` only for a call that has waited long enough, which a call with a short timeout never has. */
+  private isOpenOverdue(): boolean {
+    const { session, options } = this;
+    return session.type === 'opening' && this.now() - session.sentAtMs >= OPEN_RETRY_INTERVALS * options.retryMs;
   }
 
   /**
@@ -249,7 +257,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     const { life, secret } = this.options;
     if (this.session.type !== 'opening') this.nonces += 1;
     const nonce = `${secret ?? ''}${life}-${this.nonces}`; // includes the incarnation, so replies from before a restart do not match
-    this.session = { type: 'opening', nonce };
+    this.session = { type: 'opening', nonce, sentAtMs: this.now() };
     const command = { type: 'open', client: this.self, nonce, ...(secret === undefined ? {} : SECRET) } as const;
     if (this.target !== null) this.send(this.target, { type: 'request', command });
   }
