@@ -32,6 +32,8 @@ export interface Terminal {
   interrupted(): Promise<void>;
   /** Sends an event to the parent over IPC, if this process was forked. */
   notifyParent(event: { readonly event: string; readonly name: string }): void;
+  /** Ends the process at once. Absent if the command shares its process, as in a test. */
+  exit?(code: number): void;
 }
 
 /** How long a process that must stop waits for the readers of its output. */
@@ -86,4 +88,5 @@ export const processTerminal: Terminal = {
     return processInterrupted;
   },
   notifyParent: (event) => void process.send?.(event),
+  exit: (code) => process.exit(code),
 };

@@ -41,7 +41,7 @@ export async function runMember(values: FlagValues, terminal: Terminal): Promise
   void stopped.then(() => stopping.abort());
   const onReady = (): void => announceReady({ ...config, clientListeners: server.clientListeners }, terminal, onLog);
   publish(server.member, server.advertised, stopping.signal, onReady).catch((error) => failed.resolve(asError(error)));
-  const failure = await runUntilStopped(server, stopped, onLog);
+  const failure = await runUntilStopped(server, stopped, terminal, onLog);
   if (failure !== null) throw withRemedy(failure, config);
 }
 

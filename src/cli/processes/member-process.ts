@@ -7,6 +7,7 @@ import { NodeProcessMemory } from '../../store/server/memory/process-memory.ts';
 import { realEnvironment } from '../../store/server/real-environment.ts';
 import type { Server } from '../../store/server/start.ts';
 import { EXIT } from '../command.ts';
+import type { Terminal } from '../terminal.ts';
 
 /** Shutdown timeout, after which the process exits anyway: 1.5 s to transfer leadership, and 10 s to drain and flush. */
 const CLOSE_MS_MAX = 11_500;
@@ -30,7 +31,12 @@ export function tuneGarbageCollector(): void {
  * @param stopped  resolves with the member's failure, or with anything else on a request to stop
  * @returns the failure to report, or null after a normal stop
  */
-export async function runUntilStopped(server: Server, stopped: Promise<unknown>, onLog: Log): Promise<Error | null> {
+export async function runUntilStopped(
+  server: Server,
+  stopped: Promise<unknown>,
+  terminal: Terminal,
+  onLog: Log,
+): Promise<Error | null> {
   const stopGovernor = governMemory(server, onLog);
   const cause = await stopped;
   stopGovernor();
@@ -38,7 +44,7 @@ export async function runUntilStopped(server: Server, stopped: Promise<unknown>,
   if (isDrained) onLog(DRAINED, { level: 'info', event: 'drained' });
   else if (cause instanceof Error) onLog(cause.message, { level: 'error', event: 'failed' });
   else onLog('shutting down on request', { level: 'info', event: 'stopping' });
-  await closeInTime(server);
+  await closeInTime(server, terminal, onLog);
   onLog('has stopped', { level: 'info', event: 'stopped' });
   return cause instanceof Error && !isDrained ? cause : null;
 }
@@ -68,8 +74,10 @@ function governMemory({ member }: Server, onLog: Log): () => void {
 }
 
 /** Waits for in-flight calls to finish, and exits the process if that takes longer than `CLOSE_MS_MAX`. */
-async function closeInTime(server: Server): Promise<void> {
-  const late = setTimeout(() => process.exit(EXIT.failed), CLOSE_MS_MAX);
-  await server.close();
-  clearTimeout(late);
+export async function closeInTime(server: Server, terminal: Terminal, onLog: Log): Promise<void> {
+  const late = setTimeout(() => {
+    onLog(`has not stopped within ${CLOSE_MS_MAX / 1000} s`, { level: 'error', event: 'failed' });
+    terminal.exit?.(EXIT.failed);
+  }, CLOSE_MS_MAX);
+  await server.close().finally(() => clearTimeout(late));
 }

@@ -170,7 +170,7 @@ Example:
     if (tls === undefined) onLog(WITHOUT_TLS, { level: 'warn', event: 'insecure' });
     void announceReady(given, terminal, { options, client, requestReply }); // nobody may be reading stdout
     onLog('serving clients', { level: 'info', event: 'serving', client: formatEndpoint(client) });
-    const failure = await runUntilStopped(server, Promise.race([interrupted, failed.promise]), onLog);
+    const failure = await runUntilStopped(server, Promise.race([interrupted, failed.promise]), terminal, onLog);
     if (failure !== null) throw withRemedy(failure, options, client, given);
     return EXIT.ok;
   },
