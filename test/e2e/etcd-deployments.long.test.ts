@@ -59,6 +59,15 @@ describe('coterie etcd', () => {
     }
   });
 
+  it('raises a lease to one and a half election timeouts, so that it outlasts a tolerated stall', async (t) => {
+    const url = urlOf(await start(t, { ...flagsOf('a'), 'election-timeout': 5_000 }));
+    const granted = await Promise.all([0, 3, 9].map((TTL) => call(url, 'lease/grant', { TTL })));
+    assert.deepEqual(
+      granted.map(({ TTL }) => TTL),
+      ['8', '8', '9'],
+    );
+  });
+
   const hasIpv6 = Object.values(networkInterfaces()).some((all) => all.some(({ address }) => address === '::1'));
   for (const isAvailable of [true, false]) {
     const title = `listens at 0.0.0.0 on a machine ${isAvailable ? 'with' : 'without'} IPv6`;
@@ -113,8 +122,13 @@ describe('coterie etcd', () => {
 
     const joined = launch(t, { ...b, 'initial-cluster': clusterOf(a, b), 'initial-cluster-state': 'existing' });
     await joined.ready();
-    const removal = await call(urlOf(joined), 'cluster/member/remove', { ID: listed[0].ID });
-    assert.equal(removal.message, undefined);
+    // Coterie's own command shows a learner as it is.
+    const { stdout } = await runRecorded(['member', 'list', '--json', '--endpoints', urlOf(joined)]);
+    assert.deepEqual(
+      stdout.match(/"learner": ?\w+/g)?.map((field) => field.endsWith('true')),
+      [false, false],
+      stdout,
+    );
   });
 });
 

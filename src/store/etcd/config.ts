@@ -11,7 +11,7 @@ import { EtcdConfigError } from './errors.ts';
 import type { FlagValues } from './flag-values.ts';
 import { FEATURE_GATES, type FlagName } from './flags.ts';
 import { parseGoBoolean, parseGoDuration } from './go-values.ts';
-import { parseTiming } from './timing.ts';
+import { leaseLimitOf, parseTiming } from './timing.ts';
 import { formatUrl, overlap, parseListenUrls, parseUrls, type Url } from './urls.ts';
 
 export interface EtcdConfig {
@@ -54,6 +54,7 @@ export function parseConfig(values: FlagValues, reads: MemberOptions['reads'] = 
   refuseUnsupported(values);
   checkFeatureGates(values);
   const name = values.text('name') ?? 'default';
+  const timing = parseTiming(values);
   const grpcListeners = parseListenUrls(values, 'listen-client-urls', CLIENT_URL);
   const clientListeners = [...grpcListeners, ...parseListenUrls(values, 'listen-client-http-urls')];
   const peerListeners = parseListenUrls(values, 'listen-peer-urls', PEER_URL);
@@ -88,8 +89,9 @@ export function parseConfig(values: FlagValues, reads: MemberOptions['reads'] = 
     member: {
       quotaBytes: parseQuota(values),
       reads,
-      timing: parseTiming(values),
+      timing,
       requestLimits: {
+        ...leaseLimitOf(timing),
         requestBytesMax:
           parseLimit(values, 'max-request-bytes', REQUEST_BYTES_MAX) ?? DEFAULT_REQUEST_LIMITS.requestBytesMax,
         txnOperationsMax:

@@ -1,9 +1,13 @@
+import type { Timing } from '../../replication/options.ts';
 import { ETCD_ELECTION_TIMEOUT_MS, electionTiming } from '../machine/election-settings.ts';
+import type { RequestLimits } from '../machine/validate.ts';
 import { EtcdConfigError } from './errors.ts';
 import type { FlagValues } from './flag-values.ts';
 
+const TIMEOUTS_PER_TTL_MIN = 1.5;
+
 /** Reads `--election-timeout` and `--heartbeat-interval`. If neither is given, the member keeps Coterie's faster failover. */
-export function parseTiming(values: FlagValues): ReturnType<typeof electionTiming> {
+export function parseTiming(values: FlagValues): Partial<Timing> {
   const heartbeatMs = values.integer('heartbeat-interval');
   const electionMs =
     values.integer('election-timeout') ?? (heartbeatMs === undefined ? undefined : ETCD_ELECTION_TIMEOUT_MS);
@@ -12,4 +16,10 @@ export function parseTiming(values: FlagValues): ReturnType<typeof electionTimin
     { name: values.sourceOf('heartbeat-interval'), ms: heartbeatMs },
     EtcdConfigError,
   );
+}
+
+/** Returns etcd's minimum TTL for this timing. Keep-alives wait during a stall, so a shorter lease might not outlast one. */
+export function leaseLimitOf({ toleratedStallMs }: Partial<Timing>): Pick<RequestLimits, 'leaseTtlSecondsMin'> {
+  if (toleratedStallMs === undefined) return {};
+  return { leaseTtlSecondsMin: Math.ceil((TIMEOUTS_PER_TTL_MIN * toleratedStallMs) / 1000) };
 }

@@ -78,6 +78,14 @@ test('a long election timeout delays neither the first start nor a restart of al
   assert.equal(group.leaders().length, 1);
 });
 
+test('a long election timeout does not delay the election after a restart of the leader', () => {
+  const { group, leader } = started({ timing: timingOf(50_000, 500) });
+  group.sim.crash(leader);
+  group.sim.restart(leader);
+  group.run(1_000);
+  assert.equal(group.leaders().length, 1);
+});
+
 test('a leader that is cut off steps down after two timeouts', () => {
   const { group, leader } = started({ timing: timingOf(5_000, 500) });
   group.sim.isolate((node) => node === leader);

@@ -74,7 +74,7 @@ export type GatewayMessage = WithoutCaller<Call | Query | Question>;
  */
 export function toGatewayMessage(
   request: StoreRequest,
-  { encoded, principal = TRUSTED }: { readonly encoded?: Uint8Array; readonly principal?: string } = {},
+  { encoded, principal = TRUSTED }: { readonly encoded?: Uint8Array | undefined; readonly principal?: string } = {},
   limits?: RequestLimits,
 ): GatewayMessage | StoreRefusal {
   if (isLeaseQuery(request)) {

@@ -19,6 +19,8 @@ export interface RequestLimits {
   readonly requestBytesMax: number;
   /** Maximum number of compares in a transaction, and of operations in each branch. */
   readonly txnOperationsMax: number;
+  /** The member raises a shorter lease to this TTL, except for native clients. Default: only `TTL_SECONDS_MIN` applies. */
+  readonly leaseTtlSecondsMin?: number;
 }
 
 /** etcd's defaults for `--max-request-bytes` and `--max-txn-ops`. */

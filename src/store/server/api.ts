@@ -29,7 +29,7 @@ export interface CallOptions {
    * The request's bytes as they arrived on the wire. Their buffer has `WRAP_BYTES` unused bytes in front, where a
    * header is written so that the request can go into the log without being copied.
    */
-  readonly encoded?: Uint8Array;
+  readonly encoded?: Uint8Array | undefined;
   /** The authenticated caller. Default: this process, which has all permissions. */
   readonly principal?: string;
   /**

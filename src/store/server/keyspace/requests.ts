@@ -58,6 +58,9 @@ export class Requests {
     const { core, lifecycle } = this.#context;
     lifecycle.throwIfStopped();
     options.signal?.throwIfAborted();
+    const ttlSeconds = this.#limits?.leaseTtlSecondsMin;
+    if (request.type === 'leaseGrant' && ttlSeconds !== undefined && request.ttlSeconds < ttlSeconds)
+      return this.call<Request>({ ...request, ttlSeconds }, { ...options, encoded: undefined });
     const message = toGatewayMessage(request, options, this.#limits);
     if (message.type === 'refused') return message;
     if (isUnsupportedIncrement(request, clusterFormat(core.learner.membership))) return refuse('malformedRequest');
