@@ -131,8 +131,8 @@ for (const layout of ['single-group', 'sharded']) {
     assert.deepEqual(await observe(etcd, kept), await observe(address, kept));
     await assertCompactedBelow(etcd, kept[0]);
     const own = JSON.parse((await printed('snapshot', 'status', file, '-w', 'json')).stdout);
-    const { hash, revision } = JSON.parse(await etcdctl(etcd, 'snapshot', 'status', file, '-w', 'json'));
-    assert.deepEqual([own.hash, own.revision], [hash, revision]);
+    const { hash, revision, totalSize } = JSON.parse(await etcdctl(etcd, 'snapshot', 'status', file, '-w', 'json'));
+    assert.deepEqual([own.hash, own.revision, own.totalSize, own.version], [hash, revision, totalSize, '']);
   });
 
   test(`the backup of a ${layout} store is converted offline`, { skip }, async (t) => {
@@ -212,6 +212,12 @@ test('etcd continues at the revision of a store whose last write is far below it
   assert.equal(JSON.parse(await etcdctl(etcd, 'snapshot', 'status', file, '-w', 'json')).revision, revision);
   assert.equal(JSON.parse(await etcdctl(etcd, 'put', 'b', 'y', '-w', 'json')).header.revision, revision + 1);
   assert.equal(await etcdctl(etcd, 'get', '', '--prefix'), 'a\nx\nb\ny\n');
+  // The row that carries the revision must not be taken for a key.
+  assert.equal(
+    /^etcd_debugging_mvcc_keys_total (.*)/m.exec(await (await fetch(`http://${etcd}/metrics`)).text())[1],
+    '2',
+  );
+  assert.equal(JSON.parse((await printed('restore', file, '--check', '--json')).stdout).revision, revision);
 });
 
 test("under 'coterie serve', etcdctl gets Coterie's format, and passwords are hashed with scrypt", {

@@ -4,8 +4,8 @@ import { printable } from '../../../kernel/printable.ts';
 import { checkRestoreFile, type RestoreFile } from '../../../store/admin/restore/restore-file.ts';
 import { toByteString } from '../../../store/api/byte-string.ts';
 import { convertBackup } from '../../../store/etcd/snapshot/convert.ts';
+import { type DatabaseStatus, readDatabaseStatus } from '../../../store/etcd/snapshot/database-status.ts';
 import { describePasswordLoss } from '../../../store/etcd/snapshot/passwords.ts';
-import { statusHash } from '../../../store/etcd/snapshot/status-hash.ts';
 import { checkBackup, type OnProgress } from '../../../store/server/maintenance/backup-file.ts';
 import { type Command, CommandFailure, EXIT, UsageError } from '../../command.ts';
 import { ETCDUTL_FLAGS, planForEtcd } from '../../flags/restore-plan.ts';
@@ -64,8 +64,11 @@ Example:
     const format = given.oneOf('write-out', ['simple', 'table', 'json', 'fields']) ?? 'simple';
     const file = await checkRestoreFile(given.at(0), { skipHashCheck: true, onProgress: () => {} });
     warnAboutFile(given, terminal, file, { isForEtcd: true });
-    const hash = file.format === 'etcd' ? await statusHash(file.file) : Number.parseInt(file.source.id.slice(0, 8), 16);
-    const status = { hash, revision: file.revision, totalKey: await countKeys(file), totalSize: file.bytes };
+    const { hash, totalSize, version } =
+      file.format === 'etcd'
+        ? await readDatabaseStatus(file.file)
+        : { hash: Number.parseInt(file.source.id.slice(0, 8), 16), totalSize: file.bytes, version: '' };
+    const status = { hash, revision: file.revision, totalKey: await countKeys(file), totalSize, version };
     await terminal.write(formatStatus(status, given.has('json') ? 'json' : format));
     return EXIT.ok;
   },
@@ -123,16 +126,16 @@ async function countKeys({ source }: RestoreFile): Promise<number> {
 }
 
 function formatStatus(
-  status: Readonly<Record<'hash' | 'revision' | 'totalKey' | 'totalSize', number>>,
+  status: DatabaseStatus & Readonly<Record<'revision' | 'totalKey', number>>,
   format: 'simple' | 'table' | 'json' | 'fields',
 ): string {
-  const { hash, revision, totalKey, totalSize } = status;
+  const { hash, revision, totalKey, totalSize, version } = status;
   if (format === 'json') return toJsonLine(status);
   if (format === 'fields')
-    return `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${totalKey}\n"Size" : ${totalSize}\n`;
-  const values = [hash.toString(16), `${revision}`, `${totalKey}`, describeBytes(totalSize, null)];
+    return `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${totalKey}\n"Size" : ${totalSize}\n"Version" : ${version}\n`;
+  const values = [hash.toString(16), `${revision}`, `${totalKey}`, describeBytes(totalSize, null), version];
   if (format === 'simple') return `${values.join(', ')}\n`;
-  const titles = ['HASH', 'REVISION', 'TOTAL KEYS', 'TOTAL SIZE'];
+  const titles = ['HASH', 'REVISION', 'TOTAL KEYS', 'TOTAL SIZE', 'VERSION'];
   const widths = titles.map((title, column) => Math.max(title.length, values[column]?.length ?? 0));
   const rule = `+${widths.map((width) => '-'.repeat(width + 2)).join('+')}+\n`;
   const row = (cells: readonly string[]): string =>

@@ -85,6 +85,11 @@ export class Bbolt {
     return database;
   }
 
+  /** Length of the pages in use. */
+  get bytes(): number {
+    return this.#meta.pageCount * this.#meta.pageBytes;
+  }
+
   /** The names of the buckets, in key order. */
   get buckets(): readonly string[] {
     return [...this.#buckets.keys()];

@@ -75,10 +75,10 @@ export async function* readVersions(
   }
 }
 
-/** Returns null for the empty row with which `etcdutl snapshot restore --bump-revision` raises the revision. */
+/** Returns null for an empty row. `writeEtcdSnapshot` and etcdutl's `--bump-revision` raise the revision with one. */
 function decodeVersion({ key, value }: BboltEntry): { readonly kv: KeyValue; readonly sub: number } | null {
   const { main, sub, isTombstone } = decodeRevision(key);
-  if (value.length === 0 && !isTombstone) return null;
+  if (value.length === 0) return null;
   const kv = KeyValue.decode(value);
   const isValid = isTombstone || (kv.modRevision === main && kv.version > 0 && kv.createRevision <= main);
   if (!isValid || main < 1 || kv.key.length === 0) throw new BboltError(`the key at revision ${main} is malformed`);

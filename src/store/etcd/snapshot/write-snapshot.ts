@@ -66,8 +66,9 @@ export async function* writeEtcdSnapshot(
         entries = [];
       }
     }
-    // etcd and its tools take the revision from the last row. `etcdutl snapshot restore --bump-revision` adds such a row too.
-    if (lastRevision < revision) yield { bucket: 'key', entries: [[revisionKey(revision, 0), NO_BYTES]] };
+    // etcd and its tools take the revision from the last row, so add a tombstone of the empty key, which no watch covers.
+    // Any other empty row counts as a key, and is an event of revision 0, after which etcd 3.6.7 repeats earlier events.
+    if (lastRevision < revision) yield { bucket: 'key', entries: [[revisionKey(revision, 0, true), NO_BYTES]] };
     if (compacted > 0) {
       const stored = revisionKey(compacted, 0);
       yield smallBucket('meta', { finishedCompactRev: stored, scheduledCompactRev: stored });
