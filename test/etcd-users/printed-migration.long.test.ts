@@ -63,7 +63,8 @@ for (const names of [['one'], ['one', 'two', 'three']]) {
     const files = hashFiles(root);
     const steps = [];
     for (const member of members) {
-      const { code, stderr } = await coterie(['etcd', ...flagsOf(member)], { cwd: root });
+      // With the INIT_CWD of an `npx` that runs this test, the commands would be printed for the checkout.
+      const { code, stderr } = await coterie(['etcd', ...flagsOf(member)], { cwd: root, env: { INIT_CWD: root } });
       assert.equal(code, 1);
       const [save, restore, dataDir] = [/^ +(etcdctl .*)/m, /^ {5}(.* restore .*)/m, /again, with --data-dir (.*)/].map(
         (pattern) => pattern.exec(stderr)?.[1] ?? assert.fail(stderr),
