@@ -1,6 +1,6 @@
 /**
  * Measures the model checker's breadth-first search on one core: `node --conditions=coterie-source bench/check.ts`. For
- * each model, prints states and steps per CPU second (best of three), bytes per visited state, and the gain from
+ * each model, prints states per CPU second (best of three), bytes per visited state, and the gain from
  * symmetry and partial-order reduction. Then measures a visited set of 10 million states (`--large`: 100 million, 3
  * GB).
  */
@@ -12,6 +12,7 @@ import { singleDecree } from '../src/runtimes/check/testing/single-decree.fixtur
 import { VisitedSet } from '../src/runtimes/check/visited.ts';
 import { clockMutex } from '../test/published/clock-mutex.ts';
 import { twoPhase } from '../test/published/two-phase.ts';
+import { figure, printTable } from './markdown.ts';
 
 const RUNS = 3;
 
@@ -24,7 +25,6 @@ function cpuMs(): number {
 interface Row {
   readonly name: string;
   readonly states: number;
-  readonly generated: number;
   readonly ms: number;
   readonly bytes: number;
   /** State counts without symmetry reduction and without partial-order reduction; null if not applicable. */
@@ -41,8 +41,8 @@ function measure<S, A>(name: string, make: () => Model<S, A>): Row {
     result = explore(model);
     best = Math.min(best, cpuMs() - started);
   }
-  const { states, generated, bytes } = result;
-  return { name, states, generated, bytes, ms: best, asymmetric: null, unreduced: null };
+  const { states, bytes } = result;
+  return { name, states, bytes, ms: best, asymmetric: null, unreduced: null };
 }
 
 function measureProcesses(name: string, options: ProcessModelOptions<null>): Row {
@@ -52,22 +52,9 @@ function measureProcesses(name: string, options: ProcessModelOptions<null>): Row
   return { ...measure(name, () => processModel(options)), asymmetric, unreduced };
 }
 
-function print({ name, states, generated, ms, bytes, asymmetric, unreduced }: Row): void {
-  const times = (more: number | null): string => (more === null ? '' : `${(more / states).toFixed(1)} x`);
-  line([
-    name,
-    String(states),
-    String(generated),
-    `${Math.round(states / ms)} k/s`,
-    `${Math.round(generated / ms)} k/s`,
-    `${Math.round(bytes / states)} B`,
-    times(asymmetric),
-    times(unreduced),
-  ]);
-}
-
-function line([name = '', ...columns]: readonly string[]): void {
-  console.log(name.padEnd(44) + columns.map((column) => column.padStart(11)).join(''));
+function cells({ name, states, ms, bytes, asymmetric, unreduced }: Row): string[] {
+  const gain = (more: number | null): number => (more ?? Number.NaN) / states;
+  return [name, ...[states, (1_000 * states) / ms, bytes / states, gain(asymmetric), gain(unreduced)].map(figure)];
 }
 
 /** The visited set alone, with fingerprints that spread like random numbers. */
@@ -84,7 +71,7 @@ function measureVisited(count: number): void {
   }
   const ns = ((cpuMs() - started) / count) * 1e6;
   const bytes = `${(visited.bytes / count).toFixed(1)} B a state, ${(visited.bytes / 2 ** 30).toFixed(2)} GiB in all`;
-  console.log(`\nvisited set of ${visited.size}: ${ns.toFixed(0)} ns and ${bytes}`);
+  console.log(`visited set of ${visited.size}: ${ns.toFixed(0)} ns and ${bytes}\n`);
 }
 
 const acceptors = { symmetric: [['a1', 'a2', 'a3']], unordered: ['acceptors', 'promises', 'votes'] };
@@ -97,13 +84,18 @@ const repaired: ProcessModelOptions<null> = {
   budgets: { timers: 4, crashes: 1, duplicates: 1, drops: 1 },
 };
 
-line(['model', 'states', 'steps', 'states/s', 'steps/s', 'per state', 'symmetry', 'POR']);
-print(measure('two-phase commit, 7 managers, by hand', () => twoPhase(7)));
-print(measure("Lamport's mutual exclusion, clocks to 6", () => clockMutex(3, 6)));
-print(measureProcesses('a lock, 6 clients', lock({ clients: 6, naive: false })));
-print(measureProcesses('the lock of the tutorial, 3 processes', repaired));
-print(measureProcesses('  and symmetry', { ...repaired, symmetric: [['ann', 'bob']] }));
-print(measureProcesses('Paxos, 2 proposers and 3 acceptors', paxos));
-print(measureProcesses('  and a crash', { ...paxos, ...crash }));
-print(measureProcesses('  and slow disks instead', slowDisk));
+const rows = [
+  measure('Two-phase commit with 7 managers, as a `Model`', () => twoPhase(7)),
+  measure("Lamport's mutual exclusion, as a `Model`", () => clockMutex(3, 6)),
+  measureProcesses('A lock with 6 clients', lock({ clients: 6, naive: false })),
+  measureProcesses("The tutorial's lock, three processes with faults", repaired),
+  measureProcesses('The same with symmetry', { ...repaired, symmetric: [['ann', 'bob']] }),
+  measureProcesses('Paxos, 2 proposers and 3 acceptors', paxos),
+  measureProcesses('Paxos with a crash', { ...paxos, ...crash }),
+  measureProcesses('Paxos with slow disks', slowDisk),
+];
+printTable(
+  ['Model', 'States', 'States/s', 'Bytes per state', 'Reduction by symmetry', 'By partial order'],
+  rows.map(cells),
+);
 measureVisited(process.argv.includes('--large') ? 100_000_000 : 10_000_000);

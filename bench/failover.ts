@@ -1,6 +1,7 @@
 /**
  * Measures the time from a leader failure until a new put is acknowledged, on three-member Coterie and etcd clusters.
- * Two clients write continuously: one lists the leader first, and the other knows only the followers.
+ * Two clients write continuously: one lists the leader first, and the other knows only the followers. The slower
+ * one counts.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -8,15 +9,17 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connect } from '../src/store/client/index.ts';
-import { Cluster, COTERIE, ETCD, etcdVersion, type Member } from './etcd/cluster.ts';
+import { builtPackage, coterieIn } from './built-package.ts';
+import { Cluster, ETCD, etcdVersion, type Member } from './etcd/cluster.ts';
 import { Network } from './etcd/network.ts';
+import { median } from './etcd/quantile.ts';
+import { figure, printTable } from './markdown.ts';
 
 /** Interval between a client's puts, regardless of outstanding replies. */
 const PUT_EVERY_MS = 5;
 const CALM_MS = 1_000;
 const TIMEOUT_MS = 3_000;
 const VALUE = new Uint8Array(256);
-const CLIENTS = ['leader', 'others'] as const;
 
 /** Injects a fault, and returns a function that heals it. */
 type Fault = (leader: Member, network: Network) => () => unknown;
@@ -29,37 +32,44 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     leader.signal('SIGSTOP');
     return () => leader.signal('SIGCONT');
   },
-  'cut off': (leader, network) => network.isolate(leader),
+  partitioned: (leader, network) => network.isolate(leader),
 };
 
 const { values: flags } = parseArgs({
   options: {
     rounds: { type: 'string', default: '30' },
     only: { type: 'string', default: '' },
-    json: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
-if (flags.help) console.log("node bench/failover.ts [--rounds 30] [--only 'coterie killed'] [--json]");
+if (flags.help) console.log("node bench/failover.ts [--rounds 30] [--only 'coterie killed']");
 else await main();
 
 async function main(): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-bench-'));
   const interrupted = new AbortController();
   process.once('SIGINT', () => interrupted.abort());
+  const coterie = coterieIn(builtPackage());
+  const systems = etcdVersion() === null ? [coterie] : [coterie, ETCD];
+  const rows: string[][] = [];
   try {
     for (const [name, fault] of Object.entries(FAULTS)) {
-      for (const system of etcdVersion() === null ? [COTERIE] : [COTERIE, ETCD]) {
-        const what = `${system.name} ${name}`;
-        if (!what.includes(flags.only) || interrupted.signal.aborted) continue;
+      const row = [name];
+      for (const system of systems) {
+        if (!`${system.name} ${name}`.includes(flags.only) || interrupted.signal.aborted) {
+          row.push('-', '-');
+          continue;
+        }
         using network = new Network();
-        const cluster = await Cluster.start(system, join(directory, name), 3, name === 'cut off' ? network : null);
-        report(
-          what,
-          await rounds(cluster, (leader) => fault(leader, network), interrupted.signal).finally(() => cluster.stop()),
-        );
+        const cluster = await Cluster.start(system, join(directory, name), 3, name === 'partitioned' ? network : null);
+        const fail = (leader: Member): (() => unknown) => fault(leader, network);
+        const times = await rounds(cluster, fail, interrupted.signal).finally(() => cluster.kill());
+        const slowerMs = times.map((round) => Math.max(...round));
+        row.push(format(median(slowerMs)), format(Math.max(...slowerMs)));
       }
+      rows.push(row);
     }
+    printTable(['The leader is', 'Coterie', 'Worst', ...(systems.includes(ETCD) ? ['etcd', 'Worst'] : [])], rows);
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
@@ -110,16 +120,6 @@ async function write(
   };
 }
 
-function report(what: string, times: readonly number[][]): void {
-  for (const [index, at] of CLIENTS.entries()) {
-    const sorted = times.flatMap((round) => round[index] ?? []).sort((a, b) => a - b);
-    const [medianMs, worstMs] = [sorted[sorted.length >> 1], sorted.at(-1)];
-    if (medianMs === undefined || worstMs === undefined) return;
-    const line = `${what.padEnd(16)} client at the ${at}   median ${format(medianMs).padEnd(12)} worst ${format(worstMs)}`;
-    console.log(flags.json ? JSON.stringify({ what, at, rounds: sorted.length, medianMs, worstMs }) : line);
-  }
-}
-
 function format(ms: number): string {
-  return Number.isFinite(ms) ? `${ms} ms` : `over ${TIMEOUT_MS / 1_000} s`;
+  return ms === Number.POSITIVE_INFINITY ? `over ${TIMEOUT_MS / 1_000} s` : `${figure(ms)} ms`;
 }

@@ -1,6 +1,6 @@
 /**
  * Compares the store behind three gRPC servers (grpc-js, `node:http2` and Coterie's own HTTP/2), and etcd. Each cluster
- * has three members and is loaded in turn, as in etcd.ts. Reports the median round.
+ * has three members and is loaded in turn by h2load. Reports the median round.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

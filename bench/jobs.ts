@@ -3,7 +3,7 @@
  * The systems take turns. Reports medians over all rounds except the first, which warms up the JIT.
  * CPU time is that of this process and the server together.
  *
- *     node bench/jobs.ts [--rounds 3] [--quick] [--only "10 workers"]
+ *     node bench/jobs.ts [--rounds 3] [--scale 1] [--only "10 workers"]
  */
 
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -11,7 +11,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { median } from './etcd/quantile.ts';
+import { positiveInteger, positiveNumber } from './flags.ts';
 import { type BenchQueue, bullMq, embedded, type QueueSystem, server } from './jobs/systems.ts';
+import { figure, printTable } from './markdown.ts';
 
 interface Workload {
   readonly name: string;
@@ -30,24 +32,22 @@ interface Sample {
 }
 
 const WORKLOADS: readonly Workload[] = [
-  { name: 'drain, 10 workers with concurrency 10', jobs: 20_000, drain: { workers: 10, concurrency: 10 } },
-  { name: 'drain, 1 worker with concurrency 100', jobs: 20_000, drain: { workers: 1, concurrency: 100 } },
-  { name: 'work, one job at a time', jobs: 2_000, drain: { workers: 1, concurrency: 1 } },
-  { name: 'add, one job at a time', jobs: 2_000, drain: null },
-  { name: 'add, 100 jobs at once', jobs: 20_000, drain: null, producers: 100 },
+  { name: 'Draining, 10 workers with concurrency 10', jobs: 20_000, drain: { workers: 10, concurrency: 10 } },
+  { name: 'Draining, 1 worker with concurrency 100', jobs: 20_000, drain: { workers: 1, concurrency: 100 } },
+  { name: 'Working, one job at a time', jobs: 2_000, drain: { workers: 1, concurrency: 1 } },
+  { name: 'Adding, one job at a time', jobs: 2_000, drain: null },
+  { name: 'Adding, 100 jobs at once', jobs: 20_000, drain: null, producers: 100 },
 ];
-const QUICK_SHARE = 1 / 10;
 
 const { values: flags } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },
-    quick: { type: 'boolean', default: false },
+    scale: { type: 'string', default: '1' },
     only: { type: 'string', default: '' },
   },
 });
-const rounds = flags.quick ? 1 : Number(flags.rounds);
-if (!Number.isInteger(rounds) || rounds < 1)
-  throw new Error(`--rounds must be a positive integer: got ${flags.rounds}`);
+const rounds = positiveInteger('--rounds', flags.rounds);
+const scale = positiveNumber('--scale', flags.scale);
 const workloads = WORKLOADS.filter(({ name }) => name.includes(flags.only));
 if (workloads.length === 0)
   throw new Error(`--only must be part of one of: ${WORKLOADS.map(({ name }) => name).join('; ')}: got ${flags.only}`);
@@ -62,6 +62,7 @@ try {
   const peer = await bullMq(directory);
   if (typeof peer === 'string') console.log(`BullMQ is skipped: ${peer}`);
   else systems.push(peer);
+  const rows: string[][] = [];
   for (const workload of workloads) {
     const samples = new Map(systems.map((system): [QueueSystem, Sample[]] => [system, []]));
     for (let round = 0; round <= rounds; round += 1) {
@@ -70,8 +71,10 @@ try {
         if (round > 0) samples.get(system)?.push(sample);
       }
     }
-    report(workload, samples, typeof peer === 'string' ? undefined : samples.get(peer));
+    logCosts(workload, samples);
+    rows.push(row(workload, samples, typeof peer === 'string' ? undefined : samples.get(peer)));
   }
+  printTable(['Jobs per second', 'Embedded', 'One server', ...(typeof peer === 'string' ? [] : ['BullMQ'])], rows);
 } finally {
   await cleanUp();
 }
@@ -82,7 +85,7 @@ async function cleanUp(): Promise<void> {
 }
 
 async function measure(system: QueueSystem, workload: Workload): Promise<Sample> {
-  const jobs = workload.jobs * (flags.quick ? QUICK_SHARE : 1);
+  const jobs = Math.ceil(workload.jobs * scale);
   const values = Array.from({ length: jobs }, (_, value) => value);
   queuesUsed += 1;
   const queue = system.queue(`jobs-${queuesUsed}`);
@@ -131,19 +134,23 @@ function totals(system: QueueSystem): Omit<Sample, 'perSecond'> & { readonly atM
   return { atMs: performance.now(), cpuMicros, transactions: 0, lostClaims: 0, ...system.counts };
 }
 
-function report(workload: Workload, samples: Map<QueueSystem, Sample[]>, peer: Sample[] | undefined): void {
-  const medianOf = (all: Sample[], field: keyof Sample): number => median(all.map((sample) => sample[field]));
-  const printRow = (name: string, cells: readonly string[]): void =>
-    console.log(name.padEnd(40) + cells.map((cell) => cell.padStart(17)).join(''));
-  printRow(workload.name, ['jobs/s', 'against BullMQ', 'CPU µs/job', 'transactions/job', 'lost claims/job']);
-  for (const [{ name, counts }, all] of samples) {
+function medianOf(samples: readonly Sample[], field: keyof Sample): number {
+  return median(samples.map((sample) => sample[field]));
+}
+
+function row(workload: Workload, samples: Map<QueueSystem, Sample[]>, peer: Sample[] | undefined): string[] {
+  const cells = [...samples.values()].map((all) => {
     const perSecond = medianOf(all, 'perSecond');
-    printRow(`  ${name}`, [
-      perSecond.toFixed(0),
-      peer === undefined ? '-' : `${(perSecond / medianOf(peer, 'perSecond')).toFixed(2)}×`,
-      medianOf(all, 'cpuMicros').toFixed(0),
-      counts === null ? '-' : medianOf(all, 'transactions').toFixed(3),
-      counts === null ? '-' : medianOf(all, 'lostClaims').toFixed(3),
-    ]);
+    if (peer === undefined || peer === all) return figure(perSecond);
+    return `${figure(perSecond)} (${figure(perSecond / medianOf(peer, 'perSecond'))})`;
+  });
+  return [workload.name, ...cells];
+}
+
+function logCosts(workload: Workload, samples: Map<QueueSystem, Sample[]>): void {
+  for (const [{ name, counts }, all] of samples) {
+    const count = (field: keyof Sample): string => medianOf(all, field).toFixed(3);
+    const claims = counts === null ? '' : `, ${count('transactions')} transactions, ${count('lostClaims')} lost claims`;
+    console.error(`${workload.name}, ${name}, per job: ${figure(medianOf(all, 'cpuMicros'))} µs of CPU${claims}`);
   }
 }

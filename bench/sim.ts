@@ -11,6 +11,7 @@ import { parseScenario } from '../src/compat/lab/parse-scenario.ts';
 import { type Address, address, type NodeDefinition, Process } from '../src/kernel/index.ts';
 import { Simulation } from '../src/runtimes/sim/index.ts';
 import { storeTrial } from '../src/store/verification/scenarios/system.ts';
+import { figure, printTable } from './markdown.ts';
 
 type Ball = { readonly type: 'ball'; readonly count: number };
 
@@ -79,7 +80,7 @@ function processorSeconds(run: () => void): number {
   return (user + system) / 1e6;
 }
 
-function measure(name: string, make: (index: number) => Process<Ball, string, number>, paranoid = false): void {
+function measure(name: string, make: (index: number) => Process<Ball, string, number>, paranoid = false): string[] {
   const rates = [1, 2, 3].map((seed) => {
     const nodes = new Map(
       NODES.map((node, index): [string, NodeDefinition] => [node, () => new Map([['', make(index) as never]])]),
@@ -90,40 +91,43 @@ function measure(name: string, make: (index: number) => Process<Ball, string, nu
     return steps / seconds;
   });
   const median = rates.sort((a, b) => a - b)[1] ?? 0;
-  console.log(`${name.padEnd(48)} ${(median / 1e6).toFixed(2)} M events/s`);
+  return [name, figure(median), '-', '-'];
 }
 
 const next = (index: number): Address => address(NODES[(index + 1) % NODES.length] ?? '');
-measure('ping, 5 nodes, 5 messages in flight', (index) => new Player(next(index), 1) as never);
-measure('ping, 5 nodes, 500 messages in flight', (index) => new Player(next(index), 100) as never);
-measure('ping, the same, copied and compared (paranoid)', (index) => new Player(next(index), 100) as never, true);
-measure('persist, then answer; 500 messages in flight', (index) => new CarefulPlayer(next(index)) as never);
-measure('timers only', () => new Ticker() as never);
 
 function scenarioIn(file: string): ReturnType<typeof parseScenario> {
   return parseScenario(readFileSync(new URL(`../scenarios/${file}.jsonc`, import.meta.url), 'utf8'), file);
 }
 
-function measureStore(seeds: number): void {
+function measureStore(seeds: number): string[] {
   const scenario = scenarioIn('everything');
   if (scenario.system !== 'store') throw new Error('the scenario is not about the store');
   const trial = storeTrial(scenario);
-  const sums = { steps: 0, operations: 0, simulatedMs: 0 };
+  const sums = { steps: 0, simulatedMs: 0 };
   const seconds = processorSeconds(() => {
     for (let seed = 1; seed <= seeds; seed += 1) {
-      const { statistics, operations, simulatedMs } = trial.run(trial.plan(seed));
+      const { statistics, simulatedMs } = trial.run(trial.plan(seed));
       sums.steps += statistics.steps;
-      sums.operations += operations;
       sums.simulatedMs += simulatedMs;
     }
   });
-  const rates = [
-    `${(seeds / seconds).toFixed(1)} seeds/s`,
-    `${(sums.simulatedMs / 1000 / seconds).toFixed(0)} simulated s/s`,
-    `${(sums.operations / seconds / 1000).toFixed(1)} k operations/s`,
-    `${(sums.steps / seconds / 1000).toFixed(0)} k events/s`,
-  ];
-  console.log(`${'the store, every fault and every check on'.padEnd(48)} ${rates.join(', ')}`);
+  const rates = [sums.steps, seeds, sums.simulatedMs / 1_000].map((sum) => figure(sum / seconds));
+  return ['The store, with every fault and every check', ...rates];
 }
 
-measureStore(Number(process.argv[2] ?? 40));
+printTable(
+  ['Per second of CPU time', 'Events', 'Seeds', 'Simulated seconds'],
+  [
+    measure('Ping among 5 nodes, 5 messages in flight', (index) => new Player(next(index), 1) as never),
+    measure('The same with 500 in flight', (index) => new Player(next(index), 100) as never),
+    measure(
+      '500 in flight, each copied and compared (the default)',
+      (index) => new Player(next(index), 100) as never,
+      true,
+    ),
+    measure('500 in flight, each persisted', (index) => new CarefulPlayer(next(index)) as never),
+    measure('Timers only', () => new Ticker() as never),
+    measureStore(Number(process.argv[2] ?? 40)),
+  ],
+);

@@ -4,13 +4,16 @@
  *     node bench/startup.ts [--rounds 11] [--idle-seconds 5] [--skip-idle]
  */
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { Cluster, COTERIE, ETCD, etcdVersion, MAIN, type System } from './etcd/cluster.ts';
+import { builtPackage, coterieIn } from './built-package.ts';
+import { Cluster, ETCD, etcdVersion, type System } from './etcd/cluster.ts';
 import { median } from './etcd/quantile.ts';
+import { figure, printTable } from './markdown.ts';
 
 const { values: flags } = parseArgs({
   options: {
@@ -21,23 +24,14 @@ const { values: flags } = parseArgs({
 });
 const rounds = Number(flags.rounds);
 const idleSeconds = Number(flags['idle-seconds']);
-const ROOT = fileURLToPath(new URL('..', import.meta.url));
-
-// The package is built below the checkout, where it finds its dependencies.
-mkdirSync(join(ROOT, '.tmp'), { recursive: true });
-const directory = mkdtempSync(join(ROOT, '.tmp', 'bench-'));
-const cli = join(directory, 'bin/coterie.cjs');
-const library = JSON.stringify(pathToFileURL(join(directory, 'dist/store/client/index.js')).href);
-const BUILT: System = {
-  name: COTERIE.name,
-  command: (member, members) => COTERIE.command(member, members).map((word) => (word === MAIN ? cli : word)),
-};
+const built = builtPackage();
+const directory = mkdtempSync(join(tmpdir(), 'coterie-bench-'));
+const cli = join(built, 'bin/coterie.cjs');
+const library = JSON.stringify(pathToFileURL(join(built, 'dist/store/client/index.js')).href);
+const BUILT = coterieIn(built);
 
 try {
-  node(join(ROOT, 'scripts/build.js'), join(directory, 'dist'));
-  for (const file of ['bin', 'package.json']) cpSync(join(ROOT, file), join(directory, file), { recursive: true });
-  measureLibrary();
-  await measureCommands();
+  printTable(['Start-up', 'ms', "Ratio to Node's own start"], [...(await measureCommands()), ...measureLibrary()]);
   if (!flags['skip-idle']) {
     measureIdleStore();
     for (const system of etcdVersion() === null ? [BUILT] : [BUILT, ETCD]) await measureServer(system);
@@ -58,7 +52,7 @@ function program(source: string): number[] {
   return node('--input-type=module', '-e', `${cpuMs} ${source}`).split(' ').map(Number);
 }
 
-function measureLibrary(): void {
+function measureLibrary(): string[][] {
   const runs = Array.from({ length: rounds }, (_, round) =>
     program(`
       const start = cpuMs();
@@ -69,10 +63,10 @@ function measureLibrary(): void {
       await store.close();`),
   );
   const column = (index: number): number => median(runs.flatMap((run) => run[index] ?? []));
-  for (const [index, name] of ["import 'coterie'", 'then open()'].entries()) {
+  return ["`import 'coterie'`, CPU time", 'Then `open()`, CPU time'].map((name, index) => {
     const cpuMs = column(index + 1);
-    console.log(`${name}: ${cpuMs.toFixed(0)} ms of CPU, ${(cpuMs / column(0)).toFixed(1)} times Node's own start`);
-  }
+    return [name, figure(cpuMs), figure(cpuMs / column(0))];
+  });
 }
 
 function measureIdleStore(): void {
@@ -102,21 +96,23 @@ async function measureServer(system: System): Promise<void> {
   }
 }
 
-async function measureCommands(): Promise<void> {
+async function measureCommands(): Promise<string[][]> {
   const cluster = await Cluster.start(BUILT, join(directory, 'commands'), 1);
   try {
     const endpoints = `--endpoints=${await cluster.leader()}`;
-    measureCommand('put', 'key', 'value', endpoints);
-    measureCommand('get', 'key', endpoints);
-    measureCommand('del', 'key', endpoints);
-    measureCommand('--help');
-    measureCommand('--version');
+    return [
+      measureCommand('put', 'key', 'value', endpoints),
+      measureCommand('get', 'key', endpoints),
+      measureCommand('del', 'key', endpoints),
+      measureCommand('--help'),
+      measureCommand('--version'),
+    ];
   } finally {
     await cluster.stop();
   }
 }
 
-function measureCommand(command: string, ...rest: readonly string[]): void {
+function measureCommand(command: string, ...rest: readonly string[]): string[] {
   const timed = (...words: readonly string[]): number => {
     const startMs = performance.now();
     node(...words);
@@ -125,5 +121,5 @@ function measureCommand(command: string, ...rest: readonly string[]): void {
   // Each run is compared with a bare one just before it, because the machine's speed drifts.
   const runs = Array.from({ length: rounds }, () => ({ bareMs: timed('-e', '0'), ms: timed(cli, command, ...rest) }));
   const [ms, ratio] = [median(runs.map((run) => run.ms)), median(runs.map((run) => run.ms / run.bareMs))];
-  console.log(`coterie ${command}: ${ms.toFixed(0)} ms, ${ratio.toFixed(1)} times a bare node -e 0`);
+  return [`\`coterie ${command}\``, figure(ms), figure(ratio)];
 }

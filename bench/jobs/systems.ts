@@ -106,13 +106,18 @@ interface BullMq {
   ) => { on(event: 'completed', listener: () => void): unknown; close(): Promise<void> };
 }
 
+/** Installs BullMQ if it is missing. Returns the reason if it cannot run here. */
+export function installBullMq(): string | null {
+  if (spawnSync('redis-server', ['--version']).error !== undefined) return 'redis-server is not installed';
+  if (existsSync(join(import.meta.dirname, 'node_modules/bullmq'))) return null;
+  const install = ['ci', '--prefix', import.meta.dirname, '--ignore-scripts'];
+  return spawnSync('npm', install, { stdio: ['ignore', 2, 2] }).status === 0 ? null : `npm ${install.join(' ')} failed`;
+}
+
 /** Resolves with the reason if BullMQ cannot run here. */
 export async function bullMq(directory: string): Promise<QueueSystem | string> {
-  if (spawnSync('redis-server', ['--version']).error !== undefined) return 'redis-server is not installed';
-  if (!existsSync(join(import.meta.dirname, 'node_modules/bullmq'))) {
-    const install = ['ci', '--prefix', import.meta.dirname, '--ignore-scripts'];
-    if (spawnSync('npm', install, { stdio: ['ignore', 2, 2] }).status !== 0) return `npm ${install.join(' ')} failed`;
-  }
+  const problem = installBullMq();
+  if (problem !== null) return problem;
   const { Queue, Worker }: BullMq = createRequire(import.meta.filename)('bullmq');
   const [port] = await freePorts(1);
   const connection = { host: '127.0.0.1', port };
