@@ -22,7 +22,7 @@ import { installBullMq } from './jobs/systems.ts';
 const GRACE_MS = 5_000;
 const ONE_ROUND = ['--rounds', '1'];
 const TINY = [...ONE_ROUND, '--scale', '0.01'];
-const STANDARD_LOADS = LOADS.map(({ name }) => name).join();
+const STANDARD_LOADS = ['idle', ...LOADS.map(({ name }) => name)].join();
 
 interface Part {
   readonly title: string;

@@ -18,20 +18,22 @@ import { LOADS, type Load } from './etcd/standard-loads.ts';
 import { positiveInteger, positiveNumber, someOf } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
 
-const LOAD_NAMES = [...LOADS.map(({ name }) => name), 'kubernetes', 'million'];
+const LOAD_NAMES = ['idle', ...LOADS.map(({ name }) => name), 'kubernetes', 'million'];
 const USAGE = `usage: npm run -s example bench/etcd.ts -- [flags]
 
   --loads A,B        some of ${LOAD_NAMES.join(', ')}
   --stores A,B       coterie, etcd or both. The variable ETCD names etcd's binary
   --reads A,B        Coterie's read modes: lease, quorum or both. With both, gets run in each,
                      kubernetes with quorum, and the rest with lease
-  --rounds 3         number of rounds. million fills the store once, and restarts a member this often
+  --rounds 3         number of rounds. idle runs once; million fills once, and restarts a member this often
   --scale 1          factor for the number of requests and keys
   --package DIR      a built package, or a checkout to run its sources. Default: build this checkout if it has changed
   --node-flag=FLAG   for Coterie's members, repeatable: --node-flag=--cpu-prof --node-flag=--cpu-prof-dir=profiles
   --serve-flag=FLAG  for coterie serve, repeatable: --serve-flag=--memory=256MiB --serve-flag=--record`;
 /** A new cluster is left alone for this long, so that no load pays for its start. */
 const SETTLE_MS = 2_000;
+/** A member's memory still grows in its first seconds. */
+const IDLE_MS = 20_000;
 const MEMORY_SAMPLE_MS = 100;
 
 /** Own memory of the largest member, in MiB. */
@@ -43,15 +45,15 @@ interface Memory {
 
 /** Results by store, one for each round. */
 class Results<R extends Record<keyof R, number>> {
-  readonly #rounds = new Map<string, R[]>();
+  readonly #rounds = new Map<string, Partial<R>[]>();
 
-  add(store: string, result: R): void {
+  add(store: string, result: Partial<R>): void {
     this.#rounds.set(store, [...(this.#rounds.get(store) ?? []), result]);
   }
 
   /** Returns NaN for a store that was not measured. */
   median(store: string, field: keyof R): number {
-    return median(this.#rounds.get(store)?.map((result) => result[field]) ?? []);
+    return median(this.#rounds.get(store)?.flatMap((result): number | [] => result[field] ?? []) ?? []);
   }
 
   print(title: string, labels: { readonly [Field in keyof R]?: string }): void {
@@ -102,7 +104,6 @@ if (chosen.includes('kubernetes')) await compareKubernetesMix();
 if (chosen.includes('million')) await compareMillionKeys();
 
 async function compareStandardLoads(loads: readonly Load[]): Promise<void> {
-  if (loads.length === 0) return;
   const timings = new Map(loads.map((load) => [load, new Results<Timing>()]));
   const memory = new Results<Memory>();
   const gets = loads.filter(({ isGet }) => isGet);
@@ -110,7 +111,13 @@ async function compareStandardLoads(loads: readonly Load[]): Promise<void> {
   const run = async (cluster: Cluster, store: string, some: readonly Load[]): Promise<void> => {
     for (const load of some) timings.get(load)?.add(store, await measure(cluster, store, load));
   };
-  for (const store of turns(rounds)) {
+  for (const store of turns(chosen.includes('idle') ? 1 : 0)) {
+    await withCluster(systemOf(store, mainReadMode), async (cluster) => {
+      await delay(IDLE_MS - SETTLE_MS);
+      memory.add(store, { idle: cluster.ownMebibytes() });
+    });
+  }
+  for (const store of turns(loads.length > 0 ? rounds : 0)) {
     await withCluster(systemOf(store, mainReadMode), async (cluster) => {
       memory.add(store, await memoryAround(cluster, () => run(cluster, store, loads)));
     });
@@ -133,9 +140,8 @@ async function measure(cluster: Cluster, store: string, load: Load): Promise<Tim
   return timing;
 }
 
-async function memoryAround(cluster: Cluster, work: () => Promise<void>): Promise<Memory> {
-  const idle = cluster.ownMebibytes();
-  let peak = idle;
+async function memoryAround(cluster: Cluster, work: () => Promise<void>): Promise<Omit<Memory, 'idle'>> {
+  let peak = 0;
   using _sampler = setInterval(() => {
     try {
       peak = Math.max(peak, cluster.ownMebibytes());
@@ -145,7 +151,7 @@ async function memoryAround(cluster: Cluster, work: () => Promise<void>): Promis
   }, MEMORY_SAMPLE_MS);
   await work();
   const after = cluster.ownMebibytes();
-  return { idle, peak: Math.max(peak, after), after };
+  return { peak: Math.max(peak, after), after };
 }
 
 function timingRow(title: string, results: Results<Timing>, store: string): string[] {
