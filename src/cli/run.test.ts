@@ -140,6 +140,16 @@ describe('the command line', () => {
     await refused(['call', 'frobnicate'], 2, "unknown command 'call frobnicate': see 'coterie call --help'");
     await refused(['call', 'nothing'], 2, "unknown command 'call nothing': see 'coterie call --help'");
     await refused(['--jsn', 'put'], 2, "flags must follow the command: got '--jsn'; see 'coterie --help'");
+    await refused(
+      ['--name', 'a', '--data-dir=a.etcd'],
+      2,
+      "flags must follow the command: got '--name'; for etcd's flags, run 'coterie etcd'",
+    );
+    await refused(
+      ['snapshot', 'save', 'a.db'],
+      2,
+      "unknown command 'snapshot save': use 'etcdctl snapshot save FILE' or 'coterie backup FILE'",
+    );
     await refused(['get', 'a', '--limit', '-1'], 2, "--limit must be an integer of at least 1: got '-1'");
     await refused(
       ['put', 'a', 'caf\ufffd'],

@@ -16,6 +16,9 @@ import { runWithSettings } from './settings.ts';
 import type { Terminal } from './terminal.ts';
 import { parseBoolean } from './values/boolean.ts';
 
+/** Matches the flags that show a command line to be etcd's. */
+const ETCD_FLAG = /^--?(data-dir|config-file|listen-|initial-|advertise-client-urls)/;
+
 /** Runs a command line and returns its exit code. Errors are printed as one line on stderr. */
 export async function run(typed: readonly string[], unescaped: Terminal): Promise<number> {
   const escaped = withEscapedOutput(unescaped);
@@ -131,8 +134,13 @@ async function find(typed: readonly string[]): Promise<Command> {
   const wanted = commands.length === 1 || /^(-|$)/.test(second) ? first : `${first} ${second}`;
   const found = commands.find(({ name }) => name === wanted);
   if (found !== undefined) return found;
-  if (first.startsWith('-'))
-    throw new UsageError(`flags must follow the command: got '${first}'; see 'coterie --help'`);
+  if (first.startsWith('-')) {
+    const isForEtcd = typed.some((word) => ETCD_FLAG.test(word));
+    const hint = isForEtcd ? "for etcd's flags, run 'coterie etcd'" : "see 'coterie --help'";
+    throw new UsageError(`flags must follow the command: got '${first}'; ${hint}`);
+  }
+  if (wanted === 'snapshot save')
+    throw new UsageError("unknown command 'snapshot save': use 'etcdctl snapshot save FILE' or 'coterie backup FILE'");
   const names = commands.map(({ name }) => name.slice(first.length + 1));
   if (names.length > 0) throw unknownCommand(first, second, names);
   const all = await allCommands();
