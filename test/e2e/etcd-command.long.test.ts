@@ -1,5 +1,6 @@
 /** Runs `coterie etcd` in this process. test/etcd-users/ runs it with etcd's own tools. */
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
@@ -40,6 +41,19 @@ async function flagsOf(name, { clientScheme = 'http', peerScheme = 'http' } = {}
 describe('coterie etcd', () => {
   it("prints etcd's version line", async () => {
     assert.match((await runRecorded(['etcd', '-version'])).stdout, /^etcd Version: 3\.6\.\d+\n/);
+  });
+
+  it("accepts a program's name before the flags in deploy/etcd, as etcd's image does", () => {
+    const bin = join(root, 'bin');
+    mkdirSync(bin);
+    for (const name of ['coterie', 'etcdctl'])
+      writeFileSync(join(bin, name), `#!/bin/sh\necho ${name} "$@"\n`, { mode: 0o755 });
+    const script = join(import.meta.dirname, '../../deploy/etcd');
+    const run = (...words) => spawnSync('/bin/sh', [script, ...words], { env: { PATH: bin }, encoding: 'utf8' }).stdout;
+    assert.equal(run(), 'coterie etcd\n');
+    for (const program of [[], ['etcd'], ['/usr/local/bin/etcd']])
+      assert.equal(run(...program, '--name', 'etcd'), 'coterie etcd --name etcd\n');
+    assert.equal(run('etcdctl', 'version'), 'etcdctl version\n');
   });
 
   it('grows from one member, shows names and URLs as given, and rejects a member that lost its data', async (t) => {
@@ -181,6 +195,25 @@ describe('coterie etcd', () => {
       assert.match(stderr, /etcdctl --endpoints \S+ snapshot save .* restore .*holds etcd's data/s);
     }
     assert.deepEqual(readdirSync(data, { recursive: true }).sort(), ['member', 'member/snap', 'member/snap/db']);
+  });
+
+  it('keeps etcd from starting empty on its data', { skip: skipWithout('etcd') }, async (t) => {
+    const flags = await flagsOf('a');
+    await (await start(t, flags)).stop();
+    assert.match(readFileSync(join(flags['data-dir'], 'member'), 'utf8'), /snapshot save/);
+    const words = wordsOf({ ...flags, 'initial-cluster': clusterOf(flags) });
+    assert.match(spawnSync(tool('etcd'), words, { encoding: 'utf8', timeout: 60_000 }).stderr, /not a directory/);
+    await start(t, flags);
+  });
+
+  it('asks for an empty directory if a joining member first tried to found a cluster', async (t) => {
+    const [first, second] = [await flagsOf('first'), await flagsOf('second')];
+    await start(t, first);
+    await call(first['listen-client-urls'], 'cluster/member/add', { peerURLs: [second['listen-peer-urls']] });
+    const founding = { ...second, 'initial-cluster': clusterOf(first, second) };
+    assert.match((await refusal(founding)).stderr, /belongs to another cluster/);
+    const joining = { ...founding, 'initial-cluster-state': 'existing' };
+    assert.match((await refusal(joining)).stderr, /Joining a cluster needs an empty data directory/);
   });
 
   it('says to change the data directory where it was set, because a flag cannot override that', async () => {

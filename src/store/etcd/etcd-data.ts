@@ -1,5 +1,5 @@
 /** Keeps a member from starting empty beside existing data, which its clients would see as the loss of every key. */
-import { readdir } from 'node:fs/promises';
+import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage } from '../../kernel/realms.ts';
 import { flagWords } from '../../kernel/shell.ts';
@@ -68,6 +68,18 @@ export async function checkParentDirectory({ directory, name }: EtcdConfig): Pro
   );
 }
 
+/**
+ * Keeps etcd from starting on our data, as after a rollback of the image or the unit. etcd takes a directory without
+ * `member/wal` for a first start, and would serve an empty store. A file in the place of `member` makes it fail instead.
+ */
+export async function blockEtcd(directory: string): Promise<void> {
+  const text =
+    "This directory holds Coterie's data, which etcd cannot read. This file keeps etcd from starting here with an empty store.\n" +
+    "To go back to etcd, run 'etcdctl snapshot save' against Coterie, and restore that file into a new directory.\n";
+  // The file usually exists already, and a full disk must not stop the member.
+  await writeFile(join(directory, 'member'), text, { flag: 'wx' }).catch(() => undefined);
+}
+
 /** Also recognizes etcd's `member` directory itself, which is easily mistaken for the data directory. */
 export async function holdsEtcdData(directory: string): Promise<boolean> {
   const member = await list(join(directory, 'member'));
@@ -87,7 +99,8 @@ async function list(directory: string): Promise<string[]> {
     const isFile = error instanceof Error && 'code' in error && error.code === 'ENOTDIR';
     if (isMissing(error) || isFile) return [];
     throw new EtcdMemberError(
-      `cannot read "${directory}" to check for etcd's data: ${errorMessage(error)}. Run as a user that may read it`,
+      `cannot read "${directory}" to check for etcd's data: ${errorMessage(error)}. If another user created the data ` +
+        'directory, as after a restore by root, give it to the user that runs the member with chown -R, or run as its owner',
     );
   }
 }

@@ -1,5 +1,6 @@
 /** Starts a member as etcd's flags describe it. */
 
+import { DirectoryError } from '../../runtimes/host/directory/directory.ts';
 import type { Log } from '../../runtimes/host/log.ts';
 import { isLoopback } from '../../runtimes/host/net/endpoint.ts';
 import type { ServerTls } from '../../runtimes/host/tls/tls.ts';
@@ -22,7 +23,7 @@ import { type ConnectionServer, listen } from '../server/transport/listener.ts';
 import { bootstrap } from './bootstrap.ts';
 import type { EtcdConfig } from './config.ts';
 import { EtcdConfigError, EtcdMemberError } from './errors.ts';
-import { checkParentDirectory } from './etcd-data.ts';
+import { blockEtcd, checkParentDirectory } from './etcd-data.ts';
 import type { FlagValues } from './flag-values.ts';
 import { initialClusterIfValid } from './initial-cluster.ts';
 import { bindAddressOf, checkListeners, withBoundPorts } from './listeners.ts';
@@ -126,6 +127,7 @@ export async function startEtcdMember(
     onLog,
     onFailed,
   });
+  await blockEtcd(directory);
   if (initial.name !== name)
     onLog(`is called "${initial.name}" in Coterie's own logs and commands`, {
       level: 'info',
@@ -242,6 +244,11 @@ export function withRemedy(error: Error, { name, directory }: EtcdConfig): Error
   if (error instanceof LostDataError) {
     return failure(
       `its peers know it with data that "${directory}" lacks. Start it on its original data directory. If that is lost, run "etcdctl member remove", then ${rejoin}`,
+    );
+  }
+  if (error instanceof DirectoryError && error.code === 'directoryForeign') {
+    return failure(
+      `${error.message}. Joining a cluster needs an empty data directory, also after a failed start without --initial-cluster-state existing`,
     );
   }
   if (error instanceof ForeignClusterError) {
