@@ -69,6 +69,9 @@ export class GrpcEndpoint implements Endpoint {
       // Under `coterie etcd`, the user agent decides the format of a snapshot.
       'grpc.primary_user_agent': `coterie/${VERSION}`,
       'grpc.enable_retries': 0,
+      // grpc-js would look for settings in a TXT record. Closing the channel does not cancel that query, so a silent
+      // name server would keep the process running.
+      'grpc.service_config_disable_resolution': 1,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.min_reconnect_backoff_ms': 50,
       'grpc.max_reconnect_backoff_ms': 1_000,

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import dns from 'node:dns/promises';
 import { createServer as createHttp2Server, constants as http2 } from 'node:http2';
 import { createServer, connect as dial, type Server } from 'node:net';
 import { afterEach, beforeEach, describe, it } from 'node:test';
@@ -268,4 +269,14 @@ it('a watch that was given up while its connection was made is not begun, where 
   await endpoint.connected(60_000);
   const responses = endpoint.watch(WatchCreate.of({ key: Buffer.from('k') }), AbortSignal.abort(), '');
   await assert.rejects(responses.next(), { name: 'AbortError' });
+});
+
+it('looks up no TXT record, which would keep the process running while a name server is silent', async (t) => {
+  const resolveTxt = t.mock.method(dns, 'resolveTxt', async () => []);
+  t.mock.method(dns, 'lookup', async () => [{ address: '127.0.0.1', family: 4 }]);
+  const server = await serveEtcd({ member: new FakeMember(), host: '127.0.0.1', port: 0 });
+  const endpoint = new GrpcEndpoint(`localhost:${server.port}`, null);
+  t.after(() => Promise.all([endpoint.close(), server.close()]));
+  assert.ok(await endpoint.connected(PATIENCE_MS));
+  assert.equal(resolveTxt.mock.callCount(), 0);
 });
