@@ -21,7 +21,7 @@ export function buildDebianPackage(tree: string, work: string, output: string): 
   install(join(work, 'DEBIAN/conffiles'), `${CONFIG}\n`);
   for (const script of ['postinst', 'prerm', 'postrm'])
     install(join(work, 'DEBIAN', script), read(`scripts/release/debian/${script}`), 0o755);
-  run('dpkg-deb', ['--build', '--root-owner-group', '-Zzstd', '-z9', work, output]);
+  run('dpkg-deb', ['--build', '--root-owner-group', '-Zzstd', work, output]);
 }
 
 /** LMDB's prebuilt module needs the newest libraries. A tilde sorts a prerelease before its release. */

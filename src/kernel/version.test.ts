@@ -13,10 +13,15 @@ test('the package, the manual and the deployment files state the same version', 
   ]);
   for (const file of [
     'README.md',
+    'docs/operations/install.md',
     'docs/operations/running.md',
     'docs/operations/kubernetes.md',
     'deploy/kubernetes.yaml',
   ]) {
-    assert.deepEqual(new Set(read(file).match(/(?<=coterie(?:-etcd)?[:-])\d+\.\d+\.\d+/g)), new Set([VERSION]), file);
+    assert.deepEqual(
+      new Set(read(file).match(/(?<=coterie(?:-etcd|-chart)?[:_-])\d+\.\d+\.\d+/g)),
+      new Set([VERSION]),
+      file,
+    );
   }
 });
