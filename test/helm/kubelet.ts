@@ -1,22 +1,27 @@
 /**
- * Stands in for the scheduler, the kubelet, the volume provisioner and DNS. It runs each pod's container as a `coterie`
- * process in a network namespace of its own, with directories as volumes. It must run inside the sandbox.
+ * Stands in for the scheduler, the kubelet, the volume provisioner and DNS. It runs each pod's container from the
+ * unpacked image in a network namespace of its own, with directories as volumes. It mounts over /etc/hosts, so it must
+ * run in a private mount namespace.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { install } from '../../scripts/release/shared.ts';
 import { shellLine } from '../../src/kernel/shell.ts';
-import { MAIN } from '../e2e/cluster.ts';
+import { VERSION } from '../../src/kernel/version.ts';
 import { Program } from '../e2e/program.ts';
 import type { ApiServer } from '../etcd-users/api-server.ts';
 import type { Machine, Network } from '../real-nodes/network.ts';
+import { type Image, inSandbox, signalSandbox } from '../release/sandbox.ts';
 
+/** The name by which pods must refer to the image. */
+export const REPOSITORY = 'registry.example/coterie';
 const NAMESPACE = '/api/v1/namespaces/default';
 const SYNC_INTERVAL_MS = 400;
-/** The kubelet's first delay. Later ones are longer there. */
-const RESTART_DELAY_MS = 10_000;
+/** The kubelet waits for 10 seconds or more. */
+const RESTART_DELAY_MS = 4_000;
 /** The hosts file is overwritten at a fixed size, so that no lookup finds it empty. */
 const HOSTS_FILE_BYTES = 2048;
 
@@ -29,26 +34,30 @@ interface RunningPod {
   /** How the latest container ended, or null while it runs. */
   exit: { readonly code: number | null; readonly atMs: number } | null;
   isReady: boolean;
-  isTerminating: boolean;
+  /** When the container was sent SIGTERM, or null. */
+  terminatedAtMs: number | null;
 }
 
 export class Kubelet {
-  /** Holds a script for each pod, which runs `coterie` with its arguments in that pod. */
+  /** Holds a script for each pod, which runs its arguments in that pod's container. */
   readonly execDirectory: string;
   readonly #api: ApiServer;
   readonly #network: Network;
+  readonly #image: Image;
   readonly #directory: string;
   /** By the pod's UID. */
   readonly #pods = new Map<string, RunningPod>();
   readonly #containers: { readonly pod: string; readonly program: Program }[] = [];
 
-  constructor(api: ApiServer, network: Network, directory: string) {
+  constructor(api: ApiServer, network: Network, image: Image, directory: string) {
     this.#api = api;
     this.#network = network;
+    this.#image = image;
     this.#directory = directory;
     this.execDirectory = join(directory, 'exec');
     mkdirSync(this.execDirectory);
-    writeFileSync(join(directory, 'hosts'), '');
+    install(join(directory, 'hosts'), '');
+    writeFileSync(join(image.root, 'etc/hosts'), '');
     this.#writeHosts();
     execFileSync('mount', ['--bind', join(directory, 'hosts'), '/etc/hosts']);
   }
@@ -66,7 +75,7 @@ export class Kubelet {
 
   /** Kills a pod's container, as a failure of its node does. */
   async crash(pod: string): Promise<void> {
-    await this.#containers.findLast((container) => container.pod === pod)?.program.end('SIGKILL');
+    await this.#containers.findLast((container) => container.pod === pod)?.program.kill();
   }
 
   async run(): Promise<never> {
@@ -81,7 +90,7 @@ export class Kubelet {
     const { name, uid, deletionTimestamp } = pod.metadata;
     const path = `${NAMESPACE}/pods/${name}`;
     const running = this.#pods.get(uid);
-    if (deletionTimestamp !== undefined) return this.#terminate(path, uid, running);
+    if (deletionTimestamp !== undefined) return this.#terminate(path, pod, running);
     if (running === undefined) return this.#schedule(path, pod);
     const { program, exit } = running;
     if (exit !== null && pod.spec.restartPolicy === 'Never') {
@@ -107,15 +116,17 @@ export class Kubelet {
     }
     const binding = { metadata: { name, uid }, target: { name: 'node' } };
     if ((await this.#api.call('POST', `${path}/binding`, binding)).status !== 201) return; // deleted meanwhile
-    const state = { program: null, exit: null, isReady: false, isTerminating: false };
+    const state = { program: null, exit: null, isReady: false, terminatedAtMs: null };
     this.#pods.set(uid, { name, subdomain: spec.subdomain, machine: this.#network.addMachine(), ...state });
     this.#writeHosts();
   }
 
-  async #terminate(path: string, uid: string, running: RunningPod | undefined): Promise<void> {
+  async #terminate(path: string, { metadata }, running: RunningPod | undefined): Promise<void> {
+    const { uid, deletionGracePeriodSeconds } = metadata;
     if (running?.program && running.exit === null) {
-      if (!running.isTerminating) void running.program.end('SIGTERM');
-      running.isTerminating = true;
+      if (running.terminatedAtMs === null) {
+        if (await signalSandbox(running.machine.namespace, 'SIGTERM')) running.terminatedAtMs = Date.now();
+      } else if (Date.now() - running.terminatedAtMs > 1000 * deletionGracePeriodSeconds) await running.program.kill();
       return;
     }
     this.#pods.delete(uid);
@@ -126,23 +137,25 @@ export class Kubelet {
   async #start(pod, running: RunningPod): Promise<void> {
     const [container] = pod.spec.containers;
     assert.equal(container.command, undefined, "a container must use the image's entry point");
+    assert.equal(container.image, `${REPOSITORY}:${VERSION}`);
     const env = await this.#environment(pod);
-    const mounts = new Map<string, string>();
-    for (const { name, mountPath } of container.volumeMounts) mounts.set(mountPath, await this.#mount(pod, name));
-    const onHost = (text: string): string =>
-      text.replace(
-        new RegExp(`(?<=^|=)(${[...mounts.keys()].join('|')})(?=/|$)`),
-        (mountPath) => mounts.get(mountPath) ?? mountPath,
-      );
-    const command = [
-      ...['ip', 'netns', 'exec', running.machine.namespace, 'env', '-i'],
-      ...Object.entries(env).map(([name, value]) => `${name}=${onHost(value)}`),
-      `NODE_COMPILE_CACHE=${process.env['NODE_COMPILE_CACHE']}`,
-      ...[process.execPath, MAIN],
-    ];
-    const script = join(this.execDirectory, running.name);
-    writeFileSync(script, `exec ${shellLine(command)} "$@"\n`);
-    const program = new Program('sh', [script, ...container.args.map((word) => onHost(expand(word, env)))]);
+    const volumes: Record<string, string> = { '/etc/hosts': join(this.#directory, 'hosts') };
+    for (const { name, mountPath } of container.volumeMounts) {
+      mkdirSync(join(this.#image.root, mountPath), { recursive: true });
+      volumes[mountPath] = await this.#mount(pod, name);
+    }
+    const { runAsUser, runAsGroup } = pod.spec.securityContext;
+    const sandbox = {
+      ...this.#image,
+      network: running.machine.namespace,
+      env: { ...this.#image.env, ...env },
+      user: `${runAsUser}:${runAsGroup}`,
+      isWritable: !container.securityContext.readOnlyRootFilesystem,
+      volumes,
+    };
+    writeFileSync(join(this.execDirectory, running.name), `exec ${shellLine(inSandbox(sandbox, []).flat())} "$@"\n`);
+    const args = container.args.map((word) => expand(word, env));
+    const program = new Program(...inSandbox(sandbox, [...this.#image.entrypoint, ...args]));
     running.program = program;
     running.exit = null;
     running.isReady = false;
@@ -171,9 +184,13 @@ export class Kubelet {
   async #mount({ metadata, spec }, name: string): Promise<string> {
     const { persistentVolumeClaim: claim, secret } = spec.volumes.find((volume) => volume.name === name);
     const directory = claim ? await this.volume(claim.claimName) : join(this.#directory, metadata.uid, name);
+    if (existsSync(directory)) return directory;
+    // As in Kubernetes, a new volume belongs to root, and only `fsGroup` lets the container write to it.
     mkdirSync(directory, { recursive: true });
+    chownSync(directory, 0, spec.securityContext.fsGroup);
+    chmodSync(directory, 0o2775);
     const files = secret ? await this.#secret(secret.secretName) : {};
-    for (const [file, content] of Object.entries(files)) writeFileSync(join(directory, file), content);
+    for (const [file, content] of Object.entries(files)) install(join(directory, file), content);
     return directory;
   }
 

@@ -1,12 +1,12 @@
 /**
  * Runs the commands of docs/operations/helm.md against a real Kubernetes control plane, with `Kubelet` in place of the
- * nodes. It runs inside the sandbox, which ends all its processes.
+ * nodes. test/release/release.long.test.ts starts it in private network, mount and process namespaces, so the kernel
+ * removes all that it leaves.
  */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { connect } from '../../src/store/client/index.ts';
-import { MAIN } from '../e2e/cluster.ts';
 import { type CommandResult, execute } from '../e2e/command.ts';
 import { Etcd } from '../e2e/etcd.ts';
 import { Program, ROOT } from '../e2e/program.ts';
@@ -14,16 +14,17 @@ import { PATIENCE_MS, until } from '../e2e/until.ts';
 import { ApiServer } from '../etcd-users/api-server.ts';
 import { blocksOf } from '../page.ts';
 import { Network } from '../real-nodes/network.ts';
+import { unpackImage } from '../release/sandbox.ts';
 import { tool } from '../tools.ts';
-import { Kubelet } from './kubelet.ts';
+import { Kubelet, REPOSITORY } from './kubelet.ts';
 
 const PAGE = readFileSync(join(ROOT, 'docs/operations/helm.md'), 'utf8');
 const CONTROLLERS = 'statefulset,job,garbagecollector,pvc-protection,serviceaccount';
 const PASSWORD = 'root-password';
 
-const directory = process.argv[2] ?? assert.fail('missing directory');
+const [directory, chart, imageFile] = process.argv.slice(2);
 process.env['TMPDIR'] = directory;
-process.env['NODE_COMPILE_CACHE'] ??= join(directory, 'compile-cache');
+const image = await unpackImage(imageFile, mkdtempSync(join(directory, 'image-')));
 const network = new Network();
 const api = await ApiServer.create([(await Etcd.start()).address], '--enable-priority-and-fairness=false');
 await api.start();
@@ -32,20 +33,24 @@ const controllers = new Program(tool('kube-controller-manager'), [
   `--kubeconfig=${kubeconfig}`,
   `--controllers=${CONTROLLERS}`,
   ...['--leader-elect=false', '--secure-port=0'],
+  '--feature-gates=WatchListClient=false', // etcd 3.4 cannot serve it, and each fallback logs an error
 ]);
-const kubelet = new Kubelet(api, network, directory);
+const kubelet = new Kubelet(api, network, image, directory);
 
-/** Runs a script as an operator would. `kubectl exec POD -- coterie …` goes to the stand-in for the kubelet. */
+/**
+ * Runs a script as an operator would. `kubectl exec POD -- COMMAND` goes to the stand-in for the kubelet. It repeats
+ * `coterie status`, which fails while a member lags.
+ */
 function shell(script: string, variables: Readonly<Record<string, string>> = {}): Promise<CommandResult> {
   const functions = `
-    coterie() { "$NODE" "$MAIN" "$@"; }
     kubectl() {
-      if [ "$1" != exec ]; then command kubectl "$@"; else [ "$3 $4" = '-- coterie' ] && sh "$PODS/$2" "\${@:5}"; fi
+      if [ "$1" != exec ]; then command kubectl "$@"; return; fi
+      until sh "$PODS/$2" "\${@:4}"; do [ "\${*:4}" = 'coterie status' ] || return 1; sleep 1; done
     }`;
+  const programs = [join(image.root, 'opt/coterie/bin'), dirname(tool('helm')), dirname(tool('kubectl'))];
   const env = {
-    PATH: [dirname(tool('helm')), dirname(tool('kubectl')), process.env['PATH']].join(':'),
-    ...{ HOME: directory, KUBECONFIG: kubeconfig, NODE: process.execPath, MAIN, PODS: kubelet.execDirectory, ROOT },
-    ...{ CHART: join(ROOT, 'deploy/helm/coterie'), ...variables },
+    PATH: [...programs, process.env['PATH']].join(':'),
+    ...{ HOME: directory, KUBECONFIG: kubeconfig, PODS: kubelet.execDirectory, ROOT, CHART: chart, ...variables },
   };
   return execute('bash', ['-euo', 'pipefail', '-c', `${functions}\n${script}`], { env, cwd: directory });
 }
@@ -58,7 +63,7 @@ async function succeed(script: string, variables: Readonly<Record<string, string
 
 /** Runs the commands in a section of the page. */
 function follow(heading: string, variables: Readonly<Record<string, string>> = {}): Promise<string> {
-  console.log(`${new Date().toISOString().slice(11, 19)}  ${heading}`);
+  console.error(`${new Date().toISOString().slice(11, 19)}  ${heading}`);
   const section = PAGE.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? assert.fail(heading);
   const blocks = blocksOf(section).map(({ text }) => text);
   return succeed(blocks.join(''), variables);
@@ -69,7 +74,7 @@ function connectAsRoot(endpoint = 'coterie.default.svc:2379') {
   return connect(endpoint, { ca, cert, key, user: 'root', password: PASSWORD, timeoutMs: PATIENCE_MS });
 }
 
-/** Waits until the cluster has exactly these voters, and checks that the last of them serves the first write. */
+/** Waits until the cluster is healthy with exactly these voters, and checks that the last of them serves the first write. */
 async function expectVoters(...expected: string[]): Promise<void> {
   await using store = connectAsRoot(`coterie-${expected.length - 1}.coterie.default.svc:2379`);
   let found = '';
@@ -81,6 +86,7 @@ async function expectVoters(...expected: string[]): Promise<void> {
     },
     () => `the members are ${found}, not ${expected}`,
   );
+  await succeed('kubectl exec coterie-0 -- coterie status');
   assert.equal((await store.get('first'))?.valueText, 'kept');
 }
 
@@ -117,7 +123,7 @@ async function operate(): Promise<void> {
 
   // The comma adds a second value to `--set`. Members ignore the credentials until authentication is enabled, below.
   await succeed(`kubectl create secret generic root --from-literal=username=root --from-literal=password=${PASSWORD}`);
-  await follow('Install', { IMAGE: 'registry.example/coterie,auth.secretName=root' });
+  await follow('Install', { IMAGE: `${REPOSITORY},auth.secretName=root` });
   {
     await using store = connectAsRoot();
     await store.put('first', 'kept');
@@ -130,18 +136,28 @@ async function operate(): Promise<void> {
   const [, remedy = assert.fail(unprepared.stderr)] = /First run: (.*)/.exec(unprepared.stderr) ?? [];
   await succeed(remedy);
 
-  await follow('Scale up');
-  await expectVoters('coterie-0', 'coterie-1', 'coterie-2', 'coterie-3', 'coterie-4');
-  await follow('Scale down');
-  await expectVoters('coterie-0', 'coterie-1', 'coterie-2');
+  const lost = await kubelet.volume('data-coterie-1');
+  await kubelet.crash('coterie-1');
+  rmSync(lost, { recursive: true });
+  await follow('Replace a member whose volume was lost');
+  await expectVoters('coterie-0', 'coterie-1.2', 'coterie-2');
 
   await succeed(`
     echo ${PASSWORD} | kubectl exec coterie-0 -- coterie user add root
     kubectl exec coterie-0 -- coterie user grant root root
     kubectl exec coterie-0 -- coterie auth enable`);
-  await kubelet.crash('coterie-1');
-  rmSync(await kubelet.volume('data-coterie-1'), { recursive: true });
-  await follow('Replace a member whose volume was lost');
+  // This also restarts the replaced member, whose name now differs from its pod's.
+  await follow('Scale up');
+  await expectVoters('coterie-0', 'coterie-1.2', 'coterie-2', 'coterie-3', 'coterie-4');
+  await follow('Scale down');
+  await expectVoters('coterie-0', 'coterie-1.2', 'coterie-2');
+
+  await succeed(`
+    helm get values coterie --output yaml > values.yaml
+    helm uninstall coterie
+    kubectl wait --for=delete pod --selector app=coterie --timeout=10m
+    helm install coterie "$CHART" --values values.yaml
+    kubectl rollout status statefulset/coterie`);
   await expectVoters('coterie-0', 'coterie-1.2', 'coterie-2');
 
   await follow('Back up');

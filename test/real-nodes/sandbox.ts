@@ -31,13 +31,8 @@ export function whyUnsupported(): string | null {
 }
 
 /** Runs the test, which prints its progress and verdict. Resolves with whether it passed. */
-export function runRealNodes(options: RunOptions): Promise<boolean> {
-  return runInSandbox(MAIN, JSON.stringify(options));
-}
-
-/** Runs a script in the sandbox. Resolves with whether it succeeded. */
-export async function runInSandbox(script: string, argument: string): Promise<boolean> {
-  const command = [...UNSHARE_FLAGS, process.execPath, script, argument];
+export async function runRealNodes(options: RunOptions): Promise<boolean> {
+  const command = [...UNSHARE_FLAGS, process.execPath, MAIN, JSON.stringify(options)];
   const child = spawn('unshare', command, { env: ENV, stdio: ['ignore', 'inherit', 'inherit'] });
   const kill = () => child.kill('SIGKILL');
   process.once('exit', kill);

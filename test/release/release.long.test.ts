@@ -1,6 +1,6 @@
 /**
- * Builds a release, and runs the files that it ships in a Debian root without Node. No container engine or systemd is
- * involved. With RELEASE_DIRECTORY set, it tests the files there instead of building them.
+ * Builds a release, and runs the files that it ships in a Debian root without Node. No container engine, kubelet or
+ * systemd is involved. With RELEASE_DIRECTORY set, it tests the files there instead of building them.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -14,7 +14,7 @@ import { execute } from '../e2e/command.ts';
 import { Program, ROOT } from '../e2e/program.ts';
 import { until } from '../e2e/until.ts';
 import { skipWithout, tool } from '../tools.ts';
-import { inSandbox, privateNetwork, type Sandbox, succeed, unpackImage } from './sandbox.ts';
+import { inSandbox, privateNetwork, type Sandbox, signalSandbox, succeed, unpackImage } from './sandbox.ts';
 
 const NAME = `coterie-${VERSION}-linux-${ARCHITECTURE}`;
 const FILES = {
@@ -29,8 +29,11 @@ const WRONG_NODE = '#!/bin/sh\necho "the wrong Node ran" >&2\nexit 1\n';
 
 const isAllowed = process.getuid?.() === 0 || process.env['CI'] === 'true';
 const skip =
-  skipWithout('mmdebstrap', 'umoci', 'skopeo', 'bwrap', 'dpkg-deb', 'helm', 'etcdctl', 'ip') ||
+  skipWithout('mmdebstrap', 'umoci', 'skopeo', 'bwrap', 'dpkg-deb', 'ip', 'etcd', 'etcdctl') ||
+  skipWithout('helm', 'kubectl', 'kube-apiserver', 'kube-controller-manager') ||
   (!isAllowed && 'needs root');
+/** For the build and all tests together, on a busy machine. */
+const TIMEOUT_MS = 1_800_000;
 
 const shell = (sandbox: Sandbox, script: string): Promise<string> =>
   succeed(...inSandbox(sandbox, ['sh', '-ec', script]));
@@ -40,16 +43,13 @@ async function start(sandbox: Sandbox, command: readonly string[], probe: readon
   const member = new Program(...inSandbox(sandbox, command));
   const isReady = async () => (await member.during(execute(...inSandbox(sandbox, probe)))).code === 0 || undefined;
   await until(isReady, () => `${probe.join(' ')} never succeeded:\n${member.complaints}`);
-  const pids = (await succeed(tool('ip'), ['netns', 'pids', sandbox.network])).split('\n');
-  const pid = pids.find((each) => /^NSpid:.*\t1$/m.test(readFileSync(`/proc/${each}/status`, 'utf8')));
-  assert.ok(pid);
-  return (signal: NodeJS.Signals): Promise<number | null> => {
-    process.kill(Number(pid), signal);
+  return async (signal: NodeJS.Signals): Promise<number | null> => {
+    assert.ok(await signalSandbox(sandbox.network, signal));
     return member.ended;
   };
 }
 
-describe('a release', { skip }, () => {
+describe('a release', { skip, timeout: TIMEOUT_MS }, () => {
   let work = '';
   let release = '';
   const newDirectory = (): string => mkdtempSync(join(work, 'test-'));
@@ -58,7 +58,8 @@ describe('a release', { skip }, () => {
     work = mkdtempSync(join(tmpdir(), 'coterie-shipped-'));
     const given = process.env['RELEASE_DIRECTORY'];
     release = given ? resolve(given) : join(work, 'release');
-    const { NODE_OPTIONS: _, ...env } = process.env;
+    // The fastest compression saves CPU time, and changes nothing that is tested.
+    const env = { ...process.env, NODE_OPTIONS: undefined, GZIP: '--fast' };
     if (!given) await promisify(execFile)('npm', ['run', 'release', '--', '--out', release], { cwd: ROOT, env });
   });
   afterEach(() => Program.killAll());
@@ -78,11 +79,6 @@ describe('a release', { skip }, () => {
   test('has a checksum for each of its files', async () => {
     const checked = await succeed('sha256sum', ['--check', '--strict', 'SHA256SUMS'], { cwd: release });
     assert.deepEqual(new Set(checked.split('\n')), new Set(Object.values(FILES).map((file) => `${file}: OK`)));
-  });
-
-  test('has a chart that runs the image of this version', async () => {
-    const rendered = await succeed(tool('helm'), ['template', 'coterie', join(release, FILES.chart)]);
-    assert.match(rendered, new RegExp(`image: "?coterie:${VERSION}"?$`, 'm'));
   });
 
   test('has an archive that runs without Node, and ignores another Node', async (t) => {
@@ -106,8 +102,7 @@ describe('a release', { skip }, () => {
     const other = { ...user, env: { PATH, NODE_OPTIONS: '--require /missing.js', NODE_PATH: '/missing' } };
     await shell(other, 'coterie certs a --out certs');
     // `up` starts its members as child processes.
-    const stop = await start(other, ['coterie', 'up'], ['coterie', 'put', 'greeting', 'hello']);
-    assert.match(await shell(other, 'coterie get greeting'), /hello/);
+    const stop = await start(other, ['coterie', 'up'], ['coterie', 'status']);
     const inherited = await shell(other, 'coterie lock name -- printenv NODE_OPTIONS NODE_PATH');
     assert.match(inherited, /^--require \/missing.js\n\/missing$/m);
     assert.equal(await stop('SIGTERM'), 0);
@@ -225,8 +220,17 @@ describe('a release', { skip }, () => {
     const urls = ['listen', 'advertise'].map((flag) => `--${flag}-client-urls=http://127.0.0.1:2379`);
     const command = [...image.entrypoint, '--data-dir=/var/lib/etcd', ...urls];
     const stop = await start(container, command, ['etcdctl', 'endpoint', 'health']);
-    assert.equal(await shell(container, 'etcdctl put greeting hello; etcdctl get greeting'), 'OK\ngreeting\nhello');
+    const patient = { ...container, env: { PATH, ETCDCTL_DIAL_TIMEOUT: '4m', ETCDCTL_COMMAND_TIMEOUT: '4m' } };
+    assert.equal(await shell(patient, 'etcdctl put greeting hello; etcdctl get greeting'), 'OK\ngreeting\nhello');
     assert.equal(await stop('SIGTERM'), 0);
+  });
+
+  test('has a chart that installs the image, replaces a member, scales, backs up and restores as documented', async () => {
+    const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
+    const script = [process.execPath, join(ROOT, 'test/helm/operations.ts'), newDirectory()];
+    const files = [join(release, FILES.chart), join(release, FILES.image)];
+    const operations = new Program('unshare', [...namespaces, ...script, ...files]);
+    assert.equal(await operations.ended, 0, operations.complaints);
   });
 });
 

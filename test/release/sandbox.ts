@@ -17,7 +17,7 @@ export interface Sandbox {
   readonly user?: string;
   readonly directory?: string;
   readonly isWritable?: boolean;
-  /** This machine's directories, by the path at which they are mounted. */
+  /** This machine's files and directories, by the path at which they are mounted. */
   readonly volumes?: Readonly<Record<string, string>>;
 }
 
@@ -38,6 +38,18 @@ export function inSandbox(sandbox: Sandbox, command: readonly string[]): [progra
     ['/usr/bin/setpriv', `--reuid=${uid}`, `--regid=${gid}`, '--clear-groups', '--inh-caps=-all', ...command],
   ];
   return [tool('ip'), args.flat()];
+}
+
+/** Signals process 1 of the sandbox that runs in a network namespace. Returns false if it has none at the moment. */
+export async function signalSandbox(network: string, signal: NodeJS.Signals): Promise<boolean> {
+  for (const pid of (await succeed(tool('ip'), ['netns', 'pids', network])).match(/\d+/g) ?? []) {
+    try {
+      if (/^NSpid:.*\t1$/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'))) return process.kill(Number(pid), signal);
+    } catch (error) {
+      if (error.code !== 'ENOENT' && error.code !== 'ESRCH') throw error; // the process has ended meanwhile
+    }
+  }
+  return false;
 }
 
 /** Runs a program of this machine that must succeed, and returns its output. */
