@@ -127,14 +127,18 @@ function requireJson(data: unknown, what: string): void {
 function pathOfNonJson(data: unknown): string | null {
   if (data === null || typeof data === 'string' || typeof data === 'boolean' || Number.isFinite(data)) return null;
   if (Array.isArray(data)) {
-    for (const [index, item] of data.entries()) {
-      const path = pathOfNonJson(item);
+    for (let index = 0; index < data.length; index += 1) {
+      const path = pathOfNonJson(data[index]);
       if (path !== null) return `[${index}]${path}`;
     }
     return null;
   }
-  if (typeof data !== 'object' || ![Object.prototype, null].includes(Object.getPrototypeOf(data))) return '';
-  for (const [key, value] of Object.entries(data)) {
+  if (typeof data !== 'object') return '';
+  const prototype = Object.getPrototypeOf(data);
+  if (prototype !== Object.prototype && prototype !== null) return '';
+  // This runs over the whole state after each event, and `Object.entries` would take several times as long.
+  for (const key in data) {
+    const value = (data as Record<string, unknown>)[key];
     const path = value === undefined ? null : pathOfNonJson(value);
     if (path !== null) return `.${key}${path}`;
   }

@@ -6,11 +6,21 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { COMPILE_CACHE, fillCompileCache } from '../../scripts/test/compile-cache.ts';
+import { loadLab } from '../../src/cli/course/load-lab.ts';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
+import { runSeeds } from '../../src/lab/course/grade.ts';
+import { solutionCommand } from '../../src/lab/course/workspace.ts';
+import { startProgram } from '../../src/lab/external/child/index.ts';
 import { skipWithout } from '../tools.ts';
 
 const MAIN = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
 const SOLUTIONS = fileURLToPath(new URL('solutions/', import.meta.url));
+/** A busy machine must not turn a step into a hang. */
+const STEP_TIMEOUT_MS = 120_000;
+
+// For the solutions' processes, also when a file is run without `npm test`.
+process.env['NODE_COMPILE_CACHE'] = COMPILE_CACHE;
 
 export function coterie(words, cwd?): Promise<{ code: number; stdout: string; stderr: string }> {
   return new Promise((resolve) => {
@@ -49,12 +59,14 @@ export async function solution(t, lab, name, edits: readonly (readonly [string, 
     assert.equal(places.length, 1, `the solution must contain this once: ${before}`);
     writeFileSync(places[0], readFileSync(places[0], 'utf8').split(before).join(after));
   }
+  // The grader starts a solution up to six times for each test, and kills it before Node has saved the compiled code.
+  if (languageOf(lab, name) === 'typescript') fillCompileCache([join(directory, 'solution.ts')]);
   return directory;
 }
 
-/** A busy machine must not turn a step into a hang. */
 export async function grade(directory, ...flags) {
-  const { code, stdout, stderr } = await coterie(['lab', 'test', '--json', '--exec-timeout=2m', ...flags], directory);
+  const timeout = `--exec-timeout=${STEP_TIMEOUT_MS / 1000}s`;
+  const { code, stdout, stderr } = await coterie(['lab', 'test', '--json', timeout, ...flags], directory);
   assert(code === 0 || code === 1, stderr);
   const result = JSON.parse(stdout);
   assert.equal(
@@ -91,16 +103,44 @@ export interface Mistake {
   readonly fails: Readonly<Record<string, string>>;
 }
 
-/** Declares, for each mistake in `solutions/LAB/NAME`, the test that it loses points. */
+/** The kinds of failure for which a mistake of this file's lab goes through `lab test`. */
+const reportedKinds = new Set<string>();
+
+/**
+ * Declares, for each mistake in `solutions/LAB/NAME`, the test that it loses points. Shrinking a failed run takes far
+ * longer than finding it, so only a lab's first mistake with each kind of failure is shrunk, reported and saved.
+ */
 export function testMistakes(lab, name, mistakes: readonly Mistake[]) {
+  const language = languageOf(lab, name);
   for (const { what, edits, fails } of mistakes) {
-    test(`${lab}: a solution that ${what} loses points`, { skip: skipFor(languageOf(lab, name)) }, async (t) => {
+    const kinds = Object.entries(fails).map(
+      ([test, property]) => `${property} in a ${test.startsWith('search') ? 'search' : 'simulation'}`,
+    );
+    const isNewKind = kinds.some((kind) => !reportedKinds.has(kind));
+    for (const kind of kinds) reportedKinds.add(kind);
+    test(`${lab}: a solution that ${what} loses points`, { skip: skipFor(language) }, async (t) => {
       const directory = await solution(t, lab, name, edits);
-      const { score, tests } = await grade(directory, '--only', Object.keys(fails).join());
-      const properties = Object.fromEntries(tests.map(({ name, failure }) => [name, failure?.property]));
-      assert.deepEqual(properties, fails, tests.map(({ failure }) => failure?.message).join('\n'));
-      assert.equal(score, 0);
-      for (const { failure } of tests) assert(existsSync(join(directory, failure.trace)));
+      if (isNewKind) await assertReported(directory, fails);
+      else await assertCaught(directory, lab, language, fails);
     });
+  }
+}
+
+async function assertReported(directory, fails: Mistake['fails']) {
+  const { score, tests } = await grade(directory, '--only', Object.keys(fails).join());
+  const properties = Object.fromEntries(tests.map(({ name, failure }) => [name, failure?.property]));
+  assert.deepEqual(properties, fails, tests.map(({ failure }) => failure?.message).join('\n'));
+  assert.equal(score, 0);
+  for (const { failure } of tests) assert(existsSync(join(directory, failure.trace)));
+}
+
+async function assertCaught(directory, labName, language, fails: Mistake['fails']) {
+  const lab = await loadLab(labName);
+  const options = { cwd: directory, stepTimeoutMs: STEP_TIMEOUT_MS };
+  for (const [name, property] of Object.entries(fails)) {
+    const labTest = lab.tests.find((each) => each.name === name) ?? assert.fail(`${labName} has no test ${name}`);
+    using program = startProgram(solutionCommand(directory, language), options);
+    const { failed } = runSeeds(lab, labTest, program);
+    assert.equal(failed?.failure.property, property, `${name}: ${failed?.failure.message ?? 'passes'}`);
   }
 }

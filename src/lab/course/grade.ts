@@ -6,9 +6,8 @@ import { App } from './application.ts';
 import { describeCounterexample } from './counterexample.ts';
 import { APP, type Lab, type LabTest } from './lab.ts';
 import { keepHighest, type Measurement } from './measurement.ts';
-import { type FailedRun, isFailed, type Run, runTest, traceOf } from './run.ts';
+import { type FailedRun, isFailed, runTest, traceOf } from './run.ts';
 import { shrink } from './shrink.ts';
-import type { RunPlan } from './simulated-cluster.ts';
 import { solutionNodes } from './solution.ts';
 
 /** The result of one test. It depends only on the lab and the solution, unless the solution hangs. */
@@ -35,23 +34,34 @@ export interface Counterexample {
   readonly trace: Trace;
 }
 
-/** Runs a test with each of its seeds, and stops at the first that fails. */
+/** Runs a test's seeds, and shrinks the run that fails to a counterexample. */
 export function gradeTest(lab: Lab, test: LabTest, program: Program, onProgress?: (text: string) => void): TestResult {
-  const rerun = (plan: RunPlan): Run => runTest(lab, test, program, plan);
+  const { failed, ...totals } = runSeeds(lab, test, program, onProgress);
+  if (failed === null) return { ...totals, failure: null };
+  onProgress?.(`${test.name}: seed ${failed.plan.seed} fails; shrinking`);
+  const smallest = shrink(failed, (plan) => runTest(lab, test, program, plan));
+  return { ...totals, failure: counterexampleOf(failed, smallest, solutionNodes(test, program)) };
+}
+
+/** Runs a test with each of its seeds, and stops at the first that fails. */
+export function runSeeds(
+  lab: Lab,
+  test: LabTest,
+  program: Program,
+  onProgress?: (text: string) => void,
+): Omit<TestResult, 'failure'> & { readonly failed: FailedRun | null } {
   const totals = { test, seeds: 0, steps: 0, states: 0, measurements: new Map<string, Measurement>() };
   const { seeds = 1 } = test;
   for (let seed = 1; seed <= seeds; seed += 1) {
     onProgress?.(`${test.name}: seed ${seed} of ${seeds}`);
-    const run = rerun({ seed, omitted: new Set(), mishaps: null });
+    const run = runTest(lab, test, program, { seed, omitted: new Set(), mishaps: null });
     totals.seeds += 1;
     totals.steps += run.cluster.simulation.statistics.steps;
     totals.states += run.cluster.states;
     for (const [what, measurement] of run.cluster.measurements) keepHighest(totals.measurements, what, measurement);
-    if (!isFailed(run)) continue;
-    onProgress?.(`${test.name}: seed ${seed} fails; shrinking`);
-    return { ...totals, failure: counterexampleOf(run, shrink(run, rerun), solutionNodes(test, program)) };
+    if (isFailed(run)) return { ...totals, failed: run };
   }
-  return { ...totals, failure: null };
+  return { ...totals, failed: null };
 }
 
 function counterexampleOf(
