@@ -1,7 +1,8 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { copyBuild } from '../built.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 export const TOOLS = join(import.meta.dirname, 'node_modules');
@@ -17,7 +18,7 @@ export class Project {
   constructor() {
     const installed = join(this.path, 'node_modules/coterie');
     for (const file of ['bin', 'package.json']) cpSync(join(ROOT, file), join(installed, file), { recursive: true });
-    execFileSync(process.execPath, [join(ROOT, 'scripts/build.js'), join(installed, 'dist')]);
+    copyBuild(join(installed, 'dist'));
     symlinkSync(join(ROOT, 'node_modules'), join(installed, 'node_modules'));
     for (const tool of readdirSync(TOOLS)) symlinkSync(join(TOOLS, tool), join(this.path, 'node_modules', tool));
     this.write('package.json', '{ "private": true }');

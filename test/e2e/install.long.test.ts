@@ -58,11 +58,22 @@ before(async () => {
 });
 after(() => rm(directory, { recursive: true }));
 
-async function projectWith(name: string, install: string): Promise<string> {
-  const project = join(directory, name);
+const projects = new Map<string, Promise<string>>();
+
+/** Returns a project that has installed the package from `source`. All tests of one source share it. */
+function projectWith(source: string): Promise<string> {
+  const project = projects.get(source) ?? install(source);
+  projects.set(source, project);
+  return project;
+}
+
+async function install(source: string): Promise<string> {
+  const project = join(directory, source);
   await mkdir(project);
   await writeFile(join(project, 'package.json'), '{}');
-  await shell(install, project);
+  // An install from git has to build, even where development dependencies are omitted.
+  const fromGit = `NODE_ENV=production npm install --omit=dev 'git+${pathToFileURL(checkout)}'`;
+  await shell(source === 'git' ? fromGit : `npm install '${tarball}'`, project);
   return project;
 }
 
@@ -97,8 +108,7 @@ for (const source of ['git', 'tarball']) {
   describe(`installed from ${source}`, () => {
     let project = '';
     before(async () => {
-      const spec = source === 'git' ? `git+${pathToFileURL(checkout)}` : tarball;
-      project = await projectWith(source, `NODE_ENV=production npm install --omit=dev '${spec}'`);
+      project = await projectWith(source);
     });
 
     test('has the files of the tarball, and no UI library', () => {
@@ -152,7 +162,7 @@ for (const source of ['git', 'tarball']) {
 }
 
 test("the installed studio runs a user's module, its workers and the questions", { skip: skipBrowser }, async (t) => {
-  const cwd = await projectWith('studio', `npm install '${tarball}'`);
+  const cwd = await projectWith('tarball');
   await cp(join(ROOT, 'examples/lock'), join(cwd, 'lock'), { recursive: true });
   await writeFile(join(cwd, 'mine.ts'), "import 'coterie/protocols/bully';\nexport * from './lock/naive.ts';\n");
   const main = join(cwd, 'node_modules/coterie/bin/coterie.cjs');

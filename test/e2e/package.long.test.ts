@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { copyBuild } from '../built.ts';
 import { TestCluster } from './cluster.ts';
 import { testMemberModules } from './member-modules.ts';
 
@@ -37,7 +38,7 @@ describe('an installed package', () => {
       await mkdir(dirname(join(installed, path)), { recursive: true });
       await cp(join(ROOT, path), join(installed, path));
     }
-    await run(process.execPath, [join(ROOT, 'scripts/build.js'), join(installed, 'dist')]);
+    copyBuild(join(installed, 'dist'));
     for (const name of Object.keys({ ...dependencies, ...peerDependencies })) {
       await mkdir(dirname(join(directory, 'node_modules', name)), { recursive: true });
       await symlink(join(ROOT, 'node_modules', name), join(directory, 'node_modules', name));

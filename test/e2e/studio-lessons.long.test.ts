@@ -119,7 +119,7 @@ test("a run of the store shows the handler in the store's source", { skip }, asy
   await assertInView(page, highlighted(page, 'onAccepted('));
 });
 
-test('the exported site has the lessons and the source', { skip }, async (t) => {
+test('the exported site works on a static file server, with its lessons and their source', { skip }, async (t) => {
   const directory = await temporaryDirectory(t);
   await promisify(execFile)(process.execPath, [MAIN, 'studio', '--out', directory]);
   const files = createServer(async ({ url = '' }, response) => {
@@ -130,7 +130,18 @@ test('the exported site has the lessons and the source', { skip }, async (t) => 
   });
   await once(files.listen(0, '127.0.0.1'), 'listening');
   t.after(() => files.close());
-  const page = await openPage(t, `http://127.0.0.1:${(files.address() as AddressInfo).port}/below/#lesson=bakery`);
+  const address = `http://127.0.0.1:${(files.address() as AddressInfo).port}/below/`;
+  const page = await openPage(t, address);
+  await page.getByRole('button', { name: 'Crash the leader' }).waitFor();
+  await page.getByRole('link', { name: 'The store', exact: true }).click();
+  await page.getByRole('link', { name: 'leader-crash' }).waitFor();
+  await page.getByRole('link', { name: 'Lessons', exact: true }).click();
+  await page.getByRole('link', { name: 'bully', exact: true }).click();
+  await page.locator('.map [data-message]').first().click();
+  assert.match((await page.locator('.steps [aria-current]').textContent()) ?? '', /from n\d/);
+
+  await page.goto('about:blank'); // a change of the fragment alone would not load the page again
+  await page.goto(`${address}#lesson=bakery`);
   await page.locator('.source ol').waitFor();
   await page.keyboard.press('ArrowRight');
   await assertInView(page, highlighted(page, "case 'which number?':"));

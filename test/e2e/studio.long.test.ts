@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -15,32 +12,6 @@ import { parseLink } from '../../src/studio/run-link.ts';
 import { MAIN } from './cluster.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from './until.ts';
-
-test('the exported site works on a static file server and opens a protocol from its list', { skip }, async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'coterie-studio-'));
-  t.after(() => rm(directory, { recursive: true }));
-  await promisify(execFile)(process.execPath, [MAIN, 'studio', '--out', directory]);
-  const files = createServer(async ({ url = '' }, response) => {
-    const path = url === '/below/' ? 'index.html' : url.replace('/below/', '');
-    const text = await readFile(join(directory, path)).catch(() => null);
-    if (path.endsWith('.js')) response.setHeader('content-type', 'text/javascript');
-    response.writeHead(text === null ? 404 : 200).end(text);
-  });
-  await once(files.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => files.close());
-  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-  t.after(() => browser.close());
-  const page = await browser.newPage();
-  page.setDefaultTimeout(PATIENCE_MS);
-  await page.goto(`http://127.0.0.1:${(files.address() as AddressInfo).port}/below/`);
-  await page.getByRole('button', { name: 'Crash the leader' }).waitFor();
-  await page.getByRole('link', { name: 'The store', exact: true }).click();
-  await page.getByRole('link', { name: 'leader-crash' }).waitFor();
-  await page.getByRole('link', { name: 'Lessons', exact: true }).click();
-  await page.getByRole('link', { name: 'bully', exact: true }).click();
-  await page.locator('.map [data-message]').first().click();
-  assert.match((await page.locator('.steps [aria-current]').textContent()) ?? '', /from n\d/);
-});
 
 test('a failing seed is served as its shrunk run and opens at the violation', async (t) => {
   const address = new URL(await startStudio(t, ['ricart-agrawala', '--mistake', '--seed', '1']));
