@@ -4,12 +4,14 @@
  *
  *     npm run -s example examples/simulated-service.ts             # passes: every number is unique
  *     npm run -s example examples/simulated-service.ts careless    # fails without fencing, and prints the seed
+ *     npm run -s example examples/simulated-service.ts fenced 7    # runs one seed, with fencing or careless
  */
 import assert from 'node:assert/strict';
 import { op, type Store } from 'coterie';
 import { simulate } from 'coterie/testing';
 
 const isCareless = process.argv[2] === 'careless';
+const seeds = process.argv[3] ? [Number(process.argv[3])] : Array.from({ length: 50 }, (_, index) => index + 1);
 
 /** The service under test. It waits with `store.clock`, which is virtual in a simulation and real otherwise. */
 async function nextNumber(store: Store): Promise<number> {
@@ -24,7 +26,7 @@ async function nextNumber(store: Store): Promise<number> {
 }
 
 let given = 0;
-for (let seed = 1; seed <= 50; seed += 1) {
+for (const seed of seeds) {
   await simulate({ seed }, async ({ run, store }) => {
     const numbers: number[] = [];
     const serve = async (own: Store): Promise<void> => {
@@ -40,4 +42,4 @@ for (let seed = 1; seed <= 50; seed += 1) {
     given += numbers.length;
   });
 }
-console.log(`50 seeds, ${given} numbers, none of them twice`);
+console.log(`${given} numbers, none of them twice`);
