@@ -79,6 +79,16 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
   await using newLoad = new Load(endpoints, 4, connect(endpoints, AS_ROOT));
   const operator = operatorOf(endpoints);
   let round = 0;
+  const writeAndReadAt = async (node: TestNode): Promise<void> => {
+    await using local = connect(node.client, { ...AS_ROOT, discover: false });
+    for (const [name, client] of Object.entries({ oldClient, newClient })) {
+      const value = `${name} ${round}`;
+      const lease = await client.lease(3_600, { keepAlive: false });
+      await client.commit({ success: [op.put('bank/ann', value, { lease }), op.put('zoo/yak', value)] });
+      if ('increment' in client) assert.equal(await client.increment(`rounds/${name}`), round);
+      assert.equal((await local.get('zoo/yak'))?.valueText, value);
+    }
+  };
   const restart = async (node: TestNode, program: string, how: 'stop' | 'kill' = 'stop'): Promise<void> => {
     round += 1;
     await node[how]();
@@ -86,15 +96,8 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
     await newClient.put(`large/${round}`, new Uint8Array(300_000));
     node.program = program;
     await node.start();
-    for (const [name, client] of Object.entries({ oldClient, newClient })) {
-      const value = `${name} ${round}`;
-      const lease = await client.lease(3_600, { keepAlive: false });
-      await client.commit({ success: [op.put('bank/ann', value, { lease }), op.put('zoo/yak', value)] });
-      if ('increment' in client) assert.equal(await client.increment(`rounds/${name}`), round);
-      await using local = connect(node.client, { ...AS_ROOT, discover: false });
-      assert.equal((await local.get('zoo/yak'))?.valueText, value);
-    }
     // A login hashes a password, which takes long while the loads compete for the processor.
+    await starting(writeAndReadAt(node));
     await starting(operator(`role add role-${round}`));
     await starting(verifyUsers((login) => release.connect(node.client, { ...login, timeoutMs: PATIENCE_MS })));
     if (isSharded) await operator(`shards split large/${round}`);
