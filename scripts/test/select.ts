@@ -10,6 +10,7 @@ const END_TO_END = /^test\/(e2e|clients)\//;
 const ORDER = [
   /^test\/course\/.*long|e2e\/(install|released-data|upgrade)/,
   /e2e\/(coordination|tour)\.|admin-fuzz|simulation\/seeds\.|^test\/(api|etcd-users|real-nodes)\//,
+  /^src\/protocols\/(mistakes|sharded-store\/.*)\.long|client\/examples\.long|programs\/shop\.long/,
   END_TO_END,
   /^test\//,
   /^src\/store\//,
