@@ -4,7 +4,7 @@
  *
  *     npm run -s example examples/simulated-service.ts             # passes: every number is unique
  *     npm run -s example examples/simulated-service.ts careless    # fails without fencing, and prints the seed
- *     npm run -s example examples/simulated-service.ts fenced 7    # runs one seed, with fencing or careless
+ *     npm run -s example examples/simulated-service.ts fenced 7    # runs one seed, and does not shrink a failure
  */
 import assert from 'node:assert/strict';
 import { op, type Store } from 'coterie';
@@ -27,7 +27,7 @@ async function nextNumber(store: Store): Promise<number> {
 
 let given = 0;
 for (const seed of seeds) {
-  await simulate({ seed }, async ({ run, store }) => {
+  await simulate({ seed, ...(seeds.length === 1 && { shrink: false }) }, async ({ run, store }) => {
     const numbers: number[] = [];
     const serve = async (own: Store): Promise<void> => {
       while (store.clock.now() < 30_000) {

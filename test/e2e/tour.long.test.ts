@@ -85,10 +85,10 @@ describe('the tour', () => {
     assert.match(once.stdout, /^5 squared is 25, at .* ms\nasked \d+ times; seed 7 will always do that\n$/m);
     assert.deepEqual(await example('simulated-process.ts', '7'), once);
 
-    // The search through the example's seeds takes a minute, so it runs only if a change has shifted the failing seed.
+    // Searching the seeds and shrinking the failure take a minute, so they run only if a change has shifted the failing seed.
     const known = await example('simulated-service.ts', 'careless', '37');
     const careless = known.code === 0 ? await example('simulated-service.ts', 'careless') : known;
-    const failure = /a number was given out twice.*\nto reproduce: simulate\({seed: (\d+)}, …\)\n/s;
+    const failure = /a number was given out twice.*\nto reproduce: simulate\({seed: (\d+)[^}]*}, …\)\n/s;
     const [, seed] = failure.exec(careless.stderr) ?? assert.fail(careless.stderr);
     const fenced = await example('simulated-service.ts', 'fenced', seed);
     assert.match(fenced.stdout, /^[1-9]\d* numbers, none of them twice\n$/);
