@@ -528,6 +528,17 @@ export class Leader extends Role {
   }
 
   /**
+   * Returns the last slot up to `through` that no member will fetch from this replica. Members fetch from their leader,
+   * so for a follower that is `through`. @internal
+   */
+  executedByAll(through: Slot, membership: Membership): Slot {
+    const { term } = this;
+    if (term === null) return through;
+    const executed = everyone(membership).map((node) => term.progress.get(node)?.chosen ?? NO_SLOT);
+    return Math.min(through, ...executed) as Slot;
+  }
+
+  /**
    * Returns whether this replica holds the leader lease at `nowMs` of its own clock, and so may serve reads locally. A
    * phase-2 quorum must have acknowledged heartbeats that satisfy `nowMs < sentAtMs + driftFactor * leaseMs`.
    */

@@ -18,6 +18,11 @@ import type { Consequences, Moment, Outcome, StateMachine } from './state-machin
 const APPLIED_ROW = 'p';
 /** Size of the log that stays in memory after a `trim` request, so that slightly lagging replicas need no snapshot. */
 const TRIMMED_LOG_BYTES = 1024 * 1024;
+/**
+ * Size of the log that stays in memory although no member is known to need it. A follower keeps it in case it becomes
+ * the leader of a replica that lags a little.
+ */
+const SPARE_LOG_BYTES = 4 * 1024 * 1024;
 /** A checkpoint of the write-ahead log must free at least this many times as much as it rewrites. */
 const REPEATED_PARTS = 8;
 
@@ -404,6 +409,7 @@ export class Learner extends Role {
     if (chosen === this.lowWater) return;
     this.lowWater = chosen;
     if (this.flushesToTrim > 0) this.setTimer('flush', 0);
+    replica.acceptor.log.shrink(replica.leader.executedByAll(chosen, this.membership), SPARE_LOG_BYTES);
     replica.acceptor.log.shrink(chosen, replica.limits.retainedBytes);
     // A checkpoint of the write-ahead log rewrites the votes of all unflushed slots. Skip it until those are small
     // compared with the data flushed since the last checkpoint.

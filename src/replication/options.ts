@@ -50,8 +50,8 @@ export interface Limits {
   /** Maximum time between flushes. Default: 10,000. */
   readonly flushMs: number;
   /**
-   * Size of the log that stays in memory after a flush, so that a slightly lagging replica needs no snapshot. Default:
-   * 64 MiB.
+   * Maximum size of the log that a leader keeps in memory after a flush, so that a lagging replica needs no snapshot.
+   * Default: 64 MiB.
    */
   readonly retainedBytes: number;
   /**
