@@ -23,8 +23,9 @@ test('packed commands come out as they went in, each with its own client, sessio
   assert.deepEqual([value.type, commandsOf(value)], ['packed', commands]);
 });
 
-test('commands of gateways alone stay as earlier members read them', () => {
-  assert.equal(batchOf(commandsFrom(1), 1).type, 'commands');
+test('commands of gateways alone are packed only from format 8 on', () => {
+  const types = [undefined, 7, 8].map((format) => batchOf(commandsFrom(1), 1, 8, format).type);
+  assert.deepEqual(types, ['commands', 'commands', 'packed']);
 });
 
 test('bytes that no leader has packed hold no command', () => {

@@ -12,6 +12,8 @@ import { NO_SESSION, SECRET_SESSION_MIN } from './sessions.ts';
  * command, which is too expensive for larger ones.
  */
 const PACKED_BODY_BYTES_MAX = 4_096;
+/** The first data format in which the commands of any client are packed. @internal */
+export const PACKS_ALL_FORMAT = 8;
 
 /**
  * Consecutive commands of one client in a packed batch: first the fields that they share, then `sequence, acknowledged,
@@ -21,18 +23,20 @@ type Run = [client: Address, session: number, principal: string, ...each: (numbe
 
 /**
  * Builds the log value for a batch of commands. Many small commands are packed into one byte array, which saves
- * encoding them for each peer and disk, and saves garbage collection work.
+ * encoding them for each peer and disk. The log then holds one object, instead of several for each command and the
+ * buffers in which the commands arrived.
  *
- * Members of older versions cannot read packed batches. A batch is therefore packed only if it has a command from a
- * native client or a router, which those versions did not support either.
+ * Members of version 0.1 cannot read packed batches. In an older `format` than 8, a batch is therefore packed only if it
+ * has a command from a native client or a router, which that version did not support either.
  */
 export function batchOf(
   commands: readonly Command[],
   timeMs: number,
   packedCommandsMin: number = DEFAULT_LIMITS.packedCommandsMin,
+  format = 0,
 ): Value {
   const isPacked = commands.length >= packedCommandsMin && commands.every(isSmall);
-  if (!isPacked || commands.every(({ session }) => session !== NO_SESSION && session < SECRET_SESSION_MIN))
+  if (!isPacked || (format < PACKS_ALL_FORMAT && commands.every(isFromGateway)))
     return { type: 'commands', timeMs, commands };
   const runs: Run[] = [];
   let run: Run | null = null;
@@ -44,6 +48,10 @@ export function batchOf(
     run.push(sequence, acknowledged, body);
   }
   return { type: 'packed', timeMs, bytes: encode(runs) };
+}
+
+function isFromGateway({ session }: Execute): boolean {
+  return session !== NO_SESSION && session < SECRET_SESSION_MIN;
 }
 
 function isSmall(command: Command): command is Execute {

@@ -346,7 +346,12 @@ export class Leader extends Role {
       return { type: 'due', timeMs, commands };
     }
     if (term.queue.length > 0 && !learner.isFlushBehind(limits))
-      return batchOf(takeBatch(term, limits.batchBytesMax), timeMs, limits.packedCommandsMin);
+      return batchOf(
+        takeBatch(term, limits.batchBytesMax),
+        timeMs,
+        limits.packedCommandsMin,
+        learner.membership.format,
+      );
     const waitMs = learner.machine.wakeAtMs() - timeMs;
     if (waitMs <= 0) return term.proposals.size === 0 ? { type: 'tick', timeMs } : null;
     if (waitMs < Number.POSITIVE_INFINITY) this.setTimer('propose', waitMs);

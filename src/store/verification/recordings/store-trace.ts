@@ -3,7 +3,7 @@ import { encode } from '../../../kernel/data/encode.ts';
 import { anything } from '../../../kernel/data/schema.ts';
 import type { Effect, Event } from '../../../kernel/process.ts';
 import type { Trace, TraceStep } from '../../../kernel/trace.ts';
-import { batchOf, commandsOf } from '../../../replication/batch.ts';
+import { batchOf, commandsOf, PACKS_ALL_FORMAT } from '../../../replication/batch.ts';
 import type { Value } from '../../../replication/messages.ts';
 import { StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
@@ -30,7 +30,8 @@ function blank(data: unknown): unknown {
   if (Array.isArray(data) && data[0] === STATE_ROW && data[1] instanceof Uint8Array)
     return [STATE_ROW, encode(blank(decode(data[1])))];
   if (Array.isArray(data)) return isRow(data) ? [data[0], blankRow(data[1])] : data.map(blank);
-  if (isPacked(data)) return batchOf(blank(commandsOf(data)) as ReturnType<typeof commandsOf>, data.timeMs, 0);
+  if (isPacked(data))
+    return batchOf(blank(commandsOf(data)) as ReturnType<typeof commandsOf>, data.timeMs, 0, PACKS_ALL_FORMAT);
   if ('storage' in data && 'key' in data && 'value' in data) {
     const [, value] = blank([data.key, data.value]) as readonly unknown[]; // the result of a storage read
     return { ...data, value };
