@@ -62,7 +62,7 @@ function threadFile(thread: keyof typeof THREADS): string {
  */
 export function startThread(
   thread: keyof typeof THREADS,
-  options: Pick<WorkerOptions, 'workerData' | 'transferList' | 'name'>,
+  options: Pick<WorkerOptions, 'workerData' | 'transferList' | 'name' | 'resourceLimits'>,
 ): Worker {
   const { NODE_OPTIONS: _, ...others } = process.env;
   // Keep NODE_OPTIONS under Yarn Plug'n'Play, because the thread needs the loader that it preloads to resolve any

@@ -22,6 +22,8 @@ const PAGES_BYTES = 1024 * 1024;
  * that packed one buffer per turn would fall behind.
  */
 const TURN_MS = 2;
+/** The thread's objects live only while it writes one slice, so a larger young generation would only hold garbage. */
+const THREAD_LIMITS = { maxYoungGenerationSizeMb: 6 };
 
 /**
  * Commits flushes to LMDB on a worker thread, so that neither the many small puts nor the sync blocks the event loop.
@@ -105,7 +107,7 @@ export class LmdbWriter {
 
   #start(): Worker {
     if (this.#worker === null) {
-      this.#worker = startThread('lmdbWriter', { workerData: this.#directory });
+      this.#worker = startThread('lmdbWriter', { workerData: this.#directory, resourceLimits: THREAD_LIMITS });
       this.#worker.on('message', (output: WriterOutput) => this.#onReply(output));
       this.#worker.on('error', (error) => this.#onFailure(error));
       this.#worker.on('exit', this.#onExit);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { CHECK_MS, MemoryGovernor } from './governor.ts';
+import { CHECK_MS, MemoryGovernor, UNUSED_MS } from './governor.ts';
 import { QUIET_MS } from './idle-detector.ts';
 import { ManualTimers } from './timers.fixture.ts';
 
@@ -11,7 +11,7 @@ const COLLECTION_MS = 50;
 /** A process with a limit of 1,000 MiB. Sizes are in MiB. */
 function setUp() {
   const timers = new ManualTimers();
-  const state = { live: 100, garbage: 0, busyMs: 0 };
+  const state = { live: 100, garbage: 0, buffers: 0, busyMs: 0 };
   const steps: string[] = [];
   const collect = (step: string): void => {
     steps.push(step);
@@ -25,6 +25,8 @@ function setUp() {
     member,
     memory: {
       ownBytes: () => (state.live + state.garbage) * MIB,
+      bufferBytes: () => state.buffers * MIB,
+      returnFreeMemory: () => steps.push('return'),
       busyMs: () => state.busyMs,
       collect: () => collect('collect'),
       shrink: async () => collect('shrink'),
@@ -84,6 +86,18 @@ test('live data above the limit drops the caches and warns once, and is not coll
   state.live = 1_200;
   await run(5_000, 1, 1);
   assert.deepEqual(steps, ['collect', 'trim', 'memoryExceeded']);
+});
+
+test('the memory of buffers is kept while a load reuses it, and returned once when the load needs less', async () => {
+  const { state, steps, run } = setUp();
+  await run(CHECK_MS, 1, 200);
+  for (let cycle = 0; cycle < 20; cycle += 1) {
+    state.buffers = cycle % 2 === 0 ? 100 : 20;
+    await run(UNUSED_MS / 2, 1);
+  }
+  assert.deepEqual(steps, []);
+  await run(5 * UNUSED_MS, 1);
+  assert.deepEqual(steps, ['return']);
 });
 
 test('a closed governor does nothing', async () => {

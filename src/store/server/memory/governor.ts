@@ -6,6 +6,7 @@
  *
  *     idle       No timer. Memory use is checked after each garbage collection, which an idle process does not have.
  *     watching   Samples the event loop's load until the process has been quiet for a while. Near the limit, it collects.
+ *                It also returns the memory of buffers that the load no longer needs.
  *     releasing  Drops the member's caches, shrinks the heap and returns free memory. Then the governor is idle again.
  */
 import type { Log } from '../../../runtimes/host/log.ts';
@@ -29,11 +30,21 @@ const GARBAGE_SHARE_MIN = 1 / 16;
  */
 const COLLECTION_TIME_SHARE = { withinLimit: 0.5, overLimit: 0.1 };
 const WARNING_INTERVAL_MS = 600_000;
+/**
+ * The memory of freed buffers is returned once this much of it has not been needed for a whole period. A steady load
+ * reuses that memory, and would otherwise pay a page fault for each page.
+ */
+const UNUSED_BYTES_MIN = 16 * 2 ** 20;
+export const UNUSED_MS = 1_000;
 
 /** The memory of this process. `process-memory.ts` implements it. */
 export interface ProcessMemory {
   /** Resident memory without the pages of mapped files. */
   ownBytes(): number;
+  /** Size of all buffers, including those that are garbage. */
+  bufferBytes(): number;
+  /** Returns the memory of freed buffers to the system. */
+  returnFreeMemory(): void;
   /** Total time for which the event loop has worked. */
   busyMs(): number;
   /** Collects garbage, and returns free memory to the system. */
@@ -69,6 +80,10 @@ export class MemoryGovernor {
   #collectedBytes = 0;
   #nextCollectionMs = 0;
   #nextWarningMs = 0;
+  /** Most buffer bytes seen since free memory was last returned. */
+  #keptBufferBytes = 0;
+  /** Most buffer bytes seen in the current period of `UNUSED_MS`. */
+  #period = { endMs: 0, bufferBytes: 0 };
 
   constructor(options: GovernorOptions) {
     this.#options = options;
@@ -103,9 +118,23 @@ export class MemoryGovernor {
   #check(): number {
     const { memory, member } = this.#options;
     this.#relievePressure();
+    this.#returnUnused();
     const before = this.#sampledBusyMs;
     this.#sampledBusyMs = memory.busyMs();
     return member.isSendingResponses ? Number.POSITIVE_INFINITY : this.#sampledBusyMs - before;
+  }
+
+  #returnUnused(): void {
+    const { environment, memory } = this.#options;
+    const period = this.#period;
+    period.bufferBytes = Math.max(period.bufferBytes, memory.bufferBytes());
+    this.#keptBufferBytes = Math.max(this.#keptBufferBytes, period.bufferBytes);
+    const nowMs = environment.realNow();
+    if (nowMs < period.endMs) return;
+    this.#period = { endMs: nowMs + UNUSED_MS, bufferBytes: 0 };
+    if (this.#keptBufferBytes < period.bufferBytes + UNUSED_BYTES_MIN) return;
+    this.#keptBufferBytes = 0;
+    memory.returnFreeMemory();
   }
 
   #relievePressure(): void {

@@ -9,9 +9,9 @@ import { planMemory } from './plan.ts';
 
 const MIB = 2 ** 20;
 
-test('the default setting gives a replica its default limits', () => {
+test('the default setting gives a replica its default limits, but smaller flushes', () => {
   const defaults = { ...DEFAULT_LIMITS, ...DEFAULT_STORE_LIMITS };
-  assert.deepEqual({ ...defaults, ...planMemory().core }, defaults);
+  assert.deepEqual({ ...defaults, ...planMemory().core }, { ...defaults, flushBytes: 8 * MIB });
 });
 
 test("the setting bounds a member's log, and a trim drops it without losing a write", async () => {

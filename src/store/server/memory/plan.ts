@@ -33,14 +33,20 @@ type ReplicaMemory = Pick<
 
 /** A smaller queue would drop the messages of a full pipeline and one page of catch-up. */
 const PEER_QUEUE_BYTES_MIN = 16 * 2 ** 20;
-/** A node hosts many groups, so each gets this part of the core's log. */
+/**
+ * During a flush a write is in memory four times: in the log, the overlay, the writer thread and LMDB's dirty pages.
+ * With flushes of this size, large values also die in V8's young generation. Smaller flushes would rewrite the same
+ * nodes of the key index more often.
+ */
+const FLUSH_BYTES_MAX = 8 * 2 ** 20;
+/** A node hosts many groups, so each gets this part of the core's shares for the log. */
 const GROUP_SHARE = 1 / 4;
 
 export function planMemory(bytes: number = MEMORY_BYTES_DEFAULT): MemoryPlan {
   const share = (fraction: number): number => Math.floor(bytes * fraction);
   // A longer log or queue than the default gains nothing, and makes restarts and overload last longer.
   const core: ReplicaMemory = {
-    flushBytes: Math.min(share(1 / 64), DEFAULT_LIMITS.flushBytes),
+    flushBytes: Math.min(share(1 / 64), FLUSH_BYTES_MAX),
     retainedBytes: Math.min(share(1 / 32), DEFAULT_LIMITS.retainedBytes),
     queueBytesMax: Math.min(share(1 / 8), DEFAULT_LIMITS.queueBytesMax),
     indexCacheNodes: share(DEFAULT_STORE_LIMITS.indexCacheNodes / MEMORY_BYTES_DEFAULT),
@@ -50,7 +56,7 @@ export function planMemory(bytes: number = MEMORY_BYTES_DEFAULT): MemoryPlan {
     core,
     group: {
       ...core,
-      flushBytes: Math.floor(core.flushBytes * GROUP_SHARE),
+      flushBytes: Math.min(share(GROUP_SHARE / 64), FLUSH_BYTES_MAX),
       retainedBytes: Math.floor(core.retainedBytes * GROUP_SHARE),
     },
     responsesBytes: share(1 / 8),

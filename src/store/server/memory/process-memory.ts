@@ -4,17 +4,13 @@ import { PerformanceObserver, performance } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { nextTurn } from '../../../runtimes/host/time.ts';
-import { MEMORY_BYTES_DEFAULT } from '../../api/memory-setting.ts';
 import { releaseDataFilePages, trimMalloc } from './glibc.ts';
 import type { ProcessMemory } from './governor.ts';
 
-/** Share of the limit for V8's young generation, and the size to which it grows by default. */
+/** Share of the limit for V8's young generation, and its maximum size. V8 alone lets it grow to 128 MiB. */
 const YOUNG_SHARE = 1 / 16;
-const YOUNG_BYTES_DEFAULT = 128 * 2 ** 20;
-/**
- * With less memory than the default, heap and buffers may grow by this much between V8's own full collections. V8's
- * default, which costs less CPU, is up to 300%.
- */
+const YOUNG_BYTES_MAX = 64 * 2 ** 20;
+/** Heap and buffers may grow by this much between V8's own full collections. V8's default is up to 300%. */
 const HEAP_GROWTH_PERCENT = 100;
 /** Shrinking a larger heap would block the event loop for long enough to cause an election. */
 const SHRUNK_HEAP_BYTES_MAX = 64 * 2 ** 20;
@@ -25,18 +21,16 @@ type Collector = (options?: { type: 'major' | 'minor'; execution?: 'sync'; flavo
 
 export class NodeProcessMemory implements ProcessMemory {
   readonly #youngBytesMax: number;
-  readonly #limitsGrowth: boolean;
   #youngMayGrow = true;
   #collector: Collector | null = null;
 
   constructor(limitBytes: number) {
-    this.#youngBytesMax = YOUNG_SHARE * limitBytes;
-    this.#limitsGrowth = HAS_HEAP_FLAGS && limitBytes < MEMORY_BYTES_DEFAULT;
+    this.#youngBytesMax = Math.min(YOUNG_SHARE * limitBytes, YOUNG_BYTES_MAX);
   }
 
   /** Limits the growth of the heap, and calls back after each garbage collection. Returns a function that stops the calls. */
   observe(onCollection: () => void): () => void {
-    if (this.#limitsGrowth) setFlagsFromString(`--heap-growing-percent=${HEAP_GROWTH_PERCENT}`);
+    if (HAS_HEAP_FLAGS) setFlagsFromString(`--heap-growing-percent=${HEAP_GROWTH_PERCENT}`);
     const observer = new PerformanceObserver(() => {
       this.#limitYoungGeneration();
       onCollection();
@@ -50,6 +44,14 @@ export class NodeProcessMemory implements ProcessMemory {
     if (kibibytes !== null) return kibibytes * 1024;
     const { total_physical_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
     return heapBytes + bufferBytes;
+  }
+
+  bufferBytes(): number {
+    return getHeapStatistics().external_memory;
+  }
+
+  returnFreeMemory(): void {
+    trimMalloc();
   }
 
   busyMs(): number {
@@ -84,10 +86,13 @@ export class NodeProcessMemory implements ProcessMemory {
     this.#collector(...options);
   }
 
-  /** V8 reads `--max-semi-space-size` only at its start, but the growth factor each time that it grows. */
+  /**
+   * V8 reads `--max-semi-space-size` only at its start, but the growth factor each time that it grows. Each new worker
+   * thread resets a factor of 1 to 2, so that factor is set again after every collection.
+   */
   #limitYoungGeneration(): void {
-    const mayGrow = 2 * youngBytes() <= this.#youngBytesMax || this.#youngBytesMax >= YOUNG_BYTES_DEFAULT;
-    if (!HAS_HEAP_FLAGS || mayGrow === this.#youngMayGrow) return;
+    const mayGrow = 2 * youngBytes() <= this.#youngBytesMax;
+    if (!HAS_HEAP_FLAGS || (mayGrow && this.#youngMayGrow)) return;
     this.#youngMayGrow = mayGrow;
     setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
   }
