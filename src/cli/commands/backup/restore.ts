@@ -191,7 +191,11 @@ function revisionOf(
   if (syntax === 'etcdutl') {
     const start = backup.revision + REVISION_BUMP;
     const risk = `if clients may have seen revision ${start}, as after an earlier restore, their watches will miss events`;
-    printWarning(given, terminal, `${risk}: then restore every member with --revision ${unseen} instead`);
+    printWarning(
+      given,
+      terminal,
+      `${risk}: then restore every member with one and the same --revision, such as ${unseen}`,
+    );
     return start;
   }
   const orCopy = given.has('cluster') ? ', or omit --name and copy the restored directories to them' : '';
