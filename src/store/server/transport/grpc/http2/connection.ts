@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { countRefusal } from '../../../../../runtimes/host/net/refusals.ts';
+import { FrameQueue } from './frame-queue.ts';
 import {
   ACK,
   CANCEL,
@@ -12,10 +13,8 @@ import {
   FRAME_BYTES_MAX,
   FRAME_HEAD_BYTES,
   FRAME_SIZE_ERROR,
-  frame,
-  frameHead,
   GOAWAY,
-  goAway,
+  goAwayPayload,
   HEADER_TABLE_SIZE,
   HEADERS,
   INITIAL_WINDOW_SIZE,
@@ -23,7 +22,7 @@ import {
   MAX_CONCURRENT_STREAMS,
   MAX_FRAME_SIZE,
   NO_ERROR,
-  numberFrame,
+  numberPayload,
   PADDED,
   PING,
   PREFACE,
@@ -61,7 +60,6 @@ const CONNECTION_WINDOW = 32 * 1024 * 1024;
 const UNSENT_BYTES_MAX = 1024 * 1024;
 /** A client that keeps sending requests without reading responses is disconnected at this many unsent bytes. */
 const UNREAD_BYTES_MAX = 4 * UNSENT_BYTES_MAX;
-const JOINED_BYTES_MAX = 32 * 1024;
 /** Maximum number of concurrent requests on one connection. */
 const STREAMS_MAX = 10_000;
 /**
@@ -132,8 +130,7 @@ export class Connection implements StreamConnection {
   #arrivalSeconds = 0;
   #isEnding = false;
   #isClosed = false;
-  #out: Uint8Array[] = [];
-  #outBytes = 0;
+  readonly #out = new FrameQueue();
 
   /** @param onStream  called for each new request; it must set the stream's listener */
   constructor(socket: Duplex, onStream: (stream: Stream, headers: Headers) => void) {
@@ -153,15 +150,15 @@ export class Connection implements StreamConnection {
     settings.writeUInt32BE(STREAM_WINDOW, 2);
     settings.writeUInt16BE(MAX_CONCURRENT_STREAMS, 6);
     settings.writeUInt32BE(STREAMS_MAX, 8);
-    this.#write(frame(SETTINGS, 0, 0, settings));
-    this.#write(numberFrame(WINDOW_UPDATE, 0, CONNECTION_WINDOW - DEFAULT_WINDOW));
+    this.#write(SETTINGS, 0, 0, settings);
+    this.#write(WINDOW_UPDATE, 0, 0, numberPayload(CONNECTION_WINDOW - DEFAULT_WINDOW));
   }
 
   /** Graceful shutdown: sends GOAWAY, refuses new streams, and closes after the last response. */
   end(): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
-    this.#write(goAway(this.#ids.last, NO_ERROR));
+    this.#write(GOAWAY, 0, 0, goAwayPayload(this.#ids.last, NO_ERROR));
     this.#endIfIdle();
   }
 
@@ -169,7 +166,7 @@ export class Connection implements StreamConnection {
   abort(error: ProtocolError): void {
     if (this.#isClosed) return;
     countRefusal('grpc', error.countedAs);
-    this.#write(goAway(this.#ids.last, error.reason, error.message));
+    this.#write(GOAWAY, 0, 0, goAwayPayload(this.#ids.last, error.reason, error.message));
     this.#flush();
     if (this.#socket.writableLength > UNSENT_BYTES_MAX) this.#socket.destroy();
     else this.#socket.end(() => this.#socket.destroy());
@@ -340,13 +337,13 @@ export class Connection implements StreamConnection {
   #acknowledge(stream: Stream | undefined, bytes: number): void {
     this.#unacknowledgedBytes += bytes;
     if (this.#unacknowledgedBytes > CONNECTION_WINDOW / 2) {
-      this.#write(numberFrame(WINDOW_UPDATE, 0, this.#unacknowledgedBytes));
+      this.#write(WINDOW_UPDATE, 0, 0, numberPayload(this.#unacknowledgedBytes));
       this.#unacknowledgedBytes = 0;
     }
     if (stream === undefined || stream.isClosed) return;
     stream.unacknowledgedBytes += bytes;
     if (stream.unacknowledgedBytes > STREAM_WINDOW / 2) {
-      this.#write(numberFrame(WINDOW_UPDATE, stream.id, stream.unacknowledgedBytes));
+      this.#write(WINDOW_UPDATE, 0, stream.id, numberPayload(stream.unacknowledgedBytes));
       stream.unacknowledgedBytes = 0;
     }
   }
@@ -406,7 +403,7 @@ export class Connection implements StreamConnection {
         throw unexpected('PUSH_PROMISE frame from a client');
       case PING:
         if (content.length !== 8) throw wrongSize('PING', 8, content);
-        if ((flags & ACK) === 0) this.#write(frame(PING, ACK, 0, content));
+        if ((flags & ACK) === 0) this.#write(PING, ACK, 0, content);
         return;
       case GOAWAY:
         if (content.length < 8) throw wrongSize('GOAWAY', 'at least 8', content);
@@ -473,7 +470,7 @@ export class Connection implements StreamConnection {
       else if (setting === HEADER_TABLE_SIZE) this.#headerPrefix = NO_TABLE;
       else if (setting === MAX_FRAME_SIZE) this.#frameBytesMax = Math.min(value, 4 * FRAME_BYTES_MAX);
     }
-    this.#write(frame(SETTINGS, ACK, 0, EMPTY));
+    this.#write(SETTINGS, ACK, 0, EMPTY);
     this.#sendPending();
   }
 
@@ -509,7 +506,7 @@ export class Connection implements StreamConnection {
   // ---------------------------------------------------------------------------------------------------- sending
 
   writeHeaders(id: number, block: Buffer, isLast: boolean): void {
-    this.#write(frame(HEADERS, END_HEADERS | (isLast ? END_STREAM : 0), id, concat(this.#headerPrefix, block)));
+    this.#write(HEADERS, END_HEADERS | (isLast ? END_STREAM : 0), id, concat(this.#headerPrefix, block));
     this.#headerPrefix = EMPTY;
   }
 
@@ -525,7 +522,7 @@ export class Connection implements StreamConnection {
   }
 
   get #canSend(): boolean {
-    return this.#window > 0 && this.#socket.writableLength + this.#outBytes <= UNSENT_BYTES_MAX;
+    return this.#window > 0 && this.#socket.writableLength + this.#out.bytes <= UNSENT_BYTES_MAX;
   }
 
   /** Sends one frame per stream in rotation, so that short responses do not wait behind long ones. */
@@ -542,8 +539,7 @@ export class Connection implements StreamConnection {
     if (bytesMax <= 0) return; // a WINDOW_UPDATE resumes this stream
     const data = stream.take(bytesMax);
     this.#window -= data.length;
-    this.#write(frameHead(DATA, 0, stream.id, data.length));
-    this.#write(data);
+    this.#write(DATA, 0, stream.id, data);
     if (bytesMax >= DRIBBLE_BYTES) {
       this.#addCredit(CREDIT_PER_DATA);
       stream.stalledSeconds = 0;
@@ -558,7 +554,7 @@ export class Connection implements StreamConnection {
    */
   #finish(stream: Stream): void {
     if (stream.trailers === null) return;
-    if (stream.trailers.length === 0) this.#write(frameHead(DATA, END_STREAM, stream.id, 0));
+    if (stream.trailers.length === 0) this.#write(DATA, END_STREAM, stream.id, EMPTY);
     else this.writeHeaders(stream.id, stream.trailers, true);
     if (stream.isRequestComplete) this.#closeStream(stream);
     else this.#reset(stream.id, NO_ERROR);
@@ -566,7 +562,7 @@ export class Connection implements StreamConnection {
 
   /** Sends RST_STREAM, and closes the stream if it is open. */
   #reset(id: number, code: number): void {
-    this.#write(numberFrame(RST_STREAM, id, code));
+    this.#write(RST_STREAM, 0, id, numberPayload(code));
     this.#ids.onResetSent(id);
     const stream = this.#streams.get(id);
     if (stream !== undefined) this.#closeStream(stream);
@@ -589,23 +585,20 @@ export class Connection implements StreamConnection {
     this.#endIfIdle();
   }
 
-  #write(bytes: Uint8Array): void {
-    if (this.#out.length === 0) process.nextTick(() => this.#flush());
-    this.#out.push(bytes);
-    this.#outBytes += bytes.length;
+  #write(type: number, flags: number, id: number, payload: Uint8Array): void {
+    if (this.#out.bytes === 0) process.nextTick(() => this.#flush());
+    this.#out.push(type, flags, id, payload);
   }
 
   /** Writes all frames queued in this tick to the socket at once. */
   #flush(): void {
-    if (this.#out.length === 0) return;
-    const [out, bytes] = [this.#out, this.#outBytes];
-    this.#out = [];
-    this.#outBytes = 0;
+    if (this.#out.bytes === 0) return;
+    const parts = this.#out.take();
     if (!this.#socket.writable) return;
-    if (bytes <= JOINED_BYTES_MAX) this.#socket.write(Buffer.concat(out, bytes));
+    if (parts.length === 1) this.#socket.write(parts[0]);
     else {
       this.#socket.cork();
-      for (const part of out) this.#socket.write(part);
+      for (const part of parts) this.#socket.write(part);
       this.#socket.uncork();
     }
   }

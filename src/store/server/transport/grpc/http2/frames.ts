@@ -81,36 +81,30 @@ export function unpadded(content: Buffer, flags: number): Buffer {
   return content.subarray(1, end);
 }
 
-export function frameHead(type: number, flags: number, id: number, length: number): Buffer {
-  const head = Buffer.allocUnsafe(FRAME_HEAD_BYTES);
-  writeHead(head, type, flags, id, length);
-  return head;
-}
-
 export function frame(type: number, flags: number, id: number, content: Buffer): Buffer {
   const bytes = Buffer.allocUnsafe(FRAME_HEAD_BYTES + content.length);
-  writeHead(bytes, type, flags, id, content.length);
+  writeHead(bytes, 0, type, flags, id, content.length);
   bytes.set(content, FRAME_HEAD_BYTES);
   return bytes;
 }
 
-function writeHead(target: Buffer, type: number, flags: number, id: number, length: number): void {
-  target.writeUIntBE(length, 0, 3);
-  target[3] = type;
-  target[4] = flags;
-  target.writeUInt32BE(id, 5);
+export function writeHead(target: Buffer, at: number, type: number, flags: number, id: number, length: number): void {
+  target.writeUInt32BE(length * 256 + type, at);
+  target[at + 4] = flags;
+  target.writeUInt32BE(id, at + 5);
 }
 
 export function numberFrame(type: number, id: number, number: number): Buffer {
-  const bytes = frameHead(type, 0, id, 4);
-  const content = Buffer.allocUnsafe(4);
-  content.writeUInt32BE(number);
-  return Buffer.concat([bytes, content]);
+  return frame(type, 0, id, numberPayload(number));
 }
 
-export function goAway(lastStream: number, reason: number, why = ''): Buffer {
-  const content = Buffer.allocUnsafe(8);
-  content.writeUInt32BE(lastStream, 0);
-  content.writeUInt32BE(reason, 4);
-  return frame(GOAWAY, 0, 0, Buffer.concat([content, Buffer.from(why)]));
+/** The payload of a RST_STREAM or WINDOW_UPDATE frame. */
+export function numberPayload(number: number): Buffer {
+  const content = Buffer.allocUnsafe(4);
+  content.writeUInt32BE(number);
+  return content;
+}
+
+export function goAwayPayload(lastStream: number, reason: number, why = ''): Buffer {
+  return Buffer.concat([numberPayload(lastStream), numberPayload(reason), Buffer.from(why)]);
 }
