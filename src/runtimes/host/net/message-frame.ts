@@ -1,5 +1,6 @@
 import { decode } from '../../../kernel/data/decode.ts';
 import { encodeParts } from '../../../kernel/data/encode.ts';
+import { writeText } from '../../../kernel/data/text.ts';
 import type { Message } from '../../../kernel/process.ts';
 import { FRAME_HEAD_BYTES, type Frame, sealFrame } from './frame.ts';
 
@@ -17,18 +18,20 @@ export interface AddressedMessage {
 
 const HEAD_BYTES = 8; // the lengths of `to` and `from` (1 byte each), and `walBatches` (6 bytes)
 
+let lastTo = '';
+let lastFrom = '';
+
 /** Node names are implied by the connection and not encoded, so one frame can be sent to several peers. */
 export function encodeMessageFrame({ to, from, message, walBatches }: AddressedMessage): Frame {
   const toBytes = Buffer.byteLength(to);
   const fromBytes = Buffer.byteLength(from);
   const parts = encodeParts(message, FRAME_HEAD_BYTES + HEAD_BYTES + toBytes + fromBytes);
-  const [first = new Uint8Array(0)] = parts;
-  const frame = Buffer.from(first.buffer, first.byteOffset, first.length);
+  const frame = parts[0] as Uint8Array;
   frame[FRAME_HEAD_BYTES] = toBytes;
   frame[FRAME_HEAD_BYTES + 1] = fromBytes;
-  frame.writeUIntLE(walBatches, FRAME_HEAD_BYTES + 2, 6);
-  frame.write(to, FRAME_HEAD_BYTES + HEAD_BYTES);
-  frame.write(from, FRAME_HEAD_BYTES + HEAD_BYTES + toBytes);
+  for (let at = 2, rest = walBatches; at < HEAD_BYTES; at += 1, rest = Math.floor(rest / 256))
+    frame[FRAME_HEAD_BYTES + at] = rest;
+  writeText(from, frame, writeText(to, frame, FRAME_HEAD_BYTES + HEAD_BYTES));
   return sealFrame(parts);
 }
 
@@ -40,8 +43,19 @@ export function decodeMessageFrame(payload: Buffer): AddressedMessage {
     throw new Error(
       'a peer sent a malformed frame: it must contain a message, which is an object with a string "type"',
     );
-  const to = payload.toString('utf8', HEAD_BYTES, toEnd);
-  return { to, from: payload.toString('utf8', toEnd, fromEnd), message, walBatches: payload.readUIntLE(2, 6) };
+  lastTo = readName(payload, HEAD_BYTES, toEnd, lastTo);
+  lastFrom = readName(payload, toEnd, fromEnd, lastFrom);
+  return { to: lastTo, from: lastFrom, message, walBatches: payload.readUIntLE(2, 6) };
+}
+
+/** Consecutive messages mostly have the same names, and comparing a name is cheaper than creating it. */
+function readName(payload: Buffer, start: number, end: number, previous: string): string {
+  let isSame = previous.length === end - start;
+  for (let at = start; isSame && at < end; at += 1) {
+    const unit = previous.charCodeAt(at - start);
+    isSame = unit < 0x80 && unit === payload[at];
+  }
+  return isSame ? previous : payload.toString('utf8', start, end);
 }
 
 function isMessage(value: unknown): value is Message {
