@@ -25,6 +25,9 @@ export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 const HIGH_UNIT = 4_294_967_296; // 2^32
 
+/** Converts between a bigint and its 32-bit halves. Bigint arithmetic would allocate at every step. */
+const halves = new DataView(new ArrayBuffer(8));
+
 // ---- writing ----
 
 /**
@@ -119,7 +122,8 @@ export function writeBigInt(value: bigint, isSigned: boolean): void {
       `cannot write ${value}: it must fit in ${isSigned ? 'a signed' : 'an unsigned'} 64-bit integer`,
     );
   }
-  writeVarint(Number(BigInt.asUintN(32, value)), Number(BigInt.asUintN(32, value >> 32n)));
+  halves.setBigUint64(0, value);
+  writeVarint(halves.getUint32(4), halves.getUint32(0));
 }
 
 /** Writes bytes without a length prefix. */
@@ -139,7 +143,10 @@ export function writeByteString(string: string, from: number): void {
   for (let at = 0; at < length; at += 1) pool[first + at] = string.charCodeAt(from + at);
 }
 
+const NOT_ASCII = /\P{ASCII}/u;
+
 export function writeString(text: string): void {
+  if (!NOT_ASCII.test(text)) return writeByteString(text, 0);
   const bytes = new Uint8Array(text.length * BYTES_PER_UNIT_MAX);
   writeRaw(bytes.subarray(0, writeText(text, bytes, 0)));
 }
@@ -253,7 +260,9 @@ export function readInteger(): number {
 
 export function readBigInt(isSigned: boolean): bigint {
   readVarint();
-  return high === 0 ? BigInt(low) : (BigInt(isSigned ? high | 0 : high) << 32n) | BigInt(low);
+  halves.setUint32(0, high);
+  halves.setUint32(4, low);
+  return isSigned ? halves.getBigInt64(0) : halves.getBigUint64(0);
 }
 
 /** Returns a view of the input, not a copy. */

@@ -307,15 +307,20 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
     const request = decodeCommand(query);
     if (request?.type === 'leaseTimeToLive') return !(request.keys && this.transaction?.hasChangedKeysOf(request.id));
     if (request?.type !== 'leaseKeepAlive') return true;
-    const isRefused = this.auth.authorize(Asker.decode(query).principal, request, this) !== null;
+    const isRefused = this.authorizeQuery(query, request) !== null;
     return isRefused || this.leases.tryRenew(request.id, nowMs, this.limits);
   }
 
   /** Authorizes and answers a lease query. */
   consult(query: Uint8Array, nowMs: number): StoreResponse | More {
     const request = decodeCommand(query);
-    const refusal = request && this.auth.authorize(Asker.decode(query).principal, request, this);
+    const refusal = request && this.authorizeQuery(query, request);
     return refusal ?? this.answerLeaseQuery(request, nowMs);
+  }
+
+  /** Decodes the principal only if it matters, because that takes longer than renewing a lease. */
+  private authorizeQuery(query: Uint8Array, request: StoreRequest): StoreRefusal | null {
+    return this.auth.state.isEnabled ? this.auth.authorize(Asker.decode(query).principal, request, this) : null;
   }
 
   /** Answers a lease query that is already authorized. For a keep-alive, `Leases.tryRenew` must just have succeeded. */
