@@ -2,6 +2,7 @@ import type { Address } from '../../kernel/address.ts';
 import type { MembershipChange } from '../../replication/membership.ts';
 import type { Execute, PaxosMessage } from '../../replication/messages.ts';
 import type { Outcome } from '../../replication/state-machine.ts';
+import type { AbortSignalLike } from '../api/calls/abort.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import type { Operation, OperationResponse, RangeRequest, TxnRequest } from '../api/kv_pb.ts';
 import type { MemberStatus } from '../api/member-status.ts';
@@ -38,7 +39,7 @@ export interface CallOptions {
    */
   readonly isForCore?: boolean;
   /** Stops waiting for the response. A write that was already sent may still be executed. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignalLike;
   /** How long to wait for the response. Default: 5000. */
   readonly timeoutMs?: number;
   /**

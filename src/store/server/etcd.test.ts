@@ -240,7 +240,7 @@ test('a call that is cancelled, or whose deadline passes, aborts its signal; a c
   const cancelled = async (index: number): Promise<void> => {
     const signal = await signals[index]?.promise;
     assert(signal !== undefined);
-    if (!signal.aborted) await once(signal, 'abort');
+    if (!signal.aborted) await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
   };
 
   const abort = new AbortController();

@@ -3,7 +3,7 @@ import type { CallOutcome } from '../../../replication/session-client.ts';
 import type { StoreRefusal, StoreRequest } from '../command_pb.ts';
 import { refuse } from '../refusal.ts';
 import type { Blocker } from '../shard.ts';
-import { onAbort } from './abort.ts';
+import { type AbortSignalLike, onAbort } from './abort.ts';
 import {
   NoLeaderError,
   OverloadedError,
@@ -41,7 +41,7 @@ export class PendingCalls<Reply> {
    */
   start(
     isQuery: boolean,
-    signal: AbortSignal | undefined,
+    signal: AbortSignalLike | undefined,
     send: (id: number) => void,
     cancel: (id: number) => void,
   ): Promise<Reply | StoreRefusal> {

@@ -27,7 +27,7 @@ export interface SnapshotContents extends Pick<PinnedState, 'revision' | 'histor
 }
 
 interface WriteOptions {
-  readonly signal?: AbortSignal;
+  readonly signal?: Pick<AbortSignal, 'throwIfAborted'>;
   /** Receives the users once the database is written. */
   readonly onUsers?: (users: Users) => void;
 }

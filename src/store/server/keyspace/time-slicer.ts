@@ -1,4 +1,4 @@
-import { onAbort } from '../../api/calls/abort.ts';
+import { type AbortSignalLike, onAbort } from '../../api/calls/abort.ts';
 import { OverloadedError } from '../../api/calls/errors.ts';
 import type { Slices } from '../../machine/mvcc/history-reader.ts';
 import type { Environment } from '../environment.ts';
@@ -67,7 +67,7 @@ export class TimeSlicer {
    * @throws OverloadedError  if no memory becomes available in time
    * @throws ResponseTooLargeError
    */
-  async run<T>(slices: Slices<T>, signal?: AbortSignal, delivered?: Promise<void>): Promise<T> {
+  async run<T>(slices: Slices<T>, signal?: AbortSignalLike, delivered?: Promise<void>): Promise<T> {
     const reservation: Reservation = { bytes: 0 };
     this.#reservations.add(reservation);
     const release = (): void => this.#release(reservation);
@@ -86,7 +86,7 @@ export class TimeSlicer {
    * Reserves memory, at most the whole budget, for a result that is built elsewhere. Returns a function that releases it.
    * @throws OverloadedError  if no memory becomes available in time
    */
-  async reserve(bytes: number, signal?: AbortSignal): Promise<() => void> {
+  async reserve(bytes: number, signal?: AbortSignalLike): Promise<() => void> {
     const reservation: Reservation = { bytes: 0 };
     this.#reservations.add(reservation);
     try {
@@ -101,7 +101,7 @@ export class TimeSlicer {
     return () => this.#release(reservation);
   }
 
-  async #runSlices<T>(slices: Slices<T>, reservation: Reservation, signal: AbortSignal | undefined): Promise<T> {
+  async #runSlices<T>(slices: Slices<T>, reservation: Reservation, signal: AbortSignalLike | undefined): Promise<T> {
     const environment = this.#environment;
     for (;;) {
       // Tasks queue behind each other, so that each turn of the event loop runs at most one.
@@ -126,7 +126,7 @@ export class TimeSlicer {
     return this.#bytes < this.#bytesMax || reservation === oldest;
   }
 
-  async #waitForMemory(reservation: Reservation, signal: AbortSignal | undefined): Promise<void> {
+  async #waitForMemory(reservation: Reservation, signal: AbortSignalLike | undefined): Promise<void> {
     let isTimedOut = false;
     let wake = (): void => {};
     const startTimer = (): (() => void) =>

@@ -1,3 +1,4 @@
+import type { AbortSignalLike } from '../../api/calls/abort.ts';
 import type { WatchCreate } from '../../api/watch_pb.ts';
 import type { WatchPart } from '../../machine/watch/watches.ts';
 import type { KeyspaceWatches } from './keyspace.ts';
@@ -6,7 +7,7 @@ import type { KeyspaceWatches } from './keyspace.ts';
 export async function* watchParts(
   keyspace: KeyspaceWatches,
   request: WatchCreate,
-  signal: AbortSignal,
+  signal: AbortSignalLike,
 ): AsyncGenerator<WatchPart, void> {
   let ready = Promise.withResolvers<void>();
   const wake = (): void => ready.resolve();

@@ -1,6 +1,7 @@
 import type { Method } from '../../api/codec.ts';
 import { UnknownVariantError } from '../../api/wire.ts';
 import type { Call, Origin } from '../transport/call.ts';
+import { CallSignal } from './call-signal.ts';
 import { errorFailure, type Failure } from './failure.ts';
 import type { InFlightCall, InFlightCalls } from './in-flight-calls.ts';
 
@@ -15,10 +16,11 @@ export class BidiStream<Request, Response> implements InFlightCall {
   onEnd: () => void = () => undefined;
   /** Called when the client has caught up and the handler may write again (`needsDrain` has become false). */
   onDrain: () => void = () => undefined;
+  /** Aborts when the stream ends for any reason, including the client's deadline. */
+  readonly signal: CallSignal = new CallSignal();
   readonly #call: Call;
   readonly #method: Method<Request, Response>;
   readonly #inFlight: InFlightCalls | null;
-  readonly #abort = new AbortController();
 
   constructor(call: Call, method: Method<Request, Response>, inFlight: InFlightCalls | null) {
     this.#call = call;
@@ -48,11 +50,6 @@ export class BidiStream<Request, Response> implements InFlightCall {
   /** Identifies the client's connection, as a key for per-connection limits. */
   get connection(): object {
     return this.#call.connection;
-  }
-
-  /** Aborts when the stream ends for any reason, including the client's deadline. */
-  get signal(): AbortSignal {
-    return this.#abort.signal;
   }
 
   /** True while the client is too far behind. The handler should stop writing until `onDrain`. */
@@ -112,6 +109,6 @@ export class BidiStream<Request, Response> implements InFlightCall {
 
   #finish(): void {
     this.#inFlight?.delete(this);
-    this.#abort.abort();
+    this.signal.abort();
   }
 }

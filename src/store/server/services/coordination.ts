@@ -22,7 +22,7 @@ import { LeaseGrantRequest } from '../../api/lease_pb.ts';
 import { isRefused } from '../../api/refusal.ts';
 import { status } from '../../api/status-codes.ts';
 import { WatchCreate } from '../../api/watch_pb.ts';
-import type { Member } from '../api.ts';
+import type { CallOptions, Member } from '../api.ts';
 import { watchParts } from '../keyspace/watch-parts.ts';
 import { Failure } from './failure.ts';
 import type { HeaderCache } from './header.ts';
@@ -39,7 +39,7 @@ class CoordinationError extends Error {}
 
 type CoordinationRegistrar = <Request, Response extends ResponseHeader>(
   method: Method<Request, Response>,
-  handle: (request: Request, caller: CallContext) => Promise<Response | Failure>,
+  handle: (request: Request, caller: Pick<Caller, 'signal' | 'principal'>) => Promise<Response | Failure>,
 ) => void;
 
 /** Returns a function that registers a unary method of the Lock or Election service. */
@@ -61,7 +61,7 @@ export function coordinationFailure(error: unknown): Failure {
 }
 
 /** Every store request runs with the caller's permissions, and is cancelled with the call. */
-type CallContext = Pick<Caller, 'signal' | 'principal'>;
+type CallContext = Required<Pick<CallOptions, 'signal' | 'principal'>>;
 
 interface AcquireRequest {
   readonly name: Uint8Array;

@@ -23,7 +23,7 @@ export function serveElection(registry: ServiceRegistry, member: Member): () => 
   const serve = coordinationRegistrar(registry, headerCache);
 
   serve(electionService.campaign, async ({ name, lease, value }, caller) => {
-    const waiter = { ...caller, signal: AbortSignal.any([caller.signal, shutdown.signal]) };
+    const waiter = { ...caller, signal: AbortSignal.any([caller.signal.toAbortSignal(), shutdown.signal]) };
     const { revision, ...leader } = await acquireEntry(member, { name, lease, value }, waiter);
     return { revision, leader: { name, ...leader } };
   });

@@ -1,3 +1,4 @@
+import type { AbortSignalLike } from '../../api/calls/abort.ts';
 import { HealthResponse, healthService, type ServingStatus } from '../../api/health_pb.ts';
 import { status } from '../../api/status-codes.ts';
 import type { Member } from '../api.ts';
@@ -52,7 +53,7 @@ export class HealthService {
     return !this.#isClosing && this.#member.hasLeader ? 'serving' : 'notServing';
   }
 
-  async *#watch(service: string, signal: AbortSignal): AsyncGenerator<HealthResponse> {
+  async *#watch(service: string, signal: AbortSignalLike): AsyncGenerator<HealthResponse> {
     let woken = Promise.withResolvers<void>();
     const wake = (): void => woken.resolve();
     this.#poll();

@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { type LeaseKeepAliveRequest, leaseService } from '../../api/lease_pb.ts';
 import { isRefused } from '../../api/refusal.ts';
 import type { ResponseTo } from '../../api/response.ts';
@@ -43,10 +42,10 @@ function serveKeepAlive(registry: ServiceRegistry, member: Member, authenticator
 
   registry.bidiStream(leaseService.leaseKeepAlive, (stream) => {
     const { signal, principal } = stream;
-    setMaxListeners(0, signal);
     const queue: LeaseKeepAliveRequest[] = [];
     let pending = 0;
-    let latest = Promise.resolve();
+    /** Resolves when the renewal that was started last has its response. Null while no renewal is running. */
+    let latest: Promise<void> | null = null;
     let isProcessing = false;
     let hasClientEnded = false;
     const endIfDone = (): void => {
@@ -60,24 +59,27 @@ function serveKeepAlive(registry: ServiceRegistry, member: Member, authenticator
         return registry.toFailure(error);
       }
     };
-    const respond = async (request: LeaseKeepAliveRequest, previous: Promise<void>): Promise<void> => {
+    const respond = async (request: LeaseKeepAliveRequest, previous: Promise<void> | null): Promise<void> => {
       if (!signal.aborted) {
         const result = await renew(request);
-        await waitBriefly(previous, member.environment);
+        if (previous !== null) await waitBriefly(previous, member.environment);
         if (result instanceof Failure) stream.end(result);
         else stream.write(result);
       }
       pending -= 1;
       totalPending -= 1;
+      if (pending === queue.length) latest = null;
       endIfDone();
     };
     const processQueue = async (): Promise<void> => {
       isProcessing = true;
       while (queue.length > 0) {
+        if (latest !== null) {
+          await waitBriefly(latest, member.environment);
+          await member.environment.yieldToEventLoop();
+        }
         authenticator.authenticate(stream); // a keep-alive is a use of the token, and renews it
         for (const request of queue.splice(0, CONCURRENT_MAX)) latest = respond(request, latest);
-        await waitBriefly(latest, member.environment);
-        if (queue.length > 0) await member.environment.yieldToEventLoop();
       }
       isProcessing = false;
     };

@@ -17,7 +17,7 @@ export function serveLock(registry: ServiceRegistry, member: Member): () => void
   const serve = coordinationRegistrar(registry, headerCache);
 
   serve(lockService.lock, async ({ name, lease }, caller) => {
-    const waiter = { ...caller, signal: AbortSignal.any([caller.signal, shutdown.signal]) };
+    const waiter = { ...caller, signal: AbortSignal.any([caller.signal.toAbortSignal(), shutdown.signal]) };
     const { key, revision } = await acquireEntry(member, { name, lease, value: NO_BYTES }, waiter);
     return { key, revision };
   });

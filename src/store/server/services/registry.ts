@@ -12,6 +12,7 @@ import type { Codec, Method } from '../../api/codec.ts';
 import { WireError } from '../../api/wire.ts';
 import { type Call, type HeaderList, type MethodTable, type Origin, receiveOne } from '../transport/call.ts';
 import { BidiStream } from './bidi-stream.ts';
+import { CallSignal } from './call-signal.ts';
 import { EncodedChunks } from './encode-slices.ts';
 import { errorFailure, Failure } from './failure.ts';
 import { type InFlightCall, InFlightCalls } from './in-flight-calls.ts';
@@ -27,7 +28,7 @@ export interface Caller {
   /** Identifies the client's connection. */
   readonly connection: object;
   /** Aborts when the client cancels or disconnects, when its deadline passes, and when shutdown stops waiting. */
-  readonly signal: AbortSignal;
+  readonly signal: CallSignal;
   /** Time left until the client's deadline, or undefined if it set none. */
   readonly timeoutMs: number | undefined;
   /** The request's original bytes, which can go into the log without being encoded again. */
@@ -131,7 +132,7 @@ export class ServiceRegistry {
     });
   }
 
-  #trackStream({ headers }: Call, stream: InFlightCall & { readonly signal: AbortSignal }): void {
+  #trackStream({ headers }: Call, stream: InFlightCall & { readonly signal: CallSignal }): void {
     if (!requiresLeader(headers)) return;
     this.streamsRequiringLeader.add(stream);
     stream.signal.addEventListener('abort', () => this.streamsRequiringLeader.delete(stream));
@@ -151,10 +152,10 @@ export class ServiceRegistry {
 /** A unary or server-streaming call whose request has arrived. It stays in the `inFlight` set until it ends. */
 class SingleRequestCall implements Caller, InFlightCall {
   readonly encoded: Uint8Array;
+  readonly signal = new CallSignal();
   waitsForLeader = false;
   readonly #call: Call;
   readonly #inFlight: InFlightCalls;
-  readonly #abort: AbortController = new AbortController();
   readonly #closed: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(call: Call, encoded: Uint8Array, inFlight: InFlightCalls) {
@@ -163,9 +164,7 @@ class SingleRequestCall implements Caller, InFlightCall {
     this.#inFlight = inFlight;
     inFlight.add(this);
     call.onClose = () => {
-      // Abort the handler's signal only if the call had not ended yet. Aborting allocates an error, which is too costly
-      // for every normal call.
-      if (inFlight.delete(this)) this.#abort.abort();
+      if (inFlight.delete(this)) this.signal.abort();
       this.#closed.resolve();
     };
   }
@@ -184,10 +183,6 @@ class SingleRequestCall implements Caller, InFlightCall {
 
   get connection(): object {
     return this.#call.connection;
-  }
-
-  get signal(): AbortSignal {
-    return this.#abort.signal;
   }
 
   get ended(): Promise<void> {
@@ -212,11 +207,11 @@ class SingleRequestCall implements Caller, InFlightCall {
 
   endStream(): void {
     if (this.#inFlight.delete(this)) this.#call.end();
-    this.#abort.abort();
+    this.signal.abort();
   }
 
   fail(failure: Failure): void {
     if (this.#inFlight.delete(this)) this.#call.end(failure);
-    this.#abort.abort();
+    this.signal.abort();
   }
 }
