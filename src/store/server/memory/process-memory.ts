@@ -11,7 +11,7 @@ import type { ProcessMemory } from './governor.ts';
 const YOUNG_SHARE = 1 / 16;
 const YOUNG_BYTES_MAX = 64 * 2 ** 20;
 /** Heap and buffers may grow by this much between V8's own full collections. V8's default is up to 300%. */
-const HEAP_GROWTH_PERCENT = 100;
+const HEAP_GROWTH_PERCENT = 75;
 /** Shrinking a larger heap would block the event loop for long enough to cause an election. */
 const SHRUNK_HEAP_BYTES_MAX = 64 * 2 ** 20;
 /** V8 prints an error for a flag that it lacks, and later versions may lack these. */
@@ -30,7 +30,12 @@ export class NodeProcessMemory implements ProcessMemory {
 
   /** Limits the growth of the heap, and calls back after each garbage collection. Returns a function that stops the calls. */
   observe(onCollection: () => void): () => void {
-    if (HAS_HEAP_FLAGS) setFlagsFromString(`--heap-growing-percent=${HEAP_GROWTH_PERCENT}`);
+    if (HAS_HEAP_FLAGS) {
+      setFlagsFromString(`--heap-growing-percent=${HEAP_GROWTH_PERCENT}`);
+      // When a burst of requests survives a collection, V8 would allocate the objects of all later requests in the old
+      // generation. There they keep their buffers alive until a full collection.
+      setFlagsFromString('--no-allocation-site-pretenuring');
+    }
     const observer = new PerformanceObserver(() => {
       this.#limitYoungGeneration();
       onCollection();
