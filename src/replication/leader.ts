@@ -1,5 +1,6 @@
 import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
 import { assert } from '../kernel/assert.ts';
+import { renewedOften } from '../kernel/data/renewed.ts';
 import { type Ballot, isSameBallot } from './ballot.ts';
 import { batchOf, CommandSet, commandsOf } from './batch.ts';
 import type { Candidate } from './election.ts';
@@ -88,7 +89,7 @@ export interface Term {
   leaseMs: number;
   /** Invariant: every slot with `chosen < slot < nextSlot` is in `proposals`. */
   nextSlot: Slot;
-  readonly proposals: Map<Slot, Proposal>;
+  proposals: Map<Slot, Proposal>;
   queue: Command[];
   /**
    * Size of the commands in `queue`. In a shard group, it includes commands held back until they are assigned a
@@ -296,6 +297,7 @@ export class Leader extends Role {
         reconfiguration.slot = slot;
       const bytes = sizeOf(value);
       term.proposedBytes += bytes;
+      term.proposals = renewedOften(term.proposals, slot);
       term.proposals.set(slot, { value, votes: new Set(), bytes, sentAtMs: this.now(), copies: 1 });
       this.sendAccept(replica.participants(), slot, value, term.ballot, learner.chosen);
     }

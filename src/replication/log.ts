@@ -1,4 +1,5 @@
 import { assert } from '../kernel/assert.ts';
+import { renewed } from '../kernel/data/renewed.ts';
 import type { Ballot } from './ballot.ts';
 import type { Command, Value } from './messages.ts';
 
@@ -66,6 +67,7 @@ export class Log {
   /** Drops the oldest votes until at most `bytesMax` remain, but none for a slot above `through`. */
   shrink(through: Slot, bytesMax: number): void {
     while (this.base < through && this.bytes > bytesMax) this.dropThrough(slotAfter(this.base));
+    this.votes = renewed(this.votes);
   }
 
   private forget(slot: Slot): void {

@@ -21,7 +21,9 @@
  * If the leader steps down or a message is lost, the read is refused or dropped, and the client retries. Stale reads
  * skip all of these steps.
  */
+
 import type { Address } from '../kernel/address.ts';
+import { renewedOften } from '../kernel/data/renewed.ts';
 import type { Term } from './leader.ts';
 import type { Slot } from './log.ts';
 import type { Consult, Read, ReadIndex, ReadIndexReply } from './messages.ts';
@@ -228,7 +230,7 @@ export class Reader extends Role {
     } else if (leader !== null && this.batched.length > 0) {
       const id = this.nextReadIndexId;
       this.nextReadIndexId += 1;
-      this.requested.set(id, this.batched);
+      this.requested = renewedOften(this.requested, id).set(id, this.batched);
       this.batched = [];
       // Clients retry after a timeout, so the oldest unanswered request can be dropped.
       const [oldest = id] = this.requested.keys();

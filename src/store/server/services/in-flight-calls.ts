@@ -1,3 +1,4 @@
+import { renewed } from '../../../kernel/data/renewed.ts';
 import { status } from '../../api/status-codes.ts';
 import type { Environment } from '../environment.ts';
 import { Failure } from './failure.ts';
@@ -19,7 +20,28 @@ export interface InFlightCall {
 }
 
 /** The calls that have started and not yet ended. A graceful shutdown waits for them. */
-export class InFlightCalls extends Set<InFlightCall> {
+export class InFlightCalls implements Iterable<InFlightCall> {
+  #calls = new Map<InFlightCall, null>();
+  #started = 0;
+
+  get size(): number {
+    return this.#calls.size;
+  }
+
+  add(call: InFlightCall): void {
+    this.#started += 1;
+    this.#calls = renewed(this.#calls, this.#started).set(call, null);
+  }
+
+  /** Returns whether the call was in flight. */
+  delete(call: InFlightCall): boolean {
+    return this.#calls.delete(call);
+  }
+
+  [Symbol.iterator](): Iterator<InFlightCall> {
+    return this.#calls.keys();
+  }
+
   /** Waits for all calls to end. Those still running after the timeout fail with an unknown outcome. */
   async drain(environment: Environment): Promise<void> {
     const deadlineMs = environment.realNow() + DRAIN_TIMEOUT_MS;

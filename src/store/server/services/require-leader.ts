@@ -28,7 +28,7 @@ const TIMEOUT_CHECKS = 5;
 const TIMED_OUT = timedOut('the member has no leader; check that a majority of the members is running and connected');
 
 interface OpenCalls {
-  readonly inFlight: ReadonlySet<InFlightCall>;
+  readonly inFlight: Iterable<InFlightCall>;
   readonly streamsRequiringLeader: ReadonlySet<InFlightCall>;
 }
 

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { renewedOften } from '../../../../../kernel/data/renewed.ts';
 import { countRefusal } from '../../../../../runtimes/host/net/refusals.ts';
 import { FrameQueue } from './frame-queue.ts';
 import {
@@ -109,7 +110,7 @@ export class Connection implements StreamConnection {
   readonly #socket: Duplex;
   readonly #onStream: (stream: Stream, headers: Headers) => void;
   readonly #headers = new HeaderReader();
-  readonly #streams = new Map<number, Stream>();
+  #streams = new Map<number, Stream>();
   readonly #ids = new StreamIds();
   /** Streams with data to send, served round-robin, one frame each. */
   readonly #sending = new Set<Stream>();
@@ -432,7 +433,7 @@ export class Connection implements StreamConnection {
     stream.expectedBytes = headers.contentLength;
     if (dependsOnItself || !headers.isValidRequest || !stream.beginFrame(0, isLast))
       return this.#failStream(id, PROTOCOL_ERROR);
-    this.#streams.set(id, stream);
+    this.#streams = renewedOften(this.#streams, id >>> 1).set(id, stream);
     this.#onStream(stream, headers);
     if (isLast) stream.receiveEnd();
   }
