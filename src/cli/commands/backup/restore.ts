@@ -194,7 +194,7 @@ function revisionOf(
     printWarning(
       given,
       terminal,
-      `${risk}: then restore every member with one and the same --revision, such as ${unseen}`,
+      `${risk}: then restore every member with the same value, such as --revision ${unseen}`,
     );
     return start;
   }
