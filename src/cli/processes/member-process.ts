@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import type { Log } from '../../runtimes/host/log.ts';
 import { DrainedError } from '../../store/server/member/errors.ts';
 import { MemoryGovernor } from '../../store/server/memory/governor.ts';
-import { NodeProcessMemory } from '../../store/server/memory/process-memory.ts';
+import { NodeProcessMemory, shrinkHeapAtStart } from '../../store/server/memory/process-memory.ts';
 import { realEnvironment } from '../../store/server/real-environment.ts';
 import type { Server } from '../../store/server/start.ts';
 import { EXIT } from '../command.ts';
@@ -24,6 +24,7 @@ const DRAINED =
  */
 export function tuneGarbageCollector(): void {
   if (process.version.startsWith('v24.')) setFlagsFromString('--external-memory-accounted-in-global-limit');
+  shrinkHeapAtStart();
 }
 
 /**

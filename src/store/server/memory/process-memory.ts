@@ -19,6 +19,8 @@ const HAS_HEAP_FLAGS = Number.parseInt(process.versions.node, 10) <= 24;
 
 type Collector = (options?: { type: 'major' | 'minor'; execution?: 'sync'; flavor?: 'last-resort' }) => void;
 
+const SHRINKING_COLLECTION = { type: 'major', execution: 'sync', flavor: 'last-resort' } as const;
+
 export class NodeProcessMemory implements ProcessMemory {
   readonly #youngBytesMax: number;
   #youngMayGrow = true;
@@ -83,7 +85,7 @@ export class NodeProcessMemory implements ProcessMemory {
   /** V8 frees dead buffers on another thread. The next collection, even a minor one, first waits for that. */
   #finishCollection(shrinksHeap: boolean): void {
     const shrinks = shrinksHeap && getHeapStatistics().used_heap_size <= SHRUNK_HEAP_BYTES_MAX;
-    this.#runCollector(shrinks ? { type: 'major', execution: 'sync', flavor: 'last-resort' } : { type: 'minor' });
+    this.#runCollector(shrinks ? SHRINKING_COLLECTION : { type: 'minor' });
   }
 
   #runCollector(...options: Parameters<Collector>): void {
@@ -101,6 +103,14 @@ export class NodeProcessMemory implements ProcessMemory {
     this.#youngMayGrow = mayGrow;
     setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
   }
+}
+
+/**
+ * Frees the garbage of loading the code, and shrinks the young generation, which an idle member's heartbeats would
+ * otherwise fill. It pauses the process, so call it before the member starts.
+ */
+export function shrinkHeapAtStart(): void {
+  exposeCollector()(SHRINKING_COLLECTION);
 }
 
 function youngBytes(): number {
