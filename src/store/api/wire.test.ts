@@ -72,6 +72,14 @@ test('an integer that does not fit is refused when written', () => {
   assert.throws(() => CompactRequest.encode(CompactRequest.of({ revision: 0.5 })), WireError);
 });
 
+test('a value of the wrong type is refused when written, and does not damage later messages', () => {
+  for (const wrong of [1234, true, {}, new ArrayBuffer(4)]) {
+    assert.throws(() => HealthRequest.encode({ service: wrong }), WireError);
+    assert.throws(() => PutRequest.encode(PutRequest.of({ value: wrong })), WireError);
+    assert.equal(HealthRequest.decode(HealthRequest.encode({ service: 'kv' })).service, 'kv');
+  }
+});
+
 test('text that is not UTF-8 is refused', () => {
   assert.throws(() => HealthRequest.decode(hex('0a 02 c3 28')), /at byte 2 of 4: a string is not valid UTF-8/);
 });

@@ -159,7 +159,7 @@ const HEADROOM_BYTES = 1024;
 
 /** Makes space for `count` more bytes in front of the current message, moving it to a new pool if needed. */
 function reserve(count: number): void {
-  if (first < count) moveToNewPool(count);
+  if (!(count <= first)) moveToNewPool(count);
 }
 
 /** Size of the message being written, if its writer knows it. Otherwise 0. */
@@ -176,6 +176,8 @@ export function withExpectedSize(bytes: number, encode: () => Uint8Array): Uint8
 }
 
 function moveToNewPool(count: number): void {
+  // A value without a length would make the offsets NaN, and every later message of the process would be empty.
+  if (!Number.isInteger(count)) throw new WireError('cannot write a value that is neither a string nor bytes');
   const before = pool.subarray(first, last);
   const isExpected = before.length + count <= expectedBytes;
   const bytes = (isExpected ? expectedBytes : 2 * before.length + count) + HEADROOM_BYTES;
