@@ -140,7 +140,8 @@ describe('a table of names', () => {
       'a b',
       'ä',
       'x'.repeat(64),
-      'a.'.repeat(127),
+      'a.'.repeat(128),
+      'a..',
     ];
     for (const address of [...wrong, ...hosts.map((host) => `${host}:80`)]) {
       assert.match(objection({ address }) ?? '', /^an address must be host:port, such as /, address);
