@@ -2,7 +2,7 @@
  * Runs the benchmarks whose figures are in docs/reference/performance.md, and prints its tables in Markdown.
  * A part that fails or runs out of time is reported, and the next part still runs.
  *
- *     npm run bench [-- --prepare] [-- --quick] [-- --minutes 13]
+ *     npm run bench [-- --prepare] [-- --quick] [-- --minutes 30]
  *
  * --prepare only builds the package and installs BullMQ. --quick checks that all parts work; its figures mean nothing.
  */
@@ -49,7 +49,7 @@ const { values: flags } = parseArgs({
   options: {
     prepare: { type: 'boolean', default: false },
     quick: { type: 'boolean', default: false },
-    minutes: { type: 'string', default: '13' },
+    minutes: { type: 'string', default: '30' },
   },
 });
 const limitMs = 60_000 * positiveNumber('--minutes', flags.minutes);
