@@ -1,10 +1,6 @@
 /**
  * Runs the benchmarks whose figures are in docs/reference/performance.md, and prints its tables in Markdown.
- * A part that fails or runs out of time is reported, and the next part still runs.
- *
- *     npm run bench [-- --prepare] [-- --quick] [-- --minutes 30]
- *
- * --prepare only builds the package and installs BullMQ. --quick checks that all parts work; its figures mean nothing.
+ * A part that fails or runs out of time is reported, and the next part still runs. See `--help`.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -14,10 +10,19 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { builtPackage } from './built-package.ts';
+import { etcdVersion } from './etcd/cluster.ts';
 import { LOADS } from './etcd/standard-loads.ts';
 import { positiveNumber } from './flags.ts';
 import { installBullMq } from './jobs/systems.ts';
+import { orUsage } from './usage.ts';
 
+const USAGE = `usage: npm run bench -- [flags]
+
+  --prepare     only build the package and install BullMQ
+  --quick       check that all parts work. The figures mean nothing
+  --minutes 30  time limit
+
+The variable ETCD names etcd's binary. To run single loads, see: npm run -s example -- bench/etcd.ts --help`;
 /** Time for an interrupted part to stop its servers. */
 const GRACE_MS = 5_000;
 const ONE_ROUND = ['--rounds', '1'];
@@ -45,14 +50,23 @@ const PARTS: readonly Part[] = [
   { title: 'Model checker', command: ['check.ts'], quick: [], share: 0.1 },
 ];
 
-const { values: flags } = parseArgs({
-  options: {
-    prepare: { type: 'boolean', default: false },
-    quick: { type: 'boolean', default: false },
-    minutes: { type: 'string', default: '30' },
-  },
-});
-const limitMs = 60_000 * positiveNumber('--minutes', flags.minutes);
+const { values: flags } = orUsage(USAGE, () =>
+  parseArgs({
+    options: {
+      prepare: { type: 'boolean', default: false },
+      quick: { type: 'boolean', default: false },
+      minutes: { type: 'string', default: '30' },
+      help: { type: 'boolean', default: false },
+    },
+  }),
+);
+if (flags.help) {
+  console.log(USAGE);
+  process.exit(0);
+}
+const limitMs = 60_000 * orUsage(USAGE, () => positiveNumber('--minutes', flags.minutes));
+// A wrong ETCD would otherwise fail several parts, one after the other.
+orUsage(USAGE, etcdVersion);
 const interrupted = new AbortController();
 
 builtPackage();
