@@ -17,13 +17,14 @@ import { median } from './etcd/quantile.ts';
 import { LOADS, type Load } from './etcd/standard-loads.ts';
 import { positiveInteger, positiveNumber, someOf } from './flags.ts';
 import { figure, printTable } from './markdown.ts';
+import { orUsage } from './usage.ts';
 
 const LOAD_NAMES = ['idle', ...LOADS.map(({ name }) => name), 'kubernetes', 'million'];
-const USAGE = `usage: npm run -s example bench/etcd.ts -- [flags]
+const USAGE = `usage: npm run -s example -- bench/etcd.ts [flags]
 
   --loads A,B        some of ${LOAD_NAMES.join(', ')}
-  --stores A,B       coterie, etcd or both. The variable ETCD names etcd's binary
-  --reads A,B        Coterie's read modes: lease, quorum or both. With both, gets run in each,
+  --stores A,B       some of coterie, etcd. Default: both. The variable ETCD names etcd's binary
+  --reads A,B        Coterie's read modes, some of lease, quorum. By default, gets run in each,
                      kubernetes with quorum, and the rest with lease
   --rounds 3         number of rounds. idle runs once; million fills once, and restarts a member this often
   --scale 1          factor for the number of requests and keys
@@ -66,29 +67,33 @@ class Results<R extends Record<keyof R, number>> {
   }
 }
 
-const { values: flags } = parseArgs({
-  options: {
-    loads: { type: 'string' },
-    stores: { type: 'string' },
-    reads: { type: 'string' },
-    rounds: { type: 'string', default: '3' },
-    scale: { type: 'string', default: '1' },
-    package: { type: 'string' },
-    'node-flag': { type: 'string', multiple: true, default: [] },
-    'serve-flag': { type: 'string', multiple: true, default: [] },
-    help: { type: 'boolean', default: false },
-  },
-});
+const { values: flags } = orUsage(USAGE, () =>
+  parseArgs({
+    options: {
+      loads: { type: 'string' },
+      stores: { type: 'string' },
+      reads: { type: 'string' },
+      rounds: { type: 'string', default: '3' },
+      scale: { type: 'string', default: '1' },
+      package: { type: 'string' },
+      'node-flag': { type: 'string', multiple: true, default: [] },
+      'serve-flag': { type: 'string', multiple: true, default: [] },
+      help: { type: 'boolean', default: false },
+    },
+  }),
+);
 if (flags.help) {
   console.log(USAGE);
   process.exit(0);
 }
-const chosen = someOf('--loads', flags.loads, LOAD_NAMES);
-const readModes = someOf('--reads', flags.reads, ['lease', 'quorum']);
-const rounds = positiveInteger('--rounds', flags.rounds);
-const scale = positiveNumber('--scale', flags.scale);
-const wanted = someOf('--stores', flags.stores, ['coterie', 'etcd']);
-const version = wanted.includes('etcd') ? etcdVersion() : null;
+const { chosen, readModes, rounds, scale, wanted } = orUsage(USAGE, () => ({
+  chosen: someOf('--loads', flags.loads, LOAD_NAMES),
+  readModes: someOf('--reads', flags.reads, ['lease', 'quorum']),
+  rounds: positiveInteger('--rounds', flags.rounds),
+  scale: positiveNumber('--scale', flags.scale),
+  wanted: someOf('--stores', flags.stores, ['coterie', 'etcd']),
+}));
+const version = wanted.includes('etcd') ? orUsage(USAGE, etcdVersion) : null;
 if (wanted.includes('etcd') && version === null) console.error('etcd is not installed (apt-get install etcd-server)');
 const stores = wanted.filter((store) => store === 'coterie' || version !== null);
 const mainReadMode = readModes.includes('lease') ? 'lease' : 'quorum';
@@ -98,7 +103,7 @@ const interrupted = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interrupted.abort());
 
 const peer = version?.replace('Version: ', '') ?? 'no etcd';
-console.log(`Node ${process.versions.node}, ${peer}, ${mainReadMode} reads, rounds: ${rounds}, scale: ${scale}\n`);
+console.log(`Node ${process.versions.node}, ${peer}, reads: ${readModes}, rounds: ${rounds}, scale: ${scale}\n`);
 await compareStandardLoads(LOADS.filter(({ name }) => chosen.includes(name)));
 if (chosen.includes('kubernetes')) await compareKubernetesMix();
 if (chosen.includes('million')) await compareMillionKeys();
@@ -174,6 +179,7 @@ async function compareKubernetesMix(): Promise<void> {
       results.add(store, result);
     });
   }
+  if (stores.includes('coterie')) console.log(`Coterie uses ${readMode} reads in this mix.\n`);
   results.print('Kubernetes-like mix', {
     perSecond: 'Updates per second',
     p50Ms: 'Update, median ms',

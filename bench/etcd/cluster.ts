@@ -12,7 +12,7 @@ import type { Network } from './network.ts';
 
 export const MAIN: string = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
 /** The environment variable `ETCD` names another binary than the one on the path. */
-const ETCD_PROGRAM = process.env['ETCD'] ?? 'etcd';
+const ETCD_PROGRAM = process.env['ETCD'] || 'etcd';
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 const NOTHING = Buffer.alloc(0);
 const READY_MS_MAX = 180_000; // etcd reads all its keys when it starts
@@ -63,7 +63,10 @@ export function etcdVersion(): string | null {
   const { error, stdout } = spawnSync(ETCD_PROGRAM, ['--version'], { encoding: 'utf8' });
   if (error !== undefined && ETCD_PROGRAM !== 'etcd')
     throw new Error(`cannot run ETCD=${ETCD_PROGRAM}: ${error.message}`);
-  return error === undefined ? (stdout.split('\n')[0] ?? '') : null;
+  if (error !== undefined) return null;
+  const [line = ''] = stdout.split('\n');
+  if (!line.startsWith('etcd')) throw new Error(`${ETCD_PROGRAM} is not etcd: its --version printed "${line}"`);
+  return line;
 }
 
 /** Runs members as real processes on this machine, and measures them from outside. */
