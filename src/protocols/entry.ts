@@ -17,8 +17,7 @@ export interface About {
  * A lesson explains a protocol and shows it working. It then shows a deliberate bug as a diff, and the student predicts
  * what goes wrong. Text between backticks is shown as code.
  *
- * The optional fields were added in 0.3.0. Every lesson of the catalogue has them, except for `workingGoal` and
- * `workingSteps`.
+ * Every lesson of the catalogue has the optional fields, except for `walkthrough`, `workingGoal` and `workingSteps`.
  */
 export interface Lesson {
   /** The protocol's standard name, such as `Lamport clocks`. */
@@ -27,6 +26,8 @@ export interface Lesson {
   readonly explanation?: readonly string[];
   /** What to notice in the run of the correct protocol. */
   readonly working?: string;
+  /** Scripts the run of the correct protocol, and explains it page by page. Takes the place of `workingGoal`. */
+  readonly walkthrough?: readonly WalkthroughPage[];
   /** The run of the correct protocol is the shortest run that reaches this goal. Default: a run without faults. */
   readonly workingGoal?: string;
   /** Maximum length of the run without faults. Not used with `workingGoal`. Default: 30. */
@@ -38,7 +39,7 @@ export interface Lesson {
    * the correct protocol's source, and a line that starts with `+` is a line of the buggy variant's source.
    */
   readonly diff?: string;
-  /** One sentence that describes the observable failure. */
+  /** One sentence that describes the observable failure. It gives away the answer, so show it only afterwards. */
   readonly goal: string;
   /** A question about the changed protocol. It starts with `With this change,`. */
   readonly question: string;
@@ -50,6 +51,19 @@ export interface Lesson {
   readonly stepsLeft: number;
   /** Text that `coterie check` prints after that point, and that confirms the correct answer. */
   readonly shown: string;
+}
+
+/** One idea of a lesson, and the events that show it. */
+export interface WalkthroughPage {
+  readonly title: string;
+  readonly text: string;
+  /**
+   * The events that lead from the previous page to this one. Each is the start of a step as `coterie check` prints it,
+   * with `*` for any text, such as `b receives *"prepare"* from x`. The first enabled event that matches is executed.
+   */
+  readonly events: readonly string[];
+  /** Evidence for `text`, which a test looks for: patterns for lines that `coterie check` prints for these events. */
+  readonly shown: readonly string[];
 }
 
 /** Splits a lesson's `diff` into lines. It may start and end with a line break, and an empty line separates hunks. */
