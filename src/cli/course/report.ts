@@ -2,20 +2,28 @@
 import { printable } from '../../kernel/printable.ts';
 import { shellLine } from '../../kernel/shell.ts';
 import type { TestResult } from '../../lab/course/grade.ts';
-import type { Lab, LabTest } from '../../lab/course/lab.ts';
+import type { Lab } from '../../lab/course/lab.ts';
 import { describeMeasurement } from '../../lab/course/measurement.ts';
+import { scoreOf } from '../../lab/course/score.ts';
 import { counted, grouped } from '../../runtimes/check/describe.ts';
 import { programName } from '../program-name.ts';
 
 /** A test's result, with the file that has its counterexample. That is null if it passed, or if saving failed. */
-export type SavedResult = TestResult & { readonly traceFile: string | null };
+export type SavedResult = TestResult & {
+  readonly traceFile: string | null;
+  /** The command that runs this test again, with the same grading seed. */
+  readonly command: string;
+};
 
-export function totalPoints(tests: readonly LabTest[]): number {
-  return tests.reduce((sum, { points }) => sum + points, 0);
+/** The outcome of `lab test`. */
+export interface Report {
+  readonly lab: Lab;
+  readonly gradingSeed: number | undefined;
+  readonly results: readonly SavedResult[];
 }
 
-function earnedPoints(results: readonly TestResult[]): number {
-  return totalPoints(results.filter(({ failure }) => failure === null).map(({ test }) => test));
+function earnedPoints({ test, failure }: TestResult): number {
+  return failure === null ? test.points : 0;
 }
 
 function studioCommand(traceFile: string): string {
@@ -25,7 +33,7 @@ function studioCommand(traceFile: string): string {
 /** Returns one line with the verdict, the points and what was explored. */
 export function describeResult(result: TestResult, nameWidth: number): string {
   const { test, failure } = result;
-  const points = `${earnedPoints([result])}/${test.points}`.padStart(5);
+  const points = `${earnedPoints(result)}/${test.points}`.padStart(5);
   const verdict = failure === null ? 'pass' : 'FAIL';
   return `${verdict}  ${test.name.padEnd(nameWidth)}  ${points}  ${failure?.property ?? describeExplored(result)}\n`;
 }
@@ -37,7 +45,7 @@ function describeExplored({ seeds, steps, states, measurements }: TestResult): s
 }
 
 /** Returns the explanation of a failed test, or the empty string. */
-export function describeFailure({ test, failure, traceFile }: SavedResult): string {
+export function describeFailure({ test, failure, traceFile, command }: SavedResult): string {
   if (failure === null) return '';
   const { property, message, seed, originalSteps, excerpt, trace } = failure;
   const size = counted(trace.steps.length, 'step');
@@ -47,25 +55,30 @@ export function describeFailure({ test, failure, traceFile }: SavedResult): stri
     `${test.description}\n`,
     `${property}: ${message.split('\n').map(printable).join('\n')}\n`,
     `Seed ${seed}, ${isShrunk ? `${change} from ${grouped(originalSteps)} to ${size}` : size}. ${excerpt}`,
-    ...(traceFile === null ? [] : [`to view: ${studioCommand(traceFile)}\n`]),
+    `to run it again: ${command}\n${traceFile === null ? '' : `to view: ${studioCommand(traceFile)}\n`}`,
   ].join('\n');
 }
 
-export function describeScore(lab: Lab, results: readonly TestResult[]): string {
+export function describeScore({ lab, gradingSeed, results }: Report): string {
+  const { points, earned, possible, unsafe } = scoreOf(lab, results);
   const passed = results.filter(({ failure }) => failure === null).length;
-  const score = `${earnedPoints(results)} of ${counted(totalPoints(results.map(({ test }) => test)), 'point')}`;
+  const score = `${points} of ${counted(possible, 'point')}`;
   const skipped = lab.tests.length - results.length;
   const rest = skipped === 0 ? '' : `, ${skipped} not run`;
-  return `${lab.name}: ${score}; ${passed} of ${counted(results.length, 'test')} passed${rest}\n`;
+  const seed = gradingSeed === undefined ? '' : `; --seed ${gradingSeed}`;
+  const change = points < earned ? `capped from ${earned} to ${points} points` : `at most ${lab.safetyCap} points`;
+  const isCapped = lab.safetyCap !== undefined && unsafe.length > 0;
+  const cap = isCapped ? `safety cap: ${change}, because of a safety failure in ${unsafe.join(', ')}\n` : '';
+  return `${cap}${lab.name}: ${score}; ${passed} of ${counted(results.length, 'test')} passed${rest}${seed}\n`;
 }
 
-export function resultsToJson(lab: Lab, results: readonly SavedResult[]): object {
+export function resultsToJson({ lab, gradingSeed, results }: Report): object {
   const tests = results.map((result) => {
-    const { test, seeds, steps, states, measurements, failure, traceFile } = result;
+    const { test, seeds, steps, states, measurements, failure, traceFile, command } = result;
     return {
       name: test.name,
       passed: failure === null,
-      score: earnedPoints([result]),
+      score: earnedPoints(result),
       maxScore: test.points,
       seeds,
       steps,
@@ -76,25 +89,37 @@ export function resultsToJson(lab: Lab, results: readonly SavedResult[]): object
         message: failure.message,
         seed: failure.seed,
         counterexample: failure.excerpt,
+        command,
         trace: traceFile,
         studio: traceFile && studioCommand(traceFile),
       },
     };
   });
-  return { lab: lab.name, score: earnedPoints(results), maxScore: totalPoints(results.map(({ test }) => test)), tests };
+  const { points, earned, possible, unsafe } = scoreOf(lab, results);
+  return {
+    lab: lab.name,
+    seed: gradingSeed ?? null,
+    score: points,
+    maxScore: possible,
+    uncappedScore: earned,
+    safetyCap: lab.safetyCap ?? null,
+    safetyFailures: unsafe,
+    tests,
+  };
 }
 
 /** The format is specified at https://gradescope-autograders.readthedocs.io/en/latest/specs/. */
-export function resultsToGradescope(lab: Lab, results: readonly TestResult[]): object {
+export function resultsToGradescope(report: Report): object {
+  const { lab, results } = report;
   const tests = results.map((result) => ({
     name: result.test.name,
     number: String(lab.tests.indexOf(result.test) + 1),
-    score: earnedPoints([result]),
+    score: earnedPoints(result),
     max_score: result.test.points,
     status: result.failure === null ? 'passed' : 'failed',
     // Students cannot open the grader's traces. They get the same failure by running the test themselves.
     output: result.failure === null ? describeExplored(result) : describeFailure({ ...result, traceFile: null }),
     visibility: 'visible',
   }));
-  return { score: earnedPoints(results), output: describeScore(lab, results).trimEnd(), tests };
+  return { score: scoreOf(lab, results).points, output: describeScore(report).trimEnd(), tests };
 }

@@ -3,6 +3,7 @@ import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { nearest } from '../../kernel/nearest.ts';
 import { errorMessage } from '../../kernel/realms.ts';
+import { shellLine } from '../../kernel/shell.ts';
 import { formatTrace } from '../../kernel/trace.ts';
 import { gradeTest, type TestResult } from '../../lab/course/grade.ts';
 import { type Lab, LabError, type LabTest } from '../../lab/course/lab.ts';
@@ -19,6 +20,7 @@ import type { Arguments } from '../arguments.ts';
 import { EXIT, type ExitCode, UsageError } from '../command.ts';
 import { parseStepTimeout } from '../flags/exec.ts';
 import { printWarning, toJsonLine } from '../output/json.ts';
+import { programName } from '../program-name.ts';
 import type { Terminal } from '../terminal.ts';
 import { isLabModule, loadLab } from './load-lab.ts';
 import {
@@ -29,6 +31,8 @@ import {
   resultsToJson,
   type SavedResult,
 } from './report.ts';
+
+const NOT_NEGATIVE = { min: 0, max: Number.MAX_SAFE_INTEGER };
 
 export async function testSolution(given: Arguments, terminal: Terminal): Promise<ExitCode> {
   try {
@@ -42,7 +46,10 @@ export async function testSolution(given: Arguments, terminal: Terminal): Promis
 }
 
 async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
-  const { directory, lab, command } = await findSolution(given);
+  const gradingSeed = given.number('seed', NOT_NEGATIVE);
+  const safetyCap = given.number('safety-cap', NOT_NEGATIVE);
+  const { directory, lab: loaded, command } = await findSolution(given);
+  const lab = safetyCap === undefined ? loaded : { ...loaded, safetyCap };
   const tests = selectTests(lab, given.text('only'));
   const stepTimeoutMs = parseStepTimeout(given);
   const isText = !given.has('json') && !given.has('gradescope');
@@ -55,19 +62,29 @@ async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
       stepTimeoutMs,
       ...(given.has('logs') && { onStderr: (text: string) => terminal.warn(text.replace(/\r?\n$/, '')) }),
     });
-    const result = gradeTest(lab, test, program, (text) => terminal.progress(text));
+    const result = gradeTest(lab, test, program, { gradingSeed, onProgress: (text) => terminal.progress(text) });
     terminal.progress(null);
-    results.push({ ...result, traceFile: saveTrace(directory, result, (why) => printWarning(given, terminal, why)) });
+    const traceFile = saveTrace(directory, result, (why) => printWarning(given, terminal, why));
+    results.push({ ...result, traceFile, command: commandToRepeat(given, test) });
     if (isText) await terminal.write(describeResult(result, nameWidth));
   }
+  const report = { lab, gradingSeed, results };
   const failed = results.filter(({ failure }) => failure !== null);
   if (isText) {
     const explanations = failed.map((result) => `\n── ${result.test.name} ──\n${describeFailure(result)}`);
-    await terminal.write(`${explanations.join('')}\n${describeScore(lab, results)}`);
+    await terminal.write(`${explanations.join('')}\n${describeScore(report)}`);
   } else {
-    await terminal.write(toJsonLine((given.has('gradescope') ? resultsToGradescope : resultsToJson)(lab, results)));
+    await terminal.write(toJsonLine((given.has('gradescope') ? resultsToGradescope : resultsToJson)(report)));
   }
   return failed.length === 0 ? EXIT.ok : EXIT.violated;
+}
+
+function commandToRepeat(given: Arguments, { name }: LabTest): string {
+  // Students read Gradescope's output, and the grader's paths mean nothing to them.
+  const words = given.has('gradescope')
+    ? shellLine(['--only', name, ...given.words(['seed'])])
+    : given.commandLine({ only: name, json: null, 'safety-cap': null });
+  return `${programName()} lab test ${words}`;
 }
 
 interface Solution {

@@ -4,6 +4,7 @@ import { isNodeId } from '../../kernel/address.ts';
 import { print } from '../../kernel/data/print.ts';
 import { isObject } from '../../kernel/is-object.ts';
 import { nearest } from '../../kernel/nearest.ts';
+import { isTexts } from '../scenarios/fields.ts';
 import { APP, type Lab, LabError } from './lab.ts';
 
 export type Rule = readonly [expected: string, isValid: (value: unknown) => boolean];
@@ -22,6 +23,9 @@ const TEXT_SOURCE: Rule = ['a string or a file URL', (value) => typeof value ===
 export const FUNCTION: Rule = ['a function', (value) => typeof value === 'function'];
 export const COUNT: Rule = ['a positive integer', (value) => Number.isSafeInteger(value) && Number(value) > 0];
 
+const POINTS: Rule = ['a number that is not negative', (value) => Number.isFinite(value) && Number(value) >= 0];
+const BOOLEAN: Rule = ['true or false', (value) => typeof value === 'boolean'];
+
 const LAB_RULES: Readonly<Record<string, Rule>> = {
   name: NAME,
   summary: TEXT,
@@ -33,13 +37,16 @@ const LAB_RULES: Readonly<Record<string, Rule>> = {
   ],
   checkReply: optional(FUNCTION),
   maySend: optional(FUNCTION),
+  variation: optional(['an object', isObject]),
+  safetyCap: optional(POINTS),
+  safetyProperties: optional(['a list of strings', isTexts]),
   tests: ['a list of at least one test', (value) => Array.isArray(value) && value.length > 0],
 };
 
 const TEST_RULES: Readonly<Record<string, Rule>> = {
   name: NAME,
   description: TEXT,
-  points: ['a number that is not negative', (value) => Number.isFinite(value) && Number(value) >= 0],
+  points: POINTS,
   seeds: optional(COUNT),
   stepsMax: optional(COUNT),
   nodes: [`an object from node names (not '${APP}') to configurations such as { role: 'server' }`, isNodeTable],
@@ -52,6 +59,8 @@ export function checkLab(value: unknown, file: string): Lab {
   const lab = value as Lab;
   const skeletonRules = { typescript: optional(TEXT_SOURCE), python: optional(TEXT_SOURCE) };
   checkFields(lab.skeletons ?? {}, skeletonRules, `'skeletons' in ${file}`);
+  const variationRules = { nodes: optional(BOOLEAN), values: optional(BOOLEAN), keys: optional(FUNCTION) };
+  checkFields(lab.variation ?? {}, variationRules, `'variation' in ${file}`);
   for (const [index, test] of lab.tests.entries()) {
     checkFields(test, TEST_RULES, `test ${index + 1} of ${file}`);
     if (lab.tests.findIndex(({ name }) => name === test.name) !== index)

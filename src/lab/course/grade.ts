@@ -10,7 +10,7 @@ import { type FailedRun, isFailed, runTest, traceOf } from './run.ts';
 import { shrink } from './shrink.ts';
 import { solutionNodes } from './solution.ts';
 
-/** The result of one test. It depends only on the lab and the solution, unless the solution hangs. */
+/** The result of one test. It depends only on the lab, the solution and the grading seed, unless the solution hangs. */
 export interface TestResult {
   readonly test: LabTest;
   /** What was explored, up to the first failure and without shrinking. */
@@ -34,11 +34,17 @@ export interface Counterexample {
   readonly trace: Trace;
 }
 
+export interface GradeOptions {
+  /** The value of `lab test --seed`. */
+  readonly gradingSeed?: number | undefined;
+  readonly onProgress?: (text: string) => void;
+}
+
 /** Runs a test's seeds, and shrinks the run that fails to a counterexample. */
-export function gradeTest(lab: Lab, test: LabTest, program: Program, onProgress?: (text: string) => void): TestResult {
-  const { failed, ...totals } = runSeeds(lab, test, program, onProgress);
+export function gradeTest(lab: Lab, test: LabTest, program: Program, options: GradeOptions = {}): TestResult {
+  const { failed, ...totals } = runSeeds(lab, test, program, options);
   if (failed === null) return { ...totals, failure: null };
-  onProgress?.(`${test.name}: seed ${failed.plan.seed} fails; shrinking`);
+  options.onProgress?.(`${test.name}: seed ${failed.plan.seed} fails; shrinking`);
   const smallest = shrink(failed, (plan) => runTest(lab, test, program, plan));
   return { ...totals, failure: counterexampleOf(failed, smallest, solutionNodes(test, program)) };
 }
@@ -48,13 +54,13 @@ export function runSeeds(
   lab: Lab,
   test: LabTest,
   program: Program,
-  onProgress?: (text: string) => void,
+  { gradingSeed, onProgress }: GradeOptions = {},
 ): Omit<TestResult, 'failure'> & { readonly failed: FailedRun | null } {
   const totals = { test, seeds: 0, steps: 0, states: 0, measurements: new Map<string, Measurement>() };
   const { seeds = 1 } = test;
   for (let seed = 1; seed <= seeds; seed += 1) {
     onProgress?.(`${test.name}: seed ${seed} of ${seeds}`);
-    const run = runTest(lab, test, program, { seed, omitted: new Set(), mishaps: null });
+    const run = runTest(lab, test, program, { seed, gradingSeed, omitted: new Set(), mishaps: null });
     totals.seeds += 1;
     totals.steps += run.cluster.simulation.statistics.steps;
     totals.states += run.cluster.states;

@@ -2,7 +2,7 @@
 import type { NodeId } from '../../kernel/address.ts';
 import { ILLEGAL, type SequentialModel, UNKNOWN } from '../histories/sequential-model.ts';
 import type { Cluster } from './cluster.ts';
-import type { Body } from './lab.ts';
+import type { Body, Variation } from './lab.ts';
 
 /** Builds the requests of the key-value service. */
 export const kv: {
@@ -30,6 +30,8 @@ export const keyValueModel: SequentialModel<string | null, Body, Body> = {
     return reply === UNKNOWN || reply['value'] === next ? next : ILLEGAL;
   },
 };
+
+export const KEY_VALUE_VARIATION: Variation = { nodes: true, values: true, keys: (_, letters) => letters };
 
 /** Checks the form of a reply to `get`, `put` or `append`. Further fields are ignored. */
 export function checkKeyValueReply(request: Body, reply: Body): string | null {

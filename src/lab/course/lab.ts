@@ -34,7 +34,23 @@ export interface Lab {
   readonly checkReply?: (request: Body, reply: Body) => string | null;
   /** Whether a node with one role may send to another node with the other role. Default: every node may send to every node. */
   readonly maySend?: (fromRole: string, toRole: string) => boolean;
+  /** What `lab test --seed` changes besides the schedules. Default: nothing else. */
+  readonly variation?: Variation;
+  /** The highest grade of a solution that violates a safety property. `--safety-cap` overrides it. Default: no cap. */
+  readonly safetyCap?: number;
+  /** The properties that count as safety, besides `linearizability`. Default: none. */
+  readonly safetyProperties?: readonly string[];
   readonly tests: readonly LabTest[];
+}
+
+/** What a handout leaves open. A test's code sees its own names, keys and values, and the solution sees their replacements. */
+export interface Variation {
+  /** Whether nodes with the same configuration may swap their parts in a test. Default: false. */
+  readonly nodes?: boolean;
+  /** Whether a string in a request's field `value` may be replaced. Equal values stay equal. Default: false. */
+  readonly values?: boolean;
+  /** Returns the replacement of a string in a request's field `key`, given a few random letters. Default: keys stay. */
+  readonly keys?: (key: string, letters: string) => string;
 }
 
 /** A test. It earns all of its points if every seed passes, and none otherwise. */

@@ -1,6 +1,9 @@
 import type { Trace, TraceStep } from '../../kernel/trace.ts';
 import type { Program } from '../external/index.ts';
+import type { Cluster } from './cluster.ts';
 import { type Lab, LabError, type LabTest, TestFailure } from './lab.ts';
+import { renamedCluster } from './renamed-cluster.ts';
+import { Renaming } from './renaming.ts';
 import { type RunPlan, SimulatedCluster } from './simulated-cluster.ts';
 
 /** A finished run of a test. */
@@ -23,7 +26,7 @@ export function runTest(lab: Lab, test: LabTest, program: Program, plan: RunPlan
   let failure: TestFailure | null = null;
   try {
     cluster.runFor(0); // boots the nodes
-    const returned: unknown = test.run(cluster);
+    const returned: unknown = test.run(asSeenByTest(lab, test, cluster, plan));
     if (returned instanceof Promise) {
       returned.catch(() => {}); // whatever the rest of the function does, the error below is the one to report
       throw new LabError("it must be synchronous, because time is virtual: remove 'async'");
@@ -37,6 +40,11 @@ export function runTest(lab: Lab, test: LabTest, program: Program, plan: RunPlan
   return { plan, cluster, failure: violation?.failure ?? failure, endMs: violation?.atMs ?? cluster.nowMs };
 }
 
+function asSeenByTest({ variation }: Lab, { nodes }: LabTest, cluster: Cluster, { gradingSeed }: RunPlan): Cluster {
+  if (gradingSeed === undefined || variation === undefined) return cluster;
+  return renamedCluster(cluster, new Renaming(variation, nodes, cluster.random.fork('renaming')));
+}
+
 function brokenTest({ name }: LabTest, cause: unknown): LabError {
   const why = cause instanceof LabError ? cause.message : cause instanceof Error ? cause.stack : String(cause);
   return new LabError(`the lab's test '${name}' is broken, so nothing was graded: ${why}`, { cause });
@@ -45,14 +53,24 @@ function brokenTest({ name }: LabTest, cause: unknown): LabError {
 /** The note in a trace that separates the simulated steps from those that the model checker found. */
 export const SEARCH_NOTE = 'model checking starts here';
 
+/** The `options` in the header of a failed run's trace. Its `subject` names the lab and the test, and its `seed` the run. */
+interface LabTraceOptions {
+  readonly gradingSeed?: number;
+  readonly failure: { readonly property: string; readonly message: string };
+}
+
 /** Returns the steps of a run up to its failure. */
-export function traceOf({ cluster, failure, endMs }: FailedRun): Trace {
+export function traceOf({ plan: { gradingSeed }, cluster, failure, endMs }: FailedRun): Trace {
   const { header, steps } = cluster.simulation.trace;
   const note: TraceStep = { at: endMs, type: 'note', text: SEARCH_NOTE, cut: [] };
   const searched = cluster.searchedSteps === null ? [] : [note, ...cluster.searchedSteps];
   const summary = failure.message.split('\n', 2).join(' ');
+  const options: LabTraceOptions = {
+    ...(gradingSeed !== undefined && { gradingSeed }),
+    failure: { property: failure.property, message: failure.message },
+  };
   return {
-    header: { ...header, seed: cluster.seed, reason: `'${failure.property}': ${summary}` },
+    header: { ...header, seed: cluster.seed, options, reason: `'${failure.property}': ${summary}` },
     steps: [...steps.filter(({ at }) => at <= endMs), ...searched],
   };
 }

@@ -25,6 +25,8 @@ import { Traffic } from './traffic.ts';
 /** Everything besides the test and the program that determines a run. */
 export interface RunPlan {
   readonly seed: number;
+  /** The value of `lab test --seed`, which changes every random draw, and what the lab's `variation` allows. */
+  readonly gradingSeed?: number | undefined;
   /** Ids of the optional parts to leave out. */
   readonly omitted: ReadonlySet<string>;
   /** The exact messages to lose, duplicate or corrupt. Null to draw them at random. */
@@ -55,11 +57,13 @@ export class SimulatedCluster implements Cluster {
   readonly #test: LabTest;
   readonly #program: Program;
   readonly #traffic: Traffic;
+  readonly #walkSeed: number;
   #replyFailure: TestFailure | null = null;
 
-  constructor(lab: Lab, test: LabTest, program: Program, { seed, omitted, mishaps }: RunPlan) {
+  constructor(lab: Lab, test: LabTest, program: Program, { seed, gradingSeed, omitted, mishaps }: RunPlan) {
     this.seed = seed;
-    this.random = new Random(`${test.name}/${seed}`);
+    this.random = new Random(`${test.name}/${seed}${gradingSeed === undefined ? '' : `/${gradingSeed}`}`);
+    this.#walkSeed = gradingSeed === undefined ? seed : this.random.fork('walks').next();
     this.optionalParts = new OptionalParts(omitted);
     this.#lab = lab;
     this.#test = test;
@@ -245,7 +249,7 @@ export class SimulatedCluster implements Cluster {
       inFlight: messagesInFlight(this.#traffic.sent, this.simulation.trace.steps),
       events: this.application.events,
       nowMs: this.nowMs,
-      seed: this.seed,
+      seed: this.#walkSeed,
     };
     const { states, found } = search(start, options);
     this.states += states;

@@ -1,10 +1,10 @@
 import { relative, resolve } from 'node:path';
 import { shellLine } from '../../../kernel/shell.ts';
 import { LABS } from '../../../lab/course/labs/index.ts';
+import { totalPoints } from '../../../lab/course/score.ts';
 import { createWorkspace, LANGUAGES } from '../../../lab/course/workspace.ts';
 import { type Command, UsageError } from '../../command.ts';
 import { isLabModule, loadLab } from '../../course/load-lab.ts';
-import { totalPoints } from '../../course/report.ts';
 import { testSolution } from '../../course/test-solution.ts';
 import { columns } from '../../output/columns.ts';
 import { printResult } from '../../output/json.ts';
@@ -82,6 +82,8 @@ const test: Command = {
   more: 'DIRECTORY',
   flags: {
     only: { value: 'TESTS', help: 'Run only these tests, separated by commas' },
+    seed: { value: 'N', help: "Derive other schedules, keys, values and nodes' parts from this number" },
+    'safety-cap': { value: 'POINTS', help: 'The highest grade after a safety failure, such as a lost write' },
     logs: { help: 'Show what the solution writes to stderr' },
     exec: { value: 'COMMAND', help: 'Run this shell command in DIRECTORY, instead of solution.ts or solution.py' },
     lab: { value: 'LAB', help: 'Grade against this lab or module, instead of the one in lab.json' },

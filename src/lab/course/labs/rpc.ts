@@ -1,6 +1,6 @@
 /** Lab 1: exactly-once RPC between clients and one server. The handout is course/rpc/README.md. */
 import type { Cluster, NetworkConditions } from '../cluster.ts';
-import { checkKeyValueReply, keyValueModel, kv, randomRequests } from '../key-value.ts';
+import { checkKeyValueReply, KEY_VALUE_VARIATION, keyValueModel, kv, randomRequests } from '../key-value.ts';
 import type { Lab, LabTest } from '../lab.ts';
 import { courseMaterials } from '../workspace.ts';
 
@@ -214,5 +214,6 @@ export const lab: Lab = {
   model: keyValueModel,
   checkReply: checkKeyValueReply,
   maySend: (from, to) => from !== to,
+  variation: KEY_VALUE_VARIATION,
   tests,
 };

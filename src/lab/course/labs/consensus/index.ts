@@ -1,5 +1,5 @@
 /** Lab 3: a key-value store on a replicated log. The handout is course/consensus/README.md. */
-import { checkKeyValueReply, keyValueModel } from '../../key-value.ts';
+import { checkKeyValueReply, KEY_VALUE_VARIATION, keyValueModel } from '../../key-value.ts';
 import type { Lab } from '../../lab.ts';
 import { courseMaterials } from '../../workspace.ts';
 import { availabilityTests } from './availability.ts';
@@ -14,5 +14,7 @@ export const lab: Lab = {
   model: keyValueModel,
   checkReply: checkKeyValueReply,
   maySend: (from, to) => from === 'server' || to === 'server',
+  variation: KEY_VALUE_VARIATION,
+  safetyProperties: ['majority'],
   tests: [...availabilityTests, ...recoveryTests, ...truncationTests, ...explorationTests],
 };

@@ -1,5 +1,5 @@
 /** Lab 2: primary-backup replication with a view service. The handout is course/primary-backup/README.md. */
-import { keyValueModel } from '../../key-value.ts';
+import { KEY_VALUE_VARIATION, keyValueModel } from '../../key-value.ts';
 import type { Lab } from '../../lab.ts';
 import { courseMaterials } from '../../workspace.ts';
 import { COSTS } from './costs.ts';
@@ -15,5 +15,7 @@ export const lab: Lab = {
   model: keyValueModel,
   checkReply,
   maySend: (from, to) => from !== 'client' || to !== 'client',
+  variation: KEY_VALUE_VARIATION,
+  safetyProperties: ['views'],
   tests: [...SCRIPTED_RUNS, ...COSTS, ...RANDOM_RUNS, ...SEARCHES].map(toLabTest),
 };

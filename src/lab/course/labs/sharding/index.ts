@@ -15,5 +15,7 @@ export const lab: Lab = {
   model: shardedStoreModel,
   checkReply: checkShardedStoreReply,
   maySend: (from, to) => from !== 'client' || to !== 'client',
+  // A key's last digit is its shard, and its first letter tells the model whether transactions use it.
+  variation: { nodes: true, values: true, keys: (key, letters) => `${key.at(0)}${letters}${key.at(-1)}` },
   tests: [...controllerTests, ...migrationTests, ...transactionTests, ...costTests, ...replicationTests],
 };
