@@ -103,7 +103,7 @@ test('an import against the arrows is found, however it is written', () => {
     const [first, ...more] = found({ 'src/protocols/paxos.ts': source });
     assert.match(
       first ?? '',
-      /^src\/protocols\/paxos\.ts: imports '.*engine\.ts': protocols may import kernel, replication$/,
+      /^src\/protocols\/paxos\.ts: imports '.*engine\.ts': protocols may import kernel, replication, lab\/histories$/,
     );
     assert.deepEqual(more, []);
   }

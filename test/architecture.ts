@@ -22,7 +22,7 @@ const PROTOBUF = [
   '@bufbuild/protobuf/wkt',
 ];
 
-const LAB = ['kernel', 'protocols', 'runtimes/sim', 'runtimes/check'];
+const LAB = ['kernel', 'protocols', 'lab/histories', 'runtimes/sim', 'runtimes/check'];
 const PURE_STORE = ['replication', 'store/api', 'store/machine', 'store/sharding'];
 
 /**
@@ -32,7 +32,7 @@ const PURE_STORE = ['replication', 'store/api', 'store/machine', 'store/sharding
 export const LAYERS: Readonly<Record<string, Layer>> = {
   kernel: { ...PURE, folders: [] },
   replication: { ...PURE, folders: ['kernel'] },
-  protocols: { ...PURE, folders: ['kernel', 'replication'] },
+  protocols: { ...PURE, folders: ['kernel', 'replication', 'lab/histories'] },
   'runtimes/host': { ...ON_NODE, packages: ['lmdb'], folders: ['kernel'] },
   'runtimes/sim': { ...PURE, folders: ['kernel'] },
   'runtimes/check': { ...PURE, folders: ['kernel'] },
@@ -97,6 +97,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'runtimes/host',
       'runtimes/programs',
       'lab',
+      'lab/histories',
     ],
   },
   'store/adapters': {
@@ -143,7 +144,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ...ON_NODE,
     folders: [...LAB, ...PURE_STORE, 'lab', 'runtimes/host', 'store/server', 'store/verification'],
   },
-  'lab/course': { ...ON_NODE, folders: ['kernel', 'runtimes/sim', 'runtimes/check', 'lab'] },
+  'lab/course': { ...ON_NODE, folders: ['kernel', 'runtimes/sim', 'runtimes/check', 'lab', 'lab/histories'] },
+  'lab/histories': { ...PURE, folders: ['kernel', 'runtimes/check'] },
   'lab/external/child': { ...ON_NODE, folders: ['kernel', 'lab', 'runtimes/host'] },
   lab: { ...PURE, packages: ['@humanwhocodes/momoa'], folders: LAB },
   studio: {

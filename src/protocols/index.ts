@@ -1,6 +1,6 @@
 /**
  * Multi-Paxos, request-reply and the types of the protocol catalogue. Each protocol is a `Process` that follows its
- * paper, with its specification beside it. Protocols import only the kernel.
+ * paper, with its specification beside it. Protocols import only the kernel, and specifications also the history checker.
  */
 
 export * as requestReply from '../compat/protocols/request-reply-namespace.ts';

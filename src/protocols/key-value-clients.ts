@@ -3,8 +3,8 @@ import { assert } from '../kernel/assert.ts';
 import { equal } from '../kernel/data/equal.ts';
 import { print } from '../kernel/data/print.ts';
 import { type Message, Process } from '../kernel/process.ts';
-import type { World } from '../kernel/spec.ts';
-import { type Operation, perform, type Reply, type Request, type Values } from './key-value.ts';
+import type { Operation, Reply, Request } from './key-value.ts';
+import { extend, type Linearization } from './linearization-spec.ts';
 
 export interface Workload {
   /** The operations of each client, by the client's name. A client runs them one after the other. */
@@ -23,13 +23,6 @@ export function mixedWorkload(clients: readonly string[], count: number, pauseMs
   const script = (client: string, offset: number): Operation[] =>
     Array.from({ length: count }, (_, index) => operation(client, index + offset));
   return { operations: Object.fromEntries(clients.map((client, offset) => [client, script(client, offset)])), pauseMs };
-}
-
-/** One way to order the operations so far that explains every reply. */
-interface Linearization {
-  readonly values: Values;
-  /** Results of the outstanding operations that have already taken effect in this order, by client. */
-  readonly results: Readonly<Record<string, string>>;
 }
 
 type ClientTimer = { readonly type: 'invoke' | 'retry'; readonly client: string };
@@ -98,11 +91,6 @@ export abstract class KeyValueClients<M extends Message> extends Process<M | Rep
     }
   }
 
-  /** Returns the operations of a client that have completed. */
-  completedBy(client: string): readonly Operation[] {
-    return this.workload.operations[client]?.slice(0, this.completed[client]) ?? [];
-  }
-
   /** Whether a message concerns the outstanding request of its client. */
   protected awaits({ client, sequence }: Pick<Reply, 'client' | 'sequence'>): boolean {
     return this.outstanding.get(client)?.sequence === sequence;
@@ -123,7 +111,7 @@ export abstract class KeyValueClients<M extends Message> extends Process<M | Rep
   }
 
   private invoke(client: string): void {
-    const { length } = this.completedBy(client);
+    const length = this.completed[client] ?? 0;
     const operation = this.workload.operations[client]?.[length];
     assert(operation !== undefined, `client ${client} has no operation left`);
     const request: Request = { type: 'request', client, sequence: length + 1, operation };
@@ -133,7 +121,7 @@ export abstract class KeyValueClients<M extends Message> extends Process<M | Rep
   }
 
   private complete({ client, sequence, value }: Reply): void {
-    const candidates = this.linearizations.flatMap((each) => this.extend(each, client));
+    const candidates = this.linearizations.flatMap((each) => extend(each, [...this.outstanding.values()], client));
     const remaining: Linearization[] = [];
     for (const { values, results } of candidates) {
       const { [client]: result, ...others } = results;
@@ -149,35 +137,8 @@ export abstract class KeyValueClients<M extends Message> extends Process<M | Rep
     this.outstanding.delete(client);
     this.completed[client] = sequence;
   }
-
-  /** Returns every way to let outstanding operations take effect, up to and including that of `last`. */
-  private extend(linearization: Linearization, last: string): Linearization[] {
-    const { values, results } = linearization;
-    if (Object.hasOwn(results, last)) return [linearization];
-    return [...this.outstanding.values()].flatMap(({ client, operation }) => {
-      if (Object.hasOwn(results, client)) return [];
-      const [after, result] = perform(values, operation);
-      return this.extend({ values: after, results: { ...results, [client]: result } }, last);
-    });
-  }
 }
 
 function isReply(message: Message): message is Reply {
   return message.type === 'reply';
-}
-
-export function clientsIn(world: World): KeyValueClients<Message>[] {
-  return world.all<KeyValueClients<Message>>(KeyValueClients).map(([, clients]) => clients);
-}
-
-/** Safety: every operation appears to take effect exactly once, at an instant between its request and its reply. */
-export function linearizable(world: World): string | null {
-  return clientsIn(world).find(({ violation }) => violation !== null)?.violation ?? null;
-}
-
-/** Liveness: every client has completed all its operations. */
-export function allOperationsComplete(world: World): boolean {
-  return clientsIn(world).some(({ completed, workload }) =>
-    Object.entries(workload.operations).every(([client, { length }]) => completed[client] === length),
-  );
 }

@@ -31,8 +31,8 @@ export interface KeyValueState {
 
 export const EMPTY_STATE: KeyValueState = { values: {}, sessions: {} };
 
-/** The sequential specification: returns the values after an operation, and the operation's result. */
-export function perform(values: Values, operation: Operation): readonly [after: Values, result: string] {
+/** Returns the values after an operation, and the operation's result. */
+function perform(values: Values, operation: Operation): readonly [after: Values, result: string] {
   const current = own(values, operation.key) ?? '';
   if (operation.type === 'get') return [values, current];
   const value = operation.type === 'put' ? operation.value : current + operation.value;

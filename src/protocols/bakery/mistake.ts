@@ -3,7 +3,7 @@ import { Customer, type Waiter } from './bakery.ts';
 import { customers } from './customers.ts';
 
 /** Checks mutual exclusion alone, so that the counterexample ends with two processes in the critical section. */
-export { spec } from '../contender.ts';
+export { spec } from '../contender-spec.ts';
 export * from './index.ts';
 
 export const mistake = 'a customer does not wait for one that is still choosing its number';

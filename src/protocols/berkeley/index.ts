@@ -1,9 +1,10 @@
 import { address } from '../../kernel/address.ts';
 import type { AnyProcess } from '../../kernel/process.ts';
-import type { Spec, World } from '../../kernel/spec.ts';
 import { requireCount } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
-import { Clock, Leader, OUTLIER_MS, ROUND_TRIP_MS_MAX } from './berkeley.ts';
+import { Clock, Leader } from './berkeley.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'clock synchronization: a leader averages the clocks that agree, and corrects all of them',
@@ -16,30 +17,6 @@ export const about: About = {
     'A correction steps the clock. TEMPO slews it, so that time never runs backwards.',
     'Each round measures a clock once, instead of taking the minimum delays of several exchanges.',
   ],
-};
-
-const isFaulty = ({ aheadMs }: Clock): boolean => Math.abs(aheadMs) > OUTLIER_MS;
-
-/** Each measurement is off by at most half of its round trip, so two corrected clocks differ by at most a whole one. */
-function areSynchronized(world: World): boolean {
-  const errors = world.all(Clock).map(([, { errorMs }]) => errorMs);
-  const isAnyDown = world.all(Leader).some(([, { others }]) => errors.length <= others.length);
-  return errors.length > 1 && !isAnyDown && Math.max(...errors) - Math.min(...errors) <= ROUND_TRIP_MS_MAX;
-}
-
-export const spec: Spec = {
-  invariants: {
-    /** A faulty clock cannot move a nonfaulty one out of the nonfaulty range. */
-    aBrokenOneMovesNobody: (world) => {
-      const moved = world.all(Clock).find(([, clock]) => !isFaulty(clock) && Math.abs(clock.errorMs) > OUTLIER_MS);
-      return moved === undefined ? null : `${moved[0]} is off by ${Math.round(moved[1].errorMs)} ms now`;
-    },
-  },
-  goals: {
-    faultyClockIsCorrected: (world) =>
-      world.all(Clock).some(([, clock]) => isFaulty(clock) && Math.abs(clock.errorMs) <= OUTLIER_MS),
-  },
-  eventually: { together: areSynchronized },
 };
 
 /** Creates one node per key of `aheadMs`, whose clock has that offset. The first node is the leader. */

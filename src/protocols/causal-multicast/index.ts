@@ -1,10 +1,9 @@
-import type { Spec } from '../../kernel/spec.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
-import { inOrderOfAuthors, inOrderOfCauses, integrity } from '../group.ts';
 import { group, type Make } from '../reliable-multicast/index.ts';
 import { CRASH_STOP_FAULTS, SENDER_CRASHES } from '../reliable-multicast/scenario.ts';
-import { allOrNone, senderCrashesMidway, validity } from '../reliable-multicast/spec.ts';
 import { CausalMember } from './causal-multicast.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'reliable multicast that delivers a message only after all that causally precede it',
@@ -16,18 +15,6 @@ export const about: About = {
     'There is one fixed group, with no views, no ABCAST and no compression of vector times.',
     'Links do not lose messages. Crashes are permanent: a member that restarts takes no further part.',
   ],
-};
-
-export const spec: Spec = {
-  invariants: { inOrderOfCauses, inOrderOfAuthors, integrity },
-  goals: {
-    waitsForAnotherSender: (world) =>
-      world
-        .all(CausalMember)
-        .some(([, { holdBack, clock }]) => holdBack.some(({ from, number }) => number === (clock.get(from) ?? 0) + 1)),
-    senderCrashesMidway,
-  },
-  eventually: { allAreShown: validity, allOrNone },
 };
 
 const make: Make = (...given) => new CausalMember(...given);

@@ -1,11 +1,10 @@
 import { address, type NodeId } from '../../kernel/address.ts';
-import type { Spec } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
-import { Contender, spec as exclusion } from '../contender.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Coordinator, Member } from './central-lock.ts';
 
 export { Contender } from '../contender.ts';
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'mutual exclusion: a coordinator grants the lock in FIFO order',
@@ -16,17 +15,6 @@ export const about: About = {
     'As in the book, channels are reliable, and only a member that neither holds nor awaits the lock may crash.',
     'The default check and simulation inject no crashes, because every member in them requests the lock.',
   ],
-};
-
-/** These properties apply to any subclass of `Contender`. */
-export const spec: Spec = {
-  ...exclusion,
-  goals: {
-    lockIsContended: (world) => {
-      const all = world.all(Contender).map(([, contender]) => contender);
-      return all.some(({ isInside }) => isInside) && all.some(({ isInside, turnsLeft }) => !isInside && turnsLeft > 0);
-    },
-  },
 };
 
 /** Creates a coordinator, and members that each enter the critical section `turns` times. */

@@ -1,6 +1,6 @@
 import type { Address } from '../../kernel/address.ts';
 import type { Spec, World } from '../../kernel/spec.ts';
-import { allOperationsComplete, linearizable } from '../key-value-clients.ts';
+import { allOperationsComplete, linearizable } from '../key-value-spec.ts';
 import { Replica } from './chain-replication.ts';
 import { Master } from './master.ts';
 import type { Update } from './messages.ts';
@@ -60,7 +60,9 @@ export const spec: Spec = {
       ),
     /** A joining server starts to serve only after the previous tail has stopped. */
     oneTail: (world) => {
-      const tails = world.all(Replica).filter(([, replica]) => replica.activePosition()?.successor === null);
+      const tails = world
+        .all(Replica)
+        .filter(([, { position, since }]) => position?.since === since && position.successor === null);
       return tails.length > 1 ? `${tails.map(([at]) => at).join(' and ')} both act as the tail` : null;
     },
     /** A server that has reported its copy of the history to the master still has it after a crash. */

@@ -6,7 +6,12 @@ export const BALANCE = 5;
 
 function isComplete(world: World): boolean {
   const banks = world.all(Bank);
-  return banks.length > 0 && banks.every(([, bank]) => bank.isComplete && banks.length > bank.others.length);
+  return (
+    banks.length > 0 &&
+    banks.every(
+      ([, { recorded, awaited, others }]) => recorded !== null && awaited.size === 0 && banks.length > others.length,
+    )
+  );
 }
 
 export const spec: Spec = {

@@ -1,8 +1,20 @@
 import type { Address } from '../../kernel/address.ts';
 import type { Goal, Spec, World } from '../../kernel/spec.ts';
-import { ceilLog2 } from '../ceil-log2.ts';
+
 import { Node } from './chord.ts';
-import { clockwiseFrom, distance, isBetween, type Peer, RING } from './identifiers.ts';
+import type { Peer } from './identifiers.ts';
+
+/** Number of identifiers. */
+const RING = 64;
+
+/** Returns an identifier's position when the ring is cut open after `from`, which itself comes last. */
+const unrolled = (from: number, id: number): number => (id > from ? id : id + RING);
+const isBetween = (from: number, id: number, to: number): boolean => unrolled(from, id) < unrolled(from, to);
+
+/** Returns the nodes in clockwise order, starting with the first at or after `id`. */
+function clockwiseFrom(id: number, peers: readonly Peer[]): Peer[] {
+  return peers.toSorted((a, b) => unrolled(id - 1, a.place) - unrolled(id - 1, b.place));
+}
 
 const nodesOf = (world: World): Node[] => world.all(Node).map(([, node]) => node);
 const peersOf = (nodes: readonly Node[]): Peer[] => nodes.map(({ own }) => own);
@@ -12,14 +24,14 @@ const valuesOf = (nodes: readonly Node[]): Map<number, string> =>
 
 function memberAt(world: World, at: Address): Node | undefined {
   const node = world.process(at);
-  return node instanceof Node && node.isMember ? node : undefined;
+  return node instanceof Node && node.successors.length > 0 ? node : undefined;
 }
 
 /** Zave's OneLiveSuccessor, AtLeastOneRing, AtMostOneRing, OrderedRing and ConnectedAppendages. */
 function oneOrderedRing(world: World): string | null {
   const bestSuccessors = new Map<Node, Node>();
   for (const [at, node] of world.all(Node)) {
-    if (!node.isMember) continue;
+    if (node.successors.length === 0) continue;
     const live = node.successors.find((peer) => memberAt(world, peer.at) !== undefined);
     const best = live && memberAt(world, live.at);
     if (best === undefined) return `${at} has no live successor among ${namesOf(node.successors)}`;
@@ -34,7 +46,8 @@ function oneOrderedRing(world: World): string | null {
     onCycles = next;
   }
   let length = 0;
-  for (const [node, best] of bestSuccessors) if (onCycles.has(node)) length += distance(node.own.place, best.own.place);
+  for (const [node, best] of bestSuccessors)
+    if (onCycles.has(node)) length += unrolled(node.own.place, best.own.place) - node.own.place;
   return length <= RING ? null : `the best successors go around the identifier space ${length / RING} times`;
 }
 
@@ -117,7 +130,8 @@ export const spec: Spec = {
 export const fingerLiveness: Readonly<Record<string, Goal>> = {
   lookupsTakeLogNHops: (world) => {
     const nodes = nodesOf(world);
-    const hopsMax = ceilLog2(nodes.length);
+    // The number of bits in n - 1 is log n, rounded up.
+    const hopsMax = (nodes.length - 1).toString(2).length;
     return nodes.every(({ keys, results }) =>
       keys.every((key) => (results.get(key)?.hops ?? Number.POSITIVE_INFINITY) <= hopsMax),
     );

@@ -1,9 +1,10 @@
 import type { NodeId } from '../../kernel/address.ts';
 import type { AnyProcess } from '../../kernel/process.ts';
-import type { Spec } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Adder, Cell } from './compare-and-set.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'a lock-free counter: concurrent increments with compare-and-set lose no update',
@@ -15,32 +16,6 @@ export const about: About = {
     'The shared register is a process with a disk. It may crash in the simulator, but not in the model checker.',
     'An attempt that times out may have taken effect, so each increment is applied at least once.',
   ],
-};
-
-export const spec: Spec = {
-  invariants: {
-    noUpdateIsLost: (world) => {
-      const added = world.all(Adder).reduce((sum, [, adder]) => sum + adder.added, 0);
-      const value = world.all(Cell)[0]?.[1].value ?? added;
-      return value < added ? `${added} increments were acknowledged, but the counter is ${value}` : null;
-    },
-  },
-  steps: {
-    countsUpByOne: (before, after) => {
-      const old = before.all(Cell)[0]?.[1].value;
-      const value = after.all(Cell)[0]?.[1].value;
-      if (old === undefined || value === undefined || value === old || value === old + 1) return null;
-      return `the counter went from ${old} to ${value}`;
-    },
-  },
-  goals: { comparisonFails: (world) => world.all(Adder).some(([, { hasConflicted }]) => hasConflicted) },
-  eventually: {
-    /** Every running adder finishes, whether or not others have crashed. */
-    allIsAdded: (world) => {
-      const running = world.all(Adder);
-      return running.length > 0 && running.every(([, { added, additions }]) => added >= additions);
-    },
-  },
 };
 
 /** Creates a register, and adders that each increment it `additions` times. The adders have no timeout. */

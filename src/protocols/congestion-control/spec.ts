@@ -31,10 +31,16 @@ export const spec: Spec = {
         ? `has lost a packet, but its window only goes from ${was.window} to ${now.window}`
         : null,
     ),
+    /** The slow start threshold changes only on a loss, and then to half of the window that lost the packet. */
+    thresholdIsHalfTheWindow: ofEachSender((was, now) => {
+      const expected = now.losses > was.losses ? was.window / 2 : was.slowStartLimit;
+      return now.slowStartLimit === expected ? null : `sets its threshold to ${now.slowStartLimit}, not to ${expected}`;
+    }),
     /** An acknowledgement opens the window by one packet in slow start, and by 1 / window after it. */
     additiveIncrease: ofEachSender((was, now) => {
       const increase = (now.arrived - was.arrived) * (was.window < was.slowStartLimit ? 1 : 1 / was.window);
-      return now.window > was.window + increase ? `opens its window from ${was.window} to ${now.window}` : null;
+      const isRight = now.losses > was.losses || now.window === was.window + increase;
+      return isRight ? null : `opens its window from ${was.window} to ${now.window}`;
     }),
     /** A new packet is sent only if it fits into the window. */
     conservationOfPackets: ofEachSender((was, now) =>

@@ -1,8 +1,9 @@
 import { type Address, address } from '../../kernel/address.ts';
-import type { Spec } from '../../kernel/spec.ts';
 import { requireCount } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Fork, Philosopher } from './dining-philosophers.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'deadlock prevention: every philosopher acquires its two forks in the same global order',
@@ -14,29 +15,6 @@ export const about: About = {
     'Each fork is a process with a FIFO queue, which prevents starvation. Philosophers do not pause to think.',
     'As in the paper, no process crashes, and communication is reliable.',
   ],
-};
-
-export const spec: Spec = {
-  invariants: {
-    /** No fork is held twice, so neighbours never eat at the same time. */
-    forksAreExclusive: (world) => {
-      const held = world.all(Philosopher).flatMap(([, philosopher]) => philosopher.forks.slice(0, philosopher.held));
-      const shared = held.find((fork, index) => held.indexOf(fork) !== index);
-      return shared === undefined ? null : `two philosophers hold ${shared}`;
-    },
-  },
-  goals: {
-    holdsOneForkAndWaits: (world) => {
-      const waiting = world.all(Fork).flatMap(([, fork]) => fork.waiting);
-      return world.all(Philosopher).some(([at, { held }]) => held === 1 && waiting.includes(at));
-    },
-  },
-  eventually: {
-    allHaveEaten: (world) => {
-      const philosophers = world.all(Philosopher);
-      return philosophers.length > 0 && philosophers.every(([, { mealsLeft }]) => mealsLeft === 0);
-    },
-  },
 };
 
 export type Forks = readonly [left: Address, right: Address];

@@ -1,10 +1,9 @@
-import type { Spec } from '../../kernel/spec.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
-import { inOrderOfAuthors, integrity } from '../group.ts';
 import { group, type Make } from '../reliable-multicast/index.ts';
 import { CRASH_STOP_FAULTS, SENDER_CRASHES } from '../reliable-multicast/scenario.ts';
-import { allOrNone, senderCrashesMidway, validity } from '../reliable-multicast/spec.ts';
 import { FifoMember } from './fifo-multicast.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: "reliable multicast that delivers each sender's messages in the order sent",
@@ -16,15 +15,6 @@ export const about: About = {
     'Crashes are permanent: a member that restarts takes no further part.',
     'Messages have no payload, and their identifiers are never garbage collected.',
   ],
-};
-
-export const spec: Spec = {
-  invariants: { inOrderOfAuthors, integrity },
-  goals: {
-    messageIsHeldBack: (world) => world.all(FifoMember).some(([, { holdBack }]) => holdBack.length > 0),
-    senderCrashesMidway,
-  },
-  eventually: { allAreShown: validity, allOrNone },
 };
 
 const make: Make = (...given) => new FifoMember(...given);

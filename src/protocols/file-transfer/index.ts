@@ -1,9 +1,10 @@
 import { address } from '../../kernel/address.ts';
 import type { AnyProcess } from '../../kernel/process.ts';
-import type { Spec } from '../../kernel/spec.ts';
 import { requireCount } from '../bounds.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes } from '../entry.ts';
 import { Relay, Source, Target } from './file-transfer.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'an end-to-end checksum and retry deliver a file intact through an unreliable relay',
@@ -15,31 +16,6 @@ export const about: About = {
     "The checksum travels to the target. In the paper the target reads the file back from disk and returns the checksum, which also covers the target's disk.",
     'The checksum has 16 bits, and each hop is stop-and-wait.',
   ],
-};
-
-export const spec: Spec = {
-  invariants: {
-    theFileIsWhole: (world) => {
-      const file = world.all(Source)[0]?.[1].file.join();
-      const kept = world.all(Target)[0]?.[1].kept?.join();
-      if (kept === undefined || file === undefined || kept === file) return null;
-      return `the target commits '${kept}', but the file is '${file}'`;
-    },
-    reportedCommitIsDurable: (world) => {
-      const isDone = world.all(Source).some(([, source]) => source.isDone);
-      const isMissing = world.all(Target).some(([, { kept }]) => kept === null);
-      return isDone && isMissing ? 'the source has finished, but the target does not have the file' : null;
-    },
-  },
-  steps: {
-    stopsOnceCommitted: (before, after) => {
-      const [was, now] = [before, after].map((world) => world.all(Source)[0]?.[1]);
-      const restarts = was?.isDone && now !== undefined && now.unsent.length > was.unsent.length;
-      return restarts ? 'the source sends a committed file again' : null;
-    },
-  },
-  goals: { memoryWasBad: (world) => world.all(Relay).some(([, { badBits }]) => badBits === 0) },
-  eventually: { kept: (world) => world.all(Source).some(([, { isDone }]) => isDone) },
 };
 
 /** Builds a `source` that sends the blocks of `file` through a `relay` to the `target` that `make` returns. */

@@ -1,13 +1,14 @@
 import { address, type NodeId } from '../../kernel/address.ts';
 import type { AnyProcess } from '../../kernel/process.ts';
-import type { Spec, World } from '../../kernel/spec.ts';
 import { requireNames } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { simulateRecovery } from '../recovery.ts';
 import { Member, type Style } from './gossip.ts';
+import { simulatedSpec } from './spec.ts';
 
 export type { Message } from './gossip.ts';
 export { Member, ROUND_MS, type Style } from './gossip.ts';
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'spreads updates to all nodes through exchanges with random partners',
@@ -19,31 +20,6 @@ export const about: About = {
     'The database is a grow-only counter, to which each node contributes 1. An exchange sends all of it.',
     'Convergence has probability 1 but is not certain, so the simulator requires it and the checker shows that it is reachable.',
   ],
-};
-
-function allKnow(world: World): boolean {
-  return world.all(Member).every(([, { sum, others }]) => sum === others.length + 1);
-}
-
-export const spec: Spec = {
-  invariants: {
-    nothingCountsTwice: (world) => {
-      const wrong = world.all(Member).find(([, { sum, others }]) => sum > others.length + 1);
-      return wrong === undefined ? null : `each node has counted 1, but the sum at ${wrong[0]} is ${wrong[1].sum}`;
-    },
-  },
-  steps: {
-    countsNeverDecrease: (before, after) => {
-      for (const [at, member] of after.all(Member)) {
-        const earlier = before.process(at);
-        if (!(earlier instanceof Member) || earlier === member) continue;
-        const lost = [...earlier.counts].find(([node, count]) => (member.counts.get(node) ?? 0) < count);
-        if (lost !== undefined) return `${at} lowers the count of ${lost[0]}`;
-      }
-      return null;
-    },
-  },
-  goals: { allKnow },
 };
 
 export type Make = (...given: ConstructorParameters<typeof Member>) => AnyProcess;
@@ -65,5 +41,5 @@ export const check: Checked = { timely: true, budgets: { duplicates: 1, crashes:
 
 export const larger: Larger = {
   nodes: members([...'abcdefghij'], 'both'),
-  ...simulateRecovery({ ...spec, eventually: { converges: allKnow } }, 1_000),
+  ...simulateRecovery(simulatedSpec, 1_000),
 };

@@ -1,5 +1,5 @@
 import type { Spec } from '../../kernel/spec.ts';
-import { BEAT_MS, spec as detector } from '../detector.ts';
+import { BEAT_MS, spec as detector } from '../detector-spec.ts';
 import { Heartbeat } from './heartbeat.ts';
 
 export const spec: Spec = {

@@ -1,9 +1,11 @@
 import { address } from '../../kernel/address.ts';
 import type { AnyProcess, NodeDefinition } from '../../kernel/process.ts';
-import type { Spec, World } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes } from '../entry.ts';
-import { Browser, NOT_FOUND, Server } from './http.ts';
+import { Browser, Server } from './http.ts';
+import { PAGES } from './spec.ts';
+
+export { PAGES, spec } from './spec.ts';
 
 export const about: About = {
   what: 'stateless request and response over a reliable stream, retried on a new connection',
@@ -15,42 +17,6 @@ export const about: About = {
     'The only header is the length of the body, which counts lines instead of bytes.',
     'The server never closes a connection, so a client detects a crashed server by a timeout.',
   ],
-};
-
-export const PAGES: Readonly<Record<string, string>> = {
-  '/': 'Welcome',
-  '/news': 'It rains.\nIt rained yesterday.\nIt will rain tomorrow.\nFor ever.\nAnd then\nthe sun comes out.',
-};
-
-const pageAt = (path: string): string | undefined => (Object.hasOwn(PAGES, path) ? PAGES[path] : undefined);
-
-function allSeeTheirPages(world: World): boolean {
-  const browsers = world.all(Browser);
-  return browsers.length > 0 && browsers.every(([, { page }]) => page !== null);
-}
-
-export const spec: Spec = {
-  invariants: {
-    /** A browser shows the complete page that it requested, or 404 if there is no such page. */
-    pagesAreWhole: (world) => {
-      const wrong = world
-        .all(Browser)
-        .find(([, { page, path }]) => page !== null && page !== (pageAt(path) ?? NOT_FOUND));
-      return wrong === undefined ? null : `${wrong[0]} requests ${wrong[1].path}, and gets '${wrong[1].page}'`;
-    },
-    /** The server reads only what the browser has written, which is the same on each of its connections. */
-    requestsAreIntact: (world) => {
-      const browsers = new Map(world.all(Browser));
-      for (const { other, received } of world.all(Server).flatMap(([, { connections }]) => [...connections.values()])) {
-        const written = browsers.get(other)?.connection.outgoing ?? received;
-        const wrong = received.find((line, index) => line !== written[index]);
-        if (wrong !== undefined) return `the server reads '${wrong}', which ${other} did not write`;
-      }
-      return null;
-    },
-  },
-  goals: { retrySucceeds: (world) => world.all(Browser).some(([, { retries, page }]) => retries > 0 && page !== null) },
-  eventually: { allSeeTheirPages },
 };
 
 export type Make = (...given: ConstructorParameters<typeof Server>) => AnyProcess;

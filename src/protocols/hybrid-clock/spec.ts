@@ -1,6 +1,7 @@
 import type { Spec } from '../../kernel/spec.ts';
-import { Clock, type Hybrid, isLater } from './hybrid-clock.ts';
+import { Clock, type Hybrid } from './hybrid-clock.ts';
 
+const isLater = (a: Hybrid, b: Hybrid): boolean => (a.ms - b.ms || a.count - b.count) > 0;
 const format = ({ ms, count }: Hybrid): string => `(${ms}, ${count})`;
 
 export const spec: Spec = {
@@ -52,5 +53,11 @@ export const spec: Spec = {
   goals: {
     counts: (world) => world.all(Clock).some(([, { time }]) => time.count > 0),
     runsAheadOfPhysicalClock: (world) => world.all(Clock).some(([, { time, physicalMs }]) => time.ms > physicalMs),
+  },
+  eventually: {
+    allEventsHappen: (world) => {
+      const finished = world.all(Clock).filter(([, { events }]) => events === 0);
+      return finished.some(([, { others }]) => finished.length > others.length);
+    },
   },
 };

@@ -1,9 +1,9 @@
 import type { NodeId } from '../../kernel/address.ts';
-import type { Spec } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
-import { spec as exclusion, overtaken } from '../contender.ts';
 import { type About, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
 import { Member } from './lamport-mutex.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'mutual exclusion: every process keeps a request queue ordered by logical clocks',
@@ -15,26 +15,6 @@ export const about: About = {
     'No process holds the resource initially.',
     'Every request is acknowledged, even if a later message has already been sent.',
   ],
-};
-
-/** The paper's conditions I (`alone`), II (`grantedInOrder`) and III (`allHadTheirTurns`). */
-export const spec: Spec = {
-  ...exclusion,
-  invariants: {
-    ...exclusion.invariants,
-    grantedInOrder: (world) => {
-      const pending = world.all(Member).flatMap(([from, { queue, isInside }]) => {
-        const time = queue.get(from);
-        return time === undefined ? [] : [{ from, time, isInside }];
-      });
-      const granted = pending.filter(({ isInside }) => isInside);
-      return overtaken(granted, pending);
-    },
-  },
-  goals: {
-    timestampsTie: (world) => world.all(Member).some(([, { queue }]) => new Set(queue.values()).size < queue.size),
-    requestWaitsForHolder: (world) => world.all(Member).some(([, { isInside, queue }]) => isInside && queue.size > 1),
-  },
 };
 
 /** Creates processes that each enter the critical section `turns` times. */

@@ -2,7 +2,7 @@ import type { Checked, Lesson } from '../entry.ts';
 import { faults as tolerated } from './index.ts';
 
 /** Checks mutual exclusion alone, so that the counterexample ends with two processes in the critical section. */
-export { spec } from '../contender.ts';
+export { spec } from '../contender-spec.ts';
 export * from './index.ts';
 
 export const mistake = 'channels are not FIFO, so an acknowledgement overtakes an earlier request';

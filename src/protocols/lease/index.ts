@@ -1,9 +1,11 @@
-import { type Address, address, nodeOf } from '../../kernel/address.ts';
+import { type Address, address } from '../../kernel/address.ts';
 import type { AnyProcess } from '../../kernel/process.ts';
-import type { Spec, World } from '../../kernel/spec.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes } from '../entry.ts';
 import { simulateRecovery } from '../recovery.ts';
 import { DRIFT_MAX, Grantor, Holder, type Message } from './lease.ts';
+import { timedSpec } from './spec.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'a lock that expires, on clocks with bounded drift',
@@ -14,21 +16,6 @@ export const about: About = {
     'There is one exclusive lease. It protects no cache, and is neither extended nor released early.',
     "For the checker, all processes share one node and one clock, scaled by the worst drift. An input stands for the grantor's crash.",
   ],
-};
-
-export const spec: Spec = {
-  invariants: {
-    oneHolder: (world) => {
-      const [grantor] = world.all(Grantor);
-      if (grantor === undefined || grantor[1].holder === null) return null;
-      const { holder, grantedMs } = grantor[1];
-      const other = world.all(Holder).find(([at, { untilMs }]) => at !== holder && untilMs > grantedMs);
-      return other === undefined ? null : `${holder} gets the lease, and ${other[0]} still counts on it`;
-    },
-  },
-  goals: {
-    twoHaveHeldIt: (world) => world.all(Holder).filter(([, { untilMs }]) => untilMs > 0).length > 1,
-  },
 };
 
 export type Make = (grantor: Address, speed: number) => AnyProcess;
@@ -63,24 +50,12 @@ export const check: Checked = {
   inputs: [{ to: address('office', 'grantor'), message: { type: 'crash' } }],
 };
 
-/** Returns the holders of unexpired leases. Only the simulator shows clocks: elsewhere, leases do not expire. */
-function holdersOf(world: World & { clockMs?(node: string): number }): Address[] {
-  return world.all(Holder).flatMap(([at, { untilMs }]) => ((world.clockMs?.(nodeOf(at)) ?? 0) < untilMs ? [at] : []));
-}
-
-const aLeaseIsHeld = (world: World): boolean => holdersOf(world).length > 0;
-
 /** Puts each process on its own node, whose clock drifts in the simulator. */
 export function town(holder: Make): Larger {
   const make = (): AnyProcess => holder(address('grantor'), 1);
-  const oneHolder = (world: World): string | null => {
-    if (!Reflect.has(world, 'clockMs')) return null;
-    const holding = holdersOf(world);
-    return holding.length > 1 ? `${holding.join(' and ')} hold the lease` : null;
-  };
   return {
     nodes: { grantor: ({ life }) => new Grantor(1, life > 1), ann: make, bob: make, cid: make },
-    ...simulateRecovery({ ...spec, invariants: { oneHolder }, eventually: { aLeaseIsHeld } }, 20_000, { swarm: {} }),
+    ...simulateRecovery(timedSpec, 20_000, { swarm: {} }),
   };
 }
 

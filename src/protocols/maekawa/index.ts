@@ -1,11 +1,11 @@
 import { address, type NodeId } from '../../kernel/address.ts';
 import type { AnyProcess } from '../../kernel/process.ts';
-import type { Spec } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
-import { spec as exclusion, precedes } from '../contender.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Member } from './maekawa.ts';
 import { quorumOf } from './quorums.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'mutual exclusion: a node locks a quorum of about √n nodes',
@@ -17,34 +17,6 @@ export const about: About = {
     'Quorums form a projective plane for 3, 7, 13, 21 or 31 nodes. Other sizes use a grid, with quorums of about 2√n.',
     'Channels are reliable and FIFO, and no node crashes. No node takes over the role of a failed one.',
   ],
-};
-
-export const spec: Spec = {
-  ...exclusion,
-  invariants: {
-    ...exclusion.invariants,
-    /** A node counts only locks that are really held for it. With intersecting quorums, this implies `alone`. */
-    locksAreHeld: (world) => {
-      const nodes = new Map(world.all(Member));
-      for (const [owner, { locks }] of nodes) {
-        const lost = [...locks].find((member) => nodes.has(member) && nodes.get(member)?.lockedFor?.from !== owner);
-        if (lost !== undefined) return `${owner} counts a lock on ${lost}, which is not locked for ${owner}`;
-      }
-      return null;
-    },
-    /** Only an earlier request may preempt a lock, so the earliest request cannot starve. */
-    onlyEarlierRequestsPreempt: (world) => {
-      for (const [at, { hasInquired, lockedFor, waiting }] of world.all(Member)) {
-        if (!hasInquired || lockedFor === null || waiting.some((request) => precedes(request, lockedFor))) continue;
-        return `${at} asks ${lockedFor.from} to relinquish, but no earlier request is waiting`;
-      }
-      return null;
-    },
-  },
-  goals: {
-    inquires: (world) => world.all(Member).some(([, { hasInquired }]) => hasInquired),
-    waitsWithPartOfQuorum: (world) => world.all(Member).some(([, { isInside, locks }]) => !isInside && locks.size > 0),
-  },
 };
 
 export type Make = (...given: ConstructorParameters<typeof Member>) => AnyProcess;

@@ -1,9 +1,10 @@
 import { address, type NodeId } from '../../kernel/address.ts';
 import type { AnyProcess } from '../../kernel/process.ts';
-import type { Spec } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Mailbox, Reader, Writer } from './mailbox.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'a bounded buffer: producers block while it is full, and consumers while it is empty',
@@ -14,52 +15,6 @@ export const about: About = {
     "The buffer is a process that queues requests, in place of the paper's shared memory and semaphores.",
     'As in the paper, no process crashes, and communication is reliable.',
   ],
-};
-
-export const spec: Spec = {
-  invariants: {
-    neverTooFull: (world) => {
-      const box = world.all(Mailbox).find(([, { letters, room }]) => letters.length > room);
-      return box === undefined
-        ? null
-        : `${box[1].letters.length} letters are in ${box[0]}, which has room for ${box[1].room}`;
-    },
-    readAtMostOnce: (world) => {
-      const read = world.all(Reader).flatMap(([, reader]) => reader.read);
-      return new Set(read).size === read.length ? null : 'a letter was read twice';
-    },
-    /** Each consumer reads the letters of each producer in the order in which they were written. */
-    readInOrder: (world) => {
-      for (const [reader, { read }] of world.all(Reader)) {
-        const latest = new Map<string, number>();
-        for (const letter of read) {
-          const space = letter.lastIndexOf(' ');
-          const [writer, number] = [letter.slice(0, space), Number(letter.slice(space))];
-          if (number < (latest.get(writer) ?? 0)) return `${reader} read "${letter}" after a later letter`;
-          latest.set(writer, number);
-        }
-      }
-      return null;
-    },
-    blocksOnlyWhenNecessary: (world) => {
-      for (const [at, { letters, room, putting, taking }] of world.all(Mailbox)) {
-        if (putting.length > 0 && letters.length < room) return `${at} has room, but a producer is blocked`;
-        if (taking.length > 0 && letters.length > 0) return `${at} has a letter, but a consumer is blocked`;
-      }
-      return null;
-    },
-  },
-  goals: {
-    producerBlocks: (world) => world.all(Mailbox).some(([, { putting }]) => putting.length > 0),
-    consumerBlocks: (world) => world.all(Mailbox).some(([, { taking }]) => taking.length > 0),
-  },
-  eventually: {
-    allIsReadOnce: (world) => {
-      const read = world.all(Reader).flatMap(([, reader]) => reader.read);
-      const all = world.all(Writer).reduce((sum, [, { letters }]) => sum + letters, 0);
-      return all > 0 && read.length === all && new Set(read).size === all;
-    },
-  },
 };
 
 const BOX = address('box');

@@ -1,6 +1,15 @@
 import type { Spec, World } from '../../kernel/spec.ts';
 import { Coordinator, Worker } from './map-reduce.ts';
-import { countWords } from './word-count.ts';
+
+/** Counts words sequentially. A word is compared in lower case and NFC, without the characters that are not displayed. */
+function countWords(text: string): Map<string, number> {
+  const visible = text
+    .replace(/[\u00ad\u2060\p{Variation_Selector}]/gu, '')
+    .toLowerCase()
+    .normalize('NFC');
+  const words = visible.match(/[\p{L}\p{N}](?:\p{Join_Control}*[\p{L}\p{N}\p{M}])*/gu) ?? [];
+  return new Map([...Map.groupBy(words, (word) => word)].map(([word, { length }]) => [word, length]));
+}
 
 function counted(world: World): boolean {
   return world.all(Coordinator).some(([, { total }]) => total !== null);

@@ -1,5 +1,5 @@
 import type { Spec, World } from '../../kernel/spec.ts';
-import { Broker, Consumer, matches, Publisher } from './message-broker.ts';
+import { Broker, Consumer, Publisher } from './message-broker.ts';
 
 interface QueueState {
   readonly queue: string;
@@ -23,6 +23,13 @@ function queuesOf(world: World): QueueState[] {
     done: consumers.find(([, consumer]) => consumer.queue === queue)?.[1].done ?? null,
     confirmed: publisher.published,
   }));
+}
+
+/** In a binding, `*` stands for exactly one word of the topic. */
+function matches(topic: string, pattern: string): boolean {
+  const wanted = pattern.split('.');
+  const masked = topic.split('.').map((word, index) => (wanted[index] === '*' ? '*' : word));
+  return masked.join('.') === pattern;
 }
 
 /** Properties run after every step, and matching is the expensive part. */

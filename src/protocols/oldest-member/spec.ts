@@ -22,6 +22,17 @@ export const spec: Spec = {
       if (restarted === undefined || older === undefined) return null;
       return `${restarted[0]} leads after a restart, but ${older[0]} has never crashed`;
     },
+    /** The order that a member reports, and monitors by, is that of the ranks. Names break ties. */
+    theOldestIsFirst: (world) => {
+      for (const [at, { line, since }] of world.all(Member)) {
+        for (const [index, member] of line.entries()) {
+          const previous = line[index - 1] ?? member;
+          const gap = Number(since.get(member)) - Number(since.get(previous));
+          if (gap < 0 || (gap === 0 && member < previous)) return `${at} puts ${previous} ahead of ${member}`;
+        }
+      }
+      return null;
+    },
     /** Members that have never crashed keep each other in their views, so at most one of them leads. */
     noLiveMemberIsRemoved: (world) => {
       const original = world.all(Member).filter(([, { hasReturned }]) => !hasReturned);

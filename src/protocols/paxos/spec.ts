@@ -44,6 +44,16 @@ const acceptorsRemember: Invariant = (world) => {
   return null;
 };
 
+/** A proposer learns a value only when a majority has voted in its ballot, or in a later one since. */
+const chosenByMajority: Invariant = (world) => {
+  for (const { ballot, chosen, acceptors } of proposersOf(world)) {
+    if (chosen === null) continue;
+    const others = world.all(Acceptor).filter(([, { vote }]) => (vote?.ballot ?? 0) < ballot);
+    if (2 * others.length >= acceptors.length) return `${chosen} is chosen in ballot ${ballot} without a majority`;
+  }
+  return null;
+};
+
 /** Condition B3: a ballot's value is that of the latest earlier vote in its quorum, if there is such a vote. */
 const latestVoteIsAdopted: Invariant = (world) => {
   for (const proposer of proposersOf(world).filter(hasPromises)) {
@@ -87,7 +97,15 @@ export const consensus: Spec = { invariants: { agreement, validity }, goals: { c
 
 /** Consensus, and the invariants of the paper's proof, which fail many steps before agreement does. */
 export const spec: Spec = {
-  invariants: { agreement, validity, ballotsAreUnique, acceptorsRemember, latestVoteIsAdopted, votesMatchProposals },
+  invariants: {
+    agreement,
+    validity,
+    ballotsAreUnique,
+    acceptorsRemember,
+    latestVoteIsAdopted,
+    votesMatchProposals,
+    chosenByMajority,
+  },
   goals: { chosen, valueAdopted },
 };
 

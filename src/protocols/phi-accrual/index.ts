@@ -1,6 +1,6 @@
 import type { NodeId } from '../../kernel/address.ts';
 import { requireNames } from '../bounds.ts';
-import { asynchronousLiveness } from '../detector.ts';
+import { asynchronousLiveness } from '../detector-spec.ts';
 import { type About, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
 import { checkRecovery, crashStop, simulateRecovery } from '../recovery.ts';
 import { PhiAccrual } from './phi-accrual.ts';

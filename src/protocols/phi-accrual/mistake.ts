@@ -1,5 +1,5 @@
 import type { Address } from '../../kernel/address.ts';
-import { asynchronousLiveness } from '../detector.ts';
+import { asynchronousLiveness } from '../detector-spec.ts';
 import { type Checked, type Larger, type Lesson, type Nodes, peers } from '../entry.ts';
 import { checkRecovery } from '../recovery.ts';
 import { larger as correct } from './index.ts';

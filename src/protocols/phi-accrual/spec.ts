@@ -1,11 +1,20 @@
 import { nodeOf } from '../../kernel/address.ts';
 import type { Invariant, Spec, World } from '../../kernel/spec.ts';
-import { BEAT_MS, spec as detector } from '../detector.ts';
-import { phiOf } from './normal-tail.ts';
-import { PHI, PhiAccrual } from './phi-accrual.ts';
+import { BEAT_MS, spec as detector } from '../detector-spec.ts';
+import { PhiAccrual } from './phi-accrual.ts';
 
 /** Allows for the simulator's rounding of times to microseconds. */
-const PHI_TOLERANCE = 0.01;
+const TOLERANCE_MS = 1;
+/** The normal quantile at which φ is 8: one value in 10^8 is this many standard deviations above the mean. */
+const DEVIATIONS_AT_THRESHOLD = 5.612;
+
+/** Returns the silence after which φ reaches the threshold, given a window of intervals. */
+function thresholdMs(intervals: readonly number[]): number {
+  const sample = intervals.length === 0 ? [BEAT_MS] : intervals;
+  const meanMs = sample.reduce((sum, ms) => sum + ms, 0) / sample.length;
+  const variance = sample.reduce((sum, ms) => sum + (ms - meanMs) * (ms - meanMs), 0) / sample.length;
+  return meanMs + DEVIATIONS_AT_THRESHOLD * Math.max(BEAT_MS, Math.sqrt(variance));
+}
 
 /** Only the simulator shows clocks. */
 const suspectsOnlyAtTheThreshold: Invariant = (world: World & { clockMs?(node: string): number }) => {
@@ -13,9 +22,9 @@ const suspectsOnlyAtTheThreshold: Invariant = (world: World & { clockMs?(node: s
   for (const [at, node] of world.all(PhiAccrual)) {
     for (const [peer, heardMs] of node.heardMs) {
       if (node.opinions.get(peer) !== 'suspected') continue;
-      const { meanMs, deviationMs } = node.distribution(peer);
-      const phi = phiOf(Math.max(0, world.clockMs(nodeOf(at)) - heardMs - meanMs) / deviationMs);
-      if (phi < PHI - PHI_TOLERANCE) return `${at} suspects ${peer} at φ = ${phi}, below the threshold of ${PHI}`;
+      const silenceMs = world.clockMs(nodeOf(at)) - heardMs;
+      const dueMs = thresholdMs(node.intervals.get(peer) ?? []);
+      if (silenceMs < dueMs - TOLERANCE_MS) return `${at} suspects ${peer} after ${silenceMs} ms, not ${dueMs} ms`;
     }
   }
   return null;

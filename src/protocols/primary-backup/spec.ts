@@ -1,6 +1,6 @@
 import { equal } from '../../kernel/data/equal.ts';
 import type { Spec, World } from '../../kernel/spec.ts';
-import { allOperationsComplete, clientsIn, linearizable } from '../key-value-clients.ts';
+import { allOperationsComplete, clientsIn, linearizable } from '../key-value-spec.ts';
 import { Server } from './primary-backup.ts';
 import { ViewService } from './view-service.ts';
 
@@ -16,9 +16,9 @@ function current(world: World): { service?: ViewService; primary?: Server; backu
 
 /** Describes a completed write that the server has not executed, or returns null. */
 function missingWrite(world: World, server: Server): string | null {
-  for (const clients of clientsIn(world)) {
-    for (const client of Object.keys(clients.completed)) {
-      const sequence = clients.completedBy(client).findLastIndex(({ type }) => type !== 'get') + 1;
+  for (const { completed, workload } of clientsIn(world)) {
+    for (const [client, operations] of Object.entries(workload.operations)) {
+      const sequence = operations.slice(0, completed[client]).findLastIndex(({ type }) => type !== 'get') + 1;
       if ((server.state.sessions[client]?.sequence ?? 0) < sequence) return `${client}'s completed write ${sequence}`;
     }
   }

@@ -3,7 +3,7 @@ import type { AnyProcess } from '../../kernel/process.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { Client, Copy, type Done, type Message, OnlyWriter } from './quorum-register.ts';
-import { EMPTY_HISTORY, type History, spec, withOperation, withTermination } from './spec.ts';
+import { EMPTY_HISTORY, type History, judge, spec, withOperation, withTermination } from './spec.ts';
 
 export { spec } from './spec.ts';
 
@@ -74,6 +74,5 @@ const CLIENTS = { ann: busy(true), bob: busy(true), cid: busy(false), dan: busy(
 export const larger: Larger = {
   nodes: register(['a', 'b', 'c', 'd', 'e'], CLIENTS),
   spec: withTermination(Object.keys(CLIENTS)),
-  judge: (outputs: readonly { readonly from: Address; readonly output: Done }[]) =>
-    outputs.reduce((history, { from, output }) => withOperation(history, from, output), EMPTY_HISTORY).violation,
+  judge,
 };

@@ -1,6 +1,17 @@
 import type { Address, NodeId } from '../../kernel/address.ts';
-import type { Goal, Invariant, Spec, World } from '../../kernel/spec.ts';
-import { Client, Copy, type Done, isNewer, NONE, type Version } from './quorum-register.ts';
+import { equal } from '../../kernel/data/equal.ts';
+import type { Goal, Invariant, Spec, StepInvariant, World } from '../../kernel/spec.ts';
+import type { Operation } from '../../lab/histories/history.ts';
+import { type RegisterInput, register } from '../../lab/histories/models.ts';
+import { notLinearizable } from '../history-spec.ts';
+import { Client, Copy, type Done, type Version } from './quorum-register.ts';
+
+const NONE: Version = { number: 0, writer: '', round: 0 };
+
+/** The paper needs a total order of the writes: by number, then by writer, and then by round. */
+function isNewer(a: Version, b: Version): boolean {
+  return (a.number - b.number || Number(a.writer > b.writer) - Number(a.writer < b.writer) || a.round - b.round) > 0;
+}
 
 const describe = ({ number, writer }: Version): string =>
   number === 0 ? 'the initial version' : `version ${number} of ${writer}`;
@@ -41,6 +52,16 @@ const versionsAreUnique: Invariant = (world) => {
   return null;
 };
 
+/** A version stands for a write's value, so a write must not take one that a copy already stores. */
+const versionsAreFresh: StepInvariant = (before, after) => {
+  for (const [at, { writes, phase, round, newest }] of after.all(Client)) {
+    const earlier = before.process(at);
+    if (!writes || phase !== 'telling' || (earlier instanceof Client && earlier.round === round)) continue;
+    if (after.all(Copy).some(([, { version }]) => equal(version, newest))) return `${at} reuses ${describe(newest)}`;
+  }
+  return null;
+};
+
 /** Every version comes from a write that was requested: readers create none, and no client exceeds its operations. */
 const onlyRequested: Invariant = (world) => {
   for (const [at, { writes, newest, operations }] of world.all(Client)) {
@@ -72,6 +93,7 @@ export const monotonicReads: Spec = { invariants: { noReadGoesBack }, goals: { d
 
 export const spec: Spec = {
   invariants: { noReadGoesBack, storedByMajority, versionsAreUnique, onlyRequested },
+  steps: { versionsAreFresh },
   goals: { done, readsWrittenValue, readRepairs },
 };
 
@@ -111,4 +133,34 @@ export function withOperation(history: History, client: Address, { type, version
       ? null
       : `${client} has ${type} ${describe(version)} after an operation returned ${describe(earlier)}`,
   };
+}
+
+/** The output of a client. */
+export interface Completion {
+  readonly from: Address;
+  readonly output: Done;
+}
+
+/**
+ * Checks the clients' outputs with the history checker. Versions are only values here, so the verdict does not depend
+ * on their order. A write that was read, but has not completed, may have taken effect at any time.
+ */
+export function judge(completions: readonly Completion[]): string | null {
+  const history: Operation<RegisterInput>[] = [];
+  const read = new Set<string>();
+  const written = new Set<string>();
+  for (const [index, { from: client, output }] of completions.entries()) {
+    const { type, version } = output;
+    const value = version.number === 0 ? null : `${describe(version)} in round ${version.round}`;
+    const invokeAt = (history.findLast((operation) => operation.client === client)?.completeAt ?? 0) + 1;
+    const times = { client, invokeAt, completeAt: 2 * index + 2 };
+    if (type === 'read') history.push({ ...times, input: { type }, output: value });
+    else history.push({ ...times, input: { type: 'write', value }, output: undefined });
+    if (value !== null) (type === 'read' ? read : written).add(value);
+  }
+  for (const value of read) {
+    if (written.has(value)) continue;
+    history.push({ client: value, invokeAt: 0, completeAt: null, input: { type: 'write', value }, output: undefined });
+  }
+  return notLinearizable(history, register);
 }

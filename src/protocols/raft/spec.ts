@@ -1,7 +1,7 @@
 import type { Address } from '../../kernel/address.ts';
 import { equal } from '../../kernel/data/equal.ts';
 import type { Spec, World } from '../../kernel/spec.ts';
-import { allOperationsComplete, linearizable } from '../key-value-clients.ts';
+import { allOperationsComplete, linearizable } from '../key-value-spec.ts';
 import { type LogEntry, Server } from './raft.ts';
 
 type Named = readonly [Address, Server];
@@ -32,6 +32,8 @@ function inSteps(
   };
 }
 
+const termAt = ({ log }: Server, index: number): number => log[index - 1]?.term ?? 0;
+
 function isSameEntry(one: LogEntry | undefined, other: LogEntry | undefined): boolean {
   return (
     one?.term === other?.term &&
@@ -50,7 +52,7 @@ function firstDifference(one: Server, other: Server, last: number): number | nul
 
 /** Section 5.4.1: the later last term is more up-to-date, and with equal last terms the longer log. */
 function isUpToDate(candidate: Server, voter: Server): boolean {
-  const lastTerm = (server: Server): number => server.termAt(server.log.length);
+  const lastTerm = (server: Server): number => termAt(server, server.log.length);
   return (lastTerm(candidate) - lastTerm(voter) || candidate.log.length - voter.log.length) >= 0;
 }
 
@@ -130,6 +132,11 @@ export const spec: Spec = {
       const index = staysLeader ? firstDifference(before, after, before.log.length) : null;
       return index === null ? null : `changes index ${index} of its log while it leads`;
     }),
+    /** Section 5.2: a server votes once per term, so only a new term clears or changes its vote. */
+    voteIsFinal: inSteps((before, { currentTerm, votedFor }) => {
+      const isChanged = currentTerm === before.currentTerm && before.votedFor !== null && votedFor !== before.votedFor;
+      return isChanged ? `takes back its vote for ${before.votedFor} in term ${currentTerm}` : null;
+    }),
     /** Section 5.4.1: a server votes only for a candidate whose log is at least as up-to-date as its own. */
     electionRestriction: (before, after) => {
       for (const [at, voter] of after.all(Server)) {
@@ -147,7 +154,7 @@ export const spec: Spec = {
     },
     /** Section 5.4.2: the last entry that a leader commits is of its own term. See raft/mistake for the reason. */
     leaderCommitsOwnTerm: inSteps((before, after) => {
-      const term = after.termAt(after.commitIndex);
+      const term = termAt(after, after.commitIndex);
       const commits = after.role === 'leader' && after.commitIndex > before.commitIndex;
       return commits && term !== after.currentTerm ? `commits an entry of term ${term} by counting replicas` : null;
     }),
@@ -167,9 +174,9 @@ export const spec: Spec = {
     followerCommits: (world) => some(world, ({ leader, commitIndex }) => leader !== null && commitIndex > 0),
     clientsAreServed: allOperationsComplete,
     laterLeaderCommits: (world) =>
-      some(world, (server) => server.role === 'leader' && server.termAt(server.commitIndex) > server.termAt(1)),
+      some(world, (server) => server.role === 'leader' && termAt(server, server.commitIndex) > termAt(server, 1)),
     logsConflict: (world) =>
-      some(world, (one) => some(world, (other) => one.log.some(({ term }, index) => term < other.termAt(index + 1)))),
+      some(world, (one) => some(world, (other) => one.log.some(({ term }, index) => term < termAt(other, index + 1)))),
   },
   eventually: {
     allOperationsComplete,

@@ -1,6 +1,7 @@
 import type { Address } from '../../kernel/address.ts';
 import type { Spec, World } from '../../kernel/spec.ts';
-import { allAreUp, integrity, isSame, type Post } from '../group.ts';
+import type { Post } from '../group.ts';
+import { allAreUp, integrity, isSame } from '../group-spec.ts';
 import { DiffusingMember } from './reliable-multicast.ts';
 
 type Located = readonly [Address, DiffusingMember<Post>];

@@ -1,5 +1,5 @@
 import type { Outcome } from './client.ts';
-import { isFiltered, type Semantics } from './messages.ts';
+import type { Semantics } from './messages.ts';
 
 export interface Observation {
   readonly semantics: Semantics;
@@ -19,7 +19,9 @@ export type LedgerInvariant = (ledger: Ledger) => string | null;
 
 /** An at-most-once or exactly-once call is never executed twice. */
 export const atMostOnce: LedgerInvariant = each(({ semantics, executions }) =>
-  isFiltered(semantics) && executions > 1 ? `was executed ${times(executions)}` : null,
+  (semantics === 'atMostOnce' || semantics === 'exactlyOnce') && executions > 1
+    ? `was executed ${times(executions)}`
+    : null,
 );
 
 /** If a caller is told that a call was executed, or that it was not, that is true. */

@@ -1,9 +1,9 @@
 import type { NodeId } from '../../kernel/address.ts';
-import type { Spec } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
-import { spec as exclusion, overtaken } from '../contender.ts';
 import { type About, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
 import { Member } from './ricart-agrawala.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'mutual exclusion: a node enters when all others have replied to its request',
@@ -15,25 +15,6 @@ export const about: About = {
     "The paper's extensions for adding nodes, and for removing failed nodes after a timeout, are left out.",
     'Sequence numbers are unbounded.',
   ],
-};
-
-export const spec: Spec = {
-  ...exclusion,
-  invariants: {
-    ...exclusion.invariants,
-    /** Requests are served in the order of their sequence numbers, which rules out starvation. */
-    grantedInOrder: (world) => {
-      const pending = world
-        .all(Member)
-        .flatMap(([from, { requested: time, isInside }]) => (time === null ? [] : [{ from, time, isInside }]));
-      const granted = pending.filter(({ isInside }) => isInside);
-      return overtaken(granted, pending);
-    },
-  },
-  goals: {
-    waitingNodeDefers: (world) => world.all(Member).some(([, node]) => !node.isInside && node.deferred.length > 0),
-    holderDefers: (world) => world.all(Member).some(([, node]) => node.isInside && node.deferred.length > 0),
-  },
 };
 
 /** Creates nodes that each enter the critical section `turns` times. */

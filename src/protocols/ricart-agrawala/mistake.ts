@@ -2,7 +2,7 @@ import { type Lesson, type Nodes, peers } from '../entry.ts';
 import { Member } from './ricart-agrawala.ts';
 
 /** Checks mutual exclusion alone, so that the counterexample ends with two processes in the critical section. */
-export { spec } from '../contender.ts';
+export { spec } from '../contender-spec.ts';
 export * from './index.ts';
 
 export const mistake = 'a waiting node replies to every request, even to one with lower priority';

@@ -1,10 +1,10 @@
 import { address, type NodeId } from '../../kernel/address.ts';
 import type { AnyProcess } from '../../kernel/process.ts';
-import type { Spec, World } from '../../kernel/spec.ts';
 import { requireCount, requireNames } from '../bounds.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
-import { allAreShown, inOneOrder, integrity } from '../group.ts';
 import { OrderedMember, SEQUENCER, Sequencer } from './sequencer-multicast.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'totally ordered multicast: a sequencer numbers the messages',
@@ -17,20 +17,6 @@ export const about: About = {
     'Members poll for lost messages, and the log is never truncated.',
     'A member that restarts delivers the whole sequence again from the beginning.',
   ],
-};
-
-function holdsNothingDelivered(world: World): string | null {
-  for (const [at, { holdBack, shown }] of world.all(OrderedMember)) {
-    const stale = [...holdBack.keys()].find((sequence) => sequence < shown.length);
-    if (stale !== undefined) return `${at} holds back number ${stale}, which it has delivered`;
-  }
-  return null;
-}
-
-export const spec: Spec = {
-  invariants: { inOneOrder, integrity, holdsNothingDelivered },
-  goals: { messageIsHeldBack: (world) => world.all(OrderedMember).some(([, { holdBack }]) => holdBack.size > 0) },
-  eventually: { allAreShown },
 };
 
 /** Builds the named members and a node called `sequencer`. */

@@ -1,10 +1,10 @@
 import type { Goal, Invariant, Spec, World } from '../../kernel/spec.ts';
-import { Client, isRead } from './client.ts';
+import { Client } from './client.ts';
 import { Core } from './core.ts';
 import { Group } from './group.ts';
-import { partitionOf } from './messages.ts';
+import type { Partitioning } from './messages.ts';
 import type { Shard } from './shard.ts';
-import { branch, isOlder, type Receipt, type Row, readSet, versionOf } from './transaction.ts';
+import type { Receipt, Row, Transaction } from './transaction.ts';
 
 /** An observer finds this in all groups and clients together. */
 interface History {
@@ -13,6 +13,18 @@ interface History {
   readonly rows: readonly Row[];
   readonly receipts: readonly Receipt[];
   readonly answers: Client['answers'];
+}
+
+/** Returns the keys that must be absent for a transaction to write `put`. */
+function conditionsOf({ ifAbsent = [], lease }: Transaction): readonly string[] {
+  return ifAbsent.concat(lease ?? []);
+}
+
+function partitionOf(key: string, partitioning: Partitioning): number {
+  if (partitioning.type === 'ranges') return partitioning.from.filter((first) => first <= key).length - 1;
+  let hash = 0;
+  for (const letter of key) hash = (31 * hash + (letter.codePointAt(0) ?? 0)) % partitioning.count;
+  return hash;
 }
 
 /** A transaction has one revision, and a revision one transaction. */
@@ -35,15 +47,17 @@ function once({ shards, receipts }: History): string | null {
 function atomic({ shards, rows, receipts }: History): string | null {
   for (const { transaction, revision, saw } of receipts) {
     const isPrepared = (key: string, shard: Shard): boolean =>
-      shard
-        .prepared()
+      shard.votes
+        .values()
         .some(
-          ({ attempt, number }) =>
+          ({ attempt, number, isCommitted }) =>
+            !isCommitted &&
             attempt.transaction.id === transaction.id &&
             number <= revision &&
             attempt.shares.some(({ group, keys }) => group === shard.group && keys.includes(key)),
         );
-    const lost = branch(transaction, saw).find(
+    const succeeds = conditionsOf(transaction).every((key) => (saw[key] ?? 0) === 0);
+    const lost = (succeeds ? transaction.put : transaction.elsePut)?.find(
       (key) => indexOf({ key, revision }, rows) === -1 && !shards.some((shard) => isPrepared(key, shard)),
     );
     if (lost !== undefined)
@@ -55,8 +69,9 @@ function atomic({ shards, rows, receipts }: History): string | null {
 /** Each transaction sees what it would if all ran alone, in the order of their revisions. */
 function serializable({ rows, receipts }: History): string | null {
   for (const { transaction, revision, saw } of receipts) {
-    for (const key of readSet(transaction)) {
-      const [seen, due] = [saw[key] ?? 0, versionOf(key, rows, revision - 1)];
+    for (const key of conditionsOf(transaction).concat(transaction.get ?? [])) {
+      const earlier = rows.filter((row) => row.key === key && row.revision < revision);
+      const [seen, due] = [saw[key] ?? 0, Math.max(0, ...earlier.map((row) => row.revision))];
       if (seen !== due)
         return `${transaction.id} happens at ${revision}, and sees ${key}@${seen} instead of ${key}@${due}`;
     }
@@ -76,7 +91,8 @@ function realTime({ answers }: History): string | null {
 function complete({ rows, answers }: History): string | null {
   for (const answer of answers) {
     if (!('type' in answer)) continue;
-    const at = isRead(answer) ? Math.max(answer.revision, answer.floor) : answer.revision;
+    const at =
+      answer.type === 'get' || answer.type === 'range' ? Math.max(answer.revision, answer.floor) : answer.revision;
     const missed = rows.find(
       (row) => answer.keys.includes(row.key) && row.revision <= at && indexOf(row, answer.rows) === -1,
     );
@@ -123,7 +139,8 @@ function leaseIsReferenced(world: World): string | null {
   for (const [, { references }] of world.all(Core)) {
     for (const [, { shard }] of world.all(Group)) {
       if (shard.partitions.some((partition) => references.includes(partition))) continue;
-      const [key] = shard.leasedKeys();
+      const { rows, partitions, partitioning } = shard;
+      const key = rows.find((row) => row.isLeased && partitions.includes(partitionOf(row.key, partitioning)))?.key;
       if (key !== undefined) return `${shard.group} has ${key} attached to the lease, and no reference leads to it`;
     }
   }
@@ -152,7 +169,7 @@ function seniority(world: World): string | null {
   for (const { id, name, floor } of world.all(Client).flatMap(([, { calls }]) => calls)) {
     for (const [, { shard }] of world.all(Group)) {
       const rival = id === null ? undefined : shard.refusals.get(id)?.rival;
-      if (rival === undefined || !isOlder({ age: floor, transaction: { id: name } }, rival)) continue;
+      if (rival === undefined || rival.age < floor || (rival.age === floor && rival.transaction.id <= name)) continue;
       return `${name} is refused for ${rival.transaction.id}, which is younger`;
     }
   }

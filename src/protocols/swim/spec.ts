@@ -1,7 +1,10 @@
 import type { Address } from '../../kernel/address.ts';
 import type { Goal, Invariant, Spec, World } from '../../kernel/spec.ts';
 import type { Suspicion } from '../detector.ts';
-import { INDIRECT_PROBES, Member, type News, UPDATES_PER_MESSAGE_MAX } from './swim.ts';
+import { Member, type News } from './swim.ts';
+
+/** A step sends at most k = 2 messages, each with at most 3 updates. */
+const UPDATES_PER_STEP_MAX = 6;
 
 const STATES: readonly News['state'][] = ['alive', 'suspect', 'dead'];
 
@@ -51,7 +54,6 @@ export function suspicionPrecedesDeath(outputs: readonly { readonly output: Susp
 export const spec: Spec = {
   invariants: { nobodyUpIsDead },
   steps: {
-    /** A step sends at most k messages. */
     piggybackingIsBounded: (before, after) => {
       for (const [at, member] of after.all(Member)) {
         const earlier = before.process(at);
@@ -61,7 +63,7 @@ export const spec: Spec = {
           if (count >= member.sendCountMax) return `${at} has sent its news of ${other} ${count} times, and continues`;
           sent += Math.max(0, count - (earlier.sendCounts.get(other) ?? 0));
         }
-        if (sent > INDIRECT_PROBES * UPDATES_PER_MESSAGE_MAX) return `${at} piggybacks ${sent} updates in one step`;
+        if (sent > UPDATES_PER_STEP_MAX) return `${at} piggybacks ${sent} updates in one step`;
       }
       return null;
     },

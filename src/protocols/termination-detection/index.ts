@@ -1,9 +1,10 @@
 import { address, type NodeId } from '../../kernel/address.ts';
 import type { AnyProcess } from '../../kernel/process.ts';
-import type { Spec, World } from '../../kernel/spec.ts';
 import { requireCount } from '../bounds.ts';
 import { type About, type Checked, type Larger, type Nodes, ring } from '../entry.ts';
 import { Machine } from './termination-detection.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'termination detection: a token finds out that all machines are passive and no message is in flight',
@@ -14,27 +15,6 @@ export const about: About = {
     'As in the paper, messages may be reordered but not lost or duplicated, and no machine crashes.',
     'The underlying computation is fixed: an activated machine sends one message to its helper, and later turns passive.',
   ],
-};
-
-const machinesIn = (world: World): readonly Machine[] => world.all(Machine).map(([, machine]) => machine);
-const isDetected = (world: World): boolean => machinesIn(world).some(({ hasTerminated }) => hasTerminated);
-/** The paper's invariant P0: the counters add up to the number of messages in flight. */
-const inFlight = (world: World): number => machinesIn(world).reduce((sum, { count }) => sum + count, 0);
-
-export const spec: Spec = {
-  invariants: {
-    nobodyWorks: (world) => {
-      const active = world.all(Machine).find(([, { isActive }]) => isActive);
-      return isDetected(world) && active !== undefined ? `${active[0]} is still active` : null;
-    },
-    nothingIsInFlight: (world) =>
-      isDetected(world) && inFlight(world) !== 0 ? `the counters add up to ${inFlight(world)}, not to 0` : null,
-  },
-  goals: {
-    allPassiveWithWorkInFlight: (world) => inFlight(world) > 0 && machinesIn(world).every(({ isActive }) => !isActive),
-    activeMachineHoldsToken: (world) => machinesIn(world).some(({ isActive, token }) => isActive && token !== null),
-  },
-  eventually: { isDetected },
 };
 
 export type Make = (...given: ConstructorParameters<typeof Machine>) => AnyProcess;

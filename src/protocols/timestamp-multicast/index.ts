@@ -1,8 +1,8 @@
 import { address } from '../../kernel/address.ts';
-import type { Spec } from '../../kernel/spec.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
-import { allAreShown, inOneOrder, integrity } from '../group.ts';
 import { TimedMember } from './timestamp-multicast.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'totally ordered multicast without a sequencer: the members agree on a timestamp for each message',
@@ -15,15 +15,6 @@ export const about: About = {
     "Ties are broken by the message's sender, where the paper appends the proposer's id to each priority.",
     'Final timestamps are never garbage collected.',
   ],
-};
-
-export const spec: Spec = {
-  invariants: { inOneOrder, integrity },
-  goals: {
-    agreedMessageIsBlocked: (world) =>
-      world.all(TimedMember).some(([, { held }]) => held.some(({ isAgreed }) => isAgreed)),
-  },
-  eventually: { allAreShown },
 };
 
 /** `a` and `b` multicast concurrently, and `c` only receives. */

@@ -1,9 +1,9 @@
 import type { NodeId } from '../../kernel/address.ts';
-import type { Spec } from '../../kernel/spec.ts';
-import { spec as exclusion } from '../contender.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { tokenRing } from './ring.ts';
 import { Member } from './token-ring.ts';
+
+export { spec } from './spec.ts';
 
 export const about: About = {
   what: 'mutual exclusion: a token circulates on a ring, and an election replaces a lost token',
@@ -16,23 +16,6 @@ export const about: About = {
     'A candidate discards claims of lower priority, as in the election of Chang and Roberts.',
     'Claims carry a durable election number, so that safety does not depend on the timeout.',
   ],
-};
-
-export const spec: Spec = {
-  ...exclusion,
-  goals: {
-    tokenIsRegenerated: (world) => world.all(Member).some(([, { hasRegenerated }]) => hasRegenerated),
-    candidatesCompete: (world) => world.all(Member).filter(([, { isCandidate }]) => isCandidate).length > 1,
-  },
-  eventually: {
-    /** A member that is down does not count as finished. */
-    allHadTheirTurns: (world) => {
-      const all = world.all(Member);
-      const isFinished = ({ turnsLeft, isInside, next }: Member): boolean =>
-        turnsLeft === 0 && !isInside && world.process(next) !== undefined;
-      return all.length > 0 && all.every(([, member]) => isFinished(member));
-    },
-  },
 };
 
 /** Creates a ring of members that each enter the critical section `turns` times. */

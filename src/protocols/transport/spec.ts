@@ -1,5 +1,8 @@
 import type { Spec, World } from '../../kernel/spec.ts';
-import { Caller, Listener, WINDOW } from './transport.ts';
+import { Caller, Listener } from './transport.ts';
+
+/** Maximum number of segments in flight. */
+const WINDOW = 4;
 
 /** Returns both ends, or null while one is down. */
 function endsOf(world: World): { readonly caller: Caller; readonly listener: Listener } | null {

@@ -1,8 +1,9 @@
 import { address } from '../../kernel/address.ts';
-import type { Spec } from '../../kernel/spec.ts';
 import { requireCount } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { General, type Plan } from './two-generals.ts';
+
+export { spec } from './spec.ts';
 
 export type { Plan } from './two-generals.ts';
 
@@ -16,26 +17,6 @@ export const about: About = {
     'The default check and simulation lose no message. The mistake loses one, and the test does so for every small plan.',
     'The generals never crash, and dawn comes at the same time for both.',
   ],
-};
-
-export const spec: Spec = {
-  invariants: {
-    together: (world) => {
-      const alone = world.all(General).find(([, { attacks }]) => attacks === true);
-      const waits = world.all(General).find(([, { attacks }]) => attacks === false);
-      return alone && waits ? `${alone[0]} attacks, and ${waits[0]} does not` : null;
-    },
-    /** The first general receives the even messengers of the plan, and the second the odd ones, each at most once. */
-    followsPlan: (world) => {
-      for (const [at, { came, begins, plan }] of world.all(General)) {
-        const planned = Math.floor((plan.messengers + (begins ? 0 : 1)) / 2);
-        if (came > planned) return `${at} counts ${came} messengers, but the plan sends him ${planned}`;
-      }
-      return null;
-    },
-  },
-  goals: { bothAttack: (world) => world.all(General).every(([, { attacks }]) => attacks === true) },
-  eventually: { decided: (world) => world.all(General).every(([, { attacks }]) => attacks !== null) },
 };
 
 export function camps(plan: Plan): Nodes {

@@ -1,8 +1,11 @@
 import type { Goal, Invariant, Spec, StepInvariant, World } from '../../kernel/spec.ts';
-import { Coordinator, isOutcome, type Outcome, Participant } from './two-phase-commit.ts';
+import { Coordinator, type Outcome, Participant } from './two-phase-commit.ts';
 
 const participantsOf = (world: World): readonly Participant[] => world.all(Participant).map(([, each]) => each);
 const coordinatorOf = (world: World): Coordinator | undefined => world.all(Coordinator)[0]?.[1];
+
+const isOutcome = (state: string | undefined): boolean => state === 'committed' || state === 'aborted';
+const isInDoubt = ({ log }: Participant): boolean => !log.values().every(isOutcome);
 
 /** Agreement: no transaction is committed at one participant and aborted at another. */
 const atomic: Invariant = (world) => {
@@ -74,11 +77,7 @@ const allHave =
 /** The protocol's known weakness: the coordinator is down, and every running participant must wait for it. */
 const blocked: Goal = (world) => {
   const participants = participantsOf(world);
-  return (
-    coordinatorOf(world) === undefined &&
-    participants.length > 0 &&
-    participants.every(({ inDoubt }) => inDoubt !== null)
-  );
+  return coordinatorOf(world) === undefined && participants.length > 0 && participants.every(isInDoubt);
 };
 
 /** Termination: once all nodes have recovered, every transaction is decided and no participant is in doubt. */
@@ -88,7 +87,7 @@ const settled: Goal = (world) => {
     coordinator !== undefined &&
     isOutcome(coordinator.log.get(coordinator.transactions)) &&
     coordinator.participants.every((at) => world.process(at) !== undefined) &&
-    participantsOf(world).every(({ inDoubt }) => inDoubt === null)
+    !participantsOf(world).some(isInDoubt)
   );
 };
 

@@ -27,11 +27,6 @@ export interface Happened {
   readonly past: ReadonlySet<string>;
 }
 
-/** Returns whether a ≤ b in every component. */
-export function isBefore(a: Vector, b: Vector): boolean {
-  return [...a].every(([node, count]) => count <= (b.get(node) ?? 0));
-}
-
 export class Clock extends Process<Stamped, 'tick'> {
   /** @internal */
   time: Map<Address, number> = new Map();

@@ -1,0 +1,30 @@
+import type { Spec, World } from '../../kernel/spec.ts';
+import { Member } from './gossip.ts';
+
+function allKnow(world: World): boolean {
+  return world.all(Member).every(([, { counts, sum, others }]) => sum === others.length + 1 && counts.size === sum);
+}
+
+export const spec: Spec = {
+  invariants: {
+    nothingCountsTwice: (world) => {
+      const wrong = world.all(Member).find(([, { sum, others }]) => sum > others.length + 1);
+      return wrong === undefined ? null : `each node has counted 1, but the sum at ${wrong[0]} is ${wrong[1].sum}`;
+    },
+  },
+  steps: {
+    countsNeverDecrease: (before, after) => {
+      for (const [at, member] of after.all(Member)) {
+        const earlier = before.process(at);
+        if (!(earlier instanceof Member) || earlier === member) continue;
+        const lost = [...earlier.counts].find(([node, count]) => (member.counts.get(node) ?? 0) < count);
+        if (lost !== undefined) return `${at} lowers the count of ${lost[0]}`;
+      }
+      return null;
+    },
+  },
+  goals: { allKnow },
+};
+
+/** Partners are chosen at random, so convergence has probability 1, and only the simulator can require it. */
+export const simulatedSpec: Spec = { ...spec, eventually: { converges: allKnow } };

@@ -1,0 +1,34 @@
+import { type Address, nodeOf } from '../../kernel/address.ts';
+import type { Spec, World } from '../../kernel/spec.ts';
+import { Grantor, Holder } from './lease.ts';
+
+export const spec: Spec = {
+  invariants: {
+    oneHolder: (world) => {
+      const [grantor] = world.all(Grantor);
+      if (grantor === undefined || grantor[1].holder === null) return null;
+      const { holder, grantedMs } = grantor[1];
+      const other = world.all(Holder).find(([at, { untilMs }]) => at !== holder && untilMs > grantedMs);
+      return other === undefined ? null : `${holder} gets the lease, and ${other[0]} still counts on it`;
+    },
+  },
+  goals: {
+    twoHaveHeldIt: (world) => world.all(Holder).filter(([, { untilMs }]) => untilMs > 0).length > 1,
+  },
+};
+
+/** Returns the holders of unexpired leases. Only the simulator shows clocks: elsewhere, leases do not expire. */
+function holdersOf(world: World & { clockMs?(node: string): number }): Address[] {
+  return world.all(Holder).flatMap(([at, { untilMs }]) => ((world.clockMs?.(nodeOf(at)) ?? 0) < untilMs ? [at] : []));
+}
+
+const aLeaseIsHeld = (world: World): boolean => holdersOf(world).length > 0;
+
+const oneHolder = (world: World): string | null => {
+  if (!Reflect.has(world, 'clockMs')) return null;
+  const holding = holdersOf(world);
+  return holding.length > 1 ? `${holding.join(' and ')} hold the lease` : null;
+};
+
+/** For nodes with running clocks of their own. */
+export const timedSpec: Spec = { ...spec, invariants: { oneHolder }, eventually: { aLeaseIsHeld } };

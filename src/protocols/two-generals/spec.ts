@@ -1,0 +1,22 @@
+import type { Spec } from '../../kernel/spec.ts';
+import { General } from './two-generals.ts';
+
+export const spec: Spec = {
+  invariants: {
+    together: (world) => {
+      const alone = world.all(General).find(([, { attacks }]) => attacks === true);
+      const waits = world.all(General).find(([, { attacks }]) => attacks === false);
+      return alone && waits ? `${alone[0]} attacks, and ${waits[0]} does not` : null;
+    },
+    /** The first general receives the even messengers of the plan, and the second the odd ones, each at most once. */
+    followsPlan: (world) => {
+      for (const [at, { came, begins, plan }] of world.all(General)) {
+        const planned = Math.floor((plan.messengers + (begins ? 0 : 1)) / 2);
+        if (came > planned) return `${at} counts ${came} messengers, but the plan sends him ${planned}`;
+      }
+      return null;
+    },
+  },
+  goals: { bothAttack: (world) => world.all(General).every(([, { attacks }]) => attacks === true) },
+  eventually: { decided: (world) => world.all(General).every(([, { attacks }]) => attacks !== null) },
+};
