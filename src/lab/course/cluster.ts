@@ -103,6 +103,11 @@ export interface Cluster {
   setNetwork(conditions: NetworkConditions): void;
   /** Schedules faults, each `atMs` from now. Shrinking may leave out any of them. */
   inject(faults: readonly Fault[]): void;
+  /**
+   * Delivers a copy of each of these elements of `messages`, in order, `afterMs` (default: 0) from now, and returns at
+   * once. A copy arrives even if the original was lost or its link is cut. Shrinking may leave out any of them.
+   */
+  redeliver(messages: readonly ObservedMessage[], afterMs?: number): void;
 
   /** Size of a running node's state, as JSON. */
   stateBytes(node: NodeId): number;

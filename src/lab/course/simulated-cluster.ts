@@ -9,10 +9,10 @@ import { Simulation } from '../../runtimes/sim/simulation.ts';
 import { ProcessFailure } from '../../runtimes/sim/world.ts';
 import { writeJson } from '../external/exact-json.ts';
 import { ExternalProcess, type Program } from '../external/index.ts';
-import { recordText } from '../external/reply.ts';
 import { App, Application, type Reply } from './application.ts';
 import { checkDuration, checkedRequest, checkNetwork, checkSearch } from './check-arguments.ts';
 import type { Cluster, NetworkConditions, ObservedMessage, SearchOptions } from './cluster.ts';
+import { DiskUsage } from './disk-usage.ts';
 import { showJson } from './history.ts';
 import { APP, type Body, type Lab, LabError, type LabTest, TestFailure } from './lab.ts';
 import { describeMeasurement, keepHighest, type Measurement } from './measurement.ts';
@@ -57,6 +57,7 @@ export class SimulatedCluster implements Cluster {
   readonly #test: LabTest;
   readonly #program: Program;
   readonly #traffic: Traffic;
+  readonly #diskUsage = new DiskUsage();
   readonly #walkSeed: number;
   #replyFailure: TestFailure | null = null;
 
@@ -211,6 +212,16 @@ export class SimulatedCluster implements Cluster {
     }
   }
 
+  redeliver(messages: readonly ObservedMessage[], afterMs = 0): void {
+    checkDuration(afterMs);
+    for (const { id, item } of this.optionalParts.add('copy', messages)) {
+      const sent = this.#traffic.sent[this.messages.lastIndexOf(item)];
+      if (sent === undefined) throw new LabError('redeliver needs elements of cluster.messages, not copies of them');
+      this.optionalParts.startTimes.set(id, this.nowMs);
+      this.simulation.redeliver(sent, afterMs, `the network has kept a copy since ${milliseconds(item.atMs)}`);
+    }
+  }
+
   stateBytes(node: NodeId): number {
     const process = this.simulation.process(address(this.#known(node)));
     if (!(process instanceof ExternalProcess))
@@ -219,8 +230,7 @@ export class SimulatedCluster implements Cluster {
   }
 
   diskBytes(node: NodeId): number {
-    const { records } = nodeStateOf(this.simulation, this.#known(node));
-    return Buffer.byteLength([...records.values()].flat().map(recordText).join(''));
+    return this.#diskUsage.bytes(this.#known(node), this.simulation.trace.steps);
   }
 
   requireAtMost(what: string, value: number, limit: number): void {

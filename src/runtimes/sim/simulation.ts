@@ -1,5 +1,6 @@
 import { type Address, address, type NodeId } from '../../kernel/address.ts';
 import { print } from '../../kernel/data/print.ts';
+import type { SentMessage } from '../../kernel/node.ts';
 import type { AnyProcess, Message, NodeDefinition } from '../../kernel/process.ts';
 import { World } from '../../kernel/spec.ts';
 import type { Trace } from '../../kernel/trace.ts';
@@ -176,6 +177,21 @@ export class Simulation extends World implements SimulatedWorld {
     const engine = this.#engine;
     engine.at(engine.nowUs + 1, {
       message: engine.message(from, address(node, process), message),
+      receiver: null,
+    });
+  }
+
+  /**
+   * Delivers a copy of a message that was sent earlier, `afterMs` from now. Cut links and other faults of the network
+   * do not affect the copy.
+   * @param reason  explains the copy in the trace
+   * @internal
+   */
+  redeliver(sent: SentMessage, afterMs: number, reason: string): void {
+    const engine = this.#engine;
+    engine.recorder?.onFate(this.nowMs, 'duplicated', sent, reason);
+    engine.at(engine.nowUs + toUs(afterMs), {
+      message: engine.message(sent.from, sent.to, sent.message),
       receiver: null,
     });
   }

@@ -1,5 +1,6 @@
 /** Scripted crashes and partitions, each of which forces a classic mistake of Raft or Paxos to show. */
 import type { NodeId } from '../../../../kernel/address.ts';
+import { reboot } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
@@ -13,7 +14,6 @@ import {
   REPLY_WITHIN_MS,
   ROUND_TRIP_MS,
   readThroughEach,
-  reboot,
   recover,
   restartBehind,
   rotated,

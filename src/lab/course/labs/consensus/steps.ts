@@ -44,11 +44,6 @@ export function recover(cluster: Cluster, servers: readonly NodeId[]): void {
   for (const key of KEYS) perform(cluster, 'c4', kv.get(key));
 }
 
-export function reboot(cluster: Cluster, ...servers: readonly NodeId[]): void {
-  cluster.crash(...servers);
-  cluster.restart(...servers);
-}
-
 /** Drops what a client sends, while it still receives. */
 export function mute(cluster: Cluster, client: NodeId): void {
   cluster.cut(oneWay({ from: [client], to: THREE }));

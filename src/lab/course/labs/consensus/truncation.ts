@@ -1,9 +1,10 @@
 /** The tests of snapshots. The limit on state forces every solution to truncate its log during `writeMuch`. */
 import { oneWay } from '../../../../runtimes/sim/faults.ts';
+import { reboot } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
-import { ELECTION_MS, nodesWith, perform, REPLY_WITHIN_MS, reboot, recover, THREE, trioFrom, warmUp } from './steps.ts';
+import { ELECTION_MS, nodesWith, perform, REPLY_WITHIN_MS, recover, THREE, trioFrom, warmUp } from './steps.ts';
 
 const BYTES_MAX = 50_000;
 const VALUE_LENGTH = 200;

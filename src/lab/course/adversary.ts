@@ -1,0 +1,80 @@
+/**
+ * Faults that are aimed without knowledge of the protocol: old messages that arrive again, and crashes just after a
+ * write to disk. A wrong guess about the protocol makes a test easier, and never fails a correct solution.
+ */
+import type { NodeId } from '../../kernel/address.ts';
+import { isObject } from '../../kernel/is-object.ts';
+import type { Cluster, ObservedMessage } from './cluster.ts';
+
+/** Long enough for a node to handle what is redelivered and to sync its disk, and shorter than any network latency. */
+const INSTANT_MS = 0.01;
+/** A disk that shrinks to this share of its size has been compacted. */
+const COMPACTED_SHARE = 0.9;
+/** Fields below this depth are taken to be data, which does not tell one kind of message from another. */
+const KIND_DEPTH = 2;
+
+/**
+ * Selects a few messages of each kind on each link, for `cluster.redeliver`: the latest, those 1, 2, 4, 8, … places
+ * before it, and the first. Returns them newest first, so that no later message repairs the damage that an old one does.
+ */
+export function sampleMessages(messages: readonly ObservedMessage[]): ObservedMessage[] {
+  const distinct = new Map<string, ObservedMessage>();
+  for (const message of messages.toReversed()) {
+    const key = `${message.from} ${message.to} ${message.json}`;
+    if (!distinct.has(key)) distinct.set(key, message);
+  }
+  const newestFirst = [...distinct.values()];
+  const kinds = Map.groupBy(newestFirst, ({ from, to, json }) => `${from} ${to} ${kindOf(JSON.parse(json), 0)}`);
+  const isSelected = (_: ObservedMessage, age: number, all: readonly ObservedMessage[]): boolean =>
+    (age & (age - 1)) === 0 || age === all.length - 1;
+  const selected = new Set([...kinds.values()].flatMap((kind) => kind.filter(isSelected)));
+  return newestFirst.filter((message) => selected.has(message));
+}
+
+/** Describes a body by its type, its fields, its booleans, and which of its lists are empty. */
+function kindOf(value: unknown, depth: number): string {
+  if (Array.isArray(value)) return value.length === 0 ? '[]' : '[…]';
+  if (!isObject(value)) return typeof value === 'boolean' ? String(value) : typeof value;
+  if (depth === KIND_DEPTH) return '{…}';
+  const fields = Object.entries(value).map(
+    ([name, field]) => `${name}:${name === 'type' ? JSON.stringify(field) : kindOf(field, depth + 1)}`,
+  );
+  return `{${fields}}`;
+}
+
+/** Delivers a sample of the matching messages again, and runs until their receivers have handled them. */
+export function replay(cluster: Cluster, matches: (message: ObservedMessage) => boolean): void {
+  cluster.redeliver(sampleMessages(cluster.messages.filter(matches)));
+  cluster.runFor(INSTANT_MS);
+}
+
+/** Matches the messages from any of `senders` to any of `receivers`. */
+export function sentBy(
+  senders: readonly NodeId[],
+  receivers: readonly NodeId[],
+): (message: ObservedMessage) => boolean {
+  return ({ from, to }) => senders.includes(from) && receivers.includes(to);
+}
+
+export function reboot(cluster: Cluster, ...nodes: readonly NodeId[]): void {
+  cluster.crash(...nodes);
+  cluster.restart(...nodes);
+}
+
+/** Runs until a node's disk has changed, for at most `withinMs`. */
+export function runUntilPersisted(cluster: Cluster, node: NodeId, withinMs: number): void {
+  const before = cluster.diskBytes(node);
+  cluster.runUntil(() => cluster.diskBytes(node) !== before, withinMs);
+  cluster.runFor(INSTANT_MS);
+}
+
+/** Runs until a node has replaced its records with smaller ones, or the clients are idle, for at most `withinMs`. */
+export function runUntilCompacted(cluster: Cluster, node: NodeId, clients: readonly NodeId[], withinMs: number): void {
+  let highest = 0;
+  cluster.runUntil(() => {
+    const bytes = cluster.diskBytes(node);
+    highest = Math.max(highest, bytes);
+    return bytes < COMPACTED_SHARE * highest || !clients.some((client) => cluster.isBusy(client));
+  }, withinMs);
+  cluster.runFor(INSTANT_MS);
+}
