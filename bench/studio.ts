@@ -5,26 +5,28 @@
  *     node --conditions=coterie-source bench/studio.ts
  */
 import { existsSync } from 'node:fs';
+import { buildSync } from 'esbuild';
 import { chromium } from 'playwright-core';
-import { siteFile } from '../src/cli/studio/site.ts';
+import { COLOURS } from '../src/kernel/html/colours.ts';
 
 const CHROMIUM = '/usr/bin/chromium';
 const STEPS = 100_000;
 const BUDGET_MS = 8;
 
-/** Simulates ten nodes that gossip, in the page itself, and then zooms in and moves about as a hand would. */
 const PAGE = `<!doctype html>
-<link rel="stylesheet" href="/colours.css">
+<style>${COLOURS}</style>
 <canvas style="display: block; height: 600px; width: 1400px"></canvas>
-<p style="font: 13px system-ui">The studio's first screen has had the browser load its <b>fonts</b> before a run opens.</p>
-<script type="module">
-import { address, Process } from '/src/kernel/index.js';
-import { Simulation } from '/src/runtimes/sim/index.js';
-import { protocolOf } from '/src/lab/scenarios/protocol.js';
-import { openRecorded } from '/src/studio/open.js';
-import { Diagram } from '/src/studio/page/diagram.js';
-import { simulatedSystem } from '/src/studio/system.js';
-import { timelineOf } from '/src/studio/timeline.js';
+<p style="font: 13px system-ui">The studio's first screen has had the browser load its <b>fonts</b> before a run opens.</p>`;
+
+/** Simulates ten nodes that gossip, in the page itself, and then zooms in and moves about as a hand would. */
+const SCRIPT = `
+import { address, Process } from '../src/kernel/index.ts';
+import { Simulation } from '../src/runtimes/sim/index.ts';
+import { protocolOf } from '../src/lab/scenarios/protocol.ts';
+import { openRecorded } from '../src/studio/open.ts';
+import { Diagram } from '../src/studio/page/diagram.ts';
+import { simulatedSystem } from '../src/studio/system.ts';
+import { timelineOf } from '../src/studio/timeline.ts';
 
 const names = [...'abcdefghij'];
 class Gossip extends Process {
@@ -86,7 +88,7 @@ for (let jump = 1; jump <= 100; jump += 1) {
 }
 jumps.sort((a, b) => a - b);
 window.measured = { opened, found, ready, jumps };
-</script>`;
+`;
 
 interface Measured {
   readonly opened: number;
@@ -100,13 +102,10 @@ if (!existsSync(CHROMIUM)) throw new Error(`there is no ${CHROMIUM}: install it 
 const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox', '--disable-gpu'] });
 const page = await browser.newPage({ viewport: { width: 1400, height: 700 } });
 page.on('pageerror', (error) => console.error(error.message));
-await page.route('**/*', async (route) => {
-  const path = new URL(route.request().url()).pathname.slice(1);
-  const body = path === '' ? PAGE : await siteFile(path, null);
-  const contentType = path === '' ? 'text/html' : path.endsWith('.css') ? 'text/css' : 'text/javascript';
-  await route.fulfill(body === null ? { status: 404 } : { body, contentType });
-});
-await page.goto('http://studio.test/');
+const stdin = { contents: SCRIPT, resolveDir: import.meta.dirname };
+const { outputFiles } = buildSync({ stdin, bundle: true, format: 'esm', write: false });
+await page.setContent(PAGE);
+await page.addScriptTag({ type: 'module', content: outputFiles.map(({ text }) => text).join('') });
 const measured = await page.waitForFunction(() => Reflect.get(globalThis, 'measured'), null, {
   timeout: 300_000,
   polling: 500,

@@ -2,44 +2,34 @@
  * Builds the package's code into `dist/`, or into the directory given as the argument. This file is plain JavaScript
  * for Node 20, because an install from git runs it on whatever Node the machine has.
  *   1. Compile each module to one file, so that threads, processes and the catalogue are found as they are in `src/`.
- *   2. Remove the declarations that no entry point reaches, and the modules that held only types.
- *   3. Bundle the studio's page with its UI libraries, which are development dependencies.
- *   4. Archive the TypeScript of the protocols, which the studio displays.
+ *   2. Bundle the studio with its libraries, which are development dependencies, and archive it with the TypeScript of
+ *      the protocols, which it displays.
+ *   3. Remove the studio's modules that only a browser runs.
+ *   4. Remove the declarations that no entry point reaches, and the modules that held only types.
  *   5. For a fast start, save the CLI's overview, bundle its client commands, and merge the modules of the store.
  *   6. Compact the white space.
  */
 import { execFileSync } from 'node:child_process';
-import {
-  appendFileSync,
-  cpSync,
-  existsSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { dirname, join, relative, resolve, sep } from 'node:path';
+import { existsSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { build } from 'esbuild';
+import { transformSync } from 'esbuild';
 import { bundleCli } from './bundle-cli.js';
+import { bundleStudio } from './bundle-studio.js';
 import { compactCode } from './compact-code.js';
 import { mergeModules } from './merge-modules.js';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
-const PAGE = join(ROOT, 'src/studio/page');
-/** The two pages and their workers. */
-const PAGE_ENTRIES = ['page.ts', 'questions.ts', 'work.ts', 'answer.ts'];
 /** Matches the comments that instruct a user's bundler. */
 const BUNDLER_DIRECTIVE = /\/\* *(?:webpack[A-Z]|turbopack[A-Z]|@vite-ignore)/;
 
 const output = resolve(process.argv[2] ?? join(ROOT, 'dist'));
 if (process.argv[2] === undefined) rmSync(output, { recursive: true, force: true });
 compile();
-await bundlePage();
+await addStudio();
+removeBrowserModules();
 removePrivateDeclarations();
 removeEmptyModules();
-await addSources();
 addOverview();
 await bundleCli(realpathSync(output));
 await mergeModules(realpathSync(output));
@@ -85,62 +75,36 @@ function removeEmptyModules() {
   for (const file of builtFiles('.js')) {
     const code = readFileSync(file, 'utf8');
     if (code.trim() === 'export {};') empty.push(file);
-    for (const [path] of code.matchAll(/(?<=['"])\.\.?\/[^'"\n]*\.js(?=['"])/g)) named.add(join(dirname(file), path));
+    for (const path of modulesNamedIn(file)) named.add(path);
   }
   for (const file of empty) if (!named.has(file)) rmSync(file);
 }
 
-async function addSources() {
-  const { ARCHIVE, archiveSources } = await import(pathToFileURL(join(output, 'cli/studio/packaged-sources.js')).href);
-  writeFileSync(join(output, ARCHIVE), archiveSources(join(ROOT, 'src')));
+function modulesNamedIn(file) {
+  const paths = readFileSync(file, 'utf8').match(/(?<=['"])\.\.?\/[^'"\n]*\.js(?=['"])/g) ?? [];
+  return paths.map((path) => join(dirname(file), path));
+}
+
+async function addStudio() {
+  const built = (name) => import(pathToFileURL(join(output, `cli/studio/${name}.js`)).href);
+  const { ARCHIVE, packArchive } = await built('archive');
+  const { readSources } = await built('packaged-sources');
+  const bundle = await bundleStudio(realpathSync(output), (code) => transformSync(code, { loader: 'ts' }).code);
+  writeFileSync(join(output, ARCHIVE), packArchive({ sources: readSources(join(ROOT, 'src')), bundle: [...bundle] }));
+  writeFileSync(join(output, 'studio/licenses.txt'), bundle.get('licenses.txt'));
+}
+
+/** The CLI imports some of the studio's modules. The others are needed only in the bundle. */
+function removeBrowserModules() {
+  const studio = join(realpathSync(output), 'studio');
+  const modules = builtFiles('.js');
+  const needed = new Set(modules.filter((file) => !file.startsWith(studio + sep)));
+  for (const file of needed) for (const named of modulesNamedIn(file)) if (existsSync(named)) needed.add(named);
+  for (const file of modules) if (!needed.has(file)) rmSync(file);
 }
 
 /** The overview is the first page of the golden file, which a test keeps equal to what the sources print. */
 function addOverview() {
   const [overview] = readFileSync(join(ROOT, 'src/cli/golden/help.txt'), 'utf8').split(/^-{80}$/m);
   writeFileSync(join(output, 'cli/overview.txt'), overview);
-}
-
-async function bundlePage() {
-  const directory = join(output, 'studio/page');
-  const { metafile } = await build({
-    absWorkingDir: ROOT,
-    entryPoints: PAGE_ENTRIES.map((file) => join(PAGE, file)),
-    outdir: directory,
-    bundle: true,
-    splitting: true,
-    format: 'esm',
-    target: 'es2024',
-    minify: true,
-    metafile: true,
-    plugins: [importLibraryModules()],
-  });
-  for (const file of readdirSync(PAGE))
-    if (/\.(?:html|css)$/.test(file)) cpSync(join(PAGE, file), join(directory, file));
-  appendFileSync(join(directory, 'page.js'), licenseComments(Object.keys(metafile.inputs)));
-}
-
-/**
- * Keeps the kernel, the runtimes and the protocols out of the bundle. The page imports the files that Node runs, so the
- * package has one copy of them, and a user's protocol extends the same `Process` class that the page knows.
- */
-function importLibraryModules() {
-  return {
-    name: 'import-library-modules',
-    setup(bundler) {
-      bundler.onResolve({ filter: /^\..*\.ts$/ }, ({ path, resolveDir }) => {
-        const file = resolve(resolveDir, path);
-        if (file.startsWith(PAGE + sep)) return null;
-        return { external: true, path: relative(PAGE, file).replaceAll(sep, '/').replace(/ts$/, 'js') };
-      });
-    },
-  };
-}
-
-/** The licenses of the bundled libraries require that their text is distributed with their code. */
-function licenseComments(inputs) {
-  const packages = new Set(inputs.flatMap((file) => /(?<=node_modules\/)(?:@[^/]+\/)?[^/]+/.exec(file) ?? []));
-  return [...packages]
-    .map((name) => `/*! ${name}\n\n${readFileSync(join(ROOT, 'node_modules', name, 'LICENSE'), 'utf8')}*/\n`)
-    .join('');
 }

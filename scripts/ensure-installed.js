@@ -1,11 +1,11 @@
 // Runs before the scripts of package.json, on whatever Node the machine has, and installs what is missing: for
 // `npm test` (`ensure-installed.js all`) everything; for the others what running needs, a tenth of it, and Node itself
-// only if the machine's own is too old. `ensure-installed.js studio` adds the UI libraries, which the studio's page
-// imports when it runs from the sources.
+// only if the machine's own is too old. `ensure-installed.js studio` adds the libraries and the bundler, which the
+// studio needs when it runs from the sources.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 
-const STUDIO_PACKAGES = ['preact', '@preact/signals', '@preact/signals-core', 'htm'];
+const STUDIO_PACKAGES = ['preact', '@preact/signals', '@preact/signals-core', 'htm', 'marked', 'rollup'];
 
 const root = new URL('..', import.meta.url);
 const read = (path) => JSON.parse(readFileSync(new URL(path, root), 'utf8'));

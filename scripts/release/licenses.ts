@@ -33,7 +33,7 @@ export function thirdPartyLicenses(tree: string, nodeDirectory: string): string 
   const node: Manifest = JSON.parse(read(nodeDirectory, 'package.json'));
   const installed = Object.keys(JSON.parse(read(tree, 'node_modules/.package-lock.json')).packages);
   return [
-    'Coterie includes the software below. The licenses of the libraries in the studio are in dist/studio/page/page.js.\n',
+    'Coterie includes the software below. The licenses of the libraries in the studio are in dist/studio/licenses.txt.\n',
     section(`Node.js ${node.version}`, read(nodeDirectory, 'LICENSE')),
     ...installed.map((path) => packageSection(join(tree, path))),
   ].join('\n');

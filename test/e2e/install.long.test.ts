@@ -200,7 +200,7 @@ test('a fresh clone runs the studio in one command, and builds nothing', async (
   const clone = join(directory, 'clone');
   await shell(`git clone -q '${checkout}' '${clone}'`, directory);
   await shell('npm run -s coterie -- studio --out site', clone);
-  assert.ok(existsSync(join(clone, 'site/packages/preact.js')));
+  assert.ok(existsSync(join(clone, 'site/src/kernel/library.bundle.js')));
   assert.equal(existsSync(join(clone, 'dist')), false);
   assert.equal(existsSync(join(clone, 'node_modules/typescript')), false);
 });

@@ -8,6 +8,9 @@ import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from './until.ts';
 
+/** The page, its style sheet and its code, the same for its worker, and the source. */
+const REQUESTS_MAX = 12;
+
 async function newPage(t: TestContext, options: BrowserContextOptions = {}): Promise<Page> {
   const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
   t.after(() => browser.close());
@@ -130,4 +133,14 @@ test('a scenario of the store opens at its first crash, and its panels fit the w
   assert.deepEqual(await page.evaluate(clipped), []);
   await page.setViewportSize({ width: 390, height: 844 });
   assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
+});
+
+test('a lesson loads in a few requests', { skip }, async (t) => {
+  const page = await newPage(t);
+  const requests: string[] = [];
+  page.on('request', (request) => requests.push(request.url()));
+  await page.goto(`${await startStudio(t, [])}#lesson=raft`);
+  await page.locator('.lesson').waitFor();
+  await page.waitForLoadState('networkidle');
+  assert.ok(requests.length <= REQUESTS_MAX, requests.join('\n'));
 });

@@ -44,10 +44,7 @@ export function StoreScenarios({ scenarios }: { readonly scenarios: readonly Lis
     </main>`;
 }
 
-/** Not written as a literal, which the studio's server would take for an import of this file and rewrite. */
-const KERNEL = ['coterie', 'kernel'].join('/');
-
-const OWN_MODULE = `import { Process } from '${KERNEL}';
+const OWN_MODULE = `import { Process } from 'coterie/kernel';
 
 class Greeter extends Process {
   greetings = 0;

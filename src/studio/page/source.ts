@@ -31,11 +31,19 @@ export function Source({ session }: { readonly session: Session }): VNode {
   </section>`;
 }
 
-const fetched = new Map<string, Promise<ServedSource | null>>();
+const fetched = new Map<string, Promise<unknown>>();
 
+function fetchOnce<T>(address: string): Promise<T> {
+  const json = fetched.get(address) ?? loader.text(address).then(JSON.parse);
+  fetched.set(address, json);
+  return json as Promise<T>;
+}
+
+/** The sources of the catalogue and the store are one file. Each of the user's modules has its own. */
 function read(address: string): Promise<ServedSource | null> {
-  const source = fetched.get(address) ?? loader.text(`source/${address}.json`).then(JSON.parse);
-  fetched.set(address, source);
+  const source = address.startsWith('src/')
+    ? fetchOnce<Readonly<Record<string, ServedSource>>>('sources.json').then((all) => all[address] ?? null)
+    : fetchOnce<ServedSource>(`source/${address}.json`);
   return source.catch(() => null);
 }
 

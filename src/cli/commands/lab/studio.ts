@@ -26,7 +26,8 @@ import { isMissingModule, MODULE_FLAG, refuseModuleFlag } from '../../modules/pr
 import { isModule } from '../../modules/protocol-named.ts';
 import { isBuiltInScenario, loadTrial, tracedSubject } from '../../modules/trials.ts';
 import { ProgressTicker } from '../../output/progress.ts';
-import { requirePagePackages, writeSite } from '../../studio/site.ts';
+import { requirePagePackages } from '../../studio/bundle.ts';
+import { writeSite } from '../../studio/site.ts';
 import { type StudioFiles, studioServer } from '../../studio/studio-server.ts';
 import { UserModules } from '../../studio/user-modules.ts';
 import type { Terminal } from '../../terminal.ts';

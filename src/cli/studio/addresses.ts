@@ -1,0 +1,16 @@
+/** Where the studio's site has the modules that a protocol imports by name. Shared links contain these addresses. */
+
+/** The entry points of this package that run in a browser, apart from the catalogue's entries. */
+export const PUBLIC_MODULES: Readonly<Record<string, string>> = {
+  'coterie/kernel': 'src/kernel/index.js',
+  'coterie/protocols': 'src/protocols/index.js',
+  'coterie/sim': 'src/runtimes/sim/index.js',
+  'coterie/check': 'src/lab/check.js',
+};
+const CATALOGUE_ENTRY = /^coterie\/(protocols\/[a-z-]+)$/;
+
+/** Returns the address of a module such as `coterie/kernel`, or null if the site does not have it. */
+export function addressOf(name: string): string | null {
+  if (CATALOGUE_ENTRY.test(name)) return name.replace(CATALOGUE_ENTRY, 'src/$1/index.js');
+  return Object.hasOwn(PUBLIC_MODULES, name) ? (PUBLIC_MODULES[name] ?? null) : null;
+}
