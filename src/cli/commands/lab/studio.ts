@@ -26,7 +26,7 @@ import { isMissingModule, MODULE_FLAG, refuseModuleFlag } from '../../modules/pr
 import { isModule } from '../../modules/protocol-named.ts';
 import { isBuiltInScenario, loadTrial, tracedSubject } from '../../modules/trials.ts';
 import { ProgressTicker } from '../../output/progress.ts';
-import { requirePagePackages } from '../../studio/bundle.ts';
+import { requirePagePackages, studioBundle } from '../../studio/bundle.ts';
 import { writeSite } from '../../studio/site.ts';
 import { type StudioFiles, studioServer } from '../../studio/studio-server.ts';
 import { UserModules } from '../../studio/user-modules.ts';
@@ -91,6 +91,7 @@ Examples:
     const position = parsePosition(given);
     const shown = what === undefined ? NOTHING : await loadContent(given, terminal, external);
     external.stop();
+    await studioBundle(); // takes seconds in a checkout, so the address is printed only when the page is ready
     const server = studioServer(shown, checkHost);
     const interrupted = terminal.interrupted();
     await new Promise<void>((listening, fail) => {
