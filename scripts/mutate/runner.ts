@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import type { Mutant } from './mutants.ts';
 
-/** The work that a job took, or may take: the states of `check`, and the steps of the longest seed of `sim`. */
+/** The work that a job took, or may take: the states of the largest check, and the steps of the longest seed of `sim`. */
 export interface Size {
   states: number;
   steps: number;
@@ -10,8 +10,10 @@ export interface Size {
 export interface Job {
   readonly folder: string;
   /** Null runs the entry as it is. */
-  readonly mutant: Mutant | null;
+  readonly mutant: Pick<Mutant, 'file' | 'source'> | null;
   readonly bound: Size;
+  /** Runs a single test: `sim`, `check` or `checks/NAME`. Default: all. */
+  readonly only?: string;
 }
 
 /** `unbounded` is inconclusive: nothing failed, but `check` or `sim` did not end within its bound. */

@@ -1,20 +1,21 @@
 /**
- * Runs the default `check` and `sim` of mutants. The engines are loaded once. Module hooks give the entry's files a
+ * Runs the default `check` and `sim` of mutants. The engines are loaded once. Module hooks give the catalogue's files a
  * new URL for each job, so that they are evaluated again, and supply the mutated source from memory.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parentPort } from 'node:worker_threads';
 import { SEEDS_DEFAULT } from '../../src/cli/commands/lab/sim.ts';
-import { loadCheckable } from '../../src/cli/modules/checkable.ts';
+import { type Checkable, checkableOf, loadCheckable } from '../../src/cli/modules/checkable.ts';
 import { withoutTypes } from '../../src/cli/modules/import-module.ts';
 import { protocolNamed } from '../../src/cli/modules/protocol-named.ts';
 import { neverReached, protocolTrial, runSeeds, settingOf } from '../../src/lab/scenarios/index.ts';
 import { exploration, type Model, processModel } from '../../src/runtimes/check/index.ts';
 import type { Job, Size, Verdict, WorkerMessage } from './runner.ts';
 
+const CATALOGUE = new URL('../../src/protocols/', import.meta.url).href;
 /** `check` and `sim` take turns, because either may be the one that fails at once. */
 const SEEDS_PER_TURN = 5;
 /** Keeps the watchdog from mistaking a long seed for an endless loop. */
@@ -31,7 +32,9 @@ const stripped = new Map<string, string>();
 registerHooks({
   resolve(specifier, context, nextResolve) {
     const resolved = nextResolve(specifier, context);
-    if (current === null || !resolved.url.startsWith(`${pathToFileURL(current.folder).href}/`)) return resolved;
+    if (current === null) return resolved;
+    const folders = [CATALOGUE, `${pathToFileURL(current.folder).href}/`];
+    if (!folders.some((folder) => resolved.url.startsWith(folder))) return resolved;
     return { ...resolved, url: `${resolved.url.replace(/\?.*/, '')}?job=${generation}` };
   },
   load(url, context, nextLoad) {
@@ -58,9 +61,14 @@ function post(message: WorkerMessage): void {
   parentPort?.postMessage(message);
 }
 
-async function run({ folder, bound }: Job, size: Size): Promise<Verdict> {
+async function run({ folder, bound, only }: Job, size: Size): Promise<Verdict> {
   const index = join(folder, 'index.ts');
-  const tests = new Set([await simulation(index, bound, size), await modelCheck(index, bound, size)]);
+  const tests = new Set<Test>();
+  const isChosen = (name: string): boolean => (only ?? name) === name;
+  if (isChosen('sim')) tests.add(await simulation(index, bound, size));
+  for (const [name, checkable] of await checksIn(folder)) {
+    if (isChosen(name)) tests.add(modelCheck(name, checkable, bound, size));
+  }
   let verdict: Verdict = { type: 'survived' };
   while (tests.size > 0) {
     for (const test of tests) {
@@ -75,25 +83,36 @@ async function run({ folder, bound }: Job, size: Size): Promise<Verdict> {
   return verdict;
 }
 
-async function modelCheck(index: string, bound: Size, size: Size): Promise<Test> {
-  const checkable = await loadCheckable(index);
-  if (checkable.type === 'model') return search(checkable.model, bound, size);
-  return search(processModel(checkable.options), bound, size);
+/** Returns the entry's own check, and those of its `checks.ts`. */
+async function checksIn(folder: string): Promise<Map<string, Checkable>> {
+  const checks = new Map([['check', await loadCheckable(join(folder, 'index.ts'))]]);
+  const file = join(folder, 'checks.ts');
+  if (!existsSync(file)) return checks;
+  const { variants } = await import(pathToFileURL(file).href);
+  for (const [name, exports] of variants) checks.set(`checks/${name}`, checkableOf(exports, file));
+  return checks;
 }
 
-function* search<S, A>(model: Model<S, A>, bound: Size, size: Size): Test {
+function modelCheck(name: string, checkable: Checkable, bound: Size, size: Size): Test {
+  if (checkable.type === 'model') return search(name, checkable.model, bound, size);
+  return search(name, processModel(checkable.options), bound, size);
+}
+
+function* search<S, A>(name: string, model: Model<S, A>, bound: Size, size: Size): Test {
   const searching = exploration(model, { limits: { states: bound.states } });
   let next = searching.next();
   for (; !next.done; next = searching.next(true)) yield;
   const { states, violations, goals, cuts } = next.value;
-  size.states = states;
+  size.states = Math.max(size.states, states);
   const [violation] = violations;
   if (violation !== undefined) {
-    return { type: 'caught', by: `check: ${'property' in violation ? violation.property : violation.reason}` };
+    return { type: 'caught', by: `${name}: ${'property' in violation ? violation.property : violation.reason}` };
   }
-  if (cuts.some(({ by }) => by === 'states')) return { type: 'unbounded', by: `check: over ${bound.states} states` };
+  if (cuts.some(({ by }) => by === 'states')) return { type: 'unbounded', by: `${name}: over ${bound.states} states` };
   const unreached = Object.keys(goals).find((goal) => goals[goal] === null);
-  return unreached === undefined ? { type: 'survived' } : { type: 'caught', by: `check: ${unreached} is not reached` };
+  return unreached === undefined
+    ? { type: 'survived' }
+    : { type: 'caught', by: `${name}: ${unreached} is not reached` };
 }
 
 async function simulation(index: string, bound: Size, size: Size): Promise<Test> {

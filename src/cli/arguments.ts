@@ -43,6 +43,13 @@ export class Arguments {
     return all;
   }
 
+  /** Returns a copy with other positional arguments. */
+  withPositionals(positionals: readonly string[]): Arguments {
+    const copy = new Arguments(positionals, this.#flags, this.rest);
+    copy.#typed = this.#typed;
+    return copy;
+  }
+
   /** Returns a required positional argument. */
   at(index: number): string {
     const value = this.#positionals[index];

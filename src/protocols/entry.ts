@@ -97,6 +97,26 @@ export function variantOf(module: Exports, subject: string): Exports {
   );
 }
 
+/** A further instance of an entry for the model checker. It has the entry's `spec`, but only its own goals. */
+interface Instance {
+  readonly nodes?: Nodes;
+  readonly inputs?: readonly Input[];
+  readonly check: Checked;
+}
+
+/**
+ * Returns the `variants` of an entry's `checks.ts`, which `coterie check NAME` explores after the entry itself. One
+ * instance with every fault and every role would be too large, so each of these has what the others leave out.
+ */
+export function checksOf(entry: object, instances: Readonly<Record<string, Instance>>): Variants {
+  return new Map(
+    Object.entries(instances).map(([name, { check, ...rest }]) => [
+      name,
+      { ...entry, ...rest, check: { goals: {}, ...check } },
+    ]),
+  );
+}
+
 /** A message from outside of the system, delivered once. */
 export interface Input {
   readonly to: Address;

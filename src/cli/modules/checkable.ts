@@ -1,14 +1,17 @@
+import { pathToFileURL } from 'node:url';
 import { NondeterminismError } from '../../kernel/determinism/error.ts';
 import { isObject } from '../../kernel/is-object.ts';
 import { errorMessage } from '../../kernel/realms.ts';
 import { checkExports } from '../../lab/scenarios/exports.ts';
 import { protocolOf } from '../../lab/scenarios/protocol.ts';
+import type { Variants } from '../../protocols/entry.ts';
 import { asksSomething, checkModel } from '../../runtimes/check/known-fields.ts';
 import type { Model } from '../../runtimes/check/model.ts';
 import { checkOptionNames, checkOptions } from '../../runtimes/check/process/check-options.ts';
 import type { ProcessModelOptions } from '../../runtimes/check/process/options.ts';
 import type { CheckedWorld } from '../../runtimes/check/process/world.ts';
 import { UsageError } from '../command.ts';
+import { entryFile, folders } from './catalogue.ts';
 import { importModule } from './import-module.ts';
 
 /** What a module exports for the checker. Its state and history types are unknown here. */
@@ -35,7 +38,10 @@ export interface CheckableModel {
  * Either form may also export a `score` function for best-first search.
  */
 export async function loadCheckable(file: string): Promise<Checkable> {
-  const exports = await importModule(file);
+  return checkableOf(await importModule(file), file);
+}
+
+export function checkableOf(exports: Readonly<Record<string, unknown>>, file: string): Checkable {
   const { nodes, model, check = {} } = exports;
   checkExports(exports, file);
   const score = isFunction(exports['score']) ? exports['score'] : null;
@@ -58,6 +64,14 @@ export async function loadCheckable(file: string): Promise<Checkable> {
     );
   }
   return { type: 'processes', options, score };
+}
+
+/** Returns the further instances of a catalogue entry, such as `paxos/checks/termination`. Other subjects have none. */
+export async function furtherChecksOf(subject: string): Promise<string[]> {
+  const file = folders().includes(subject) ? entryFile(`${subject}/checks`) : null;
+  if (file === null) return [];
+  const { variants }: { readonly variants: Variants } = await import(pathToFileURL(file).href);
+  return [...variants.keys()].map((name) => `${subject}/checks/${name}`);
 }
 
 function checkedModel(model: unknown, file: string): Model<unknown, unknown> {

@@ -21,6 +21,16 @@ export function describeSearch<S, A>(report: SearchReport<S, A>): string {
   return `${printable(file)}: ${found}\n\n${describeEffort(result, seconds)}${describeOutcomes(result)}\n`;
 }
 
+/** Lists the further instances of a catalogue entry that hold. Each can be checked alone, which prints its bounds. */
+export function describeFurtherChecks<S, A>(reports: readonly SearchReport<S, A>[]): string {
+  const lines = reports.map(({ file, result: { verdict, states } }) => {
+    return `  ${file}: holds${verdict === 'holds' ? '' : ' within its bounds'}, ${counted(states, 'state')}\n`;
+  });
+  return lines.length === 0
+    ? ''
+    : `\nFurther instances (check one by name to see its faults and bounds):\n${lines.join('')}`;
+}
+
 /** Returns what limits a verdict, apart from the faults and bounds that `describeResult` states. */
 function describeLimits<S, A>({ model, result, options: { from } }: SearchReport<S, A>): string[] {
   if (result.verdict === 'violated') return [];

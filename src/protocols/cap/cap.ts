@@ -8,7 +8,7 @@ import type { Address } from '../../kernel/address.ts';
 import { Process } from '../../kernel/process.ts';
 
 /** Values only increase, so a value is also its own version. */
-type Message =
+export type Message =
   | { readonly type: 'write'; readonly value: number }
   | { readonly type: 'copy'; readonly value: number }
   | { readonly type: 'copied'; readonly value: number }

@@ -1,5 +1,8 @@
 import type { Spec, World } from '../../kernel/spec.ts';
-import { Client, Copy } from './cap.ts';
+import { register } from '../../lab/histories/models.ts';
+import type { Checked } from '../entry.ts';
+import { checkHistory } from '../history-spec.ts';
+import { Client, Copy, type Message } from './cap.ts';
 
 /** Consistency: a read returns the last acknowledged write or a later one. */
 export function fresh(world: World): string | null {
@@ -36,3 +39,17 @@ export const spec: Spec = {
   },
   eventually: { availableOnceHealed: (world) => world.all(Client).some(([, client]) => isDone(client)) },
 };
+
+type Request = Extract<Message, { type: 'read' | 'write' }>;
+
+/** Atomicity of the client's history. The register's initial value, 0, is the model's null. */
+export const atomicHistory: Checked = checkHistory<unknown, Message, Request>(spec, register, {
+  inputOf(request) {
+    return request.type === 'read' || request.type === 'write' ? request : null;
+  },
+  resultOf(reply, input) {
+    if (input.type === 'write')
+      return reply.type === 'written' && reply.value === input.value ? { output: undefined } : null;
+    return reply.type === 'value' && reply.after === input.after ? { output: reply.value || null } : null;
+  },
+});

@@ -9,7 +9,7 @@
 import { type Address, address } from '../../kernel/address.ts';
 import { Process } from '../../kernel/process.ts';
 
-type Message =
+export type Message =
   | { readonly type: 'read' }
   | { readonly type: 'value'; readonly value: number }
   | { readonly type: 'set'; readonly from: number; readonly to: number }

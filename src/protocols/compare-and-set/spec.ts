@@ -1,5 +1,8 @@
 import type { Spec } from '../../kernel/spec.ts';
-import { Adder, Cell } from './compare-and-set.ts';
+import { type CasRegisterInput, casRegister } from '../../lab/histories/models.ts';
+import type { Checked } from '../entry.ts';
+import { checkHistory } from '../history-spec.ts';
+import { Adder, Cell, type Message } from './compare-and-set.ts';
 
 export const spec: Spec = {
   invariants: {
@@ -26,3 +29,15 @@ export const spec: Spec = {
     },
   },
 };
+
+/** The adders see an atomic register. Its initial value, 0, is the model's null. */
+export const atomicHistory: Checked = checkHistory(spec, casRegister, {
+  inputOf(request: Message): CasRegisterInput | null {
+    if (request.type === 'set') return { type: 'compareAndSet', expected: request.from || null, value: request.to };
+    return request.type === 'read' ? request : null;
+  },
+  resultOf(reply, { type }) {
+    if (type === 'read') return reply.type === 'value' ? { output: reply.value || null } : null;
+    return reply.type === 'is set' ? { output: reply.isDone } : null;
+  },
+});

@@ -1,5 +1,7 @@
 import { type Address, nodeOf } from '../../kernel/address.ts';
-import type { Spec, World } from '../../kernel/spec.ts';
+import type { Goal, Spec, World } from '../../kernel/spec.ts';
+import type { Checked } from '../entry.ts';
+import type { Observed } from '../observed.ts';
 import { Grantor, Holder } from './lease.ts';
 
 export const spec: Spec = {
@@ -32,3 +34,26 @@ const oneHolder = (world: World): string | null => {
 
 /** For nodes with running clocks of their own. */
 export const timedSpec: Spec = { ...spec, invariants: { oneHolder }, eventually: { aLeaseIsHeld } };
+
+/** The time at which the latest grant reached a holder. */
+type GrantedWorld = World & { readonly history: number };
+
+/** Mutual exclusion as the `observed` holders see it, whatever the grantor has recorded. They share a clock. */
+export const exclusiveGrants: Checked = {
+  history: {
+    start: 0,
+    next: (grantedMs: number, { output }: Observed) => (output?.type === 'receive' ? output.atMs : grantedMs),
+  },
+  invariants: {
+    oneHolder: (world: GrantedWorld) => {
+      const holding = world.all(Holder).filter(([, { untilMs }]) => untilMs > world.history);
+      return holding.length > 1 ? `${holding.map(([at]) => at).join(' and ')} hold the lease` : null;
+    },
+  },
+};
+
+/** Both must be true again and again. */
+export const liveness: Readonly<Record<string, Goal>> = {
+  aLeaseIsGranted: (world) => world.all(Grantor).some(([, { holder }]) => holder !== null),
+  theLeaseExpires: (world) => world.all(Grantor).some(([, { holder }]) => holder === null),
+};

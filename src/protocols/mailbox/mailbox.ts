@@ -9,7 +9,7 @@ import type { Address } from '../../kernel/address.ts';
 import { Process } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 
-type Message =
+export type Message =
   | { readonly type: 'put'; readonly letter: string }
   | { readonly type: 'stored' }
   | { readonly type: 'take' }

@@ -1,5 +1,8 @@
 import type { Spec } from '../../kernel/spec.ts';
-import { Mailbox, Reader, Writer } from './mailbox.ts';
+import { type QueueInput, queue } from '../../lab/histories/models.ts';
+import type { Checked } from '../entry.ts';
+import { checkHistory } from '../history-spec.ts';
+import { Mailbox, type Message, Reader, Writer } from './mailbox.ts';
 
 export const spec: Spec = {
   invariants: {
@@ -46,3 +49,10 @@ export const spec: Spec = {
     },
   },
 };
+
+/** Producers and consumers see one FIFO queue. */
+export const queueHistory: Checked = checkHistory(spec, queue, {
+  inputOf: (request: Message): QueueInput =>
+    request.type === 'put' ? { type: 'enqueue', value: request.letter } : { type: 'dequeue' },
+  resultOf: (reply) => ({ output: reply.type === 'taken' ? reply.letter : undefined }),
+});

@@ -1,4 +1,4 @@
-import type { Goal, Spec } from '../../kernel/spec.ts';
+import type { Goal, Invariant, Spec } from '../../kernel/spec.ts';
 import { Member } from './oldest-member.ts';
 
 export const liveness: Readonly<Record<string, Goal>> = {
@@ -60,4 +60,12 @@ export const spec: Spec = {
     aMemberRejoins: (world) => world.all(Member).some(([at, { hasReturned, since }]) => hasReturned && since.has(at)),
   },
   eventually: liveness,
+};
+
+/** With accurate timeouts, members join one after the other, so no two that have restarted get the same rank. */
+export const joinersHaveDistinctRanks: Invariant = (world) => {
+  const ranks = world.all(Member).flatMap(([at, { hasReturned, since }]) => (hasReturned ? (since.get(at) ?? []) : []));
+  return new Set(ranks).size === ranks.length
+    ? null
+    : `two members have joined with the same rank: ${ranks.join(', ')}`;
 };

@@ -115,3 +115,17 @@ export const simulatedSpec: Spec = {
   goals: { valueAdopted, conflictingVotes },
   eventually: { chosen },
 };
+
+const BALLOTS_PER_PROPOSER_MAX = 6;
+
+/** Termination when timeouts are accurate. The bound turns an endless series of ballots into a short counterexample. */
+export const timelySpec: Spec = {
+  invariants: {
+    ...spec.invariants,
+    fewBallotsSuffice: (world) => {
+      const stuck = world.all(Proposer).find(([, each]) => each.ballot > BALLOTS_PER_PROPOSER_MAX * each.proposers);
+      return stuck === undefined ? null : `${stuck[0]} has started ballot ${stuck[1].ballot}, and has learned no value`;
+    },
+  },
+  eventually: { chosen },
+};

@@ -1,6 +1,8 @@
 import { nodeOf } from '../../kernel/address.ts';
 import type { Invariant, Spec, World } from '../../kernel/spec.ts';
 import { BEAT_MS, spec as detector } from '../detector-spec.ts';
+import type { Checked } from '../entry.ts';
+import type { Observed } from '../observed.ts';
 import { PhiAccrual } from './phi-accrual.ts';
 
 /** Allows for the simulator's rounding of times to microseconds. */
@@ -54,3 +56,25 @@ export const timedSpec: Spec = {
       world.all(PhiAccrual).some(([, node]) => node.others.some((peer) => node.timeoutMs(peer) > 10 * BEAT_MS)),
   },
 };
+
+/** What one detector has seen of its only peer. */
+interface Arrivals {
+  /** The times of the heartbeats that bound the sampling window. */
+  readonly timesMs: readonly number[];
+  readonly timeoutMs: number;
+}
+
+/** Checks the timers that one `observed` detector sets against the heartbeats that it has received. */
+export function checkTimeouts(peer: string, kept: number): Checked {
+  const next = (arrivals: Arrivals, { output }: Observed): Arrivals => {
+    if (output?.type === 'receive') return { ...arrivals, timesMs: [...arrivals.timesMs.slice(-kept), output.atMs] };
+    return output?.type === 'setTimer' && output.timer === peer ? { ...arrivals, timeoutMs: output.minMs } : arrivals;
+  };
+  const waitsForTheThreshold = ({ history: { timesMs, timeoutMs } }: { readonly history: Arrivals }) => {
+    const dueMs = thresholdMs(timesMs.slice(1).map((ms, index) => ms - Number(timesMs[index])));
+    return Math.abs(timeoutMs - dueMs) <= TOLERANCE_MS
+      ? null
+      : `the timeout for ${peer} is ${timeoutMs} ms, not ${dueMs} ms`;
+  };
+  return { history: { start: { timesMs: [], timeoutMs: 0 }, next }, invariants: { waitsForTheThreshold } };
+}

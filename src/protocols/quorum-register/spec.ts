@@ -3,6 +3,7 @@ import { equal } from '../../kernel/data/equal.ts';
 import type { Goal, Invariant, Spec, StepInvariant, World } from '../../kernel/spec.ts';
 import type { Operation } from '../../lab/histories/history.ts';
 import { type RegisterInput, register } from '../../lab/histories/models.ts';
+import type { Checked } from '../entry.ts';
 import { notLinearizable } from '../history-spec.ts';
 import { Client, Copy, type Done, type Version } from './quorum-register.ts';
 
@@ -164,3 +165,18 @@ export function judge(completions: readonly Completion[]): string | null {
   }
   return notLinearizable(history, register);
 }
+
+/** Applies `judge` to the outputs of every run of the model checker. */
+export const atomicHistory: Checked = {
+  history: {
+    start: [],
+    next: (completions: readonly Completion[], { at, output }: { readonly at: Address; readonly output: Done }) => [
+      ...completions,
+      { from: at, output },
+    ],
+  },
+  invariants: {
+    ...spec.invariants,
+    linearizable: ({ history }: { readonly history: readonly Completion[] }) => judge(history),
+  },
+};

@@ -1,4 +1,5 @@
 import { nodeOf } from '../../../kernel/address.ts';
+import { assert } from '../../../kernel/assert.ts';
 import { grouped } from '../../../runtimes/check/counted.ts';
 import { exploration } from '../../../runtimes/check/explore.ts';
 import type { Model } from '../../../runtimes/check/model.ts';
@@ -21,10 +22,10 @@ import {
   searchOptions,
 } from '../../flags/search-options.ts';
 import { MISTAKE_FLAG, subjectOf } from '../../modules/catalogue.ts';
-import { blamingModule, type CheckableProcesses, loadCheckable } from '../../modules/checkable.ts';
+import { blamingModule, type CheckableProcesses, furtherChecksOf, loadCheckable } from '../../modules/checkable.ts';
 import { trappingNondeterminism } from '../../modules/determinism.ts';
 import { type ExternalNodes, withExternalNodes } from '../../modules/external-nodes.ts';
-import { describeSearch, toReport } from '../../output/check-report.ts';
+import { describeFurtherChecks, describeSearch, type SearchReport, toReport } from '../../output/check-report.ts';
 import { toJsonLine } from '../../output/json.ts';
 import { ProgressTicker } from '../../output/progress.ts';
 import { suggestStudio } from '../../output/studio-line.ts';
@@ -62,6 +63,7 @@ export const check: Command = {
 FILE is a protocol from the catalogue, or a module (.ts, .js) that exports either a protocol's nodes and
 properties or a model. See docs/lab/checker.md for both forms. The checker tries every order of message
 deliveries and timers, with as many faults as allowed, and prints a counterexample step by step.
+Most catalogue entries have further small instances, which are checked too unless a flag changes the search.
 
 Exit codes: 0 all properties hold (within the bounds, if any), 1 a property is violated, 2 usage error, 3 the
 search was cut short without finding a violation, which proves nothing.
@@ -82,7 +84,9 @@ Example:
           );
       }
       const { model, score } = checkable;
-      const result = await search(given, terminal, model, searchOptions(given, score));
+      const report = await search(given, terminal, model, searchOptions(given, score));
+      const { result } = report;
+      await print(given, terminal, report, []);
       await suggest(given, terminal, result, {
         scoreToAdd: score === null ? 'export const score = (state) => JSON.stringify(state).length' : null,
         timers: null,
@@ -94,25 +98,62 @@ Example:
 
 const EXIT_CODES = { holds: EXIT.ok, holdsWithinBound: EXIT.ok, violated: EXIT.violated, cut: EXIT.cutShort } as const;
 
-async function checkProcesses(
+/** These flags ask for one particular search, so an entry's further instances are left out. */
+const SEARCH_FLAGS = ['search', 'depth', 'states', 'seconds', 'faults', 'no-symmetry', 'no-reduction', 'from', 'exec'];
+
+interface Searched {
+  /** The arguments, with the instance that was searched as the subject. */
+  readonly given: Arguments;
+  readonly system: ProcessModelOptions<unknown>;
+  readonly model: ProcessModel<unknown>;
+  readonly report: SearchReport<WorldState, Action>;
+}
+
+async function searchProcesses(
   given: Arguments,
+  terminal: Terminal,
+  { options, score }: CheckableProcesses,
+  external: ExternalNodes,
+): Promise<Searched> {
+  const system = withFlags(external.connectForCheck(subjectOf(given), options), given);
+  const model = blamingModule(() => processModel(system));
+  const from = await startOf(given, model);
+  const report = await search(given, terminal, model, {
+    ...searchOptions(given, score && ((state: WorldState) => score(model.world(state)))),
+    ...(from && { from }),
+  });
+  return { given, system, model, report };
+}
+
+/** Searches the module, and then a catalogue entry's further instances. The first that does not hold is reported. */
+async function checkProcesses(
+  typed: Arguments,
   terminal: Terminal,
   module: CheckableProcesses,
   external: ExternalNodes,
 ): Promise<ExitCode> {
-  const { options, score } = module;
-  const system = withFlags(external.connectForCheck(subjectOf(given), options), given);
-  const model = blamingModule(() => processModel(system));
-  const from = await startOf(given, model);
-  const result = await search(given, terminal, model, {
-    ...searchOptions(given, score && ((state: WorldState) => score(model.world(state)))),
-    ...(from && { from }),
-  });
+  const holds = ({ report }: Searched): boolean => EXIT_CODES[report.result.verdict] === EXIT.ok;
+  let shown = await searchProcesses(typed, terminal, module, external);
+  const further: SearchReport<WorldState, Action>[] = [];
+  const goesOn = holds(shown) && !SEARCH_FLAGS.some((flag) => typed.has(flag));
+  for (const subject of goesOn ? await furtherChecksOf(subjectOf(typed)) : []) {
+    const instance = await loadCheckable(subject);
+    assert(instance.type === 'processes', `${subject} exports nodes, like its entry`);
+    const searched = await searchProcesses(typed.withPositionals([subject]), terminal, instance, external);
+    if (!holds(searched)) {
+      shown = searched;
+      break;
+    }
+    further.push(searched.report);
+  }
+  const { given, system, model, report } = shown;
+  const { result } = report;
+  await print(given, terminal, report, holds(shown) ? further : []);
   warnAboutModule(terminal, system, model, result);
   if (!given.has('json')) await terminal.write(describeSearchWithFault(given, result, model.scope));
   const timers = system.budgets?.timers ?? (setsTimers(model) ? Number.POSITIVE_INFINITY : null);
   await suggest(given, terminal, result, {
-    scoreToAdd: score === null ? 'export const score = (world) => -[...world.processes()].length' : null,
+    scoreToAdd: module.score === null ? 'export const score = (world) => -[...world.processes()].length' : null,
     timers,
   });
   if (given.has('trace'))
@@ -173,13 +214,13 @@ function withFlags(options: ProcessModelOptions<unknown>, given: Arguments): Pro
   };
 }
 
-/** Runs the search and prints the result. Without `--states`, it stops at `STATES_DEFAULT`. */
+/** Runs the search. Without `--states`, it stops at `STATES_DEFAULT`. */
 async function search<S, A>(
   given: Arguments,
   terminal: Terminal,
   model: Model<S, A>,
   options: Options<S, A>,
-): Promise<Result<S, A>> {
+): Promise<SearchReport<S, A>> {
   const ticker = new ProgressTicker(terminal);
   const searching = blamingModule(() => exploration(model, options));
   let next = blamingModule(() => searching.next());
@@ -190,9 +231,19 @@ async function search<S, A>(
     next = blamingModule(() => searching.next(shouldContinue && isBelowLimit));
   }
   terminal.progress(null);
-  const searched = { file: subjectOf(given), model, result: next.value, seconds: ticker.seconds, options };
-  await terminal.write(given.has('json') ? toJsonLine(toReport(searched)) : describeSearch(searched));
-  return next.value;
+  return { file: subjectOf(given), model, result: next.value, seconds: ticker.seconds, options };
+}
+
+async function print<S, A>(
+  given: Arguments,
+  terminal: Terminal,
+  report: SearchReport<S, A>,
+  further: readonly SearchReport<S, A>[],
+): Promise<void> {
+  if (!given.has('json')) return terminal.write(describeSearch(report) + describeFurtherChecks(further));
+  await terminal.write(
+    toJsonLine({ ...toReport(report), ...(further.length > 0 && { checks: further.map(toReport) }) }),
+  );
 }
 
 function describeProgress({ states, depth, waiting }: Progress, seconds: number): string {

@@ -1,0 +1,16 @@
+import { checksOf, type Variants } from '../entry.ts';
+import { observed } from '../observed.ts';
+import { Adder } from './compare-and-set.ts';
+import * as entry from './index.ts';
+import { atomicHistory } from './spec.ts';
+
+const TIMEOUT_MS = 200;
+const ObservedAdder = observed(Adder);
+const adder = () => new ObservedAdder(1, TIMEOUT_MS);
+
+export const variants: Variants = checksOf(entry, {
+  'register-crashes': {
+    nodes: { ...entry.nodes, ann: adder, bob: adder },
+    check: { timely: true, budgets: { crashes: 1 }, crashing: ['cell'], ...atomicHistory },
+  },
+});

@@ -1,0 +1,10 @@
+import { checksOf, type Variants } from '../entry.ts';
+import * as entry from './index.ts';
+import { Listener } from './transport.ts';
+
+export const variants: Variants = checksOf(entry, {
+  'two-texts': {
+    nodes: entry.conversation(['one', 'two'], (...given) => new Listener(...given)),
+    check: { timely: true, budgets: { drops: 1, duplicates: 1 } },
+  },
+});

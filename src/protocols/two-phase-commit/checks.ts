@@ -1,0 +1,9 @@
+import { checksOf, type Variants } from '../entry.ts';
+import * as entry from './index.ts';
+
+export const variants: Variants = checksOf(entry, {
+  'two-transactions': {
+    nodes: entry.participants(['a', 'b'], 2),
+    check: { timely: true, budgets: { crashes: 1 }, crashing: ['a'] },
+  },
+});
