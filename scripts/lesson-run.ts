@@ -7,14 +7,23 @@
  */
 import { importModule } from '../src/cli/modules/import-module.ts';
 import { describeRun } from '../src/runtimes/check/index.ts';
-import type { ProtocolModule } from '../src/studio/system.ts';
+import { runOfTrace } from '../src/runtimes/check/process/run-trace.ts';
+import { checkedSystem, type ProtocolModule } from '../src/studio/system.ts';
+import { runWalkthrough } from '../src/studio/walkthrough.ts';
 import { workingRun } from '../src/studio/working-run.ts';
 
 for (const argument of process.argv.slice(2)) {
   const [name = '', goal] = argument.split(':');
-  const { lesson = {} } = await importModule<ProtocolModule>(`${name}/mistake`);
-  const choice = goal === undefined ? lesson : goal === '' ? {} : { workingGoal: goal };
-  const { model, run } = workingRun(await importModule<ProtocolModule>(name), choice);
+  const { lesson } = await importModule<ProtocolModule>(`${name}/mistake`);
+  const choice = goal === undefined ? (lesson ?? {}) : goal === '' ? {} : { workingGoal: goal };
+  const module = await importModule<ProtocolModule>(name);
+  const pages = goal === undefined ? lesson?.walkthrough : undefined;
+  if (pages !== undefined) {
+    const { model } = checkedSystem(module);
+    console.log(`${argument}\n${describeRun(model, runOfTrace(model, runWalkthrough(name, module, pages).trace))}\n`);
+    continue;
+  }
+  const { model, run } = workingRun(module, choice);
   console.log(`${argument} (goals: ${Object.keys(model.properties?.goals ?? {}).join(', ')})`);
   console.log(`${describeRun(model, run)}\n`);
 }

@@ -4,6 +4,9 @@ import type { World } from './spec.ts';
  * A protocol module's optional `picture` export, which the studio draws at each step. Like a property, it must be a pure
  * function of the world. It is also called while nodes are down or have not started.
  *
+ * `world` has only the running processes. `down` has the processes of the crashed nodes, with the state that they would
+ * recover from their disks: `onRecord` has run, and `onStart` has not.
+ *
  * @example
  * ```ts
  * export const picture: Picture = (world) => ({
@@ -13,7 +16,7 @@ import type { World } from './spec.ts';
  * });
  * ```
  */
-export type Picture = (world: World) => Drawing;
+export type Picture = (world: World, down?: World) => Drawing;
 
 /** Shapes in painting order. The origin is at the top left, and a unit is one pixel unless the panel is too small. */
 export interface Drawing {

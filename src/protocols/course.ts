@@ -2,7 +2,15 @@
 export const COURSE: readonly { readonly theme: string; readonly protocols: readonly string[] }[] = [
   {
     theme: 'Reliable communication',
-    protocols: ['two-generals', 'alternating-bit', 'transport', 'http', 'file-transfer', 'congestion-control'],
+    protocols: [
+      'two-generals',
+      'rpc-semantics',
+      'alternating-bit',
+      'transport',
+      'http',
+      'file-transfer',
+      'congestion-control',
+    ],
   },
   {
     theme: 'Time, clocks and global state',

@@ -1,5 +1,8 @@
 /** Lays out the pictures that have one row per node. */
+import type { Address } from '../kernel/address.ts';
 import type { Drawing, DrawingColor, DrawingShape, DrawingStyle } from '../kernel/picture.ts';
+import type { AnyProcess } from '../kernel/process.ts';
+import type { ProcessClass, World } from '../kernel/spec.ts';
 
 export type Captions = NonNullable<Drawing['captions']>;
 
@@ -27,13 +30,41 @@ export function colorOf(number: number): DrawingColor {
   return COLORS[number % COLORS.length] ?? 'quiet';
 }
 
-export function downRow(name: string): TableRow {
-  return { name, note: 'down', cells: [] };
+/** Returns the processes of a class, whether they are running or down, ordered by address. */
+export function upOrDown<P extends AnyProcess>(
+  kind: ProcessClass<P>,
+  world: World,
+  down: World | undefined,
+): (readonly [at: Address, process: P, isUp: boolean])[] {
+  return [
+    ...world.all(kind).map(([at, process]) => [at, process, true] as const),
+    ...(down?.all(kind) ?? []).map(([at, process]) => [at, process, false] as const),
+  ].sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+/** Returns the row of a crashed node. `cells` is what its disk holds, which is drawn with dashed outlines. */
+export function downRow(name: string, cells: TableRow['cells'] = []): TableRow {
+  return {
+    name,
+    note: cells.some((cell) => cell !== null) ? 'down, on disk:' : 'down',
+    cells: cells.map((cell) => cell && { ...cell, fill: 'none', dashed: true }),
+  };
 }
 
 /** Returns the last `count` of the numbers from 1 to `last`. */
 export function lastNumbers(last: number, count: number): number[] {
   return Array.from({ length: Math.min(last, count) }, (_, index) => Math.max(last - count, 0) + index + 1);
+}
+
+/**
+ * Returns at most about `count` positions of a replicated log to draw: the latest, and the last two of each crashed
+ * node, which the others may have left far behind. `upEnds` and `downEnds` are the last positions of the nodes' logs.
+ */
+export function logColumns(upEnds: readonly number[], downEnds: readonly number[], count: number): number[] {
+  const positions = new Set(downEnds.flatMap((end) => lastNumbers(end, 2)));
+  const latest = lastNumbers(Math.max(1, ...upEnds, ...downEnds), count).reverse();
+  for (const [rank, position] of latest.entries()) if (rank < 2 || positions.size < count) positions.add(position);
+  return [...positions].sort((a, b) => a - b);
 }
 
 export function errors(texts: readonly string[]): Captions {

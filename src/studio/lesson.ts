@@ -41,14 +41,6 @@ export function withoutSteps(trace: Trace): Trace {
   return withoutLastSteps(trace, lastOf(trace));
 }
 
-/**
- * Returns the step of the counterexample at which the lesson stops and asks the learner to predict the remaining
- * `stepsLeft` actions.
- */
-export function questionStep(trace: Trace, stepsLeft: number): number {
-  return withoutLastSteps(trace, stepsLeft).steps.length;
-}
-
 /** Returns the position in a checker's trace at which all nodes have started, and nothing else has happened. */
 export function initialPosition({ steps }: Trace): number {
   return steps.filter(({ at }) => at === 0).length;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { drawLogs } from '../protocols/raft/picture.ts';
 import { LIFETIME_MS, LiveCluster, SERVERS } from './live-cluster.ts';
 
 test('the cluster starts with a leader, elects another after a crash, and goes on writing', () => {
@@ -13,6 +14,19 @@ test('the cluster starts with a leader, elects another after a crash, and goes o
   cluster.toggle(leader);
   cluster.advance(3_000);
   assert.ok((cluster.server(leader)?.commitIndex ?? 0) > writes + 2);
+});
+
+test("a crashed server's log stays in the picture while the others move on, and is the log that it recovers", () => {
+  const cluster = new LiveCluster();
+  const { leader = '' } = cluster;
+  const length = cluster.server(leader)?.log.length;
+  cluster.toggle(leader);
+  cluster.advance(15_000);
+  const { shapes } = drawLogs(cluster.world, 6, cluster.crashed);
+  assert.equal(shapes.filter((shape) => shape.type === 'rect' && shape.dashed).length, 2);
+  assert.ok(shapes.some((shape) => shape.type === 'text' && shape.text === String(length)));
+  cluster.toggle(leader);
+  assert.deepEqual([cluster.server(leader)?.log.length, cluster.crashed.size], [length, 0]);
 });
 
 test('the cluster starts over at the end of its lifetime, so that its logs stay bounded', () => {

@@ -1,4 +1,4 @@
-import { type NodeId, nodeOf } from '../kernel/address.ts';
+import { type Address, address, type NodeId, nodeOf } from '../kernel/address.ts';
 import type { World } from '../kernel/spec.ts';
 import { Clients } from '../protocols/raft/clients.ts';
 import { keyValueService } from '../protocols/raft/index.ts';
@@ -26,6 +26,7 @@ export interface Flight {
 /** The home page's cluster: five Raft servers and a client that keeps writing, in the simulator. */
 export class LiveCluster {
   #flights: Flight[] = [];
+  readonly #crashed = new Map<Address, Server>();
   #seed = 1;
   #simulation: Simulation = this.#start();
 
@@ -53,6 +54,11 @@ export class LiveCluster {
     return SERVERS.filter((node) => !this.#simulation.isUp(node));
   }
 
+  /** The servers that are down, as they were when they crashed. Their logs are on their disks. */
+  get crashed(): ReadonlyMap<Address, Server> {
+    return this.#crashed;
+  }
+
   /** Returns a server, or undefined if it is down. */
   server(node: NodeId): Server | undefined {
     return this.#simulation.all(Server).find(([at]) => at === node)?.[1];
@@ -60,14 +66,22 @@ export class LiveCluster {
 
   /** Crashes a server that is up, or restarts one that is down. */
   toggle(node: NodeId): void {
-    if (this.#simulation.isUp(node)) this.#simulation.crash(node);
-    else this.#simulation.restart(node);
+    const server = this.server(node);
+    if (server === undefined) {
+      this.#crashed.delete(address(node));
+      this.#simulation.restart(node);
+      return;
+    }
+    // The writes in progress reach the disk, so that the log in memory is the log that the server will recover.
+    this.#crashed.set(address(node), server);
+    this.#simulation.crash(node, { survivors: Number.POSITIVE_INFINITY, torn: false });
   }
 
   /** Advances virtual time. */
   advance(ms: number): void {
     if (this.#simulation.nowMs >= LIFETIME_MS) {
       this.#seed += 1;
+      this.#crashed.clear();
       this.#simulation = this.#start();
     }
     this.#simulation.run({ untilMs: this.#simulation.nowMs + ms });

@@ -8,6 +8,7 @@ import { findCounterexample } from './lesson.ts';
 import { checkedModule, type Loader, trialOf } from './loader.ts';
 import { openTrace } from './open.ts';
 import { drawPicture, loadPicture } from './picture.ts';
+import { Scene } from './player.ts';
 import { tracedSeed } from './simulate.ts';
 
 const LOADER: Loader = {
@@ -18,12 +19,13 @@ const LOADER: Loader = {
 /** Draws about 300 steps of a run, with the first and the last. */
 async function drawingsOf(trace: Trace): Promise<Drawing[]> {
   const picture = await loadPicture(trace.header.subject, LOADER);
-  const replay = new Replay((await openTrace(trace, LOADER)).system.nodes);
+  const scene = new Scene(new Replay((await openTrace(trace, LOADER)).system.nodes));
+  const branch = { trace, sceneAt: () => scene };
   const every = Math.ceil(trace.steps.length / 300);
-  const drawings = [drawPicture(picture, replay)];
+  const drawings = [drawPicture(picture, branch, 0)];
   for (const [index, step] of trace.steps.entries()) {
-    replay.take(step);
-    if ((trace.steps.length - 1 - index) % every === 0) drawings.push(drawPicture(picture, replay));
+    scene.take(step);
+    if ((trace.steps.length - 1 - index) % every === 0) drawings.push(drawPicture(picture, branch, index + 1));
   }
   return drawings.map((drawing) => (typeof drawing === 'string' ? assert.fail(drawing) : drawing));
 }
@@ -33,6 +35,11 @@ const errorsIn = (drawing?: Drawing): string =>
   (drawing?.captions ?? []).flatMap(({ text, color }) => (color === 'red' ? [text] : [])).join(' ');
 
 const BUGS = {
+  'two-generals': /One general attacks alone/,
+  'rpc-semantics': /call 1 was executed more than once/,
+  'lamport-clock': /b receives a message no later than it was sent/,
+  'vector-clock': /b has forgotten an event of a/,
+  'chandy-lamport': /has 14 of the 15/,
   raft: /b can still win an election, and would overwrite entry 1/,
   paxos: /y was told of a vote for "of x" in ballot 1, but proposes "of y"/,
   chord: /b points to a instead of c/,

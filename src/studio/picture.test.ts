@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Drawing, Replay } from '../kernel/index.ts';
+import type { Drawing } from '../kernel/index.ts';
 import { checkExports } from '../lab/scenarios/exports.ts';
+import * as clocks from '../protocols/lamport-clock/index.ts';
+import { startRun } from './open.ts';
 import { drawPicture } from './picture.ts';
 
-const draw = (picture: unknown): Drawing | string => drawPicture(picture, new Replay(new Map()));
+const draw = (picture: unknown): Drawing | string => drawPicture(picture, startRun('clocks', clocks).branch, 0);
 const withShape = (shape: unknown) => () => ({ width: 10, height: 10, shapes: [shape] });
 
 test('a module may export a picture, and a valid drawing is returned as it is', () => {

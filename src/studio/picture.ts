@@ -1,13 +1,15 @@
+import { nodeOf } from '../kernel/address.ts';
 import { print } from '../kernel/data/print.ts';
 import { guarded } from '../kernel/determinism/guard.ts';
 import type { Drawing, DrawingColor, DrawingShape, Picture } from '../kernel/picture.ts';
 import { errorMessage } from '../kernel/realms.ts';
-import type { Replay } from '../kernel/replay.ts';
 import { TracedWorld } from '../lab/scenarios/traced-world.ts';
 import { SUBJECT } from '../protocols/entry.ts';
 import { storePicture } from '../store/verification/scenarios/picture.ts';
 import { STORE } from '../store/verification/scenarios/system.ts';
+import { type DurableState, durableStateAt } from './durable-state.ts';
 import type { Loader } from './loader.ts';
+import type { Branch } from './run.ts';
 
 /** Returns the `picture` export of a run's protocol, not yet validated. A catalogue variant inherits its entry's. */
 export async function loadPicture(subject: string, loader: Loader): Promise<unknown> {
@@ -17,16 +19,30 @@ export async function loadPicture(subject: string, loader: Loader): Promise<unkn
   return picture ?? (entry === undefined ? undefined : (await loader.module(entry))['picture']);
 }
 
-/** Calls a protocol's picture, and returns its drawing, or else the reason why there is none. */
-export function drawPicture(picture: unknown, replay: Replay): Drawing | string {
+/** Calls a protocol's picture after the first `at` steps, and returns its drawing, or else the reason why there is none. */
+export function drawPicture(picture: unknown, branch: Pick<Branch, 'trace' | 'sceneAt'>, at: number): Drawing | string {
   try {
     if (typeof picture !== 'function')
       throw new Error(`'picture' must be a function of the world (got ${print(picture)})`);
-    const world = new TracedWorld(replay);
-    return checkedDrawing(guarded(() => world.during(() => (picture as Picture)(world))));
+    const scene = branch.sceneAt(at);
+    const durable = durableStateAt(branch, at, scene);
+    const [world, down] = [new TracedWorld(scene.replay), downWorld(durable)];
+    // `down` has the storages of the running nodes too.
+    return checkedDrawing(guarded(() => down.during(() => (picture as Picture)(world, down))));
   } catch (error) {
     return errorMessage(error);
   }
+}
+
+function downWorld({ recovered, down }: DurableState): TracedWorld {
+  const processes = new Map([...recovered.processes()].filter(([at]) => down.includes(nodeOf(at))));
+  return new TracedWorld({
+    nowMs: recovered.nowMs,
+    processes: () => processes,
+    process: (at) => processes.get(at),
+    clockMs: (node) => recovered.clockMs(node),
+    during: (use) => recovered.during(use),
+  });
 }
 
 const SHAPES_MAX = 5_000;

@@ -8,14 +8,16 @@ import { openFound } from './open.ts';
 import { sourceOfStep } from './source/handler.ts';
 import { loadSources } from './source/load.ts';
 import type { ProtocolModule } from './system.ts';
+import { runWalkthrough } from './walkthrough.ts';
 import { workingTrace } from './working-run.ts';
 
 describe('the studio opens the run that shows a protocol working, the run violates nothing, and each event has a handler', () => {
   for (const name of COURSE.flatMap(({ protocols }) => protocols)) {
     test(name, async () => {
-      const { lesson = {} } = await importModule<ProtocolModule>(`${name}/mistake`);
+      const { lesson } = await importModule<ProtocolModule>(`${name}/mistake`);
       const module = await importModule<ProtocolModule>(name);
-      const trace = workingTrace(name, module, lesson);
+      const pages = lesson?.walkthrough;
+      const trace = pages ? runWalkthrough(name, module, pages).trace : workingTrace(name, module, lesson ?? {});
       assert.ok(trace.steps.length > initialPosition(trace));
       const opened = openFound(trace, module);
       assert.equal(opened.at, trace.steps.length);

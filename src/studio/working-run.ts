@@ -1,6 +1,5 @@
-/** Chooses the run with which a lesson shows the correct protocol working. */
-import { equal } from '../kernel/data/equal.ts';
-import type { Trace, TraceHeader } from '../kernel/trace.ts';
+/** Chooses the run with which a lesson that has no walkthrough shows the correct protocol working. */
+import type { Trace } from '../kernel/trace.ts';
 import type { Lesson } from '../protocols/entry.ts';
 import { explore } from '../runtimes/check/explore.ts';
 import type { Run, Step } from '../runtimes/check/model.ts';
@@ -14,18 +13,11 @@ import type { ProtocolModule } from './system.ts';
 
 const STEPS_MAX = 30;
 
-/** The `options` in a trace's header that make the studio show the lesson's explanation with the run. */
-const LESSON_OPTIONS = { lesson: true };
-
 type RunChoice = Pick<Lesson, 'workingGoal' | 'workingSteps'>;
 
 export function workingTrace(name: string, module: ProtocolModule, choice: RunChoice): Trace {
   const { model, run } = workingRun(module, choice);
-  return traceOfRun(model, run, { subject: name, options: LESSON_OPTIONS });
-}
-
-export function isWorkingRun({ options }: TraceHeader): boolean {
-  return equal(options, LESSON_OPTIONS);
+  return traceOfRun(model, run, { subject: name });
 }
 
 export interface WorkingRun {

@@ -92,7 +92,7 @@ function withChildren(state: NodeState, node: NodeId, { replay }: Scene): NodeSt
   return { ...state, records, flushes, ...(state.up && { offspring: children }) };
 }
 
-function recordsOf(last: Written | null): readonly unknown[] {
+export function recordsOf(last: Written | null): readonly unknown[] {
   const records: unknown[] = [];
   for (let each = last; each !== null; each = each.before) records.push(each.record);
   return records.reverse();

@@ -10,6 +10,15 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { chromium, type Locator, type Page } from 'playwright-core';
+import { importModule } from '../../src/cli/modules/import-module.ts';
+import { formatTrace, type Trace } from '../../src/kernel/trace.ts';
+import { lastStepNumber } from '../../src/lab/scenarios/step-numbers.ts';
+import { COURSE } from '../../src/protocols/course.ts';
+import type { Lesson } from '../../src/protocols/entry.ts';
+import { findCounterexample, withoutLastSteps } from '../../src/studio/lesson.ts';
+import { startRun } from '../../src/studio/open.ts';
+import { formatLink, NO_LINK } from '../../src/studio/run-link.ts';
+import type { ProtocolModule } from '../../src/studio/system.ts';
 import { MAIN } from './cluster.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from './until.ts';
@@ -40,33 +49,105 @@ async function assertInView(page: Page, line: Locator): Promise<void> {
   assert.ok(box.y >= list.y && box.y + box.height <= list.y + list.height + 1, JSON.stringify({ box, list }));
 }
 
-test('a lesson shows the protocol working, and then asks about a change that it shows', { skip }, async (t) => {
+test('a lesson shows one idea at a time, then asks about a change, and opens the debugger on request', {
+  skip,
+}, async (t) => {
   const page = await openPage(t, `${await startStudio(t, [])}#lesson=lamport-clock`);
   const lesson = page.getByRole('region', { name: 'Lesson' });
-  await lesson.getByRole('heading', { name: 'Lamport clocks' }).waitFor();
+  await lesson.getByRole('heading', { name: 'The problem' }).waitFor();
+  assert.equal(await lesson.locator('.drawing').count(), 1);
+  assert.equal(await page.locator('.steps, .source, .properties, .state, .next').count(), 0);
+  for (let turns = 0; turns < 4; turns += 1) await lesson.getByRole('button', { name: 'Next', exact: true }).click();
   await page.reload();
-  await lesson.getByText('Each process increments its counter').waitFor();
-  assert.equal(await lesson.getByText('With this change').count(), 0);
-  await lesson.getByRole('button', { name: 'Play the run' }).click();
-  await page.locator('.count', { hasText: '4 of 4' }).waitFor();
-  await assertInView(page, highlighted(page, 'this.time = this.timeOfReceipt(time);'));
+  await lesson.locator('.drawing').getByText('sent at 2, received at 3').waitFor();
 
-  await lesson.getByRole('link', { name: 'Next: introduce a bug' }).click();
+  await lesson.getByRole('button', { name: 'Open the debugger' }).click();
+  await page.locator('.count', { hasText: '4 of 6' }).waitFor();
+  await assertInView(page, highlighted(page, 'this.time = this.timeOfReceipt(time);'));
+  await page.locator('.properties').getByText('Every event advances the clock of its process.').waitFor();
+  await lesson.getByRole('link', { name: 'Back to the lesson' }).click();
+  await lesson.getByText('max(1, 2) + 1 = 3').waitFor();
+
+  await lesson.getByRole('link', { name: '2. A bug' }).click();
   await lesson.locator('del', { hasText: 'Math.max(this.time, sent) + 1' }).waitFor();
   await lesson.locator('ins', { hasText: 'return this.time + 1;' }).waitFor();
   await lesson.getByRole('button', { name: '2', exact: true }).click();
   await lesson.getByText(/Not with this change\..*The correct protocol computes max\(0, 1\) \+ 1 = 2/).waitFor();
+  await lesson.getByRole('button', { name: 'Next step' }).click();
+  await lesson.getByText('A message is received at a higher timestamp than it was sent.').waitFor();
 
   // The buggy variant inherits its handler, and overrides a method that the handler calls.
-  await page.locator('.count', { hasText: '1 of 2' }).waitFor();
-  await page.keyboard.press('End');
+  await lesson.getByRole('button', { name: 'Open the debugger at this step' }).click();
   await page.getByRole('button', { name: 'Override: IgnoresTimestamps.timeOfReceipt' }).click();
   await assertInView(page, highlighted(page, 'return this.time + 1;'));
   assert.equal(await page.locator('.source li', { hasText: 'answers:' }).isVisible(), false);
 
+  await page.goBack();
   await lesson.getByRole('link', { name: 'Next lesson' }).click();
   await lesson.getByRole('heading', { name: 'Vector clocks' }).waitFor();
-  await lesson.getByRole('button', { name: 'Play the run' }).waitFor();
+  await lesson.getByRole('heading', { name: 'The problem' }).waitFor();
+});
+
+type Mistake = ProtocolModule & { readonly lesson: Lesson; readonly mistake: string };
+
+async function counterexampleOf(name: string): Promise<Trace> {
+  return findCounterexample(`${name}/mistake`, await importModule<Mistake>(`${name}/mistake`));
+}
+
+/** Gives the page the counterexample that the test has found, which saves a second search for each lesson. */
+const WORKER_STAND_IN = `window.Worker = class {
+  async postMessage({ job }) {
+    const { parseTrace } = await import('./src/kernel/index.js');
+    this.onmessage({ data: { type: 'simulated', trace: parseTrace(await counterexampleOf(job.name)) } });
+  }
+  terminate() {}
+}`;
+
+test('no lesson shows its answer before the student has chosen, and links of 0.3 open the lesson', {
+  skip,
+}, async (t) => {
+  const address = await startStudio(t, []);
+  const page = await openPage(t, `${address}#lessons`);
+  const traces = new Map<string, Trace>();
+  await page.exposeFunction('counterexampleOf', (name: string) => formatTrace(traces.get(name) ?? assert.fail(name)));
+  await page.evaluate(WORKER_STAND_IN);
+  const answers = page.getByRole('group', { name: 'Answers' }).getByRole('button');
+  for (const name of COURSE.flatMap(({ protocols }) => protocols)) {
+    const { lesson, mistake } = await importModule<Mistake>(`${name}/mistake`);
+    const whole = await counterexampleOf(name);
+    traces.set(name, whole);
+    const before = withoutLastSteps(whole, lesson.stepsLeft);
+    // In 0.3, the address bar had this link while the question was shown.
+    await page.goto(address + (await formatLink({ ...NO_LINK, trace: formatTrace(before) })));
+    await page
+      .locator('main', { has: page.getByRole('heading', { name: lesson.title ?? name, exact: true }) })
+      .locator('.options')
+      .waitFor();
+    const seen: Record<'url' | 'title' | 'text' | 'markup' | 'count', string> = await page.evaluate(`({
+      url: location.hash,
+      title: document.title,
+      text: document.body.textContent.replace(document.querySelector('.options').textContent, ''),
+      markup: document.body.innerHTML,
+      count: document.querySelector('.count').textContent,
+    })`);
+    assert.deepEqual([seen.url, seen.title], [`#lesson=${name}&part=bug`, `${lesson.title} · Coterie studio`]);
+    const verdict = whole.header.reason?.replace(/^'\w+': /, '') ?? assert.fail(name);
+    for (const secret of [lesson.goal, lesson.because, mistake, verdict].map((text) => text.replaceAll('`', '')))
+      assert.ok(!seen.text.includes(secret) && !seen.markup.includes(secret), `${name}: ${secret}`);
+    assert.doesNotMatch(
+      seen.markup,
+      /class="[^"]*\b(?:right|wrong|broken|color-red|properties|source)\b|debugger/,
+      name,
+    );
+    assert.equal(seen.count, `${lastStepNumber(before)} of ${lastStepNumber(before)}`, name);
+  }
+  await answers.first().click();
+  await page.locator('.options .right').waitFor();
+
+  const { header, steps } = startRun('paxos', await importModule<ProtocolModule>('paxos')).branch.trace;
+  const trace = formatTrace({ header: { ...header, options: { lesson: true } }, steps });
+  await page.goto(address + (await formatLink({ ...NO_LINK, trace, step: 0 })));
+  await page.getByText('Several nodes must agree on one value').waitFor();
 });
 
 test("the source of the user's module is shown as text, and no other file is served", { skip }, async (t) => {
@@ -142,6 +223,7 @@ test('the exported site works on a static file server, with its lessons and thei
 
   await page.goto('about:blank'); // a change of the fragment alone would not load the page again
   await page.goto(`${address}#lesson=bakery`);
+  await page.getByRole('button', { name: 'Open the debugger' }).click();
   await page.locator('.source ol').waitFor();
   await page.keyboard.press('ArrowRight');
   await assertInView(page, highlighted(page, "case 'which number?':"));

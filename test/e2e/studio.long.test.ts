@@ -81,19 +81,23 @@ test('a lesson is predicted, reproduced and checked, and a question shows the ou
   await page.goto(`${address}#lessons`);
   await page.getByRole('link', { name: 'Bounded buffer (producer-consumer)' }).click();
   const lesson = page.getByRole('region', { name: 'Lesson' });
-  await lesson.getByRole('link', { name: 'Next: introduce a bug' }).click();
+  await lesson.getByRole('link', { name: '2. A bug' }).click();
   await lesson.getByRole('button', { name: 'It stores the letter' }).click();
   await lesson.getByText('Correct.', { exact: true }).waitFor();
   // The withheld steps are now part of the run.
   await page.locator('.count', { hasText: /^(\d+) of (?!\1$)/ }).waitFor();
+  await lesson.getByRole('button', { name: 'Open the debugger at this step' }).click();
+  await page.locator('.properties').waitFor();
   await page.keyboard.press('End');
   await page.locator('.properties').getByText('2 letters are in box').waitFor();
 
+  await lesson.getByRole('link', { name: 'Back to the lesson' }).click();
   await lesson.getByRole('button', { name: 'Start over' }).click();
   await page.locator('.count', { hasText: '0 of 0' }).waitFor();
   await page.locator('.next button', { hasText: 'ann 1' }).first().click();
   await page.locator('.next button', { hasText: 'bob 1' }).first().click();
   await lesson.getByText('You reproduced the bug.').waitFor();
+  await lesson.getByRole('link', { name: 'Back to the lesson' }).click();
   await lesson.getByRole('button', { name: 'Check' }).click();
   await lesson.getByText(/No violation in any of [\d,]+ states/).waitFor();
   await lesson.getByRole('link', { name: 'All lessons' }).click();

@@ -21,7 +21,11 @@ export const lesson: Lesson = {
   goal: 'Two processes are in the critical section at once.',
   question:
     'With this change, a duplicate of `granted` reaches a after a has left the critical section. What does a do?',
-  answers: ['It enters again', 'It ignores the message', 'It returns the grant to the coordinator'],
+  answers: [
+    'It enters the critical section once more',
+    'It ignores the message',
+    'It returns the grant to the coordinator',
+  ],
   because:
     'Nothing distinguishes the duplicate from a new grant, so a enters while the coordinator grants the lock to b. In the correct setting there are no duplicates, and b is alone. To tolerate them, a grant would have to name its request.',
   stepsLeft: 3,

@@ -29,7 +29,7 @@ export const lesson: Lesson = {
   goal: 'A client reads the new value, and then the old one.',
   question:
     "With this change, Bob has just read Ann's value 1 at the head. His next query reaches the middle server before her update does. What does he get?",
-  answers: ['The old, empty value', 'The value 1 once more', 'A redirect to the tail'],
+  answers: ['The old value, which is empty', 'The value 1 once more', 'A redirect to the tail'],
   because:
     'The middle server answers from its own state, which lacks the update, so Bob sees the value go back in time. In the correct protocol both queries would go to the tail, which shows an update only once every server has it.',
   stepsLeft: 2,

@@ -3,6 +3,7 @@ import { type About, type Checked, type Larger, type Nodes, peers } from '../ent
 import { Bank } from './chandy-lamport.ts';
 import { BALANCE } from './spec.ts';
 
+export { picture } from './picture.ts';
 export { spec } from './spec.ts';
 
 export const about: About = {

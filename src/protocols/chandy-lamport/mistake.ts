@@ -1,5 +1,6 @@
 import type { Checked, Lesson } from '../entry.ts';
 import { faults as tolerated } from './index.ts';
+import { walkthrough } from './walkthrough.ts';
 
 export * from './index.ts';
 
@@ -14,7 +15,7 @@ export const lesson: Lesson = {
   ],
   working:
     'b sends 1 to a before it records a balance of 4. The transfer reaches a ahead of the marker from b, so a records it as in flight. The snapshot has 5 + 4 + 5 + 1 = 15.',
-  workingGoal: 'somethingWasUnderWay',
+  walkthrough,
   bug: 'The code stays the same. The channels are no longer FIFO, so a marker can overtake a transfer.',
   diff: `
 -export const check: Checked = { network: 'fifo' };
@@ -22,7 +23,7 @@ export const lesson: Lesson = {
   goal: 'The snapshot has less money than the system.',
   question:
     'With this change, b sends 1 to a, records its balance, and sends a marker that overtakes the transfer. a has already recorded its balance. Where is that 1 in the snapshot?',
-  answers: ['Nowhere', 'In the balance of b', 'In the channel from b to a'],
+  answers: ['In no balance and in no channel', 'In the balance of b', 'In the channel from b to a'],
   because:
     'b had already deducted the money, and a stops recording the channel when the marker arrives. On the FIFO channels that the correct protocol assumes, the transfer arrives first, and a records it in the channel.',
   stepsLeft: 4,

@@ -24,7 +24,11 @@ export const lesson: Lesson = {
   goal: 'Two increments succeed, but the counter is 1.',
   question:
     "With this change, Ann and Bob have both read 0, and both ask to change 0 to 1. Ann's write has succeeded. What happens to Bob's?",
-  answers: ['It succeeds, and the counter is 1', 'It fails, and Bob reads again', 'It succeeds, and the counter is 2'],
+  answers: [
+    'It succeeds, and the counter is 1',
+    'It fails, and Bob reads the counter again',
+    'It succeeds, and the counter is 2',
+  ],
   because:
     "Bob's 1 overwrites Ann's 1, so one increment is lost. The correct register would refuse the write, and Bob would read 1 and then store 2.",
   stepsLeft: 3,

@@ -25,7 +25,11 @@ export const lesson: Lesson = {
   goal: 'A former holder of the lock writes after its successor.',
   question:
     "With this change, Ann's lock has expired, and Bob has written with token 2. What does the storage do when Ann's write with token 1 arrives?",
-  answers: ['It accepts the write', 'It rejects the write', 'It asks the lock service who holds the lock'],
+  answers: [
+    "It accepts the write, which replaces Bob's",
+    'It rejects the write as out of date',
+    'It asks the lock service who holds the lock',
+  ],
   because:
     'The stale write is applied after the newer one, so the lock has protected nothing. The correct storage would reject token 1, because it has already accepted token 2.',
   stepsLeft: 1,

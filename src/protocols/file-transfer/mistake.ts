@@ -25,8 +25,8 @@ export const lesson: Lesson = {
   question:
     'With this change, the relay has verified the block "two", and its memory has then turned it into "tw?". What does the target do?',
   answers: [
-    'It commits the file with "tw?"',
-    'It drops the block, because the checksum of the hop is wrong',
+    'It commits the file, with "tw?" in the place of "two"',
+    'It drops "tw?", because the checksum of the hop is wrong',
     'It rejects the file, and the source sends it again',
   ],
   because:

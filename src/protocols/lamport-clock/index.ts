@@ -2,6 +2,8 @@ import type { NodeId } from '../../kernel/address.ts';
 import { type About, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
 import { Clock } from './lamport-clock.ts';
 
+export { picture } from './picture.ts';
+
 export { spec } from './spec.ts';
 
 export const about: About = {

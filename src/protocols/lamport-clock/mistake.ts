@@ -1,5 +1,6 @@
 import { type Checked, type Lesson, type Nodes, peers } from '../entry.ts';
 import { Clock } from './lamport-clock.ts';
+import { walkthrough } from './walkthrough.ts';
 
 export * from './index.ts';
 
@@ -12,9 +13,8 @@ export const lesson: Lesson = {
     'Each process increments its counter at every event, and puts the counter in each message that it sends. On receiving a message, a process sets its counter to the maximum of its own value and the timestamp, plus one.',
     'If one event happened before another, it has the lower timestamp. The converse does not hold: concurrent events also get timestamps, in an arbitrary order.',
   ],
-  working:
-    'Each receive event moves the clock past the timestamp of the message: b goes from 0 to 2, and later a jumps from 1 to 4.',
-  workingGoal: 'jumps',
+  working: 'a sends a message with timestamp 2, which b receives at 3. b replies at 4, and a receives the reply at 5.',
+  walkthrough,
   bug: 'The receiver ignores the timestamp of the message, and only increments its own counter.',
   diff: `
  protected timeOfReceipt(sent: number): number {

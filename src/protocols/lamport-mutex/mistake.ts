@@ -23,7 +23,7 @@ export const lesson: Lesson = {
   goal: 'Two processes are in the critical section at once.',
   question:
     'With this change, c receives the acknowledgements of a and b while their own requests, which have priority, are still in flight. What does c do?',
-  answers: ['It enters', 'It waits until a and b have released', 'It sends its request again'],
+  answers: ['It enters ahead of both a and b', 'It waits until a and b have released', 'It sends its request again'],
   because:
     'The queue of c holds only its own request, and c has later timestamps from both others, so it enters. a enters too. On the FIFO channels that the correct protocol assumes, the requests arrive first, and c waits for a and b.',
   stepsLeft: 3,

@@ -27,7 +27,7 @@ export const lesson: Lesson = {
   goal: 'After a failover, the game continues without a roll that the player has seen.',
   question:
     'With this change, the player has been told that the sum is 1, although the log entry for that roll was lost. The backup has now won the test-and-set. What does it do?',
-  answers: ['It goes live with the sum 0', 'It goes live with the sum 1', 'It waits for the lost log entry'],
+  answers: ['It goes live with sum 0', 'It goes live with sum 1', 'It waits for the lost log entry'],
   because:
     'The backup never saw the roll, so it goes live with 0 and contradicts what the player was told. A correct primary would have told the player nothing yet, so the backup could safely have rolled again.',
   stepsLeft: 1,

@@ -26,7 +26,11 @@ export const lesson: Lesson = {
   goal: 'Three processes deadlock.',
   question:
     'With this change, each process has locked itself, and also needs the lock of its successor. Which process enters first?',
-  answers: ['None ever enters', 'a, because its request has priority', 'c, because it locked itself last'],
+  answers: [
+    'None, because each waits for the next',
+    'a, because its request has priority',
+    'c, because it locked itself last',
+  ],
   because:
     'Each process holds a lock that another needs, and none gives it back, which is a deadlock. In the correct protocol, b would take its lock back and give it to a, whose request has priority, and a would enter.',
   stepsLeft: 3,

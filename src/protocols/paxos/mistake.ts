@@ -1,6 +1,7 @@
 import type { Checked, Lesson, Nodes } from '../entry.ts';
 import { parliament, check as withCrashes } from './index.ts';
 import { Proposer } from './paxos.ts';
+import { walkthrough } from './walkthrough.ts';
 
 export * from './index.ts';
 export { consensus as spec } from './spec.ts';
@@ -15,8 +16,8 @@ export const lesson: Lesson = {
     'Any two majorities share an acceptor, so a later ballot always finds a value that has been chosen, and proposes it again. At most one value is ever chosen.',
   ],
   working:
-    'b and c vote for x\'s value in ballot 1, so it is chosen. b reports that vote in its promise to y. y then gives up its own value and proposes "of x" in ballot 2, so both proposers learn the same value.',
-  workingGoal: 'chosen',
+    'a and b vote for "of x" in ballot 1, so it is chosen. b reports that vote to y, which then proposes "of x" in ballot 2.',
+  walkthrough,
   bug: '`valueFrom` picks the value for phase 2. It now ignores the votes that the promises report.',
   diff: `
  protected valueFrom(votes: readonly (Vote | null)[]): string {

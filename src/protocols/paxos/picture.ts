@@ -1,14 +1,14 @@
 import type { Drawing, DrawingColor } from '../../kernel/picture.ts';
 import type { World } from '../../kernel/spec.ts';
-import { colorOf, downRow, errors, type TableCell, type TableRow, table } from '../picture-table.ts';
+import { colorOf, downRow, errors, type TableCell, type TableRow, table, upOrDown } from '../picture-table.ts';
 import { Acceptor, Proposer, type Vote } from './paxos.ts';
 
 const BALLOTS_SHOWN = 5;
 
 /** Draws each acceptor's latest promise and vote, and each proposer's progress, in the column of their ballot. */
-export function picture(world: World): Drawing {
-  const acceptors = new Map(world.all(Acceptor));
-  const proposers = world.all(Proposer);
+export function picture(world: World, down?: World): Drawing {
+  const acceptors = new Map([...world.all(Acceptor), ...(down?.all(Acceptor) ?? [])]);
+  const proposers = upOrDown(Proposer, world, down);
   const names = [...new Set([...acceptors.keys(), ...proposers.flatMap(([, each]) => each.acceptors)])].sort();
   const used = [
     ...[...acceptors.values()].flatMap(({ promised, vote }) => [promised, vote?.ballot ?? 0]),
@@ -28,10 +28,13 @@ export function picture(world: World): Drawing {
       if (vote?.ballot === ballot) return { text: vote.value, color: colorOfValue(vote.value), fill: 'light' };
       return promised === ballot ? { text: 'promised', color: 'quiet', dashed: true } : null;
     });
-    return { name, note: 'acceptor', cells };
+    return world.process(name) === undefined ? downRow(name, cells) : { name, note: 'acceptor', cells };
   });
   const problems: string[] = [];
-  const proposerRows = proposers.map(([name, proposer]): TableRow => {
+  const proposerRows = proposers.map(([name, proposer, isUp]): TableRow => {
+    const inBallot = (cell: TableCell): TableRow['cells'] =>
+      ballots.map((ballot) => (ballot === proposer.ballot ? cell : null));
+    if (!isUp) return downRow(name, inBallot({ text: 'started', color: 'quiet' }));
     const { promises, value, chosen } = proposer;
     const isProposing = promises.size > proposer.acceptors.length / 2;
     const reported = latestVote([...promises.values()]);
@@ -43,7 +46,7 @@ export function picture(world: World): Drawing {
     const cell: TableCell = isProposing
       ? { text: value, color: isWrong ? 'red' : colorOfValue(value), fill: chosen === null ? 'none' : 'solid' }
       : { text: 'prepare', color: 'quiet', dashed: true };
-    return { name, note: 'proposer', cells: ballots.map((ballot) => (ballot === proposer.ballot ? cell : null)) };
+    return { name, note: 'proposer', cells: inBallot(cell) };
   });
   return table(
     'ballot',

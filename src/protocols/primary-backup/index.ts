@@ -12,6 +12,7 @@ import { ViewService } from './view-service.ts';
 export { cluster } from '../../compat/protocols/primary-backup-counter.ts';
 export type { Operation } from '../key-value.ts';
 export type { Workload } from '../key-value-clients.ts';
+export { picture } from './picture.ts';
 export { spec } from './spec.ts';
 
 export const about: About = {

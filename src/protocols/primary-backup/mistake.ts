@@ -1,6 +1,7 @@
 import type { Lesson, Nodes } from '../entry.ts';
 import { keyValueService, SMALL } from './index.ts';
 import { Server } from './primary-backup.ts';
+import { walkthrough } from './walkthrough.ts';
 
 export * from './index.ts';
 
@@ -14,8 +15,8 @@ export const lesson: Lesson = {
     'Every completed write is therefore on the server that takes over. A primary that was replaced without knowing it does no harm: once its former backup knows the new view, it gets no acknowledgement and cannot reply.',
   ],
   working:
-    "The primary a executes Ann's write, forwards it to the backup b, and keeps the reply in `pending` until b has acknowledged it. Her read takes the same path, which confirms that b still accepts a as the primary.",
-  workingSteps: 8,
+    "The primary a replies to Ann's write once the backup b has it. a then crashes, b takes over, and Ann reads her value from b.",
+  walkthrough,
   bug: "`onAck` handles the backup's acknowledgement, and sends the replies that waited for it. The primary now calls it itself, right after it has forwarded a request.",
   diff: `
    this.pending.push({ forward, replyTo, reply });
@@ -24,11 +25,11 @@ export const lesson: Lesson = {
  }`,
   goal: 'A write completes, but the new primary does not have it.',
   question:
-    "With this change, what does a do after it has executed Ann's write? The view service has just promoted b, but a still believes that it is the primary.",
+    "With this change, what becomes of Ann's write? The view service has just promoted b. The write is about to reach a, which still believes that it is the primary.",
   answers: [
-    'It forwards it to b, and replies at once',
-    "It forwards it to b, and waits for b's answer",
-    'It checks with the view service, and rejects it',
+    'It succeeds, although the new primary lacks it',
+    'It succeeds as soon as the new primary has it',
+    'It fails, because the view service has replaced a',
   ],
   because:
     "a tells Ann that her write is complete while the new primary b lacks it. If b learns of view 2 first, it ignores the forwarded write, which is then lost. A correct primary would wait for b's acknowledgement, and without one Ann would retry at b.",

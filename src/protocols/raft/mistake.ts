@@ -3,6 +3,7 @@ import type { Checked, Lesson, Nodes } from '../entry.ts';
 import { BoundedServer } from './bounded.ts';
 import { servers, check as small } from './index.ts';
 import { specWithoutClients } from './spec.ts';
+import { walkthrough } from './walkthrough.ts';
 
 export * from './index.ts';
 
@@ -16,8 +17,8 @@ export const lesson: Lesson = {
     "An entry of the leader's own term is committed once a majority stores it, and all earlier entries are committed with it. Every later leader is then certain to have those entries, so a committed entry is never lost.",
   ],
   working:
-    "a wins term 1 with b's vote, and appends an empty entry followed by Ann's command. It commits each entry when b has stored it, because two of three servers are a majority. Only then does it reply to Ann.",
-  workingGoal: 'clientsAreServed',
+    "a wins term 1, commits Ann's write with b, and crashes. c cannot win with its older log, so b becomes the leader and repairs the log of c.",
+  walkthrough,
   bug: "`mayCommit` decides whether the leader may commit an entry that a majority stores. It no longer requires the entry to be from the leader's own term.",
   diff: `
  protected mayCommit(index: number): boolean {

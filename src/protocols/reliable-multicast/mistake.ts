@@ -24,7 +24,7 @@ export const lesson: Lesson = {
   goal: 'One correct member delivers a message that another never receives.',
   question:
     "With this change, which of b and c will deliver a's message? a has sent it to b, and has crashed before sending it to c.",
-  answers: ['Only b delivers it', 'Both of them deliver it', 'Neither of them delivers it'],
+  answers: ['b delivers it, and c never does', 'Both of them deliver it', 'Neither of them delivers it'],
   because:
     'b delivers the copy that is on its way, but nobody is left to send one to c, which breaks agreement. In the correct protocol b would relay the message, and c would deliver it too.',
   stepsLeft: 2,

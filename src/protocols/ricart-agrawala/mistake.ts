@@ -26,7 +26,7 @@ export const lesson: Lesson = {
   question:
     'With this change, the request of b reaches a while a is waiting to enter. Both requests have number 1. What does a do?',
   answers: [
-    'It replies at once',
+    'It replies at once, and keeps waiting',
     'It defers the reply until it has left the critical section',
     'It withdraws its own request',
   ],

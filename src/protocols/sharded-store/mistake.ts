@@ -2,6 +2,7 @@ import type { Checked, Input, Lesson, Nodes } from '../entry.ts';
 import { Forgetful } from './rules/finishing.ts';
 import { recovery } from './scenarios.ts';
 import { system } from './system.ts';
+import { walkthrough } from './walkthrough.ts';
 
 export * from './index.ts';
 export { spec } from './spec.ts';
@@ -17,8 +18,8 @@ export const lesson: Lesson = {
     "A group remembers each refusal, and never prepares what it has refused. The groups' votes alone thus decide the outcome, and every coordinator reaches the same one.",
   ],
   working:
-    'The client writes the key a in left and the key c in right. The groups prepare with the numbers 1 and 2. With both votes in hand, the client knows that the transaction is committed at revision 2, and sends `commit` to both.',
-  workingGoal: 'allIsAnswered',
+    'The client writes the key a in left and the key c in right, both at revision 2. The partition of a then moves to the group new.',
+  walkthrough,
   bug: 'A group still answers that it refuses a transaction, but no longer records this in `refusals`, which it checks before it prepares one.',
   diff: `
  protected refuse({ id, began }: Attempt, rival?: Attempt): Message {

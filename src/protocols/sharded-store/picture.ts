@@ -1,6 +1,7 @@
+import type { Address } from '../../kernel/address.ts';
 import type { Drawing } from '../../kernel/picture.ts';
 import type { World } from '../../kernel/spec.ts';
-import { errors, stack, type TableCell, type TableRow, table } from '../picture-table.ts';
+import { downRow, errors, stack, type TableCell, type TableRow, table, upOrDown } from '../picture-table.ts';
 import { Client } from './client.ts';
 import { Coordinator } from './coordinator.ts';
 import { Core } from './core.ts';
@@ -12,13 +13,13 @@ import { branch, type Receipt, versionOf } from './transaction.ts';
 const TRANSACTIONS_SHOWN = 3;
 
 /** Draws which group serves which keys, and how far each group is with the latest transactions. */
-export function picture(world: World): Drawing {
-  const shards = world.all(Group).map(([, { shard }]) => shard);
-  return stack(drawPartitions(world, shards), drawTransactions(world, shards));
+export function picture(world: World, down?: World): Drawing {
+  const shards = upOrDown(Group, world, down).map(([, { shard }]) => shard);
+  const owners = upOrDown(Core, world, down)[0]?.[1].map.owners ?? [];
+  return stack(drawPartitions(world, shards, owners), drawTransactions(world, shards));
 }
 
-function drawPartitions(world: World, shards: readonly Shard[]): Drawing {
-  const owners = world.all(Core)[0]?.[1].map.owners ?? [];
+function drawPartitions(world: World, shards: readonly Shard[], owners: readonly Address[]): Drawing {
   const partitions = [...new Set([...owners.keys(), ...shards.flatMap((shard) => shard.partitions)])].sort(
     (a, b) => a - b,
   );
@@ -36,7 +37,8 @@ function drawPartitions(world: World, shards: readonly Shard[]): Drawing {
         fill: 'light',
       };
     });
-    return { name, note: shard === undefined ? 'down' : shard.isRetired ? 'retired' : `epoch ${shard.epoch}`, cells };
+    if (shard === undefined || world.process(name) === undefined) return downRow(name, cells);
+    return { name, note: shard.isRetired ? 'retired' : `epoch ${shard.epoch}`, cells };
   });
   return table('partition', partitions.map(String), rows);
 }
@@ -64,7 +66,9 @@ function drawTransactions(world: World, shards: readonly Shard[]): Drawing {
       if (voter !== undefined) problems.push(`Only a refusal justifies that, yet ${voter.group} has prepared it.`);
       return { text: 'dropped', color: 'red', fill: 'solid' };
     });
-    return { name: shard.group, note: '', cells };
+    return world.process(shard.group) === undefined
+      ? downRow(shard.group, cells)
+      : { name: shard.group, note: '', cells };
   });
   const coordinatorRows = coordinators.map(([name, coordinator]): TableRow => {
     const cells = ids.map((id): TableCell | null => {

@@ -30,7 +30,7 @@ export const lesson: Lesson = {
  }`,
   goal: 'One lost message gets a live member declared dead.',
   question: "With this change, what does a do when its ack timeout expires? b is up, but a's ping to b was lost.",
-  answers: ['It declares b dead at once', 'It asks c to ping b for it', 'It marks b as a suspect'],
+  answers: ['It declares b to be dead at once', 'It asks c to ping b for it', 'It marks b as a suspect'],
   because:
     "a skips both the indirect probe and the suspicion, so one lost message makes it declare a live member dead. Correct SWIM would ask c to ping b, and b's ack through c would settle the matter.",
   stepsLeft: 1,

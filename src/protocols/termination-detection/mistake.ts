@@ -25,9 +25,9 @@ export const lesson: Lesson = {
   question:
     'With this change, d activates b after the token has passed b, and b then sends work to c. The token has counted what d sent and what c received, and is returning to a. What does a do?',
   answers: [
-    'It announces termination',
-    'It starts another round, because the token is black',
-    'It starts another round, because the sum is not 0',
+    'It announces termination, because the sum is 0',
+    'It starts another round, as the token is black',
+    'It starts another round, as the sum is not 0',
   ],
   because:
     'The +1 of d and the -1 of c cancel out, and the token is white, although b is still active. In the correct protocol, c would have turned black and blackened the token, and a would start another round.',

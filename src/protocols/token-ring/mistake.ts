@@ -16,7 +16,7 @@ export const lesson: Lesson = {
   working:
     'The token is lost on its way from a to b. The claim of a travels around the whole ring without meeting a token, so a creates a new one.',
   workingGoal: 'tokenIsRegenerated',
-  bug: 'After a timeout, a process creates a new token at once. It no longer sends a claim around the ring.',
+  bug: '`claim` runs when a process has waited too long for the token. It now calls `regenerate`, which used to run only after an election.',
   diff: `
  protected claim(): void {
 -  if (!this.isCandidate) {

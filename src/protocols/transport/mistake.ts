@@ -30,7 +30,7 @@ export const lesson: Lesson = {
   question:
     'With this change, Ann has been paid and the connection is closed. Old duplicates of the call and then of the payment reach the bank. What does the bank do?',
   answers: [
-    'It pays Ann a second time',
+    'It answers the call, and pays Ann a second time',
     'It answers the call, and ignores the old payment',
     'It ignores both duplicates',
   ],

@@ -3,6 +3,8 @@ import { requireCount } from '../bounds.ts';
 import type { About, Checked, Larger, Nodes } from '../entry.ts';
 import { General, type Plan } from './two-generals.ts';
 
+export { picture } from './picture.ts';
+
 export { spec } from './spec.ts';
 
 export type { Plan } from './two-generals.ts';

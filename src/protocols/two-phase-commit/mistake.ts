@@ -2,6 +2,7 @@ import { address } from '../../kernel/address.ts';
 import type { Lesson, Nodes } from '../entry.ts';
 import { participants } from './index.ts';
 import { Participant } from './two-phase-commit.ts';
+import { walkthrough } from './walkthrough.ts';
 
 export * from './index.ts';
 export { atomicity as spec } from './spec.ts';
@@ -16,8 +17,8 @@ export const lesson: Lesson = {
     'A yes vote is a promise to commit if asked, so all nodes reach the same outcome. The price is blocking: a participant that has voted yes must wait for the coordinator, however long that is down.',
   ],
   working:
-    'a and b each log the state `prepared`, and vote yes. The coordinator commits only when it has both votes, and each participant commits only when it hears that outcome.',
-  workingGoal: 'committed',
+    'a and b vote yes, and the coordinator commits. It crashes before b has the outcome, so b is blocked until the coordinator restarts.',
+  walkthrough,
   bug: '`record` writes a state to memory and to disk. A participant that votes yes now notes the state `prepared` only in memory.',
   diff: `
  protected prepare(number: number): void {

@@ -1,6 +1,6 @@
 import type { Drawing, DrawingStyle } from '../../kernel/picture.ts';
 import type { World } from '../../kernel/spec.ts';
-import { downRow, errors, lastNumbers, type TableCell, type TableRow, table } from '../picture-table.ts';
+import { downRow, errors, lastNumbers, type TableCell, type TableRow, table, upOrDown } from '../picture-table.ts';
 import { Coordinator, Participant } from './two-phase-commit.ts';
 
 const TRANSACTIONS_SHOWN = 2;
@@ -15,10 +15,11 @@ const STYLES: Readonly<Record<NonNullable<ReturnType<Log['get']>>, DrawingStyle>
 };
 
 /** Draws each node's state of the latest transactions, beside the yes votes that the coordinator counts. */
-export function picture(world: World): Drawing {
-  const [coordinatorName = 'coordinator', coordinator] = world.all(Coordinator)[0] ?? [];
+export function picture(world: World, down?: World): Drawing {
+  const [coordinatorName = 'coordinator', coordinator, isCoordinatorUp] = upOrDown(Coordinator, world, down)[0] ?? [];
   const participants = new Map(world.all(Participant));
-  const logs = [coordinator, ...participants.values()].flatMap((node) => node?.log ?? []);
+  const crashed = new Map(down?.all(Participant));
+  const logs = [coordinator, ...participants.values(), ...crashed.values()].flatMap((node) => node?.log ?? []);
   const numbers = lastNumbers(Math.max(1, ...logs.flatMap((log) => [...log.keys()])), TRANSACTIONS_SHOWN);
   const cellsOf = (log: Log): (TableCell | null)[] =>
     numbers.map((number) => {
@@ -39,13 +40,13 @@ export function picture(world: World): Drawing {
     const vote: TableCell | null = isYesCounted
       ? { text: 'yes', color: isBroken ? 'red' : 'blue', fill: isBroken ? 'solid' : 'none' }
       : null;
-    const note = participant === undefined ? 'down' : participant.inDoubt === null ? '' : 'in doubt';
-    return { name, note, cells: [...cellsOf(participant?.log ?? new Map()), vote] };
+    if (participant !== undefined)
+      return { name, note: participant.inDoubt === null ? '' : 'in doubt', cells: [...cellsOf(participant.log), vote] };
+    const row = downRow(name, cellsOf(crashed.get(name)?.log ?? new Map()));
+    return { ...row, cells: [...row.cells, vote] };
   });
-  const first =
-    coordinator === undefined
-      ? downRow(coordinatorName)
-      : { name: coordinatorName, note: '', cells: cellsOf(coordinator.log) };
+  const logged = cellsOf(coordinator?.log ?? new Map());
+  const first = isCoordinatorUp ? { name: coordinatorName, note: '', cells: logged } : downRow(coordinatorName, logged);
   return table(
     'transaction',
     [...numbers.map(String), 'vote'],

@@ -1,6 +1,8 @@
 import { type About, ALL_BUT_CRASHES, type Checked, type Larger, type Nodes, peers } from '../entry.ts';
 import { Clock } from './vector-clock.ts';
 
+export { picture } from './picture.ts';
+
 export { spec } from './spec.ts';
 
 export const about: About = {

@@ -1,5 +1,6 @@
 import { type Checked, type Lesson, type Nodes, peers } from '../entry.ts';
 import { Clock, type Vector } from './vector-clock.ts';
+import { walkthrough } from './walkthrough.ts';
 
 export * from './index.ts';
 
@@ -13,8 +14,8 @@ export const lesson: Lesson = {
     'One event happened before another exactly if its vector is less than or equal in every component, and the vectors differ. If neither vector is less than the other, the events are concurrent.',
   ],
   working:
-    'a and c send concurrently, with the vectors {a: 1} and {c: 1}. b merges both, and ends with {a: 1, b: 2, c: 1}.',
-  workingGoal: 'heardOfBoth',
+    "a and c send concurrently. b passes on what it has heard from c, so a learns of c's event without a message from c.",
+  walkthrough,
   bug: 'The receiver copies the vector of the message, and keeps only its own component. It no longer takes the maximum.',
   diff: `
  protected merge(time: Vector): void {
@@ -25,10 +26,10 @@ export const lesson: Lesson = {
  }`,
   goal: 'One event happened before another, but the vectors do not show it.',
   question:
-    'With this change, b has the vector {a: 1, b: 1}, and receives a message with the vector {c: 1}. What is its new vector?',
-  answers: ['{b: 2, c: 1}', '{a: 1, b: 2, c: 1}', '{c: 1}'],
+    'With this change, b has the vector [1,1,0], and receives a message with the vector [0,0,1]. What is its new vector?',
+  answers: ['[0,2,1]', '[1,2,1]', '[0,0,1]'],
   because:
-    "b loses the component for a, so a's event now looks concurrent with an event that it preceded. The correct protocol takes the maximum of each component, which gives {a: 1, b: 2, c: 1}.",
+    "b loses the component for a, so a's event now looks concurrent with an event that it preceded. The correct protocol takes the maximum of each component, which gives [1,2,1].",
   stepsLeft: 1,
   shown: 'b: time.get("a") is gone',
 };

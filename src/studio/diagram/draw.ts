@@ -14,7 +14,7 @@ import {
 } from './frame.ts';
 import { drawLabels, NAME_GAP } from './labels.ts';
 import { drawChain, drawMessages, drawTraffic, messageSegment, visibleMessages } from './messages.ts';
-import { faded, type Shape, widthOf } from './shapes.ts';
+import { faded, type Shape, type TextShape, widthOf } from './shapes.ts';
 import { drawCursor, drawFaults, drawLanes, drawRing, drawSteps } from './steps.ts';
 import { drawStrip } from './strip.ts';
 
@@ -36,7 +36,8 @@ export function draw(chart: Chart, annotations: Annotations, relations: Uint8Arr
   const isFar = gap < LINE_GAP;
   const stretch = { from, scale: frame.scale, left: frame.left, width: frame.right - frame.left };
   const roles = drawRoles(chart, frame, annotations, view);
-  const words = roles.filter((shape) => shape.type === 'text');
+  const timestamps = isFar ? [] : drawTimestamps(chart, frame, annotations, view, rows);
+  const words = [...roles.filter((shape) => shape.type === 'text'), ...timestamps];
   const labels = gap < NAME_GAP ? [] : drawLabels(chart, frame, view, relations, [messages, rows], words);
   const bars = frame.laneY.map((y) => ({ top: y - 4, height: 8 }));
   return [
@@ -92,6 +93,33 @@ function drawRoles(chart: Chart, frame: Frame, { roles = [] }: Annotations, { fr
     const place = { x: begin + 8, y: y + 16, size: 11, align: 'left' } as const;
     return [thick, { type: 'text', ink: theme.ink, text: role.name, ...place, isBold: true, halo: theme.paper }];
   });
+}
+
+const TIMESTAMP_SIZE = 13;
+
+/** Writes each event's logical timestamp beside its dot: above it, or else below it, or not at all if both are taken. */
+function drawTimestamps(
+  { places, timeline }: Chart,
+  { left, right, scale, laneY }: Frame,
+  { timestamps = [] }: Annotations,
+  { from, theme }: View,
+  [first, last]: readonly [number, number],
+): readonly TextShape[] {
+  const shapes: TextShape[] = [];
+  /** For each height, the right edge of the last text written there. */
+  const taken = new Map<number, number>();
+  for (let row = first; row < Math.min(last, timestamps.length); row += 1) {
+    const [text, lane] = [timestamps[row], laneY[timeline.lane[row] ?? -1]];
+    if (typeof text !== 'string' || lane === undefined) continue;
+    const width = widthOf(text, TIMESTAMP_SIZE + 1); // bold text is wider
+    const x = left + ((places[row] ?? 0) - from) * scale - width / 2;
+    const y = [lane - 19, lane + 19].find((each) => (taken.get(each) ?? left - 6) < x);
+    if (y === undefined || x + width > right) continue;
+    taken.set(y, x + width + 4);
+    const style = { size: TIMESTAMP_SIZE, align: 'left', isBold: true, halo: theme.paper } as const;
+    shapes.push({ type: 'text', ink: theme.ink, text, x, y, ...style });
+  }
+  return shapes;
 }
 
 /** Draws a labelled vertical line through all lanes at each violation. */

@@ -32,6 +32,10 @@ export interface Annotations {
   /** Number of initial steps that the displayed branch shares with the branch that the user is comparing it to. */
   readonly common?: number;
   readonly watched?: readonly Watched[];
+  /** The logical timestamp of each row, or null if the row has none. */
+  readonly timestamps?: readonly (string | null)[];
+  /** Leaves out the overview strip, however long the run is. */
+  readonly hidesStrip?: boolean;
 }
 
 /** A role, such as leader, that a node holds from step `from` (inclusive) to step `to` (exclusive). */
@@ -81,7 +85,7 @@ export const STEP_EASY = 24;
 export function computeFrame(chart: Chart, annotations: Annotations, { width, height, from, to }: View): Frame {
   const { nodes, count } = chart.timeline;
   const { left, right } = sidesOf(chart, width);
-  const hasStrip = annotations.odds !== undefined || (right - left) / count < STEP_EASY;
+  const hasStrip = !annotations.hidesStrip && (annotations.odds !== undefined || (right - left) / count < STEP_EASY);
   const stripTop = hasStrip ? height - STRIP : null;
   const watched = annotations.watched ?? [];
   const bottom = (stripTop ?? height) - 4;

@@ -72,7 +72,7 @@ export function Cluster(): VNode {
       </p>
       <p class="status" role="status">${describe(cluster)}</p>
       <p><b class="writes">${writes}</b> writes acknowledged</p>
-      <${Figure} drawing=${drawLogs(cluster.world, ENTRIES_SHOWN)} />
+      <${Figure} drawing=${drawLogs(cluster.world, ENTRIES_SHOWN, cluster.crashed)} />
       <p class="legend"><span class="color-blue">●</span> write <span class="color-purple">●</span> election
         ${' '}<span class="color-quiet">•</span> heartbeat or acknowledgement</p>
     </div>

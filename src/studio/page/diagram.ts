@@ -116,6 +116,11 @@ export class Diagram {
     if (this.#chart !== null) this.#glideTo(zoomed(this.#chart, this.#width, this.#window, factor, around));
   }
 
+  /** Shows the end of the run at once, enlarged by `factor`. */
+  showEnd(factor: number): void {
+    this.#zoom(factor, this.#window.to);
+  }
+
   showWhole(): void {
     if (this.#chart !== null) this.#glideTo(fullWindow(this.#chart, this.#width));
   }

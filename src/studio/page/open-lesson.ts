@@ -1,60 +1,63 @@
-/** Opens the runs of a lesson. Each is put into the URL as a trace, so it can be reloaded and shared like any run. */
-import { formatTrace, type Trace } from '../../kernel/trace.ts';
+/** Loads and shows the part of a lesson that the URL names. */
+import { html, render } from 'htm/preact';
+import type { VNode } from 'preact';
+import type { Trace } from '../../kernel/trace.ts';
 import type { Lesson } from '../../protocols/entry.ts';
-import { initialPosition, questionStep, withoutLastSteps, withoutSteps } from '../lesson.ts';
-import { formatLink, linkedPosition, NO_LINK } from '../run-link.ts';
+import { withoutLastSteps } from '../lesson.ts';
+import { pagesOf } from '../lesson-pages.ts';
+import { checkedModule } from '../loader.ts';
+import { openFound } from '../open.ts';
+import { loadPicture } from '../picture.ts';
+import { runWalkthrough } from '../walkthrough.ts';
 import { findLessonRun } from './ask.ts';
 import { loader } from './consent.ts';
+import { Bug } from './lesson-bug.ts';
+import { Explanation } from './lesson-explanation.ts';
+import { LessonFrame } from './lesson-frame.ts';
+import { type LessonPart, lessonOf } from './lesson-links.ts';
 
-/** A lesson first shows the correct protocol, and then its buggy variant. */
-export type LessonPart = 'protocol' | 'bug';
-
-export function lessonLink(name: string, part: LessonPart): string {
-  return part === 'bug' ? `#lesson=${name}&part=bug` : `#lesson=${name}`;
-}
-
-/**
- * Opens the part of a lesson that the URL names: the correct protocol's run at its start, or the counterexample without
- * its last steps, which the learner is asked to predict.
- */
 export async function openLesson(name: string): Promise<void> {
   const { hash } = location;
   const lesson = await lessonOf(name); // load here first: a web worker cannot ask for consent to run the module
-  const isBug = new URLSearchParams(hash.slice(1)).get('part') === 'bug';
-  const whole = await runOf(name, isBug ? 'bug' : 'protocol');
-  const trace = isBug ? withoutLastSteps(whole, lesson.stepsLeft) : whole;
-  const link = await linkToTrace(trace, isBug ? trace.steps.length : initialPosition(trace));
-  if (location.hash !== hash) return; // the user has moved on during the search
-  history.replaceState(null, '', link);
-  dispatchEvent(new HashChangeEvent('hashchange'));
+  const fields = new URLSearchParams(hash.slice(1));
+  const part: LessonPart = fields.get('part') === 'bug' ? 'bug' : 'protocol';
+  const { title = name } = lesson;
+  const show = (content: VNode): void => {
+    if (location.hash !== hash) return; // the user has moved on during the search
+    document.title = `${title} · Coterie studio`;
+    document.getElementById('said')?.remove();
+    render(html`<${LessonFrame} name=${name} title=${title} part=${part}>${content}<//>`, document.body);
+  };
+  show(html`<p class="quiet" role="status">Preparing the run …</p>`);
+  show(await (part === 'bug' ? loadBug(name, lesson) : loadExplanation(name, lesson, Number(fields.get('page')))));
 }
 
-/** Shows the whole counterexample, at the step of the question. */
-export async function showCounterexample(name: string, { stepsLeft }: Lesson): Promise<void> {
-  const whole = await runOf(name, 'bug');
-  location.hash = await linkToTrace(whole, questionStep(whole, stepsLeft));
+async function loadExplanation(name: string, lesson: Lesson, page: number): Promise<VNode> {
+  const module = await checkedModule(name, loader);
+  const found =
+    lesson.walkthrough === undefined
+      ? { trace: await searchOnce(name, 'working'), positions: [] }
+      : runWalkthrough(name, module, lesson.walkthrough);
+  const pages = pagesOf(lesson, found);
+  const first = Number.isInteger(page) ? Math.max(0, Math.min(page, pages.length) - 1) : 0;
+  const [run, picture] = [openFound(found.trace, module), await loadPicture(name, loader)];
+  return html`<${Explanation} name=${name} pages=${pages} first=${first} run=${run} picture=${picture} />`;
 }
 
-/** Opens the buggy variant in the counterexample's initial state. From another one, the bug may be unreachable. */
-export async function startOver(name: string): Promise<void> {
-  const start = withoutSteps(await runOf(name, 'bug'));
-  location.hash = await linkToTrace(start, start.steps.length);
-}
-
-export async function lessonOf(name: string): Promise<Lesson> {
-  const { lesson } = await loader.module(`${name}/mistake`);
-  return lesson as Lesson; // a test checks that every `/mistake` module exports a lesson
-}
-
-function linkToTrace(trace: Trace, at: number): Promise<string> {
-  return formatLink({ ...NO_LINK, trace: formatTrace(trace), ...linkedPosition(trace, at) });
+async function loadBug(name: string, lesson: Lesson): Promise<VNode> {
+  const subject = `${name}/mistake`;
+  const module = await checkedModule(subject, loader);
+  const trace = await searchOnce(name, 'mistake');
+  const [before, whole] = [withoutLastSteps(trace, lesson.stepsLeft), trace].map((each) => openFound(each, module));
+  const picture = await loadPicture(subject, loader);
+  return html`<${Bug} name=${name} lesson=${lesson} before=${before} whole=${whole} picture=${picture} />`;
 }
 
 const known = new Map<string, Promise<Trace>>();
 
-function runOf(name: string, part: LessonPart): Promise<Trace> {
-  const key = lessonLink(name, part);
-  const found = known.get(key) ?? findLessonRun(name, part === 'bug' ? 'mistake' : 'working').result;
+function searchOnce(name: string, type: 'working' | 'mistake'): Promise<Trace> {
+  const key = `${type} ${name}`;
+  const found = known.get(key) ?? findLessonRun(name, type).result;
   known.set(key, found);
   return found;
 }

@@ -1,7 +1,10 @@
 import { useSignal } from '@preact/signals';
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
+import { print } from '../../kernel/data/print.ts';
+import { durableStateAt } from '../durable-state.ts';
 import { drawPicture } from '../picture.ts';
+import type { Branch } from '../run.ts';
 import { Figure } from './drawing.ts';
 import { NodeMap } from './map.ts';
 import type { Session } from './session.ts';
@@ -9,22 +12,41 @@ import type { Session } from './session.ts';
 /** The whole system at the current step: the protocol's own picture if it has one, and the map of messages in flight. */
 export function Overview({ session, picture }: { readonly session: Session; readonly picture: unknown }): VNode {
   const showsMap = useSignal(false);
+  const [branch, at] = [session.branch.value, session.at.value];
+  // A run that is only listed cannot be replayed.
+  const disks = session.run.whyNotExecuted === null && html`<${Disks} branch=${branch} at=${at} />`;
   if (picture === undefined)
-    return html`<section class="overview" aria-label="Messages"><${NodeMap} session=${session} /></section>`;
+    return html`<section class="overview" aria-label="Messages"><${NodeMap} session=${session} />${disks}</section>`;
   const tab = (title: string, isMap: boolean): VNode =>
     html`<button type="button" role="tab" aria-selected=${showsMap.value === isMap} onClick=${() => {
       showsMap.value = isMap;
     }}>${title}</button>`;
   return html`<section class="overview" aria-label="Picture">
     <div class="tabs" role="tablist">${tab('Picture', false)}${tab('Messages', true)}</div>
-    ${showsMap.value ? html`<${NodeMap} session=${session} />` : html`<${ProtocolPicture} session=${session} picture=${picture} />`}
+    ${showsMap.value ? html`<${NodeMap} session=${session} />${disks}` : html`<${ProtocolPicture} branch=${branch} at=${at} picture=${picture} />`}
   </section>`;
 }
 
-function ProtocolPicture({ session, picture }: { readonly session: Session; readonly picture: unknown }): VNode {
-  session.moment.value; // redraws after each change of the step or branch
-  const drawing = drawPicture(picture, session.run.branch.sceneAt(session.at.value).replay);
+interface PositionProps {
+  readonly branch: Branch;
+  readonly at: number;
+}
+
+export function ProtocolPicture({ branch, at, picture }: PositionProps & { readonly picture: unknown }): VNode {
+  const drawing = drawPicture(picture, branch, at);
   if (typeof drawing === 'string')
     return html`<p class="broken">The picture cannot be drawn at this step: ${drawing}</p>`;
   return html`<${Figure} drawing=${drawing} />`;
+}
+
+const RECORDS_SHOWN = 3;
+
+/** The end of the log of each crashed process, below the map of the nodes. */
+export function Disks({ branch, at }: PositionProps): VNode {
+  const { records } = durableStateAt(branch, at, branch.sceneAt(at));
+  return html`<div class="disks">${[...records].map(([process, all]) => {
+    const earlier = all.length - RECORDS_SHOWN;
+    return html`<p><b>${process}</b> is down. On its disk:${earlier > 0 && ` ${earlier} earlier, then`}</p>
+      ${all.slice(-RECORDS_SHOWN).map((record) => html`<p><code>${print(record)}</code></p>`)}`;
+  })}</div>`;
 }

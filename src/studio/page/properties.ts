@@ -1,7 +1,14 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
+import { meaningOf } from '../../protocols/property-meanings.ts';
 import type { PropertyMoment } from '../run.ts';
 import type { Session } from './session.ts';
+
+const KINDS = {
+  always: 'Must be true at every step',
+  eventually: 'Must become true in every fair run',
+  sometimes: 'Must become true in at least one run',
+} as const;
 
 /** The protocol's properties at the current step: which hold, why others are violated, and which goals are reached. */
 export function Properties({ session }: { readonly session: Session }): VNode {
@@ -9,11 +16,13 @@ export function Properties({ session }: { readonly session: Session }): VNode {
   const properties = session.moment.value.properties.toSorted(
     (a, b) => Number(b.reason !== null) - Number(a.reason !== null),
   );
+  const { subject } = session.branch.value.trace.header;
   return html`<section class="properties" aria-label="Properties">
     <ul>${properties.map(
-      (each) => html`<li key=${each.name} title=${meaningOf(each)} class=${classOf(each)}>
+      (each) => html`<li key=${each.name} title=${`${KINDS[each.kind]}: ${statusOf(each)}`} class=${classOf(each)}>
       <span class="mark" aria-hidden="true">${markOf(each)}</span>
-      <span><b>${each.name}</b> <span class=${each.reason === null ? 'unseen' : 'quiet'}>${meaningOf(each)}</span>${each.reason !== null && html`<br />${each.reason}`}</span>
+      <span><b>${each.name}</b> <span class=${each.reason === null ? 'unseen' : 'quiet'}>${statusOf(each)}</span>
+        <span class="meaning">${meaningOf(subject, each.name)}</span>${each.reason}</span>
     </li>`,
     )}</ul>
   </section>`;
@@ -29,7 +38,7 @@ function markOf({ kind, holds }: PropertyMoment): string {
   return kind === 'always' ? '✕' : '○';
 }
 
-function meaningOf({ kind, holds }: PropertyMoment): string {
+function statusOf({ kind, holds }: PropertyMoment): string {
   if (kind === 'always') return holds ? 'holds' : 'violated';
   return holds ? 'reached' : 'not reached yet';
 }

@@ -10,6 +10,7 @@ import { rolesIn } from '../roles.ts';
 import type { Branch, Choice, Moment, Run, Violation } from '../run.ts';
 import { linkedPosition, type RunLink } from '../run-link.ts';
 import type { Timeline } from '../timeline.ts';
+import { timestampsOf } from '../timestamps.ts';
 import type { Diagram } from './diagram.ts';
 import type { Notice } from './notices.ts';
 
@@ -109,12 +110,17 @@ export class Session {
       return this.other.value === null ? null : run.compare(this.other.value).common;
     });
     this.roles = read(() => rolesIn(run));
+    const timestamps = computed(() => {
+      this.timeline.value;
+      return run.whyNotExecuted === null ? timestampsOf(run.branch.trace, run.system.nodes) : [];
+    });
     this.annotations = computed(() => {
       const { value: odds } = this.odds;
       return {
         violations: this.violations.value,
         watched: watched.value,
         roles: this.roles.value,
+        timestamps: timestamps.value,
         ...(odds.length > 0 && { odds }),
         ...(this.common.value !== null && { common: this.common.value }),
       };

@@ -16,11 +16,10 @@ import {
   titleOf,
 } from '../run-link.ts';
 import { checkedSystem, type ProtocolModule } from '../system.ts';
-import { isWorkingRun } from '../working-run.ts';
 import { findFailingStart, simulateSeed } from './ask.ts';
 import { commandsOf, onKey } from './commands.ts';
 import { loader } from './consent.ts';
-import { lessonOf } from './open-lesson.ts';
+import { lessonOfOldLink } from './lesson-links.ts';
 import { Session } from './session.ts';
 import { Studio, type Subject } from './studio.ts';
 import { check, findCause } from './tasks.ts';
@@ -40,7 +39,10 @@ let visits = 0;
 let isGoingBack = false;
 
 export async function showAddress(): Promise<void> {
-  await showRun(await parseLink(location.hash));
+  const link = await parseLink(location.hash);
+  const lesson = lessonOfOldLink(link);
+  if (lesson === null) await showRun(link);
+  else location.replace(lesson);
 }
 
 export async function showTrace(trace: string): Promise<void> {
@@ -93,11 +95,8 @@ async function showRun(link: RunLink): Promise<void> {
   // once to show a counterexample.
   const isNew = link.seed === null && link.trace === null && link.edits.length === 0 && (link.at ?? link.step) === null;
   if (isNew && subject.isBroken) commands.check.run();
-  // Hide the lesson, which asks the user to predict the bug, if the full counterexample or the choices stored in the
-  // link would give away the answer.
-  const shownSubject = isNew || link.edits.length > 0 ? { ...subject, lesson: undefined } : subject;
   render(
-    html`<${Studio} session=${session} commands=${commands} subject=${shownSubject} picture=${picture} />`,
+    html`<${Studio} session=${session} commands=${commands} subject=${subject} picture=${picture} />`,
     document.body,
   );
 }
@@ -184,7 +183,6 @@ async function subjectOf(link: RunLink, session: Session): Promise<Subject & { r
   return {
     name: titleOf(name),
     goal: lesson?.goal ?? mistake ?? about?.what ?? reason ?? '',
-    lesson: isWorkingRun(session.run.branch.trace.header) ? await lessonOf(name) : lesson,
     isBroken: mistake !== undefined,
   };
 }

@@ -1,12 +1,11 @@
 import { useSignal } from '@preact/signals';
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import type { Lesson } from '../../protocols/entry.ts';
 import { Branches } from './branches.ts';
 import { BudgetForm } from './budgets.ts';
 import { Choices } from './choices.ts';
 import { CommandButton, type Commands, KeyList } from './commands.ts';
-import { LessonCard } from './lesson-card.ts';
+import { LessonBar } from './lesson-bar.ts';
 import { Now } from './moment.ts';
 import { Notices } from './notices.ts';
 import { Overview } from './overview.ts';
@@ -32,8 +31,6 @@ export interface Subject {
   readonly name: string;
   /** One sentence, shown in the header, on what to look for in this run. */
   readonly goal: string;
-  /** The protocol's lesson. Present only for a lesson's run of a built-in protocol, and for its buggy variant. */
-  readonly lesson?: Lesson | undefined;
 }
 
 interface StudioProps {
@@ -60,7 +57,7 @@ export function Studio({ session, commands, subject, picture }: StudioProps): VN
       <div class="tools"><${CommandButton} command=${share} label="Share" /><${CommandButton} command=${help} /></div>
     </header>
     <${Notices} session=${session} />
-    ${subject.lesson !== undefined && html`<${LessonCard} key=${subject.name} name=${subject.name} lesson=${subject.lesson} session=${session} />`}
+    <${LessonBar} session=${session} />
     <main key=${session} data-pane=${pane.value} data-nodes=${session.areAllNodesShown.value ? 'all' : 'one'}>
       <${Steps} session=${session} />
       <${Source} session=${session} />

@@ -14,11 +14,15 @@ const SHARDS_SHOWN = 12;
 const KEY_LENGTH_MAX = 8;
 
 /** Draws the placement of the shards of a sharded store, and otherwise the replicas' logs. */
-export function storePicture(world: World): Drawing {
+export function storePicture(world: World, down?: World): Drawing {
   const maps = world.all(CoreReplica).map(([, { machine }]) => machine.state.map);
   const [map = NO_MAP] = maps.sort((a, b) => b.version - a.version);
   if (map.shards.length > 0) return drawShards(world, map);
-  return drawReplicaLogs(world.all(Replica).flatMap(([at, replica]) => (processOf(at) === REPLICA ? [replica] : [])));
+  return drawReplicaLogs(replicasIn(world), replicasIn(down));
+}
+
+function replicasIn(world: World | undefined): readonly Replica[] {
+  return world?.all(Replica).flatMap(([at, replica]) => (processOf(at) === REPLICA ? [replica] : [])) ?? [];
 }
 
 function drawShards(world: World, { shards, groups, splits, merges = [] }: StoreMap): Drawing {

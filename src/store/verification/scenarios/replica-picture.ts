@@ -1,19 +1,20 @@
 import type { Drawing } from '../../../kernel/picture.ts';
-import { colorOf, downRow, lastNumbers, type TableCell, table } from '../../../protocols/picture-table.ts';
+import { colorOf, downRow, logColumns, type TableCell, table } from '../../../protocols/picture-table.ts';
 import { formatBallot } from '../../../replication/ballot.ts';
 import { everyone } from '../../../replication/membership.ts';
 import type { Replica } from '../../../replication/replica.ts';
 
 const SLOTS_SHOWN = 6;
 
-/** Draws the end of the log of each running replica of one group. */
-export function drawReplicaLogs(replicas: readonly Replica[]): Drawing {
+/** Draws the end of the log of each replica of one group. `down` has the replicas that have crashed. */
+export function drawReplicaLogs(replicas: readonly Replica[], down: readonly Replica[]): Drawing {
   // A member's recording has one replica, and does not tell whether the others are up.
   const members = replicas.length > 1 ? replicas.flatMap(({ learner }) => everyone(learner.membership)) : [];
-  const names = [...new Set([...replicas.map(({ node }) => node), ...members])].sort();
-  const slots = lastNumbers(Math.max(1, ...replicas.map(({ acceptor }) => acceptor.log.last)), SLOTS_SHOWN);
+  const names = [...new Set([...[...replicas, ...down].map(({ node }) => node), ...members])].sort();
+  const lastOf = (some: readonly Replica[]): number[] => some.map(({ acceptor }) => acceptor.log.last);
+  const slots = logColumns(lastOf(replicas), lastOf(down), SLOTS_SHOWN);
   const rows = names.map((name) => {
-    const replica = replicas.find(({ node }) => node === name);
+    const replica = [...replicas, ...down].find(({ node }) => node === name);
     if (replica === undefined) return downRow(name);
     const { acceptor, learner, isLeader } = replica;
     const votes: ReadonlyMap<number, { readonly ballot: { readonly round: number } }> = acceptor.log.votes;
@@ -23,6 +24,7 @@ export function drawReplicaLogs(replicas: readonly Replica[]): Drawing {
       if (round !== undefined) return { text: String(round), color: colorOf(round), fill };
       return slot <= learner.chosen ? { text: '✓', color: 'quiet', fill } : null;
     });
+    if (down.includes(replica)) return downRow(name, cells);
     const ballot = formatBallot(acceptor.promised);
     return { name, note: `${isLeader ? 'leads' : 'promised'} ${ballot}`, cells };
   });
