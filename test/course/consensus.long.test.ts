@@ -160,3 +160,138 @@ testMistakes('consensus', 'paxos', [
     fails: { 'search-two-writers': 'linearizability' },
   },
 ]);
+
+// Mistakes that show only when an old message arrives much later, or after a restart at a rare moment.
+
+/** Lets Raft handle a message of an earlier term as if it were of the current one. */
+const ignoringTermOf = (type: string): [string, string] => [
+  'if (message.term < state.term) {',
+  `if (message.term < state.term && message.type !== '${type}') {`,
+];
+const INSTALL = 'if (snapshot.index > this.state.applied) this.truncate(snapshot);';
+const CHECKPOINT = 'this.node.checkpoint([this.voteRecord(), ';
+const RECOVER_ENTRIES = 'record.after - state.base.index, Infinity,';
+
+testMistakes('consensus', 'raft', [
+  {
+    what: 'counts a vote of an earlier term',
+    edits: [ignoringTermOf('raft-vote')],
+    fails: { 'old-votes': 'linearizability' },
+  },
+  {
+    what: 'counts an acknowledgement of an earlier term',
+    edits: [
+      ignoringTermOf('raft-appended'),
+      ['Math.max(progress.match, index);', 'Math.max(progress.match, Math.min(index, this.lastIndex));'],
+      ['Math.max(progress.next, index + 1);', 'Math.max(progress.next, progress.match + 1);'],
+    ],
+    fails: { 'old-acknowledgements': 'linearizability' },
+  },
+  {
+    what: 'remembers what its followers had when it last led',
+    edits: [
+      [
+        'Object.assign(this.state, { term,',
+        'Object.assign(this.state, { before: this.state.followers ?? this.state.before, term,',
+      ],
+      ['match: 0 }', 'match: state.before?.[peer].match ?? 0 }'],
+    ],
+    fails: { 'old-acknowledgements': 'linearizability' },
+  },
+  {
+    what: 'installs a stale snapshot',
+    edits: [[INSTALL, 'this.truncate(snapshot);']],
+    fails: { 'old-snapshot': 'linearizability' },
+  },
+  {
+    what: 'installs the same snapshot again, in place of its log',
+    edits: [
+      [INSTALL, 'if (snapshot.index >= this.state.base.index) { this.state.log = []; this.truncate(snapshot); }'],
+    ],
+    fails: { 'old-snapshot': 'linearizability', 'search-old-messages': 'linearizability' },
+  },
+  {
+    what: 'drops the entries after a snapshot that it installs',
+    edits: [[INSTALL, `if (snapshot.index > this.state.applied) this.state.log = []; ${INSTALL}`]],
+    fails: { 'old-snapshot': 'linearizability' },
+  },
+  {
+    what: 'does not persist a snapshot that it installs',
+    edits: [[INSTALL, `${INSTALL} delete this.node.effects.checkpoint;`]],
+    fails: { 'restart-after-checkpoint': 'linearizability' },
+  },
+  {
+    what: 'leaves its term out of a checkpoint',
+    edits: [[CHECKPOINT, 'this.node.checkpoint([']],
+    fails: { 'restart-after-checkpoint': 'linearizability' },
+  },
+  {
+    what: 'leaves its last entries out of a checkpoint while it leads',
+    edits: [['entries: state.log };', 'entries: this.isLeader ? [] : state.log };']],
+    fails: { 'restart-after-checkpoint': 'linearizability' },
+  },
+  {
+    what: 'recovers entries that it had cut off',
+    edits: [[RECOVER_ENTRIES, 'record.after - state.base.index, record.entries.length,']],
+    fails: { 'restart-after-checkpoint': 'linearizability' },
+  },
+  {
+    what: 'leaves its vote out of a checkpoint',
+    edits: [[CHECKPOINT, 'this.node.checkpoint([{ ...this.voteRecord(), votedFor: null }, ']],
+    fails: { 'two-candidates': 'linearizability' },
+  },
+  {
+    what: 'forgets its vote when it hears from the leader',
+    edits: [['private follow() {', 'private follow() { this.state.votedFor = null;']],
+    fails: { 'two-candidates': 'linearizability' },
+  },
+  {
+    what: 'sends a snapshot without the reply cache',
+    edits: [
+      [
+        SEND_SNAPSHOT,
+        SEND_SNAPSHOT.replace('this.snapshot()', '{ ...this.snapshot(), data: { ...this.state.data, replies: {} } }'),
+      ],
+    ],
+    fails: { 'retry-after-snapshot': 'linearizability' },
+  },
+  {
+    what: 'executes a late copy of an earlier request',
+    edits: [['seq > (store.replies[client]?.seq ?? 0)', 'seq !== store.replies[client]?.seq']],
+    fails: { 'changing-majorities': 'linearizability' },
+  },
+]);
+
+/** Lets Paxos handle a message of an earlier ballot as if it were of the current one. */
+const ignoringBallotOf = (type: string): [string, string] => [
+  'if (ballot < state.promised)',
+  `if (ballot < state.promised && message.type !== '${type}')`,
+];
+
+testMistakes('consensus', 'paxos', [
+  {
+    what: 'counts a promise for an earlier ballot',
+    edits: [ignoringBallotOf('promise')],
+    fails: { 'old-votes': 'linearizability' },
+  },
+  {
+    what: 'counts an acceptance of an earlier ballot',
+    edits: [ignoringBallotOf('accepted')],
+    fails: { 'old-acknowledgements': 'linearizability' },
+  },
+  {
+    what: 'goes back to a stale snapshot',
+    edits: [['if (snapshot.slot > this.state.applied) this.truncate', 'this.truncate']],
+    fails: { 'old-snapshot': 'linearizability' },
+  },
+  {
+    what: 'leaves its promise out of a checkpoint',
+    edits: [["{ type: 'promised', ballot: state.promised },", '']],
+    fails: { 'restart-after-checkpoint': 'linearizability' },
+  },
+  {
+    what: 'leaves its accepted proposals out of a checkpoint',
+    edits: [["...kept.map((proposal) => ({ type: 'accepted', proposal })),", '']],
+    fails: { 'restart-after-checkpoint': 'linearizability' },
+  },
+]);

@@ -20,7 +20,7 @@ export const availabilityTests: readonly LabTest[] = [
   {
     name: 'one-client',
     description: 'One client gets, puts and appends, with three servers and no faults.',
-    points: 4,
+    points: 3,
     nodes: nodesWith(THREE),
     run(cluster) {
       const [read, add] = [kv.get('x'), kv.append('x', 'b')];
@@ -31,7 +31,7 @@ export const availabilityTests: readonly LabTest[] = [
   {
     name: 'many-clients',
     description: 'Four clients use the same keys at the same time, with five servers and no faults.',
-    points: 4,
+    points: 3,
     seeds: 3,
     nodes: nodesWith(FIVE),
     run(cluster) {
@@ -59,7 +59,7 @@ export const availabilityTests: readonly LabTest[] = [
   {
     name: 'any-majority',
     description: 'Each pair of five servers is cut off in turn. The other three must go on.',
-    points: 5,
+    points: 4,
     nodes: nodesWith(FIVE),
     run(cluster) {
       const pairs = FIVE.flatMap((first, index) => FIVE.slice(index + 1).map((second) => [first, second]));
@@ -75,7 +75,7 @@ export const availabilityTests: readonly LabTest[] = [
   {
     name: 'minority',
     description: 'Two of five servers are cut off with two clients, and messages are duplicated. They must not answer.',
-    points: 5,
+    points: 4,
     seeds: 2,
     nodes: nodesWith(FIVE),
     run(cluster) {
@@ -96,7 +96,7 @@ export const availabilityTests: readonly LabTest[] = [
   {
     name: 'isolated-server',
     description: 'Each of three servers is cut off in turn, with a client that reads while the others write.',
-    points: 5,
+    points: 4,
     nodes: nodesWith(THREE),
     run(cluster) {
       const leader = warmUp(cluster, THREE);

@@ -1,18 +1,23 @@
 /** The tests that look for unforeseen mistakes: random faults, and model checking. */
 import type { NodeId } from '../../../../kernel/address.ts';
-import type { SearchOptions } from '../../cluster.ts';
-import { kv } from '../../key-value.ts';
+import { reboot, replay, sampleMessages, sentBy } from '../../adversary.ts';
+import type { Cluster, SearchOptions } from '../../cluster.ts';
+import { kv, randomRequests } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
 import { randomFaults } from '../../random-faults.ts';
+import { catchUpBySnapshot, handOver, type PivotFault, replayVotes, strand, writeUntilCheckpoint } from './handover.ts';
 import { appendWithLateMessages } from './recovery.ts';
 import {
   CLIENTS,
   FIVE,
+  KEYS,
   nodesWith,
   perform,
+  REPLY_WITHIN_MS,
   ROUND_TRIP_MS,
   readThroughEach,
   recover,
+  runUntilSent,
   submitRandom,
   THREE,
   trioFrom,
@@ -48,6 +53,50 @@ function underRandomFaults(servers: readonly NodeId[]): LabTest['run'] {
   };
 }
 
+const PIVOT_FAULTS: readonly (readonly PivotFault[])[] = [
+  [],
+  ['restart'],
+  ['replay'],
+  ['replay'],
+  ['restart', 'replay'],
+  ['replay', 'restart'],
+];
+const HANDOVERS = 6;
+
+/** Hands the store from one bare majority to the next, with a random choice of the faults of the scripted tests. */
+function changeMajorities(cluster: Cluster, servers: readonly NodeId[]): void {
+  const { random } = cluster;
+  const majority = random.shuffle([...servers]);
+  let returning = majority.splice(0, servers.length >> 1);
+  let stranded = 'c1';
+  warmUp(cluster, servers);
+  strand(cluster, returning, stranded);
+  for (let round = 0; round < HANDOVERS; round += 1) {
+    const cutAtMs = cluster.nowMs;
+    const [pivot, ...leaving] = random.shuffle(majority) as [NodeId, ...NodeId[]];
+    const writers = CLIENTS.filter((client) => client !== stranded);
+    if (random.chance(0.3)) {
+      const candidate = random.pick(returning);
+      reboot(cluster, candidate);
+      runUntilSent(cluster, sentBy([candidate], servers));
+      replayVotes(cluster, candidate, cutAtMs);
+    }
+    for (const client of writers) cluster.submit(client, randomRequests(cluster, client, 2, KEYS));
+    cluster.runFor(random.between(0, 2 * ROUND_TRIP_MS));
+    replay(cluster, ({ from, to }) => writers.includes(to) || (writers.includes(from) && majority.includes(to)));
+    if (random.chance(0.4)) writeUntilCheckpoint(cluster, pivot, writers);
+    if (random.chance(0.7)) cluster.finish(REPLY_WITHIN_MS, writers);
+    cluster.stopSubmitting();
+
+    stranded = stranded === 'c1' ? 'c3' : 'c1';
+    handOver(cluster, { pivot, leaving, returning, stranded, faults: random.pick(PIVOT_FAULTS) });
+    majority.splice(0, majority.length, pivot, ...returning);
+    returning = leaving;
+  }
+  recover(cluster, servers);
+  readThroughEach(cluster, servers);
+}
+
 /** Lets a search deliver messages and fire timers only among these nodes, so that it gets deeper. */
 function among(...nodes: readonly NodeId[]): Pick<SearchOptions, 'delivers' | 'timersAt'> {
   return { timersAt: nodes, delivers: (from, to) => nodes.includes(from) && nodes.includes(to) };
@@ -57,7 +106,7 @@ export const explorationTests: readonly LabTest[] = [
   {
     name: 'all-faults-three',
     description: 'Three servers crash, pause and are partitioned at random, on a network with all faults.',
-    points: 6,
+    points: 5,
     seeds: 10,
     nodes: nodesWith(THREE),
     run: underRandomFaults(THREE),
@@ -65,15 +114,24 @@ export const explorationTests: readonly LabTest[] = [
   {
     name: 'all-faults-five',
     description: 'The same with five servers.',
-    points: 6,
+    points: 5,
     seeds: 6,
     nodes: nodesWith(FIVE),
     run: underRandomFaults(FIVE),
   },
   {
+    name: 'changing-majorities',
+    description:
+      'Bare majorities take turns. The one server that two of them share restarts, or gets old messages, at random.',
+    points: 3,
+    seeds: 4,
+    nodes: nodesWith(THREE),
+    run: (cluster) => changeMajorities(cluster, THREE),
+  },
+  {
     name: 'search-two-writers',
     description: 'Model checks two clients that append and read, with up to 3 timeouts, 1 duplicate and 1 crash.',
-    points: 4,
+    points: 3,
     nodes: nodesWith(THREE),
     run(cluster) {
       perform(cluster, 'c2', kv.get('x'));
@@ -85,7 +143,7 @@ export const explorationTests: readonly LabTest[] = [
   {
     name: 'search-takeover',
     description: 'Model checks reads and writes after two servers have written without the third.',
-    points: 4,
+    points: 3,
     nodes: nodesWith(THREE),
     run(cluster) {
       const [deposed, other] = trioFrom(cluster, warmUp(cluster, THREE));
@@ -100,7 +158,7 @@ export const explorationTests: readonly LabTest[] = [
   {
     name: 'search-restart',
     description: 'Model checks a server that missed writes and one that restarted, with old messages in flight.',
-    points: 4,
+    points: 3,
     nodes: nodesWith(THREE),
     run(cluster) {
       const [, current, stale] = trioFrom(cluster, warmUp(cluster, THREE));
@@ -112,6 +170,32 @@ export const explorationTests: readonly LabTest[] = [
       cluster.restart(current, stale);
       const requests = { c2: [kv.get('x'), kv.append('x', 'b;')] };
       cluster.search({ requests, timers: 4, restarts: false, ...among(...THREE, 'c2'), ...SEARCH_BUDGET });
+      recover(cluster, THREE);
+    },
+  },
+  {
+    name: 'search-old-messages',
+    description:
+      'Model checks a server that has caught up by a snapshot and a deposed leader, with their old messages.',
+    points: 3,
+    nodes: nodesWith(THREE),
+    run(cluster) {
+      const { pivot, leaving } = catchUpBySnapshot(cluster);
+      cluster.crash(...leaving);
+      cluster.runFor(ROUND_TRIP_MS);
+      const old = cluster.messages.filter(sentBy(leaving, [pivot]));
+      cluster.redeliver(sampleMessages(old), AN_HOUR_MS);
+      cluster.search({
+        requests: { c2: [kv.get('x')] },
+        timers: 3,
+        timersAt: [pivot, 'c2'],
+        crashes: 1,
+        crashing: [pivot],
+        delivers: (from, to) => to !== 'c1' && from !== 'c1' && !leaving.includes(to),
+        ...SEARCH_BUDGET,
+        states: 1_000,
+        walks: 150,
+      });
       recover(cluster, THREE);
     },
   },

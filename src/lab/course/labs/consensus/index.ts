@@ -3,7 +3,9 @@ import { checkKeyValueReply, KEY_VALUE_VARIATION, keyValueModel } from '../../ke
 import type { Lab } from '../../lab.ts';
 import { courseMaterials } from '../../workspace.ts';
 import { availabilityTests } from './availability.ts';
+import { checkpointTests } from './checkpoints.ts';
 import { explorationTests } from './exploration.ts';
+import { oldMessageTests } from './old-messages.ts';
 import { recoveryTests } from './recovery.ts';
 import { truncationTests } from './truncation.ts';
 
@@ -16,5 +18,12 @@ export const lab: Lab = {
   maySend: (from, to) => from === 'server' || to === 'server',
   variation: KEY_VALUE_VARIATION,
   safetyProperties: ['majority'],
-  tests: [...availabilityTests, ...recoveryTests, ...truncationTests, ...explorationTests],
+  tests: [
+    ...availabilityTests,
+    ...recoveryTests,
+    ...truncationTests,
+    ...oldMessageTests,
+    ...checkpointTests,
+    ...explorationTests,
+  ],
 };

@@ -101,7 +101,7 @@ export const recoveryTests: readonly LabTest[] = [
   {
     name: 'restart-all',
     description: 'All servers crash just after a reply, three times. Each time, a different two restart first.',
-    points: 6,
+    points: 4,
     seeds: 2,
     nodes: nodesWith(THREE),
     run(cluster) {
@@ -119,7 +119,7 @@ export const recoveryTests: readonly LabTest[] = [
   {
     name: 'restart-during-election',
     description: 'A server restarts after one of its first messages, and then hears from two competing servers.',
-    points: 5,
+    points: 4,
     seeds: 9,
     nodes: nodesWith(THREE),
     run: restartDuringElection,
@@ -127,7 +127,7 @@ export const recoveryTests: readonly LabTest[] = [
   {
     name: 'restart-after-takeover',
     description: 'Two servers write without the third. One of them restarts, and hears only from that third server.',
-    points: 5,
+    points: 4,
     seeds: 2,
     nodes: nodesWith(THREE),
     run(cluster) {
@@ -146,7 +146,7 @@ export const recoveryTests: readonly LabTest[] = [
   {
     name: 'stale-server',
     description: 'A server misses a write while it collects three that cannot finish. It is the first to restart.',
-    points: 5,
+    points: 4,
     seeds: 4,
     nodes: nodesWith(THREE),
     run(cluster) {
@@ -170,7 +170,7 @@ export const recoveryTests: readonly LabTest[] = [
   {
     name: 'competing-writes',
     description: 'Two writes each reach one server. The older one spreads, and then the server with the other returns.',
-    points: 5,
+    points: 4,
     seeds: 3,
     nodes: nodesWith(THREE),
     run: competingWrites,
@@ -178,7 +178,7 @@ export const recoveryTests: readonly LabTest[] = [
   {
     name: 'lost-proposal',
     description: 'The messages for one write are lost, those for the next arrive, and their sender crashes.',
-    points: 4,
+    points: 3,
     seeds: 2,
     nodes: nodesWith(THREE),
     run(cluster) {
@@ -201,7 +201,7 @@ export const recoveryTests: readonly LabTest[] = [
   {
     name: 'late-messages',
     description: 'Messages between servers arrive after several later writes, just before their receiver restarts.',
-    points: 4,
+    points: 3,
     seeds: 2,
     nodes: nodesWith(THREE),
     run(cluster) {

@@ -13,12 +13,16 @@ export type Trio = readonly [NodeId, NodeId, NodeId];
 export const THREE: Trio = ['s1', 's2', 's3'];
 export const FIVE: readonly NodeId[] = [...THREE, 's4', 's5'];
 export const CLIENTS: readonly NodeId[] = ['c1', 'c2', 'c3', 'c4'];
+/** The clients that go on writing while c1 is cut off or waits. */
+export const WRITERS: readonly NodeId[] = CLIENTS.slice(1);
 export const KEYS: readonly string[] = ['x', 'y'];
 
 /** The handout's deadline for a reply while a client and a majority are connected. */
 export const REPLY_WITHIN_MS = 10_000;
 /** Enough for an election or a few retries, with the timeouts that the handout recommends. */
 export const ELECTION_MS = 2_000;
+/** The longest time between heartbeats that the handout recommends. */
+export const HEARTBEAT_MS = 200;
 /** Enough for a message and its answer on a network without faults. */
 export const ROUND_TRIP_MS = 10;
 
@@ -82,8 +86,8 @@ export function runUntilSent(
 }
 
 /** Runs until a server sends a value to another server. */
-export function runUntilProposed(cluster: Cluster, value: string): void {
-  runUntilSent(cluster, (message) => isBetweenServers(message) && message.json.includes(value));
+export function runUntilProposed(cluster: Cluster, value: string, withinMs?: number): void {
+  runUntilSent(cluster, (message) => isBetweenServers(message) && message.json.includes(value), withinMs);
 }
 
 /** Returns the server that has sent a value to the most servers: the leader, if the protocol has one. */
@@ -94,6 +98,13 @@ export function proposerOf(cluster: Cluster, value: string, servers: readonly No
   return servers.reduce((best, server) => (reach(server) > reach(best) ? server : best));
 }
 
+/** Returns the server that has recently sent most messages: the leader, if the protocol has one. */
+export function busiestOf(cluster: Cluster, servers: readonly NodeId[]): NodeId {
+  const recent = cluster.messages.filter(({ atMs }) => atMs > cluster.nowMs - 2 * HEARTBEAT_MS);
+  const sent = (server: NodeId): number => recent.filter(({ from }) => from === server).length;
+  return servers.reduce((best, server) => (sent(server) > sent(best) ? server : best));
+}
+
 /** Lets c1 write until the servers have settled, and returns the server that proposed the last write. */
 export function warmUp(cluster: Cluster, servers: readonly NodeId[]): NodeId {
   const value = `warm-${Math.round(cluster.nowMs)};`;
@@ -101,6 +112,12 @@ export function warmUp(cluster: Cluster, servers: readonly NodeId[]): NodeId {
   perform(cluster, 'c1', kv.put('y', value));
   cluster.runFor(ROUND_TRIP_MS);
   return proposerOf(cluster, value, servers);
+}
+
+/** Lets every client find the leader, and returns the leader. */
+export function warmUpAll(cluster: Cluster, servers: readonly NodeId[]): NodeId {
+  for (const client of WRITERS) perform(cluster, client, kv.get('y'));
+  return warmUp(cluster, servers);
 }
 
 /** Restarts `follower` when `first` has just sent it a message, so that `first` is ahead in any election between them. */

@@ -4,11 +4,21 @@ import { reboot } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
-import { ELECTION_MS, nodesWith, perform, REPLY_WITHIN_MS, recover, THREE, trioFrom, warmUp } from './steps.ts';
+import { writePastCheckpoint } from './handover.ts';
+import {
+  ELECTION_MS,
+  nodesWith,
+  perform,
+  REPLY_WITHIN_MS,
+  recover,
+  THREE,
+  trioFrom,
+  WRITERS,
+  warmUp,
+} from './steps.ts';
 
 const BYTES_MAX = 50_000;
 const VALUE_LENGTH = 200;
-const WRITERS = ['c2', 'c3', 'c4'];
 const ROUNDS = 5;
 const WRITES_PER_ROUND = 20;
 const STEPS_MAX = 200_000;
@@ -30,7 +40,7 @@ export const truncationTests: readonly LabTest[] = [
   {
     name: 'bounded-state',
     description: 'During 600 writes, half of them with one server down, no state or disk exceeds 50,000 bytes.',
-    points: 6,
+    points: 5,
     stepsMax: STEPS_MAX,
     nodes: nodesWith(THREE),
     run(cluster) {
@@ -48,7 +58,7 @@ export const truncationTests: readonly LabTest[] = [
   {
     name: 'catch-up',
     description: 'A server misses 300 writes. Then it is needed for a majority, restarts, and is needed again.',
-    points: 5,
+    points: 4,
     stepsMax: STEPS_MAX,
     nodes: nodesWith(THREE),
     run(cluster) {
@@ -68,19 +78,35 @@ export const truncationTests: readonly LabTest[] = [
   },
   {
     name: 'retry-after-snapshot',
-    description: 'A reply is lost. The retry arrives after 300 other writes and a restart of all servers.',
-    points: 4,
+    description:
+      'A reply is lost. The retry arrives after a snapshot, which all servers have loaded or one has received.',
+    points: 3,
+    seeds: 2,
     stepsMax: STEPS_MAX,
     nodes: nodesWith(THREE),
     run(cluster) {
-      warmUp(cluster, THREE);
+      const [first, second, behind] = trioFrom(cluster, warmUp(cluster, THREE));
+      if (cluster.seed === 2) cluster.crash(behind);
       cluster.cut(oneWay({ from: THREE, to: ['c1'] }));
       cluster.begin('c1', kv.append('x', 'once;'));
       cluster.runFor(ELECTION_MS);
       cluster.isolate('c1');
       perform(cluster, 'c2', kv.append('x', 'later;'));
-      writeMuch(cluster);
-      reboot(cluster, ...THREE);
+      if (cluster.seed === 1) {
+        writeMuch(cluster);
+        reboot(cluster, ...THREE);
+      } else {
+        for (let count = 0; count < 2; count += 1) writePastCheckpoint(cluster, first, WRITERS);
+        cluster.crash(second);
+        cluster.restart(behind);
+        perform(cluster, 'c2', kv.append('y', 'caught-up;'));
+        // Only the server that was behind has that write, so it answers the retry.
+        cluster.crash(first);
+        cluster.runFor(ELECTION_MS);
+        cluster.restart(second);
+        cluster.heal();
+        cluster.finish(REPLY_WITHIN_MS);
+      }
       recover(cluster, THREE);
     },
   },

@@ -45,11 +45,6 @@ export function nodesWith(replicas: 1 | 3, groupNames: readonly string[] = GROUP
 /** Three groups and a controller, each of one server. */
 export const SINGLE_SERVERS: LabTest['nodes'] = nodesWith(1);
 
-/** Returns the case of this run. Consecutive seeds go through all cases, and then begin the next round. */
-export function caseOf<T>({ seed }: Cluster, cases: readonly T[]): { readonly chosen: T; readonly round: number } {
-  return { chosen: cases[(seed - 1) % cases.length] as T, round: Math.ceil(seed / cases.length) };
-}
-
 export function perform(cluster: Cluster, client: NodeId, ...requests: readonly Body[]): void {
   for (const request of requests) cluster.perform(client, request, REPLY_WITHIN_MS);
 }

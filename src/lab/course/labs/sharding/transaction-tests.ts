@@ -1,13 +1,13 @@
 import { linksBetween, oneWay } from '../../../../runtimes/sim/faults.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
+import { caseOf } from '../cases.ts';
 import { admin, SHARDS } from './configuration.ts';
 import {
   appends,
   appendToAll,
   bypassesController,
   CLIENTS,
-  caseOf,
   change,
   changeAndSettle,
   GROUPS,

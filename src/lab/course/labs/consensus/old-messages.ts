@@ -1,0 +1,195 @@
+/** The tests that deliver old messages at the moment at which they do most harm. */
+import type { NodeId } from '../../../../kernel/address.ts';
+import { reboot, replay, sentBy } from '../../adversary.ts';
+import type { Cluster } from '../../cluster.ts';
+import { kv } from '../../key-value.ts';
+import type { LabTest } from '../../lab.ts';
+import { caseOf } from '../cases.ts';
+import {
+  catchUpBySnapshot,
+  handOver,
+  type PivotFault,
+  READER,
+  replayVotes,
+  strand,
+  writePastCheckpoint,
+  writeUntilCheckpoint,
+} from './handover.ts';
+import {
+  busiestOf,
+  CLIENTS,
+  ELECTION_MS,
+  FIVE,
+  HEARTBEAT_MS,
+  KEYS,
+  nodesWith,
+  perform,
+  REPLY_WITHIN_MS,
+  ROUND_TRIP_MS,
+  recover,
+  restartBehind,
+  runUntilSent,
+  THREE,
+  trioFrom,
+  WRITERS,
+  warmUp,
+  warmUpAll,
+} from './steps.ts';
+
+/** A deposed leader, which lacks a write, campaigns alone and gets the votes that once elected it. */
+function oldVotes(cluster: Cluster): void {
+  const { chosen } = caseOf(cluster, ['steps down', 'restarts', 'is cut off as a candidate'] as const);
+  const [candidate, voter, other] = trioFrom(cluster, warmUp(cluster, THREE));
+  if (chosen === 'is cut off as a candidate') {
+    cluster.crash(...THREE);
+    restartBehind(cluster, candidate, voter);
+    // With a pre-vote, the candidate needs a real answer before it asks for votes.
+    runUntilSent(cluster, sentBy([candidate], [voter]));
+  }
+  const cutAtMs = cluster.nowMs;
+  if (chosen === 'is cut off as a candidate') {
+    cluster.isolate(candidate, 'c1');
+    replayVotes(cluster, candidate, cutAtMs);
+    cluster.restart(other);
+  } else {
+    strand(cluster, [candidate], 'c1');
+  }
+  perform(cluster, READER, kv.append('x', 'new;'));
+  if (chosen === 'restarts') reboot(cluster, candidate);
+  if (chosen === 'steps down') replay(cluster, sentBy([voter, other], [candidate]));
+  perform(cluster, READER, kv.append('x', 'newer;'));
+
+  // Alone, the candidate raises its term or ballot above the others'.
+  cluster.runFor(ELECTION_MS);
+  if (!cluster.isBusy('c1')) cluster.begin('c1', kv.get('x'));
+  runUntilSent(cluster, sentBy([candidate], [voter]));
+  replayVotes(cluster, candidate, cutAtMs);
+  cluster.crash(other);
+  cluster.heal();
+  cluster.finish(REPLY_WITHIN_MS);
+  recover(cluster, THREE);
+}
+
+/**
+ * A leader's entries reach one follower, and are overwritten. When that leader is elected again, it gets the old
+ * acknowledgements, for the same places in the log. With three servers, the first entries would have been chosen.
+ */
+function oldAcknowledgements(cluster: Cluster): void {
+  const first = warmUpAll(cluster, FIVE);
+  const [follower, ...rest] = cluster.random.shuffle(FIVE.filter((server) => server !== first)) as [
+    NodeId,
+    ...NodeId[],
+  ];
+  cluster.isolate(first, follower, ...CLIENTS);
+  for (const client of CLIENTS) {
+    cluster.begin(client, kv.append('x', `${client};`));
+    cluster.runFor(ROUND_TRIP_MS);
+  }
+  cluster.runFor(ELECTION_MS);
+
+  // The second leader gives c4's write an earlier place, and only the first leader accepts that.
+  const second = busiestOf(cluster, rest);
+  const voters = rest.filter((server) => server !== second);
+  cluster.crash(follower, ...voters);
+  cluster.heal();
+  cluster.isolate(first, second, 'c4');
+  cluster.runFor(ELECTION_MS / 2);
+
+  // The voters elect the first leader again, and crash before they get its entries.
+  cluster.crash(second);
+  cluster.heal();
+  for (const client of CLIENTS) cluster.isolate(client);
+  runUntilSent(cluster, sentBy([first], voters));
+  cluster.restart(...voters);
+  runUntilSent(cluster, (message) => sentBy([first], voters)(message) && message.json.includes('c4;'));
+  cluster.crash(...voters);
+  cluster.heal();
+  cluster.isolate(first, second, 'c4');
+  cluster.restart(second);
+  for (let count = 0; count < 4; count += 1) {
+    cluster.runFor(HEARTBEAT_MS);
+    replay(cluster, sentBy([follower], [first]));
+  }
+  cluster.runFor(ROUND_TRIP_MS);
+
+  cluster.restart(follower, ...voters);
+  cluster.finish(REPLY_WITHIN_MS, ['c1', 'c2', 'c3']);
+  recover(cluster, FIVE);
+}
+
+/**
+ * A follower's acknowledgements are held, so the leader sends it a snapshot although it has later entries. Then they
+ * arrive, and the leader counts them.
+ */
+function snapshotBeforeAcknowledgements(cluster: Cluster): void {
+  const latencyMs = 10;
+  const [leader, pivot, other] = trioFrom(cluster, warmUpAll(cluster, THREE));
+  const slow = { links: [[pivot, leader]], loss: 0, extraMs: 6 * latencyMs } as const;
+  cluster.inject([{ type: 'degrade', atMs: 0, forMs: REPLY_WITHIN_MS, ...slow }]);
+  cluster.setNetwork({ latency: { minMs: latencyMs, meanMs: latencyMs, maxMs: latencyMs } });
+  // The clients take turns, so that the next entry is on its way whenever one is committed.
+  for (const client of CLIENTS) {
+    cluster.begin(client, kv.append('x', `${client};`));
+    cluster.runFor(1.3 * latencyMs);
+  }
+  writeUntilCheckpoint(cluster, leader, CLIENTS);
+  cluster.crash(other);
+  cluster.cut([[pivot, leader]]);
+  const heldUntilMs = cluster.nowMs + latencyMs;
+  cluster.runFor(HEARTBEAT_MS + 2 * latencyMs);
+  cluster.isolate(pivot);
+  replay(cluster, (message) => message.atMs <= heldUntilMs && sentBy([pivot], [leader])(message));
+  cluster.runFor(2 * latencyMs);
+  cluster.crash(leader);
+  cluster.setNetwork({});
+  cluster.heal();
+  cluster.restart(other);
+  cluster.finish(REPLY_WITHIN_MS);
+  for (const key of KEYS) perform(cluster, READER, kv.get(key));
+}
+
+const SNAPSHOT_CASES: readonly ('overtakes' | { faults: readonly PivotFault[]; checkpoints?: true })[] = [
+  { faults: ['replay'] },
+  { faults: ['restart', 'replay'] },
+  { faults: ['replay'], checkpoints: true },
+  'overtakes',
+  { faults: ['replay', 'restart'] },
+  'overtakes',
+  'overtakes',
+];
+
+function oldSnapshot(cluster: Cluster): void {
+  const { chosen } = caseOf(cluster, SNAPSHOT_CASES);
+  if (chosen === 'overtakes') return snapshotBeforeAcknowledgements(cluster);
+  const roles = catchUpBySnapshot(cluster);
+  if (chosen.checkpoints) writePastCheckpoint(cluster, roles.pivot, WRITERS);
+  handOver(cluster, { ...roles, stranded: 'c3', faults: chosen.faults });
+  recover(cluster, THREE);
+}
+
+export const oldMessageTests: readonly LabTest[] = [
+  {
+    name: 'old-votes',
+    description: 'A former leader that lacks a write campaigns alone, and gets the messages that once elected it.',
+    points: 3,
+    seeds: 6,
+    nodes: nodesWith(THREE),
+    run: oldVotes,
+  },
+  {
+    name: 'old-acknowledgements',
+    description: 'One of five servers leads, is replaced, leads again, and gets the answers from its first time.',
+    points: 3,
+    seeds: 4,
+    nodes: nodesWith(FIVE),
+    run: oldAcknowledgements,
+  },
+  {
+    name: 'old-snapshot',
+    description: 'A snapshot reaches a server that has acknowledged later writes. Then no other server has them.',
+    points: 3,
+    seeds: SNAPSHOT_CASES.length,
+    nodes: nodesWith(THREE),
+    run: oldSnapshot,
+  },
+];
