@@ -1,12 +1,13 @@
 /** What the properties of the catalogue mean, in a sentence for students. The studio shows it beside each name. */
+import { COURSE } from './course.ts';
 import { SUBJECT } from './entry.ts';
 
 type Meanings = Readonly<Record<string, string>>;
 
 /** Returns the meaning of a property of an entry or its variant, or the empty string if there is none. */
 export function meaningOf(subject: string, property: string): string {
-  const [, entry] = SUBJECT.exec(subject) ?? [];
-  if (entry === undefined) return '';
+  const [, entry = ''] = SUBJECT.exec(subject) ?? [];
+  if (!COURSE.some(({ protocols }) => protocols.includes(entry))) return '';
   return [BY_ENTRY[entry] ?? {}, SHARED].find((meanings) => Object.hasOwn(meanings, property))?.[property] ?? '';
 }
 

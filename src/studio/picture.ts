@@ -45,6 +45,15 @@ function downWorld({ recovered, down }: DurableState): TracedWorld {
   });
 }
 
+/** Removes what a drawing says about errors, which could give away the answer to a lesson's question. */
+export function withoutErrors(drawing: Drawing): Drawing {
+  return {
+    ...drawing,
+    shapes: drawing.shapes.map((shape) => (shape.color === 'red' ? { ...shape, color: 'blue' } : shape)),
+    captions: (drawing.captions ?? []).filter(({ color }) => color !== 'red'),
+  };
+}
+
 const SHAPES_MAX = 5_000;
 const COLORS: readonly DrawingColor[] = ['ink', 'quiet', 'paper', 'blue', 'green', 'purple', 'red'];
 

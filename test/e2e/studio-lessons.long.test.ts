@@ -64,6 +64,7 @@ test('a lesson shows one idea at a time, then asks about a change, and opens the
   await lesson.getByRole('button', { name: 'Open the debugger' }).click();
   await page.locator('.count', { hasText: '4 of 6' }).waitFor();
   await assertInView(page, highlighted(page, 'this.time = this.timeOfReceipt(time);'));
+  assert.doesNotMatch((await page.getByLabel('File').first().textContent()) ?? '', /mistake/);
   await page.locator('.properties').getByText('Every event advances the clock of its process.').waitFor();
   await lesson.getByRole('link', { name: 'Back to the lesson' }).click();
   await lesson.getByText('max(1, 2) + 1 = 3').waitFor();

@@ -32,7 +32,7 @@ function drawPartitions(world: World, shards: readonly Shard[], owners: readonly
         (key) => partitionOf(key, shard.partitioning) === partition,
       );
       return {
-        text: keys.map((key) => `${key}@${versionOf(key, shard.rows)}`).join(' '),
+        text: keys.map((key) => `${key}@${versionOf(key, shard.rows)}`).join(' ') || 'empty',
         color: 'blue',
         fill: 'light',
       };
@@ -85,11 +85,11 @@ function drawTransactions(world: World, shards: readonly Shard[]): Drawing {
   return table(
     'transaction',
     ids,
-    [...groupRows, ...coordinatorRows],
+    [...groupRows, ...coordinatorRows].filter(({ cells }) => cells.some((cell) => cell !== null)),
     [
       ...errors(problems),
       {
-        text: 'Above: the partitions that each group serves, with key@revision. Below: the state of each transaction.',
+        text: 'Above: the partitions that each group serves, with key@revision. A dashed partition is not being served. Below: the state of each transaction.',
       },
     ],
   );

@@ -44,7 +44,7 @@ export function Bug({ name, lesson, before, whole, picture }: BugProps): VNode {
   const verdict = chosen === undefined ? null : { chosen, right: lesson.answers[0] };
   return html`<div class="page bug">
     <${Change} ...${quiz} />
-    <${RunPicture} run=${run} at=${at.value} picture=${picture} />
+    <${RunPicture} run=${run} at=${at.value} picture=${picture} hidesErrors=${verdict === null} />
     <div class="words">
       <${Question} ...${quiz} verdict=${verdict} onChoose=${choose} />
       <div role="status">${verdict !== null && html`<p><b>${verdict.chosen === verdict.right ? 'Correct.' : 'Not with this change.'}</b> ${withCode(lesson.because)}</p>`}</div>
@@ -86,7 +86,7 @@ function Violation({ name, goal, run }: Pick<BugProps, 'name'> & { readonly goal
     <p class="broken"><b>${goal}</b></p>
     ${run.branch.violations.map(
       ({ property, reason }) =>
-        html`<p>The violated property is <code>${property}</code>. ${meaningOf(name, property)} Here, ${reason}.</p>`,
+        html`<p>The property <code>${property}</code> requires: <q>${meaningOf(name, property)}</q> In this run: ${reason}.</p>`,
     )}
   </div>`;
 }

@@ -20,16 +20,21 @@ interface FigureProps {
 }
 
 /** The protocol's own picture, or else its nodes with the messages in flight. */
-export function RunPicture({ run, at, picture }: FigureProps & { readonly picture: unknown }): VNode {
+export function RunPicture({
+  run,
+  at,
+  picture,
+  hidesErrors,
+}: FigureProps & { readonly picture: unknown; readonly hidesErrors?: boolean }): VNode {
   const { branch } = run;
   if (picture !== undefined)
-    return html`<div class="picture"><${ProtocolPicture} branch=${branch} at=${at} picture=${picture} /></div>`;
+    return html`<div class="picture"><${ProtocolPicture} branch=${branch} at=${at} picture=${picture} hidesErrors=${hidesErrors} /></div>`;
   const roles = rolesIn(run).filter(({ from, to }) => from <= at && at < to);
   const map = drawMap({ timeline: run.timeline, at, roles: new Map(roles.map(({ node, name }) => [node, name])) });
   return html`<div class="picture">
     <div class="map" inert dangerouslySetInnerHTML=${{ __html: map }}></div>
     <${Disks} branch=${branch} at=${at} />
-    <p class="quiet">The nodes, and the messages in flight between them.</p>
+    <p class="quiet">The nodes, with the latest message and those in flight.</p>
   </div>`;
 }
 
@@ -54,7 +59,7 @@ export function RunDiagram({ run, at }: FigureProps): VNode {
     if (excess > 1) diagram.showEnd(excess);
     return () => diagram.close();
   }, [run, at]);
-  return html`<figure class="run" style=${{ '--lanes': run.timeline.nodes.length }}>
+  return html`<figure class="so-far" style=${{ '--lanes': run.timeline.nodes.length }}>
     <canvas ref=${canvas} aria-hidden="true"></canvas>
     <figcaption class="quiet">Time runs to the right. A dot is an event, a clock is a timer, and an arrow is a message. A dashed message is in flight, and ✕ is a loss or a crash.</figcaption>
   </figure>`;

@@ -3,7 +3,7 @@ import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import { print } from '../../kernel/data/print.ts';
 import { durableStateAt } from '../durable-state.ts';
-import { drawPicture } from '../picture.ts';
+import { drawPicture, withoutErrors } from '../picture.ts';
 import type { Branch } from '../run.ts';
 import { Figure } from './drawing.ts';
 import { NodeMap } from './map.ts';
@@ -32,11 +32,16 @@ interface PositionProps {
   readonly at: number;
 }
 
-export function ProtocolPicture({ branch, at, picture }: PositionProps & { readonly picture: unknown }): VNode {
+interface PictureProps extends PositionProps {
+  readonly picture: unknown;
+  readonly hidesErrors?: boolean;
+}
+
+export function ProtocolPicture({ branch, at, picture, hidesErrors = false }: PictureProps): VNode {
   const drawing = drawPicture(picture, branch, at);
   if (typeof drawing === 'string')
     return html`<p class="broken">The picture cannot be drawn at this step: ${drawing}</p>`;
-  return html`<${Figure} drawing=${drawing} />`;
+  return html`<${Figure} drawing=${hidesErrors ? withoutErrors(drawing) : drawing} />`;
 }
 
 const RECORDS_SHOWN = 3;
