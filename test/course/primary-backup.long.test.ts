@@ -153,3 +153,58 @@ testMistakes('primary-backup', 'typescript', [
     fails: { 'bounded-state': 'cost' },
   },
 ]);
+
+// Mistakes that show only when an old message arrives much later, or after a restart at a rare moment.
+
+const IS_OF_VIEW =
+  "if ((body.type !== 'transfer' && body.type !== 'forward') || body.view !== state.view.number) return;";
+
+testMistakes('primary-backup', 'typescript', [
+  {
+    what: 'counts an acknowledgement of a write from an earlier view',
+    edits: [
+      [
+        "if (body.type === 'ack' &&",
+        "if (body.type === 'ack' && body.index > 0) body.view = state.view.number; if (body.type === 'ack' &&",
+      ],
+    ],
+    fails: { 'earlier-views': 'linearizability' },
+  },
+  {
+    what: 'executes a write that was forwarded in an earlier view',
+    edits: [
+      [
+        IS_OF_VIEW,
+        `if (body.type === 'forward' && body.view < state.syncedView) body.view = state.syncedView; ${IS_OF_VIEW}`,
+      ],
+    ],
+    fails: { 'earlier-views': 'linearizability' },
+  },
+  {
+    what: 'takes the transfer of an earlier view for the one that it waits for',
+    edits: [
+      [
+        IS_OF_VIEW,
+        `if (body.type === 'transfer' && body.view < state.view.number) body.view = state.view.number; ${IS_OF_VIEW}`,
+      ],
+    ],
+    fails: { 'earlier-views': 'linearizability' },
+  },
+  {
+    what: 'goes back to an earlier view',
+    edits: [
+      ['if (body.view.number <= state.view.number) return;', 'if (body.view.number === state.view.number) return;'],
+    ],
+    fails: { 'earlier-views': 'linearizability', 'search-old-messages': 'linearizability' },
+  },
+  {
+    what: 'records only its first boot',
+    edits: [['node.checkpoint([incarnation]);', 'node.persist(incarnation);']],
+    fails: { 'earlier-views': 'progress' },
+  },
+  {
+    what: 'executes a late copy of an earlier request',
+    edits: [['call.seq <= cached.seq', 'call.seq === cached.seq']],
+    fails: { 'changing-views': 'linearizability' },
+  },
+]);

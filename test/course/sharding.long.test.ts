@@ -253,3 +253,49 @@ testMistakes('sharding', 'sequential', [
     fails: { 'late-votes': 'progress' },
   },
 ]);
+
+// Mistakes that show only when an old message arrives much later, or after a restart at a rare moment.
+
+/** Runs a statement on the copy of a server's `data` that goes into a checkpoint. */
+const inCheckpoint = (statement: string): [string, string] => [
+  'this.node.checkpoint([',
+  `snapshot = structuredClone(snapshot); const { data } = snapshot; ${statement}; this.node.checkpoint([`,
+];
+
+testMistakes('sharding', 'typescript', [
+  {
+    what: 'takes the receipt of an earlier transfer for that of the latest',
+    edits: [['if (data.outgoing[message.id]?.version === message.version) ', '']],
+    fails: { 'old-messages': 'progress' },
+  },
+  {
+    what: "counts the vote for a client's earlier transaction",
+    edits: [['if (!isSame(holder, message) ||', 'if (holder?.client !== message.client ||']],
+    fails: { 'old-messages': 'linearizability', 'search-old-messages': 'linearizability' },
+  },
+  {
+    what: 'takes the acknowledgement of an earlier commit for that of the latest',
+    edits: [['!(isSame(sent, message) &&', '!(sent.client === message.client &&']],
+    fails: { 'old-messages': 'progress' },
+  },
+  {
+    what: 'leaves its locks out of a checkpoint',
+    edits: [inCheckpoint('for (const shard of Object.values(data.shards ?? {})) shard.queue = []')],
+    fails: { 'restart-after-checkpoint': 'linearizability' },
+  },
+  {
+    what: 'leaves the shards that it is sending out of a checkpoint',
+    edits: [inCheckpoint('data.outgoing = {}')],
+    fails: { 'restart-after-checkpoint': 'progress' },
+  },
+  {
+    what: 'leaves the versions of its shards out of a checkpoint',
+    edits: [inCheckpoint('data.versions?.fill(0)')],
+    fails: { 'restart-after-checkpoint': 'linearizability' },
+  },
+  {
+    what: "leaves the controller's reply cache out of a checkpoint",
+    edits: [inCheckpoint('data.replies = {}')],
+    fails: { 'restart-after-checkpoint': 'linearizability' },
+  },
+]);

@@ -14,10 +14,11 @@ const COMPACTED_SHARE = 0.9;
 const KIND_DEPTH = 2;
 
 /**
- * Selects a few messages of each kind on each link, for `cluster.redeliver`: the latest, those 1, 2, 4, 8, … places
- * before it, and the first. Returns them newest first, so that no later message repairs the damage that an old one does.
+ * Selects a few messages of each kind on each link, for `cluster.redeliver`: the latest `recent`, those 1, 2, 4, 8, …
+ * places before the latest, and the first. Returns them newest first, so that no later message repairs the damage that
+ * an old one does.
  */
-export function sampleMessages(messages: readonly ObservedMessage[]): ObservedMessage[] {
+export function sampleMessages(messages: readonly ObservedMessage[], recent = 1): ObservedMessage[] {
   const distinct = new Map<string, ObservedMessage>();
   for (const message of messages.toReversed()) {
     const key = `${message.from} ${message.to} ${message.json}`;
@@ -26,7 +27,7 @@ export function sampleMessages(messages: readonly ObservedMessage[]): ObservedMe
   const newestFirst = [...distinct.values()];
   const kinds = Map.groupBy(newestFirst, ({ from, to, json }) => `${from} ${to} ${kindOf(JSON.parse(json), 0)}`);
   const isSelected = (_: ObservedMessage, age: number, all: readonly ObservedMessage[]): boolean =>
-    (age & (age - 1)) === 0 || age === all.length - 1;
+    age < recent || Number.isInteger(Math.log2(age)) || age === all.length - 1;
   const selected = new Set([...kinds.values()].flatMap((kind) => kind.filter(isSelected)));
   return newestFirst.filter((message) => selected.has(message));
 }
@@ -43,8 +44,8 @@ function kindOf(value: unknown, depth: number): string {
 }
 
 /** Delivers a sample of the matching messages again, and runs until their receivers have handled them. */
-export function replay(cluster: Cluster, matches: (message: ObservedMessage) => boolean): void {
-  cluster.redeliver(sampleMessages(cluster.messages.filter(matches)));
+export function replay(cluster: Cluster, matches: (message: ObservedMessage) => boolean, recent?: number): void {
+  cluster.redeliver(sampleMessages(cluster.messages.filter(matches), recent));
   cluster.runFor(INSTANT_MS);
 }
 

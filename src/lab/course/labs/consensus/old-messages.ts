@@ -37,35 +37,57 @@ import {
 } from './steps.ts';
 
 /** A deposed leader, which lacks a write, campaigns alone and gets the votes that once elected it. */
-function oldVotes(cluster: Cluster): void {
-  const { chosen } = caseOf(cluster, ['steps down', 'restarts', 'is cut off as a candidate'] as const);
+function campaignAlone(cluster: Cluster, before: 'steps down' | 'restarts'): void {
   const [candidate, voter, other] = trioFrom(cluster, warmUp(cluster, THREE));
-  if (chosen === 'is cut off as a candidate') {
-    cluster.crash(...THREE);
-    restartBehind(cluster, candidate, voter);
-    // With a pre-vote, the candidate needs a real answer before it asks for votes.
-    runUntilSent(cluster, sentBy([candidate], [voter]));
-  }
   const cutAtMs = cluster.nowMs;
-  if (chosen === 'is cut off as a candidate') {
-    cluster.isolate(candidate, 'c1');
-    replayVotes(cluster, candidate, cutAtMs);
-    cluster.restart(other);
-  } else {
-    strand(cluster, [candidate], 'c1');
-  }
+  strand(cluster, [candidate], 'c1');
   perform(cluster, READER, kv.append('x', 'new;'));
-  if (chosen === 'restarts') reboot(cluster, candidate);
-  if (chosen === 'steps down') replay(cluster, sentBy([voter, other], [candidate]));
+  if (before === 'restarts') reboot(cluster, candidate);
+  else replay(cluster, sentBy([voter, other], [candidate]));
   perform(cluster, READER, kv.append('x', 'newer;'));
 
   // Alone, the candidate raises its term or ballot above the others'.
   cluster.runFor(ELECTION_MS);
-  if (!cluster.isBusy('c1')) cluster.begin('c1', kv.get('x'));
   runUntilSent(cluster, sentBy([candidate], [voter]));
   replayVotes(cluster, candidate, cutAtMs);
   cluster.crash(other);
   cluster.heal();
+}
+
+/**
+ * A former leader pauses in the middle of a campaign, and finds its old votes when it resumes. The others have elected
+ * a leader and written by then. With a pre-vote, a server that is alone never gets that far.
+ */
+function pauseDuringCampaign(cluster: Cluster, messages: number): void {
+  const [candidate, voter, other] = trioFrom(cluster, warmUp(cluster, THREE));
+  cluster.crash(...THREE);
+  const restartedAtMs = cluster.nowMs;
+  restartBehind(cluster, candidate, voter);
+  for (let count = 1; count < messages; count += 1) runUntilSent(cluster, sentBy([candidate], [voter]));
+  cluster.isolate(candidate, 'c1');
+  const pauseMs = 1.5 * ELECTION_MS;
+  const resumesAtMs = cluster.nowMs + pauseMs;
+  cluster.inject([{ type: 'pause', nodes: [candidate], atMs: 0, forMs: pauseMs }]);
+  cluster.runFor(1);
+  replayVotes(cluster, candidate, restartedAtMs);
+  cluster.restart(other);
+  perform(cluster, READER, kv.append('x', 'new;'));
+  cluster.begin('c1', kv.append('x', 'old;'));
+  cluster.runFor(Math.max(0, resumesAtMs - cluster.nowMs - 1));
+  cluster.crash(other);
+  reboot(cluster, voter);
+  cluster.heal();
+}
+
+const CAMPAIGNS: readonly LabTest['run'][] = [
+  (cluster) => campaignAlone(cluster, 'steps down'),
+  (cluster) => campaignAlone(cluster, 'restarts'),
+  (cluster) => pauseDuringCampaign(cluster, 1),
+  (cluster) => pauseDuringCampaign(cluster, 2),
+];
+
+function oldVotes(cluster: Cluster): void {
+  caseOf(cluster, CAMPAIGNS).chosen(cluster);
   cluster.finish(REPLY_WITHIN_MS);
   recover(cluster, THREE);
 }
@@ -170,9 +192,10 @@ function oldSnapshot(cluster: Cluster): void {
 export const oldMessageTests: readonly LabTest[] = [
   {
     name: 'old-votes',
-    description: 'A former leader that lacks a write campaigns alone, and gets the messages that once elected it.',
+    description:
+      'A former leader campaigns alone or pauses while others write, and gets the messages that once elected it.',
     points: 3,
-    seeds: 6,
+    seeds: 2 * CAMPAIGNS.length,
     nodes: nodesWith(THREE),
     run: oldVotes,
   },

@@ -9,6 +9,7 @@ import type { Body, LabTest } from '../../lab.ts';
 
 export const VIEW_SERVICE = 'views';
 export const SERVERS: readonly NodeId[] = ['s1', 's2', 's3'];
+export const TWO_SERVERS: readonly NodeId[] = SERVERS.slice(0, 2);
 export const CLIENTS: readonly NodeId[] = ['c1', 'c2', 'c3'];
 export const KEYS: readonly string[] = ['x', 'y'];
 

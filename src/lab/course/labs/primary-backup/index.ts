@@ -4,6 +4,7 @@ import type { Lab } from '../../lab.ts';
 import { courseMaterials } from '../../workspace.ts';
 import { COSTS } from './costs.ts';
 import { checkReply, toLabTest } from './deployment.ts';
+import { OLD_MESSAGE_RUNS } from './old-messages.ts';
 import { RANDOM_RUNS } from './random-runs.ts';
 import { SCRIPTED_RUNS } from './scripted-runs.ts';
 import { SEARCHES } from './searches.ts';
@@ -17,5 +18,5 @@ export const lab: Lab = {
   maySend: (from, to) => from !== 'client' || to !== 'client',
   variation: KEY_VALUE_VARIATION,
   safetyProperties: ['views'],
-  tests: [...SCRIPTED_RUNS, ...COSTS, ...RANDOM_RUNS, ...SEARCHES].map(toLabTest),
+  tests: [...SCRIPTED_RUNS, ...OLD_MESSAGE_RUNS, ...COSTS, ...RANDOM_RUNS, ...SEARCHES].map(toLabTest),
 };

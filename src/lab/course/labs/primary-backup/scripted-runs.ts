@@ -67,7 +67,7 @@ export const SCRIPTED_RUNS: readonly Scenario[] = [
   {
     name: 'failover',
     description: 'Three primaries in turn crash while clients work. The last messages of each may be lost.',
-    points: 10,
+    points: 7,
     seeds: 3,
     run(cluster, deployment) {
       let roles = deployment.start(CLIENTS);
@@ -182,7 +182,7 @@ export const SCRIPTED_RUNS: readonly Scenario[] = [
   {
     name: 'deposed-primary',
     description: 'A client reads or writes at a replaced primary, which may still reach the other servers.',
-    points: 10,
+    points: 7,
     seeds: 4,
     run(cluster, deployment) {
       const { primary } = deployment.start(['c1', 'c2']);

@@ -4,12 +4,13 @@
  */
 import type { NodeId } from '../../../../kernel/address.ts';
 import { linksBetween } from '../../../../runtimes/sim/faults.ts';
+import { sampleMessages, sentBy } from '../../adversary.ts';
 import type { Cluster, SearchOptions } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
-import { type Deployment, type Roles, type Scenario, VIEW_SERVICE } from './deployment.ts';
+import { type Deployment, type Roles, type Scenario, TWO_SERVERS, VIEW_SERVICE } from './deployment.ts';
+import { loseBackup } from './old-messages.ts';
 import { DETECTION_MS } from './scripted-runs.ts';
 
-const TWO_SERVERS = ['s1', 's2'];
 /** A message with this delay never arrives in the simulation, so it is in flight when the search starts. */
 const AN_HOUR_MS = 3_600_000;
 const BUDGET = { states: 4_000, walks: 150 };
@@ -24,6 +25,20 @@ function promoteUnnoticed(cluster: Cluster, deployment: Deployment, { primary, b
   deployment.cutOff(primary, 'c1', 'c2');
   cluster.cut([[VIEW_SERVICE, backup]]);
   deployment.awaitNewPrimary(primary);
+}
+
+/** Searches from the moment at which a replaced primary may get the views and acknowledgements of its earlier views. */
+function searchEarlierViews(cluster: Cluster, deployment: Deployment): void {
+  loseBackup(cluster, deployment);
+  cluster.heal();
+  const { primary, backup } = deployment.settleWithBackup();
+  const old = sampleMessages(cluster.messages.filter(sentBy([VIEW_SERVICE, backup], [primary])));
+  cluster.isolate(primary, 'c1');
+  deployment.settle([primary]);
+  deployment.perform('c2', kv.append('x', 'new;'));
+  cluster.redeliver(old, AN_HOUR_MS);
+  const delivers = (_: NodeId, to: NodeId): boolean => to === primary || to === 'c1';
+  cluster.search({ requests: { c1: [kv.get('x')] }, delivers, states: 1_000, walks: 30 });
 }
 
 export const SEARCHES: readonly Scenario[] = [
@@ -67,10 +82,13 @@ export const SEARCHES: readonly Scenario[] = [
   },
   {
     name: 'search-old-messages',
-    description: 'Model checks a failover while an old state transfer and an old write are in flight.',
+    description:
+      'Model checks a failover while an old state transfer and write, or old views and answers, are in flight.',
     points: 5,
+    seeds: 2,
     servers: TWO_SERVERS,
     run(cluster, deployment) {
+      if (cluster.seed === 2) return searchEarlierViews(cluster, deployment);
       const { backup } = deployment.start(['c1', 'c2']);
       deployment.delay(deployment.linksBetweenServers, DETECTION_MS, AN_HOUR_MS);
       cluster.begin('c1', kv.put('x', 'a'));

@@ -1,6 +1,7 @@
 /** Lab 4: a sharded store with migration and cross-shard transactions. The handout is course/sharding/README.md. */
 import type { Lab } from '../../lab.ts';
 import { courseMaterials } from '../../workspace.ts';
+import { adversaryTests } from './adversary-tests.ts';
 import { controllerTests } from './controller-tests.ts';
 import { costTests } from './cost-tests.ts';
 import { migrationTests } from './migration-tests.ts';
@@ -17,5 +18,12 @@ export const lab: Lab = {
   maySend: (from, to) => from !== 'client' || to !== 'client',
   // A key's last digit is its shard, and its first letter tells the model whether transactions use it.
   variation: { nodes: true, values: true, keys: (key, letters) => `${key.at(0)}${letters}${key.at(-1)}` },
-  tests: [...controllerTests, ...migrationTests, ...transactionTests, ...costTests, ...replicationTests],
+  tests: [
+    ...controllerTests,
+    ...migrationTests,
+    ...transactionTests,
+    ...adversaryTests,
+    ...costTests,
+    ...replicationTests,
+  ],
 };

@@ -38,7 +38,7 @@ export const migrationTests: readonly LabTest[] = [
     name: 'independent-groups',
     description:
       'Before and after two changes, each group serves its shards while it is cut off from all other servers.',
-    points: 5,
+    points: 4,
     nodes: SINGLE_SERVERS,
     run(cluster) {
       const useEachGroupAlone = (configuration: Configuration): void => {
@@ -103,7 +103,7 @@ export const migrationTests: readonly LabTest[] = [
     name: 'interrupted-migration',
     description:
       'After each message of a migration in turn, the groups are cut apart, and one may crash. Clients keep writing.',
-    points: 5,
+    points: 4,
     seeds: 4 * INTERRUPTIONS.length,
     nodes: SINGLE_SERVERS,
     run(cluster) {
@@ -170,7 +170,7 @@ export const migrationTests: readonly LabTest[] = [
   {
     name: 'late-transfers',
     description: 'A shard moves back and forth. Half of the messages between the groups arrive only after that.',
-    points: 4,
+    points: 3,
     seeds: 6,
     nodes: SINGLE_SERVERS,
     run(cluster) {
@@ -212,7 +212,7 @@ export const migrationTests: readonly LabTest[] = [
     name: 'search-migration',
     description:
       'Model checks two clients from each of the first phases of a migration, with timeouts, a duplicate and a crash.',
-    points: 4,
+    points: 3,
     seeds: 3,
     nodes: SINGLE_SERVERS,
     run(cluster) {

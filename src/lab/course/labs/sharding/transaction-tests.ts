@@ -41,7 +41,7 @@ export const transactionTests: readonly LabTest[] = [
     name: 'transactions',
     description:
       'One client runs transactions over one, two and three groups. They need only the groups of their keys.',
-    points: 5,
+    points: 4,
     nodes: SINGLE_SERVERS,
     run(cluster) {
       const { get, put, append } = kv;
@@ -111,7 +111,7 @@ export const transactionTests: readonly LabTest[] = [
     name: 'interrupted-commit',
     description:
       'After each message of a transaction in turn, the groups are cut apart, and one may crash. Others use its keys.',
-    points: 5,
+    points: 4,
     seeds: 7 * INTERRUPTIONS.length,
     nodes: SINGLE_SERVERS,
     run(cluster) {
@@ -212,7 +212,7 @@ export const transactionTests: readonly LabTest[] = [
     name: 'search-transactions',
     description:
       'Model checks conflicting transactions with timeouts and a duplicate, then with a crash, then during a move.',
-    points: 4,
+    points: 3,
     seeds: 3,
     nodes: SINGLE_SERVERS,
     run(cluster) {
