@@ -1,40 +1,49 @@
 /** Finds out what the nodes that are down have on their disks. */
 import { type Address, type NodeId, nodeOf } from '../kernel/address.ts';
-import type { Replay } from '../kernel/replay.ts';
 import type { TraceStep } from '../kernel/trace.ts';
+import { TracedWorld } from '../lab/scenarios/traced-world.ts';
 import type { Scene } from './player.ts';
 import type { Branch } from './run.ts';
 import { recordsOf } from './world.ts';
 
-export interface DurableState {
-  /** The durable records of each process that is down, oldest first. */
-  readonly records: ReadonlyMap<Address, readonly unknown[]>;
-  /** The system after the nodes that are down have recovered those records, and before they start. */
-  readonly recovered: Replay;
-  readonly down: readonly NodeId[];
-}
-
 /**
- * A trace does not say which unsynced records a crash loses, but it lists the records that a restart recovers. So this
- * looks ahead to the restart. If the node stays down, all that it has written counts as durable.
+ * Returns the durable records of each process that is down, oldest first. A trace does not say which unsynced records a
+ * crash loses, but it lists the records that a restart recovers. So this looks ahead to the restart. If the node stays
+ * down, all that it has written counts as durable.
  *
  * @param scene  the state of the branch after its first `at` steps
  */
-export function durableStateAt({ trace: { steps } }: Pick<Branch, 'trace'>, at: number, scene: Scene): DurableState {
-  const { replay } = scene;
-  const crashed = new Set(steps.slice(0, at).flatMap((step) => (isCrash(step) ? [step.node] : [])));
-  const down = [...crashed].filter((node) => !replay.isUp(node));
-  const records = new Map<Address, readonly unknown[]>();
-  const recovered = replay.copy();
-  for (const node of down) {
-    recovered.take({ at: replay.nowMs, node, type: 'boot' });
-    for (const [process, own] of recoveredRecords(steps, at, node) ?? writtenRecords(scene, node)) {
-      records.set(process, own);
-      for (const record of own)
-        recovered.take({ at: replay.nowMs, process, event: { type: 'recover', record }, choices: [] });
-    }
-  }
-  return { records, recovered, down };
+export function durableRecords(
+  { trace: { steps } }: Pick<Branch, 'trace'>,
+  at: number,
+  scene: Scene,
+): ReadonlyMap<Address, readonly unknown[]> {
+  const down = downNodes(steps, at, scene);
+  return new Map(down.flatMap((node) => [...(recoveredRecords(steps, at, node) ?? writtenRecords(scene, node))]));
+}
+
+/** Returns the processes that are down, after they have recovered their durable records and before they start. */
+export function downWorld(branch: Pick<Branch, 'trace'>, at: number, scene: Scene): TracedWorld {
+  const down = downNodes(branch.trace.steps, at, scene);
+  const replay = scene.replay.copy();
+  const { nowMs } = replay;
+  for (const node of down) replay.take({ at: nowMs, node, type: 'boot' });
+  for (const [process, records] of durableRecords(branch, at, scene))
+    for (const record of records) replay.take({ at: nowMs, process, event: { type: 'recover', record }, choices: [] });
+  const processes = new Map([...replay.processes()].filter(([process]) => down.includes(nodeOf(process))));
+  return new TracedWorld({
+    nowMs,
+    processes: () => processes,
+    process: (process) => processes.get(process),
+    clockMs: (node) => replay.clockMs(node),
+    during: (use) => replay.during(use),
+  });
+}
+
+function downNodes(steps: readonly TraceStep[], at: number, { replay }: Scene): readonly NodeId[] {
+  const crashed = new Set<NodeId>();
+  for (const step of steps.slice(0, at)) if (isCrash(step)) crashed.add(step.node);
+  return [...crashed].filter((node) => !replay.isUp(node));
 }
 
 function isCrash(step: TraceStep): step is Extract<TraceStep, { readonly type: 'crash' }> {

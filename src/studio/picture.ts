@@ -1,4 +1,3 @@
-import { nodeOf } from '../kernel/address.ts';
 import { print } from '../kernel/data/print.ts';
 import { guarded } from '../kernel/determinism/guard.ts';
 import type { Drawing, DrawingColor, DrawingShape, Picture } from '../kernel/picture.ts';
@@ -7,7 +6,7 @@ import { TracedWorld } from '../lab/scenarios/traced-world.ts';
 import { SUBJECT } from '../protocols/entry.ts';
 import { storePicture } from '../store/verification/scenarios/picture.ts';
 import { STORE } from '../store/verification/scenarios/system.ts';
-import { type DurableState, durableStateAt } from './durable-state.ts';
+import { downWorld } from './durable-state.ts';
 import type { Loader } from './loader.ts';
 import type { Branch } from './run.ts';
 
@@ -25,24 +24,12 @@ export function drawPicture(picture: unknown, branch: Pick<Branch, 'trace' | 'sc
     if (typeof picture !== 'function')
       throw new Error(`'picture' must be a function of the world (got ${print(picture)})`);
     const scene = branch.sceneAt(at);
-    const durable = durableStateAt(branch, at, scene);
-    const [world, down] = [new TracedWorld(scene.replay), downWorld(durable)];
+    const [world, down] = [new TracedWorld(scene.replay), downWorld(branch, at, scene)];
     // `down` has the storages of the running nodes too.
     return checkedDrawing(guarded(() => down.during(() => (picture as Picture)(world, down))));
   } catch (error) {
     return errorMessage(error);
   }
-}
-
-function downWorld({ recovered, down }: DurableState): TracedWorld {
-  const processes = new Map([...recovered.processes()].filter(([at]) => down.includes(nodeOf(at))));
-  return new TracedWorld({
-    nowMs: recovered.nowMs,
-    processes: () => processes,
-    process: (at) => processes.get(at),
-    clockMs: (node) => recovered.clockMs(node),
-    during: (use) => recovered.during(use),
-  });
 }
 
 /** Removes what a drawing says about errors, which could give away the answer to a lesson's question. */

@@ -34,7 +34,8 @@ export function drawLanes(chart: Chart, frame: Frame, { from, theme }: View): re
     let begin = left;
     for (const { from: down, to } of outages.filter((outage) => outage.lane === lane)) {
       layer.like({ type: 'lines', ink: theme.line, width: 1.5 }).push(begin, y, Math.max(x(down), begin), y);
-      begin = Math.min(Math.max(x(to), begin), right);
+      const restarts = chart.timeline.kind[to] === StepKind.boot;
+      begin = restarts ? Math.min(Math.max(x(to), begin), right) : right;
       const dotted = layer.like({ type: 'lines', ink: theme.quiet, width: 1.5, dash: [1.5, 5] });
       dotted.push(Math.max(x(down), left), y, begin, y);
     }

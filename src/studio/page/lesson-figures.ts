@@ -101,8 +101,8 @@ export function Stepper({ run, at }: { readonly run: Run; readonly at: Signal<nu
       <span class="count quiet">${number} of ${last}</span>
     </p>
     <div aria-live="polite">
-      <p>${step === undefined ? 'The nodes have started.' : describeStep(step)}</p>
-      <p class="quiet"><code>${changes.slice(0, CHANGES_MAX).join('; ')}</code></p>
+      <p class="one-line">${step === undefined ? 'The nodes have started.' : describeStep(step)}</p>
+      <p class="quiet one-line"><code>${changes.slice(0, CHANGES_MAX).join('; ')}</code></p>
     </div>
   </div>`;
 }

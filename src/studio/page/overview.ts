@@ -2,7 +2,7 @@ import { useSignal } from '@preact/signals';
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import { print } from '../../kernel/data/print.ts';
-import { durableStateAt } from '../durable-state.ts';
+import { durableRecords } from '../durable-state.ts';
 import { drawPicture, withoutErrors } from '../picture.ts';
 import type { Branch } from '../run.ts';
 import { Figure } from './drawing.ts';
@@ -14,7 +14,8 @@ export function Overview({ session, picture }: { readonly session: Session; read
   const showsMap = useSignal(false);
   const [branch, at] = [session.branch.value, session.at.value];
   // A run that is only listed cannot be replayed.
-  const disks = session.run.whyNotExecuted === null && html`<${Disks} branch=${branch} at=${at} />`;
+  const isAnyDown = session.moment.value.nodes.some(({ isUp }) => !isUp);
+  const disks = isAnyDown && session.run.whyNotExecuted === null && html`<${Disks} branch=${branch} at=${at} />`;
   if (picture === undefined)
     return html`<section class="overview" aria-label="Messages"><${NodeMap} session=${session} />${disks}</section>`;
   const tab = (title: string, isMap: boolean): VNode =>
@@ -48,10 +49,10 @@ const RECORDS_SHOWN = 3;
 
 /** The end of the log of each crashed process, below the map of the nodes. */
 export function Disks({ branch, at }: PositionProps): VNode {
-  const { records } = durableStateAt(branch, at, branch.sceneAt(at));
-  return html`<div class="disks">${[...records].map(([process, all]) => {
+  const records = durableRecords(branch, at, branch.sceneAt(at));
+  return html`<div>${[...records].map(([process, all]) => {
     const earlier = all.length - RECORDS_SHOWN;
     return html`<p><b>${process}</b> is down. On its disk:${earlier > 0 && ` ${earlier} earlier, then`}</p>
-      ${all.slice(-RECORDS_SHOWN).map((record) => html`<p><code>${print(record)}</code></p>`)}`;
+      ${all.slice(-RECORDS_SHOWN).map((record) => html`<p class="one-line" title=${print(record)}><code>${print(record)}</code></p>`)}`;
   })}</div>`;
 }
