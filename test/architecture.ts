@@ -152,7 +152,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ...PURE,
     pure: false,
     packages: ['preact', 'preact/hooks', '@preact/signals', 'htm/preact'],
-    folders: [...LAB, ...PURE_STORE, 'lab', 'store/verification'],
+    folders: [...LAB, ...PURE_STORE, 'lab', 'lab/course', 'store/verification'],
   },
   'compat/protocols': { ...PURE, folders: ['kernel', 'replication', 'protocols'] },
   'compat/sim': { ...PURE, folders: ['kernel', 'runtimes/sim'] },
@@ -280,6 +280,12 @@ const IMPORT_RULES: readonly ImportRule[] = [
     ],
     to: [SERVER],
     reason: 'only the backends that run a member may import the server; shared code belongs in store/api',
+  },
+  {
+    from: ['src/studio/'],
+    to: ['src/lab/course/'],
+    exceptTo: ['cluster', 'explanation', 'history', 'lab', 'traced-history'].map((name) => `src/lab/course/${name}.ts`),
+    reason: 'the rest of the course needs Node',
   },
   {
     from: ['src/store/client/backends/embedded.ts'],

@@ -3,7 +3,7 @@
  * the parts of the state that it changed.
  */
 import { address, type NodeId, nodeOf, processOf } from './address.ts';
-import { equal } from './data/equal.ts';
+import { equal, equalInOrder } from './data/equal.ts';
 import { kindOf } from './data/plain.ts';
 import { OwnStorage } from './own-storage.ts';
 import { type Message, type NodeDefinition, Process } from './process.ts';
@@ -50,15 +50,17 @@ export function snapshotOf(value: unknown): unknown {
   return Object.fromEntries(fields.map(([name, part]) => [name, snapshotOf(part)]));
 }
 
-/** Returns the updates that turn one snapshot into another. */
+/** Returns the updates that turn one snapshot into another. They keep the order of keys, which a program may observe. */
 export function updatesBetween(before: unknown, after: unknown, path: Path = []): StateUpdate[] {
-  if (equal(before, after)) return [];
+  if (equalInOrder(before, after)) return [];
   if (Array.isArray(before) && Array.isArray(after) && after.length >= before.length) {
     return after.flatMap((item, index): StateUpdate[] =>
       index < before.length ? updatesBetween(before[index], item, [...path, index]) : [[[...path, index], item]],
     );
   }
   if (!isFields(before) || !isFields(after)) return [[path, after]];
+  const kept = Object.keys(before).filter((name) => Object.hasOwn(after, name));
+  if (path.length > 0 && !equal(kept, Object.keys(after).slice(0, kept.length))) return [[path, after]];
   const removed = Object.keys(before).filter((name) => !Object.hasOwn(after, name));
   return [
     ...removed.map((name): StateUpdate => [[...path, name]]),

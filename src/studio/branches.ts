@@ -305,7 +305,7 @@ function violationsIn({ header: { reason = '' }, steps }: Trace): readonly Viola
  * Returns whether a step recovers or starts a process. Such steps are part of their node's boot, which is one atomic
  * action.
  */
-function isStartupStep(step: TraceStep | undefined): boolean {
+export function isStartupStep(step: TraceStep | undefined): boolean {
   return step !== undefined && 'process' in step && (step.event.type === 'recover' || step.event.type === 'start');
 }
 

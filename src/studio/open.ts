@@ -1,6 +1,7 @@
 import { equal } from '../kernel/data/equal.ts';
 import { replayTrace } from '../kernel/replay.ts';
 import { parseTrace, type Trace, type TraceStep } from '../kernel/trace.ts';
+import { explanationOf } from '../lab/course/explanation.ts';
 import { isOfOtherVersion } from '../lab/scenarios/other-version.ts';
 import type { WorldState } from '../runtimes/check/process/layout.ts';
 import type { ProcessModel } from '../runtimes/check/process/process-model.ts';
@@ -8,6 +9,8 @@ import { runOfTrace, stepsOf, traceOfRun } from '../runtimes/check/process/run-t
 import { STORE } from '../store/verification/scenarios/system.ts';
 import type { Checkpoint } from './branch.ts';
 import { Branches } from './branches.ts';
+import { LabRun } from './lab/lab-run.ts';
+import type { Solution } from './lab/solution.ts';
 import { ListedRun } from './listed-run.ts';
 import { checkedModule, type Loader, tracedProtocol } from './loader.ts';
 import { goToLinked } from './position.ts';
@@ -16,15 +19,20 @@ import type { Run } from './run.ts';
 import type { LinkedEdit, RunLink } from './run-link.ts';
 import { checkedSystem, type ProtocolModule, type StudioModel, type System, simulatedSystem } from './system.ts';
 
-/** Opens the run and step that a link names. `simulate` is called for links with a seed, and can be slow. */
+/**
+ * Opens the run and step that a link names. `simulate` is called for links with a seed, and can be slow.
+ * @param connect  returns the solution that the site runs for its own trace, if any. An embedded trace never gets one
+ */
 export async function openLink(
   link: RunLink,
   loader: Loader,
   simulate: (name: string, seed: number) => Promise<Trace>,
+  connect: () => Promise<Solution | null> = async () => null,
 ): Promise<Branches> {
   const { run: name, seed, edits, trace } = link;
   const run = await opened();
-  follow(run, edits);
+  if (run instanceof LabRun) await run.follow(edits);
+  else follow(run, edits);
   goToLinked(run, link);
   return run;
 
@@ -32,7 +40,7 @@ export async function openLink(
     if (trace !== null) return openTrace(parseTrace(trace), loader);
     if (name === null)
       throw new Error('the studio link does not say what to open: it must have a run= or trace= parameter');
-    if (name.endsWith('.trace')) return openTrace(parseTrace(await loader.text(name)), loader);
+    if (name.endsWith('.trace')) return openTrace(parseTrace(await loader.text(name)), loader, await connect());
     if (seed !== null) return openTrace(await simulate(name, seed), loader);
     return startRun(name, await checkedModule(name, loader), startNumberOf(edits));
   }
@@ -59,7 +67,9 @@ export const MISSING_MODULE = '(missing module)';
  * Opens a trace, loading the protocol that its header names. If the trace was recorded by another Coterie version and
  * now replays differently, it opens as a `ListedRun`, whose steps can be read but not executed.
  */
-export async function openTrace(trace: Trace, loader: Loader): Promise<Branches> {
+export async function openTrace(trace: Trace, loader: Loader, solution: Solution | null = null): Promise<Branches> {
+  const explanation = explanationOf(trace);
+  if (explanation !== null) return new LabRun(trace, explanation, solution);
   if (trace.header.hasStates === true) return new RecordedStatesRun(trace);
   if (!isOfOtherVersion(trace.header)) return openExecuted(trace, loader);
   if (trace.header.subject === MISSING_MODULE) return new ListedRun(trace);

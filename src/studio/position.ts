@@ -19,7 +19,7 @@ function requireStep({ trace }: Branch, step: number): number {
 /** A failing run opens at its violation, and any other at its first fault. */
 function openingPosition({ trace: { header, steps }, violations }: Branch): number {
   const [violation] = violations;
-  if (violation !== undefined) return violation.at;
+  if (violation !== undefined) return violation.shownAt ?? violation.at;
   // A part of a counterexample is there to be continued.
   if (header.origin === 'check') return steps.length;
   const fault = steps.findIndex(isFault);

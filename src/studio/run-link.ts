@@ -72,6 +72,16 @@ export async function linkTo(
   return link.length > LINK_MAX ? null : link;
 }
 
+/** Like `linkTo`, for a link that embeds all the steps of a branch. */
+export async function linkToTrace(
+  trace: Trace,
+  at: number,
+  selection: Pick<RunLink, 'node' | 'only'>,
+): Promise<string | null> {
+  const link = await formatLink({ ...NO_LINK, ...selection, trace: formatTrace(trace), ...linkedPosition(trace, at) });
+  return link.length > LINK_MAX ? null : link;
+}
+
 /** Returns the fields of a link that name a position in a trace. */
 export function linkedPosition(trace: Trace, at: number): Pick<RunLink, 'step' | 'at'> {
   const step = stepNumberAt(trace, at);

@@ -67,6 +67,8 @@ export interface Edit {
 
 export interface Violation {
   readonly at: number;
+  /** The step at which the run opens. Default: `at`. */
+  readonly shownAt?: number;
   readonly property: string;
   readonly reason: string;
 }

@@ -367,7 +367,7 @@ class Reader {
     // fault applies to the oldest.
     const isNew = this.#steps[queue.at(-1)?.step ?? -1]?.at === at;
     const sent = this.#take(from, to, message, isNew);
-    if (sent === undefined) return -1;
+    if (sent === undefined) return type === 'duplicated' ? this.#resend(from, to, message) : -1;
     if (type === 'lost') {
       this.#finish(sent.row, index, MessageEnd.lost);
       return sent.step;
@@ -381,6 +381,16 @@ class Reader {
       if (corruptedIn !== undefined) this.#corruptedIn.set(row, corruptedIn);
     }
     return sent.step;
+  }
+
+  /** Puts a copy of a message that has arrived or was lost in flight again. Returns the step that sent it, or -1. */
+  #resend(from: Address, to: Address, message: Message): number {
+    const original = this.#findFinished(from, to, message);
+    const step = this.#sentIn[original];
+    if (step === undefined) return -1;
+    const row = this.#begin(from, to, message, step, this.#effect[original] ?? -1, 1);
+    this.#queueOf(from, to).push({ message, step, row });
+    return step;
   }
 
   /** Records that, from step `index` onward, the given links are partitioned and all other links are healed. */

@@ -36,7 +36,7 @@ test("a teacher's lab is graded in text, JSON and Gradescope's format", async (t
   assert.equal(text.code, 1);
   assert.match(text.stdout, /^pass {2}counts +4\/4 .*\nFAIL {2}restarts +0\/6 {2}cost\n/);
   assert.match(text.stdout, /bytes on disk: \d+, but the limit is 200/);
-  assert.match(text.stdout, /to view: .* studio failures\/restarts\.trace\n\ncounter: 4 of 10 points/);
+  assert.match(text.stdout, /to debug: .* studio failures\/restarts\.trace --solution \..*\n\ncounter: 4 of 10 points/);
   assert.match(text.stderr, /booting/);
 
   rmSync(join(directory, 'lab.json'));

@@ -1,16 +1,16 @@
 /** Formats the results of `lab test` for students, for graders' scripts and for Gradescope. */
 import { printable } from '../../kernel/printable.ts';
-import { shellLine } from '../../kernel/shell.ts';
 import type { TestResult } from '../../lab/course/grade.ts';
 import type { Lab } from '../../lab/course/lab.ts';
 import { describeMeasurement } from '../../lab/course/measurement.ts';
 import { scoreOf } from '../../lab/course/score.ts';
 import { counted, grouped } from '../../runtimes/check/describe.ts';
-import { programName } from '../program-name.ts';
 
 /** A test's result, with the file that has its counterexample. That is null if it passed, or if saving failed. */
 export type SavedResult = TestResult & {
   readonly traceFile: string | null;
+  /** The command that opens `traceFile` in the studio, with the solution. */
+  readonly studio: string | null;
   /** The command that runs this test again, with the same grading seed. */
   readonly command: string;
 };
@@ -24,10 +24,6 @@ export interface Report {
 
 function earnedPoints({ test, failure }: TestResult): number {
   return failure === null ? test.points : 0;
-}
-
-function studioCommand(traceFile: string): string {
-  return `${programName()} studio ${shellLine([traceFile])}`;
 }
 
 /** Returns one line with the verdict, the points and what was explored. */
@@ -45,7 +41,7 @@ function describeExplored({ seeds, steps, states, measurements }: TestResult): s
 }
 
 /** Returns the explanation of a failed test, or the empty string. */
-export function describeFailure({ test, failure, traceFile, command }: SavedResult): string {
+export function describeFailure({ test, failure, studio, command }: SavedResult): string {
   if (failure === null) return '';
   const { property, message, seed, originalSteps, excerpt, trace } = failure;
   const size = counted(trace.steps.length, 'step');
@@ -55,7 +51,7 @@ export function describeFailure({ test, failure, traceFile, command }: SavedResu
     `${test.description}\n`,
     `${property}: ${message.split('\n').map(printable).join('\n')}\n`,
     `Seed ${seed}, ${isShrunk ? `${change} from ${grouped(originalSteps)} to ${size}` : size}. ${excerpt}`,
-    `to run it again: ${command}\n${traceFile === null ? '' : `to view: ${studioCommand(traceFile)}\n`}`,
+    `to run it again: ${command}\n${studio === null ? '' : `to debug: ${studio}\n`}`,
   ].join('\n');
 }
 
@@ -74,7 +70,7 @@ export function describeScore({ lab, gradingSeed, results }: Report): string {
 
 export function resultsToJson({ lab, gradingSeed, results }: Report): object {
   const tests = results.map((result) => {
-    const { test, seeds, steps, states, measurements, failure, traceFile, command } = result;
+    const { test, seeds, steps, states, measurements, failure, traceFile, studio, command } = result;
     return {
       name: test.name,
       passed: failure === null,
@@ -91,7 +87,7 @@ export function resultsToJson({ lab, gradingSeed, results }: Report): object {
         counterexample: failure.excerpt,
         command,
         trace: traceFile,
-        studio: traceFile && studioCommand(traceFile),
+        studio,
       },
     };
   });
@@ -118,7 +114,7 @@ export function resultsToGradescope(report: Report): object {
     max_score: result.test.points,
     status: result.failure === null ? 'passed' : 'failed',
     // Students cannot open the grader's traces. They get the same failure by running the test themselves.
-    output: result.failure === null ? describeExplored(result) : describeFailure({ ...result, traceFile: null }),
+    output: result.failure === null ? describeExplored(result) : describeFailure({ ...result, studio: null }),
     visibility: 'visible',
   }));
   return { score: scoreOf(lab, results).points, output: describeScore(report).trimEnd(), tests };

@@ -1,19 +1,13 @@
 /** `lab test`: finds the lab and the solution, runs the tests, and saves and prints the results. */
-import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { nearest } from '../../kernel/nearest.ts';
 import { errorMessage } from '../../kernel/realms.ts';
-import { shellLine } from '../../kernel/shell.ts';
+import { argumentWords, flagWords, shellLine } from '../../kernel/shell.ts';
 import { formatTrace } from '../../kernel/trace.ts';
 import { gradeTest, type TestResult } from '../../lab/course/grade.ts';
 import { type Lab, LabError, type LabTest } from '../../lab/course/lab.ts';
-import {
-  detectLanguage,
-  FAILURES_DIRECTORY,
-  MANIFEST_FILE,
-  readManifest,
-  solutionCommand,
-} from '../../lab/course/workspace.ts';
+import { FAILURES_DIRECTORY } from '../../lab/course/workspace.ts';
 import { startProgram } from '../../lab/external/child/index.ts';
 import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import type { Arguments } from '../arguments.ts';
@@ -22,7 +16,7 @@ import { parseStepTimeout } from '../flags/exec.ts';
 import { printWarning, toJsonLine } from '../output/json.ts';
 import { programName } from '../program-name.ts';
 import type { Terminal } from '../terminal.ts';
-import { isLabModule, loadLab } from './load-lab.ts';
+import { findSolution } from './find-solution.ts';
 import {
   describeFailure,
   describeResult,
@@ -48,7 +42,9 @@ export async function testSolution(given: Arguments, terminal: Terminal): Promis
 async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
   const gradingSeed = given.number('seed', NOT_NEGATIVE);
   const safetyCap = given.number('safety-cap', NOT_NEGATIVE);
-  const { directory, lab: loaded, command } = await findSolution(given);
+  const [directory = '.', extra] = given.from(0);
+  if (extra !== undefined) throw new UsageError(`lab test takes one directory: unexpected '${extra}'`);
+  const { lab: loaded, command } = await findSolution(given, directory);
   const lab = safetyCap === undefined ? loaded : { ...loaded, safetyCap };
   const tests = selectTests(lab, given.text('only'));
   const stepTimeoutMs = parseStepTimeout(given);
@@ -65,7 +61,8 @@ async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
     const result = gradeTest(lab, test, program, { gradingSeed, onProgress: (text) => terminal.progress(text) });
     terminal.progress(null);
     const traceFile = saveTrace(directory, result, (why) => printWarning(given, terminal, why));
-    results.push({ ...result, traceFile, command: commandToRepeat(given, test) });
+    const studio = traceFile && commandToDebug(given, traceFile, directory);
+    results.push({ ...result, traceFile, studio, command: commandToRepeat(given, test) });
     if (isText) await terminal.write(describeResult(result, nameWidth));
   }
   const report = { lab, gradingSeed, results };
@@ -87,29 +84,9 @@ function commandToRepeat(given: Arguments, { name }: LabTest): string {
   return `${programName()} lab test ${words}`;
 }
 
-interface Solution {
-  readonly directory: string;
-  readonly lab: Lab;
-  readonly command: string | readonly string[];
-}
-
-async function findSolution(given: Arguments): Promise<Solution> {
-  const [directory = '.', extra] = given.from(0);
-  if (extra !== undefined) throw new UsageError(`lab test takes one directory: unexpected '${extra}'`);
-  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true)
-    throw new UsageError(`'${directory}' is not a directory: name the one that 'lab new' created`);
-  // A grader names the lab, and then nothing in the student's lab.json counts.
-  const named = given.text('lab');
-  const manifest = named === undefined ? readManifest(directory) : null;
-  const fromManifest = manifest && (isLabModule(manifest.lab) ? resolve(directory, manifest.lab) : manifest.lab);
-  const name = named ?? fromManifest;
-  if (name === null)
-    throw new UsageError(
-      `${resolve(directory)} has no ${MANIFEST_FILE}: name the directory that 'lab new' created, or add --lab LAB`,
-    );
-  const lab = await loadLab(name);
-  const command = given.text('exec') ?? solutionCommand(directory, manifest?.language ?? detectLanguage(directory));
-  return { directory, lab, command };
+function commandToDebug(given: Arguments, traceFile: string, directory: string): string {
+  const flags = [...flagWords('solution', directory), ...given.typedWords(['exec', 'exec-timeout', 'lab', 'seed'])];
+  return `${programName()} studio ${shellLine(argumentWords([traceFile], flags))}`;
 }
 
 function selectTests({ name: lab, tests }: Lab, only: string | undefined): readonly LabTest[] {

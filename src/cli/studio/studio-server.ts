@@ -2,7 +2,9 @@ import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { errorMessage } from '../../kernel/realms.ts';
 import { formatTrace, type Trace } from '../../kernel/trace.ts';
 import type { HostCheck } from '../../store/api/security/host-check.ts';
+import { SOLUTION_PATH } from '../../studio/lab/solution.ts';
 import { siteFile } from './site.ts';
+import type { SolutionRoute, StudioResponse } from './solution-route.ts';
 import type { UserModules } from './user-modules.ts';
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -19,12 +21,8 @@ export interface StudioFiles {
   readonly run: string | null;
   readonly modules: UserModules | null;
   readonly trace: Trace | null;
-}
-
-interface StudioResponse {
-  readonly status: number;
-  readonly body: string;
-  readonly type?: string | undefined;
+  /** Present only if the command line names a solution. */
+  readonly solution?: SolutionRoute;
 }
 
 export function studioServer(files: StudioFiles, checkHost: HostCheck): Server {
@@ -44,12 +42,14 @@ export function studioServer(files: StudioFiles, checkHost: HostCheck): Server {
 }
 
 async function respond(
-  { method, url = '', headers }: IncomingMessage,
-  { run, modules, trace }: StudioFiles,
+  request: IncomingMessage,
+  { run, modules, trace, solution }: StudioFiles,
   checkHost: HostCheck,
 ): Promise<StudioResponse> {
+  const { method, url = '', headers } = request;
   const refusal = checkHost(headers.host);
   if (refusal !== null) return { status: 403, body: refusal };
+  if (method === 'POST' && url === `/${SOLUTION_PATH}` && solution !== undefined) return solution.respond(request);
   if (method !== 'GET' && method !== 'HEAD') return { status: 405, body: 'Method Not Allowed\n' };
   const path = pathOf(url);
   if (path === null) return { status: 400, body: 'malformed request target\n' };

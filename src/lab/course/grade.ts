@@ -1,9 +1,8 @@
-import type { NodeId } from '../../kernel/address.ts';
-import type { NodeDefinition } from '../../kernel/process.ts';
 import type { Trace } from '../../kernel/trace.ts';
-import { type Program, withRecordedStates } from '../external/index.ts';
+import { type Program, ProgramError, withRecordedStates } from '../external/index.ts';
 import { App } from './application.ts';
 import { describeCounterexample } from './counterexample.ts';
+import { locateFailure, queriesIn, withExplanation } from './explanation.ts';
 import { APP, type Lab, type LabTest } from './lab.ts';
 import { keepHighest, type Measurement } from './measurement.ts';
 import { type FailedRun, isFailed, runTest, traceOf } from './run.ts';
@@ -46,7 +45,7 @@ export function gradeTest(lab: Lab, test: LabTest, program: Program, options: Gr
   if (failed === null) return { ...totals, failure: null };
   options.onProgress?.(`${test.name}: seed ${failed.plan.seed} fails; shrinking`);
   const smallest = shrink(failed, (plan) => runTest(lab, test, program, plan));
-  return { ...totals, failure: counterexampleOf(failed, smallest, solutionNodes(test, program)) };
+  return { ...totals, failure: counterexampleOf(lab, test, program, failed, smallest) };
 }
 
 /** Runs a test with each of its seeds, and stops at the first that fails. */
@@ -71,21 +70,33 @@ export function runSeeds(
 }
 
 function counterexampleOf(
+  lab: Lab,
+  test: LabTest,
+  program: Program,
   original: FailedRun,
   smallest: FailedRun,
-  nodes: ReadonlyMap<NodeId, NodeDefinition>,
 ): Counterexample {
-  const { property, message } = smallest.failure;
+  const { property, message, cause } = smallest.failure;
   const whole = traceOf(smallest);
   // The start of a flood shows its cause, and all of it would be too large to open.
   const trace = property === 'flood' ? { ...whole, steps: whole.steps.slice(0, FLOOD_STEPS_KEPT) } : whole;
+  const excerpt = describeCounterexample(trace);
+  const queries = queriesIn(trace.steps, smallest.cluster.application.events);
+  const explanation = {
+    description: test.description,
+    failure: locateFailure(lab, test, smallest.failure, trace.steps, queries),
+    excerpt,
+    queries,
+    endsInHang: cause instanceof ProgramError && cause.code === 'timeout',
+  };
+  const nodes = new Map([...solutionNodes(test, program), [APP, () => new App()]]);
   return {
     property,
     message,
     seed: original.plan.seed,
     originalSteps: traceOf(original).steps.length,
-    excerpt: describeCounterexample(trace),
-    trace: withRecordedStates(trace, new Map([...nodes, [APP, () => new App()]])),
+    excerpt,
+    trace: withExplanation(withRecordedStates(trace, nodes), explanation),
   };
 }
 

@@ -183,7 +183,7 @@ function isProgress(action: Action): boolean {
 }
 
 /** The application is not a node of the model. In a trace, it receives each reply at once, as in the simulation. */
-function repliesReceived(step: TraceStep): TraceStep[] {
+export function repliesReceived(step: TraceStep): TraceStep[] {
   if (!('process' in step)) return [];
   const { at, process: from } = step;
   return step.effects.flatMap((effect): TraceStep[] => {

@@ -1,6 +1,7 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import type { Budgets } from '../../runtimes/check/process/options.ts';
+import { LabRun } from '../lab/lab-run.ts';
 import { STUDIO_FAULTS } from '../system.ts';
 import type { Session } from './session.ts';
 
@@ -16,11 +17,12 @@ const LABELS: Readonly<Record<keyof Budgets, string>> = {
 /** A button and its form, which set the faults and timers that "Check from here" may use. */
 export function BudgetForm({ session, check }: { readonly session: Session; readonly check: () => void }): VNode {
   const budgets = session.budgets.value;
-  const { system } = session.run;
+  const { system, whyNotExecuted } = session.run;
   // A counterexample is replayed by hand, so it can contain only the faults that manual stepping offers.
   const mayCorrupt = 'corruptions' in system.model.scope.faultsTried;
   const kinds: readonly (keyof Budgets)[] = [
-    ...STUDIO_FAULTS,
+    // A lab's search may delay any message for ever, which covers losses and partitions.
+    ...(session.run instanceof LabRun ? (['crashes', 'duplicates'] as const) : STUDIO_FAULTS),
     ...(mayCorrupt ? (['corruptions'] as const) : []),
     'timers',
   ];
@@ -37,7 +39,7 @@ export function BudgetForm({ session, check }: { readonly session: Session; read
   const reset = (): void => {
     session.budgets.value = system.budgets;
   };
-  return html`<button type="button" popovertarget="budgets">Fault budget</button>
+  return html`<button type="button" popovertarget="budgets" disabled=${whyNotExecuted !== null} title=${whyNotExecuted}>Fault budget</button>
     <form id="budgets" class="budgets" popover="auto" aria-label="Fault budget" onSubmit=${onSubmit}>
       <p>From this step on, the model checker tries every run with at most:</p>
       ${kinds.map((kind) => {

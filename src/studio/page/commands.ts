@@ -1,5 +1,6 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
+import { LabRun } from '../lab/lab-run.ts';
 import type { Session } from './session.ts';
 import { type IconName, icon } from './signs.ts';
 
@@ -10,6 +11,8 @@ export interface Command {
   readonly description: string;
   readonly sign: IconName;
   readonly run: () => void;
+  /** Why the command is not available in this run. Its key then shows this text. */
+  readonly whyDisabled?: string;
 }
 
 export type CommandName =
@@ -56,8 +59,18 @@ export interface PageActions {
 
 /** Number of actions that "Run randomly" executes. */
 const RANDOM_STEPS = 20;
+const NO_ODDS_IN_LABS = 'Not available in a lab: it needs more random runs than a solution can execute while you wait.';
 
 export function commandsOf(session: Session, page: PageActions): Commands {
+  const { whyNotExecuted } = session.run;
+  const whyNoOdds = whyNotExecuted ?? (session.run instanceof LabRun ? NO_ODDS_IN_LABS : null);
+  const unless = (why: string | null, run: () => void): Pick<Command, 'run' | 'whyDisabled'> => {
+    if (why === null) return { run };
+    const explain = (): void => {
+      session.notice.value = { text: why };
+    };
+    return { run: explain, whyDisabled: why };
+  };
   return {
     back: { key: 'ArrowLeft', description: 'Previous step', sign: 'back', run: () => session.step(-1) },
     on: { key: 'ArrowRight', description: 'Next step', sign: 'on', run: () => session.step(1) },
@@ -112,10 +125,20 @@ export function commandsOf(session: Session, page: PageActions): Commands {
       key: 'r',
       description: `Run ${RANDOM_STEPS} steps on a random schedule`,
       sign: 'restart',
-      run: () => session.runRandomly(RANDOM_STEPS),
+      ...unless(whyNotExecuted, () => session.runRandomly(RANDOM_STEPS)),
     },
-    check: { key: 's', description: 'Run the model checker from this step', sign: 'search', run: page.check },
-    odds: { key: 'l', description: 'Find the step that made the violation likely', sign: 'odds', run: page.odds },
+    check: {
+      key: 's',
+      description: 'Run the model checker from this step',
+      sign: 'search',
+      ...unless(whyNotExecuted, page.check),
+    },
+    odds: {
+      key: 'l',
+      description: 'Find the step that made the violation likely',
+      sign: 'odds',
+      ...unless(whyNoOdds, page.odds),
+    },
     compare: {
       key: 'c',
       description: 'Compare with the parent branch',
@@ -190,9 +213,9 @@ interface CommandButtonProps {
 }
 
 export function CommandButton({ command, label, isHighlighted = false }: CommandButtonProps): VNode {
-  const { description, run } = command;
-  const title = `${description} (${keyOf(command)})`;
-  return html`<button type="button" class=${`${label === undefined ? 'icon' : ''} ${isHighlighted ? 'called' : ''}`} title=${title} aria-label=${label ?? description} onClick=${run}>
+  const { description, run, whyDisabled } = command;
+  const title = whyDisabled ?? `${description} (${keyOf(command)})`;
+  return html`<button type="button" class=${`${label === undefined ? 'icon' : ''} ${isHighlighted ? 'called' : ''}`} title=${title} aria-label=${label ?? description} disabled=${whyDisabled !== undefined} onClick=${run}>
     ${icon(command.sign)}${label}
   </button>`;
 }

@@ -1,9 +1,11 @@
 import { batch, computed, type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { address, type NodeId } from '../../kernel/address.ts';
+import { errorMessage } from '../../kernel/realms.ts';
 import { lastStepNumber, positionAfterStep, stepNumberAt } from '../../lab/scenarios/step-numbers.ts';
 import type { Budgets } from '../../runtimes/check/process/options.ts';
 import type { Order } from '../diagram/chart.ts';
 import type { Annotations, Role } from '../diagram/frame.ts';
+import { LabRun } from '../lab/lab-run.ts';
 import { follow } from '../open.ts';
 import { goToLinked, isFault } from '../position.ts';
 import { rolesIn } from '../roles.ts';
@@ -31,6 +33,9 @@ function lineOf(run: Run, field: Watched): NonNullable<Annotations['watched']>[n
   const changes = run.changes(path).filter((each) => each.process === address(node, process));
   return { node, name: path.join('.'), changes };
 }
+
+/** A notice appears if the solution takes longer than this. */
+const SLOW_EXECUTION_MS = 500;
 
 /** The UI state for one run, as signals: the current step, the selection, and the actions that change them. */
 export class Session {
@@ -79,6 +84,8 @@ export class Session {
   readonly roles: ReadonlySignal<readonly Role[]>;
   readonly isPlaying: Signal<boolean> = signal(false);
   #clock: ReturnType<typeof setInterval> | undefined;
+  /** The solution's work in progress, or null. */
+  #executing: Promise<boolean> | null = null;
 
   constructor(run: Run) {
     this.run = run;
@@ -112,7 +119,9 @@ export class Session {
     this.roles = read(() => rolesIn(run));
     const timestamps = computed(() => {
       this.timeline.value;
-      return run.whyNotExecuted === null ? timestampsOf(run.branch.trace, run.system.nodes) : [];
+      return run.whyNotExecuted === null && !(run instanceof LabRun)
+        ? timestampsOf(run.branch.trace, run.system.nodes)
+        : [];
     });
     this.annotations = computed(() => {
       const { value: odds } = this.odds;
@@ -133,14 +142,24 @@ export class Session {
   }
 
   /** Navigates to the branch, step and selection that a link names within this run. */
-  open(link: Pick<RunLink, 'edits' | 'step' | 'at' | 'node' | 'only'>): void {
+  async open(link: Pick<RunLink, 'edits' | 'step' | 'at' | 'node' | 'only'>): Promise<void> {
     const { edits, node, only } = link;
     const [root] = this.run.branches;
-    this.#change(() => {
-      this.run.goTo(0, root);
-      follow(this.run, edits);
-      goToLinked(this.run, link);
-    });
+    const { run } = this;
+    if (run instanceof LabRun) {
+      await this.#executing;
+      await this.execute(async () => {
+        run.goTo(0, root);
+        await run.follow(edits);
+        goToLinked(run, link);
+      });
+    } else {
+      this.#change(() => {
+        run.goTo(0, root);
+        follow(run, edits);
+        goToLinked(run, link);
+      });
+    }
     this.filter.value = only ?? '';
     if (node !== null) this.node.value = node;
   }
@@ -161,7 +180,34 @@ export class Session {
   }
 
   take(choice: Choice): void {
-    this.#change(() => this.run.take(choice));
+    const { run } = this;
+    if (run instanceof LabRun) void this.execute(() => run.follow([{ at: null, name: choice.name }]));
+    else this.#change(() => run.take(choice));
+  }
+
+  /**
+   * Waits for work that changes a lab's run, and shows its result or error. Returns whether it succeeded. Until then,
+   * the user cannot move or choose.
+   */
+  async execute(work: () => Promise<void>): Promise<boolean> {
+    if (this.#executing !== null) return false;
+    const waiting = { text: 'Waiting for the solution …' };
+    const slow = setTimeout(() => {
+      this.notice.value = waiting;
+    }, SLOW_EXECUTION_MS);
+    this.#executing = work().then(
+      () => true,
+      (error) => {
+        this.notice.value = { text: errorMessage(error) };
+        return false;
+      },
+    );
+    const hasSucceeded = await this.#executing;
+    this.#executing = null;
+    clearTimeout(slow);
+    if (this.notice.value === waiting) this.notice.value = null;
+    this.#change(() => {});
+    return hasSucceeded;
   }
 
   /** Executes a sequence of events, each given by its `Choice.name`, such as `deliver:a.17`. */
@@ -172,9 +218,9 @@ export class Session {
   }
 
   runRandomly(steps: number): void {
-    const { whyNotExecuted } = this.run;
-    if (whyNotExecuted === null) this.#change(() => this.run.runRandomly(steps));
-    else this.notice.value = { text: whyNotExecuted };
+    const { run } = this;
+    if (run instanceof LabRun) void this.execute(() => run.followRandomly(steps));
+    else this.#change(() => run.runRandomly(steps));
   }
 
   /** Goes to the selected node's next step, or to its previous one. */
@@ -249,6 +295,7 @@ export class Session {
   }
 
   #change(change: () => void): void {
+    if (this.#executing !== null) return;
     batch(() => {
       change();
       this.#version.value += 1;

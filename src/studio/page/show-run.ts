@@ -2,6 +2,7 @@ import { effect } from '@preact/signals';
 import { html, render } from 'htm/preact';
 import { errorMessage } from '../../kernel/realms.ts';
 import type { Trace } from '../../kernel/trace.ts';
+import { LabRun } from '../lab/lab-run.ts';
 import { checkedModule } from '../loader.ts';
 import { MISSING_MODULE, openLink } from '../open.ts';
 import { loadPicture } from '../picture.ts';
@@ -10,6 +11,7 @@ import {
   formatEdits,
   formatLink,
   linkTo,
+  linkToTrace,
   NO_LINK,
   parseLink,
   type RunLink,
@@ -21,6 +23,7 @@ import { commandsOf, onKey } from './commands.ts';
 import { loader } from './consent.ts';
 import { lessonOfOldLink } from './lesson-links.ts';
 import { Session } from './session.ts';
+import { connectSolution } from './solution.ts';
 import { Studio, type Subject } from './studio.ts';
 import { check, findCause } from './tasks.ts';
 
@@ -56,19 +59,21 @@ export async function showTrace(trace: string): Promise<void> {
 async function showRun(link: RunLink): Promise<void> {
   if (shown !== null && isSameRun(shown.link, link)) {
     isGoingBack = true;
-    shown.session.open(link);
-    isGoingBack = false;
+    await shown.session.open(link).finally(() => {
+      isGoingBack = false;
+    });
     return;
   }
   leaveRun();
   const visit = visits;
-  const session = new Session(await openLink(await withFailingStart(link), loader, simulate));
+  const session = new Session(await openLink(await withFailingStart(link), loader, simulate, connectSolution));
   if (link.node !== null) session.node.value = link.node;
   session.filter.value = link.only ?? '';
   const subject = await subjectOf(link, session);
   // A run that is only listed has no processes to draw.
   const { whyNotExecuted, branch } = session.run;
-  const picture = whyNotExecuted === null ? await loadPicture(branch.trace.header.subject, loader) : undefined;
+  const hasModule = whyNotExecuted === null && branch.trace.header.hasStates !== true;
+  const picture = hasModule ? await loadPicture(branch.trace.header.subject, loader) : undefined;
   if (visit !== visits) return; // the user has left while the run was loading
   const commands = commandsOf(session, {
     check: () => attempt(session, check),
@@ -166,16 +171,22 @@ async function share(opened: RunLink, session: Session): Promise<void> {
   const { subject } = session.run.branch.trace.header;
   const brought = subject.startsWith('own/') ? await embedModule(subject, loader.text) : subject;
   const run = opened.run === subject ? brought : opened.run;
-  const hash = await linkTo(session.run, { ...opened, run, node, only }, brought);
+  // The recipient has no solution with which to repeat the user's choices, so a lab's link has the branch's steps.
+  const hash =
+    session.run instanceof LabRun
+      ? await linkToTrace(session.run.branchTrace(), session.run.at, { node, only })
+      : await linkTo(session.run, { ...opened, run, node, only }, brought);
   if (hash === null)
     return say('This run is too long for a link. Send the trace file instead: the recipient can drop it on this page.');
-  await navigator.clipboard.writeText(new URL(hash, document.baseURI).href);
+  await navigator.clipboard.writeText(new URL(location.pathname + hash, location.origin).href);
   say('Link copied. It opens this branch at this step.');
 }
 
 async function subjectOf(link: RunLink, session: Session): Promise<Subject & { readonly isBroken: boolean }> {
   const { subject, reason, hasStates } = session.run.branch.trace.header;
   const name = link.run === null || link.run.endsWith('.trace') ? subject : link.run;
+  if (session.run instanceof LabRun)
+    return { name: name.replace(/^lab:/, ''), goal: session.run.explanation.description, isBroken: false };
   // Runs with recorded states, and those of the store, a scenario file or a missing module, have no module to load.
   if (hasStates === true || name === 'store' || name === MISSING_MODULE || name.endsWith('.jsonc'))
     return { name, goal: reason ?? '', isBroken: false };

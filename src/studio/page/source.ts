@@ -2,7 +2,9 @@ import { useComputed, useSignal } from '@preact/signals';
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
-import { type ServedSource, type SourceFile, tokenize } from '../source/file.ts';
+import { sourceOfLabStep } from '../lab/handler.ts';
+import { LabRun } from '../lab/lab-run.ts';
+import { parseSource, type ServedSource, type SourceFile, tokenize } from '../source/file.ts';
 import { type ExecutedMethod, type StepSource, sourceOfStep } from '../source/handler.ts';
 import { loadSources } from '../source/load.ts';
 import { loader } from './consent.ts';
@@ -15,6 +17,10 @@ const CONTEXT_LINES = 2;
 export function Source({ session }: { readonly session: Session }): VNode {
   const files = useSignal<readonly SourceFile[] | null>(null);
   useEffect(() => {
+    if (session.run instanceof LabRun) {
+      files.value = session.run.solution?.files.map(({ name, text }) => parseSource(name, text)) ?? [];
+      return;
+    }
     // A run that this version cannot execute was not produced by this source.
     const { whyNotExecuted, branch } = session.run;
     const loading = whyNotExecuted === null ? loadSources(branch.trace.header.subject, read) : Promise.resolve([]);
@@ -62,9 +68,10 @@ function Listing({ session, files }: { readonly session: Session; readonly files
   const { value: view } = useComputed((): StepView => {
     const [at, branch] = [session.at.value, session.branch.value];
     const step = branch.trace.steps[at - 1];
-    return {
-      source: step !== undefined && 'process' in step ? sourceOfStep(files, branch.sceneAt(at - 1), step) : null,
-    };
+    if (step === undefined || !('process' in step)) return { source: null };
+    if (!(session.run instanceof LabRun)) return { source: sourceOfStep(files, branch.sceneAt(at - 1), step) };
+    const role = session.run.solution?.roles.get(step.process);
+    return { source: role === undefined ? null : sourceOfLabStep(files, role, step) };
   });
   const selection = useSignal<Selection | null>(null);
   const previous = useRef(files.find(({ methods }) => methods.some(({ name }) => name === 'onMessage')) ?? files[0]);

@@ -1,10 +1,12 @@
 import { useSignal } from '@preact/signals';
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
+import { LabRun } from '../lab/lab-run.ts';
 import { Branches } from './branches.ts';
 import { BudgetForm } from './budgets.ts';
 import { Choices } from './choices.ts';
 import { CommandButton, type Commands, KeyList } from './commands.ts';
+import { LabFailure } from './lab-failure.ts';
 import { LessonBar } from './lesson-bar.ts';
 import { Now } from './moment.ts';
 import { Notices } from './notices.ts';
@@ -58,6 +60,7 @@ export function Studio({ session, commands, subject, picture }: StudioProps): VN
     </header>
     <${Notices} session=${session} />
     <${LessonBar} session=${session} />
+    ${session.run instanceof LabRun && html`<${LabFailure} session=${session} run=${session.run} />`}
     <main key=${session} data-pane=${pane.value} data-nodes=${session.areAllNodesShown.value ? 'all' : 'one'}>
       <${Steps} session=${session} />
       <${Source} session=${session} />

@@ -1,4 +1,6 @@
 import { errorMessage } from '../../kernel/realms.ts';
+import { checkSolution } from '../lab/check.ts';
+import { LabRun } from '../lab/lab-run.ts';
 import { findLargestJump, type OddsAt } from '../likely.ts';
 import { STUDIO_FAULTS, withEachFault } from '../system.ts';
 import { describeNothingFound } from '../verdict.ts';
@@ -7,8 +9,8 @@ import type { Session } from './session.ts';
 
 /** Model checks from the current step within the session's budgets, and opens the counterexample if there is one. */
 export async function check(session: Session): Promise<void> {
-  requireExecutable(session);
   const { run } = session;
+  if (run instanceof LabRun) return checkLab(session, run);
   const { branch, at } = run;
   const budgets = session.budgets.value;
   const onProgress = (states: number): void =>
@@ -40,9 +42,38 @@ export async function check(session: Session): Promise<void> {
   };
 }
 
+async function checkLab(session: Session, run: LabRun): Promise<void> {
+  const from = run.nextEvents();
+  const known = run.failureFrom(from);
+  if (known !== null)
+    throw new Error(
+      `'${known.property}' is already violated here. Go back to before step ${session.numberOf(known.step)}, and check from there.`,
+    );
+  const stopped = new AbortController();
+  const work = { stop: () => stopped.abort() };
+  showProgress(session, work, 'Model checking the solution from this step …');
+  const search = checkSolution(run, from, session.budgets.value);
+  let next = await search.next();
+  for (; !next.done && !stopped.signal.aborted; next = await search.next())
+    showProgress(session, work, `Model checking the solution from this step: ${count(next.value)} states …`);
+  if (!next.done || stopped.signal.aborted) return;
+  const outcome = next.value;
+  session.notice.value = outcome.type === 'nothing' ? { text: outcome.description } : null;
+  if (outcome.type === 'nothing') return;
+  const isShown = await session.execute(() => {
+    run.goTo(from.at, from.branch);
+    return run.followSteps(outcome.steps);
+  });
+  if (!isShown) return;
+  session.hasActed.value = false;
+  const property = run.failureOf(run.branch)?.property ?? 'a requirement';
+  session.notice.value = {
+    text: `'${property}' is violated. The model checker found this run from step ${session.numberOf(from.at)}: step back to see why.`,
+  };
+}
+
 /** Finds the step at which a violation became likely, and plots the probabilities as they arrive. */
 export async function findCause(session: Session): Promise<void> {
-  requireExecutable(session);
   session.odds.value = [];
   const work = findOdds(session.run, ({ at, failures, runs }) => {
     session.odds.value = [...session.odds.value, { at, share: failures / runs }].sort((a, b) => a.at - b.at);
@@ -65,11 +96,7 @@ export async function findCause(session: Session): Promise<void> {
   };
 }
 
-function requireExecutable({ run }: Session): void {
-  if (run.whyNotExecuted !== null) throw new Error(run.whyNotExecuted);
-}
-
-function showProgress(session: Session, { stop }: WorkerTask<unknown>, text: string): void {
+function showProgress(session: Session, { stop }: Pick<WorkerTask<unknown>, 'stop'>, text: string): void {
   session.notice.value = { text, stop };
 }
 

@@ -18,8 +18,22 @@ export interface SourceFile {
   readonly methods: readonly MethodSyntax[];
 }
 
+/** Matches a comment or a string. */
+const PYTHON_TEXT = /#.*|("""|''')[\s\S]*?\1|(['"])(?:\\.|(?!\2)[^\\\n])*\2/g;
+const PYTHON_KEYWORD =
+  /(?<![\w.])(?:False|None|True|and|as|assert|break|case|class|continue|def|del|elif|else|except|finally|for|from|if|import|in|is|lambda|match|not|or|pass|raise|return|try|while|with|yield)(?!\w)/g;
+
+function isPython(name: string): boolean {
+  return name.endsWith('.py');
+}
+
+function blanked(text: string): string {
+  return text.replace(/[^\n]/g, ' ');
+}
+
 export function parseSource(name: string, source: string): SourceFile {
   const text = source.replaceAll('\r\n', '\n');
+  if (isPython(name)) return { name, text, code: text.replace(PYTHON_TEXT, blanked), methods: [] };
   const code = withoutText(text);
   return { name, text, code, methods: methodsIn(code) };
 }
@@ -33,13 +47,16 @@ const KEYWORD =
   /(?<![\w$.])(?:abstract|break|case|catch|class|const|continue|default|else|export|extends|false|for|function|if|import|interface|let|new|null|override|private|protected|readonly|return|super|switch|this|throw|true|try|undefined|while)(?![\w$])/g;
 
 /** Splits a file into lines of tokens, for syntax colouring. */
-export function tokenize({ text, code }: SourceFile): Token[][] {
-  const uncommented = withoutComments(text);
+export function tokenize({ name, text, code }: SourceFile): Token[][] {
+  const uncommented = isPython(name)
+    ? text.replace(PYTHON_TEXT, (found) => (found.startsWith('#') ? blanked(found) : found))
+    : withoutComments(text);
   const kinds = text.split('').map((character, at): Token['kind'] => {
     if (character !== uncommented[at]) return 'comment';
     return character !== code[at] || /['"`]/.test(character) ? 'string' : 'plain';
   });
-  for (const { 0: word, index } of code.matchAll(KEYWORD)) kinds.fill('keyword', index, index + word.length);
+  for (const { 0: word, index } of code.matchAll(isPython(name) ? PYTHON_KEYWORD : KEYWORD))
+    kinds.fill('keyword', index, index + word.length);
   let at = 0;
   return text
     .replace(/\n$/, '')

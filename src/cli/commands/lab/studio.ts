@@ -6,9 +6,10 @@ import { nodesInTrace } from '../../../lab/scenarios/protocol.ts';
 import type { ProcessModelOptions } from '../../../runtimes/check/process/options.ts';
 import { ListenError } from '../../../runtimes/host/net/listen-error.ts';
 import { ALL_FAULT_KINDS } from '../../../runtimes/sim/swarm.ts';
-import { hostCheck } from '../../../store/api/security/host-check.ts';
+import { type HostCheck, hostCheck } from '../../../store/api/security/host-check.ts';
 import { recordingAt } from '../../../store/verification/recordings/directory.ts';
 import { STORE } from '../../../store/verification/scenarios/system.ts';
+import { TOKEN_PARAMETER } from '../../../studio/lab/solution.ts';
 import { editedRun, MISSING_MODULE } from '../../../studio/open.ts';
 import { formatLink, NO_LINK, parseEdits, type RunLink } from '../../../studio/run-link.ts';
 import { tracedSeed } from '../../../studio/simulate.ts';
@@ -27,7 +28,9 @@ import { isModule } from '../../modules/protocol-named.ts';
 import { isBuiltInScenario, loadTrial, tracedSubject } from '../../modules/trials.ts';
 import { ProgressTicker } from '../../output/progress.ts';
 import { requirePagePackages, studioBundle } from '../../studio/bundle.ts';
+import { openSolution, SOLUTION_FLAGS, traceToDebug } from '../../studio/open-solution.ts';
 import { writeSite } from '../../studio/site.ts';
+import { SolutionRoute } from '../../studio/solution-route.ts';
 import { type StudioFiles, studioServer } from '../../studio/studio-server.ts';
 import { UserModules } from '../../studio/user-modules.ts';
 import type { Terminal } from '../../terminal.ts';
@@ -53,6 +56,7 @@ export const studio: Command = {
     out: { value: 'DIR', help: 'Write the studio as a static site to DIR instead of serving it' },
     ...MISTAKE_FLAG,
     ...MODULE_FLAG,
+    ...SOLUTION_FLAGS,
     ...EXEC_FLAGS,
     ...settings(ALLOWED_HOSTS_FLAG),
   },
@@ -65,49 +69,85 @@ Every possible next step is a button: deliver or drop a message, fire a timer, o
 back to any earlier step, and the page's URL reproduces the run. With --exec, one run of the module is recorded
 (seed 1, --seed or --edits) and can only be viewed.
 
+A trace from 'lab test' can be continued with --solution, which 'lab test' prints after a failure. --exec then
+names the solution's command, as it does for 'lab test'.
+
 Examples:
 
   $0 studio transport --mistake
   $0 studio leader-crash --seed 7
+  $0 studio failures/one-client.trace --solution .
 `,
-  run: withExternalNodes(async (given, terminal, external) => {
+  async run(given, terminal) {
     const [what, second] = given.from(0);
     if (second !== undefined) throw new UsageError(`studio takes at most one argument: unexpected '${second}'`);
-    if (what === undefined) refuseModuleFlag(given.text('module'), 'the catalogue');
-    if (what === undefined) external.refuse('no module is named');
+    const trace = await traceToDebug(given, what);
+    if (trace === null) return openWithoutSolution(given, terminal);
     requirePagePackages();
-    const out = given.text('out');
-    if (out !== undefined) {
-      if (what !== undefined)
-        throw new UsageError(
-          `--out exports the studio with all built-in protocols as a static site, and takes no argument: remove '${what}'`,
-        );
-      await writeSite(out);
-      await terminal.write(`wrote the site to ${out}; serve it with any static file server\n`);
-      return EXIT.ok;
-    }
-    const port = given.number('port', { min: 0, max: 65_535 }) ?? 0;
-    const checkHost = hostCheck(parseAllowedHosts(given), ALLOWED_HOSTS_SETTING);
-    const position = parsePosition(given);
-    const shown = what === undefined ? NOTHING : await loadContent(given, terminal, external);
-    external.stop();
-    await studioBundle(); // takes seconds in a checkout, so the address is printed only when the page is ready
-    const server = studioServer(shown, checkHost);
-    const interrupted = terminal.interrupted();
-    await new Promise<void>((listening, fail) => {
-      const refuse = (error: Error): void => fail(new ListenError(`on 127.0.0.1:${port}`, error));
-      server.once('error', refuse).listen({ host: '127.0.0.1', port, exclusive: true }, listening);
-    });
-    const page = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-    const link =
-      shown.run === null ? '' : await formatLink({ ...NO_LINK, run: shown.run, seed: shown.seed ?? null, ...position });
-    await terminal.write(`open ${page}${link} in a browser; press Ctrl-C to stop\n`);
-    await interrupted;
-    server.close();
-    server.closeAllConnections();
-    return EXIT.ok;
-  }),
+    const listener = parseListener(given);
+    const position = { ...parsePosition(given), edits: parseEdits(given.text('edits') ?? '') };
+    using solution = await openSolution(given, terminal, trace);
+    const content = traceContent(trace, trace.header.subject, stemOf(given.at(0)));
+    return await serve({ ...content, solution: new SolutionRoute(solution) }, position, listener, terminal);
+  },
 };
+
+const openWithoutSolution = withExternalNodes(async (given, terminal, external) => {
+  const [what] = given.from(0);
+  if (what === undefined) refuseModuleFlag(given.text('module'), 'the catalogue');
+  if (what === undefined) external.refuse('no module is named');
+  requirePagePackages();
+  const out = given.text('out');
+  if (out !== undefined) {
+    if (what !== undefined)
+      throw new UsageError(
+        `--out exports the studio with all built-in protocols as a static site, and takes no argument: remove '${what}'`,
+      );
+    await writeSite(out);
+    await terminal.write(`wrote the site to ${out}; serve it with any static file server\n`);
+    return EXIT.ok;
+  }
+  const listener = parseListener(given);
+  const position = parsePosition(given);
+  const shown = what === undefined ? NOTHING : await loadContent(given, terminal, external);
+  external.stop();
+  return serve(shown, position, listener, terminal);
+});
+
+interface Listener {
+  readonly port: number;
+  readonly checkHost: HostCheck;
+}
+
+function parseListener(given: Arguments): Listener {
+  const port = given.number('port', { min: 0, max: 65_535 }) ?? 0;
+  return { port, checkHost: hostCheck(parseAllowedHosts(given), ALLOWED_HOSTS_SETTING) };
+}
+
+/** Serves the studio until the user interrupts it. */
+async function serve(
+  shown: StudioContent,
+  position: Pick<RunLink, 'edits' | 'at' | 'step'>,
+  { port, checkHost }: Listener,
+  terminal: Terminal,
+): Promise<number> {
+  await studioBundle(); // takes seconds in a checkout, so the address is printed only when the page is ready
+  const server = studioServer(shown, checkHost);
+  const interrupted = terminal.interrupted();
+  await new Promise<void>((listening, fail) => {
+    const refuse = (error: Error): void => fail(new ListenError(`on 127.0.0.1:${port}`, error));
+    server.once('error', refuse).listen({ host: '127.0.0.1', port, exclusive: true }, listening);
+  });
+  const query = shown.solution === undefined ? '' : `?${TOKEN_PARAMETER}=${shown.solution.token}`;
+  const page = `http://127.0.0.1:${(server.address() as AddressInfo).port}/${query}`;
+  const link =
+    shown.run === null ? '' : await formatLink({ ...NO_LINK, run: shown.run, seed: shown.seed ?? null, ...position });
+  await terminal.write(`open ${page}${link} in a browser; press Ctrl-C to stop\n`);
+  await interrupted;
+  server.close();
+  server.closeAllConnections();
+  return EXIT.ok;
+}
 
 /** The trace, protocol or scenario that the studio opens in the browser, and the extra files to serve for it. */
 interface StudioContent extends StudioFiles {
