@@ -12,7 +12,7 @@ export interface Job {
   /** Null runs the entry as it is. */
   readonly mutant: Pick<Mutant, 'file' | 'source'> | null;
   readonly bound: Size;
-  /** Runs a single test: `sim`, `check` or `checks/NAME`. Default: all. */
+  /** Runs only the tests whose names start with this. They are `sim`, `check` and `checks/NAME`. Default: all. */
   readonly only?: string;
 }
 

@@ -64,7 +64,7 @@ function post(message: WorkerMessage): void {
 async function run({ folder, bound, only }: Job, size: Size): Promise<Verdict> {
   const index = join(folder, 'index.ts');
   const tests = new Set<Test>();
-  const isChosen = (name: string): boolean => (only ?? name) === name;
+  const isChosen = (name: string): boolean => name.startsWith(only ?? '');
   if (isChosen('sim')) tests.add(await simulation(index, bound, size));
   for (const [name, checkable] of await checksIn(folder)) {
     if (isChosen(name)) tests.add(modelCheck(name, checkable, bound, size));

@@ -1,5 +1,5 @@
 import type { Address } from '../../kernel/address.ts';
-import type { Goal, Spec, World } from '../../kernel/spec.ts';
+import type { Goal, Spec, StepInvariant, World } from '../../kernel/spec.ts';
 
 import { Node } from './chord.ts';
 import type { Peer } from './identifiers.ts';
@@ -67,6 +67,29 @@ function successorListsAreValid(world: World): string | null {
   return null;
 }
 
+/** Zave's Rectify: a predecessor gives way only to a closer one. A dead one is forgotten first. */
+const predecessorsOnlyGetCloser: StepInvariant = (before, after) => {
+  for (const [at, { own, predecessor }] of after.all(Node)) {
+    const earlier = memberAt(before, at)?.predecessor ?? null;
+    if (earlier === null || predecessor === null || predecessor.at === earlier.at) continue;
+    if (!isBetween(earlier.place, predecessor.place, own.place)) {
+      return `${at} replaces its predecessor ${earlier.at} by ${predecessor.at}, which is not closer`;
+    }
+  }
+  return null;
+};
+
+/** Zave's correction of Stabilize: a member learns of a new first successor only from that node's own answer. */
+const newSuccessorsHaveAnswered: StepInvariant = (before, after) => {
+  for (const [at, { successors }] of after.all(Node)) {
+    const earlier = memberAt(before, at);
+    const first = successors[0]?.at;
+    if (earlier === undefined || first === undefined || first === earlier.queried) continue;
+    if (!earlier.successors.some((peer) => peer.at === first)) return `${at} adopts ${first} without querying it`;
+  }
+  return null;
+};
+
 /** Zave's ideal state: all nodes are members, and all their successors and predecessors are correct. */
 function ringIsIdeal(world: World): boolean {
   const nodes = nodesOf(world);
@@ -117,8 +140,8 @@ export const spec: Spec = {
       return null;
     },
   },
-  goals: {
-    aKeyMovesToAJoinedNode: (world) =>
+  steps: { predecessorsOnlyGetCloser, newSuccessorsHaveAnswered },
+  goals: { aKeyMovesToAJoinedNode: (world) =>
       nodesOf(world).some(({ own, store, options }) => store.size > 0 && !options.base.some(({ at }) => at === own.at)),
     aFirstSuccessorFails: (world) =>
       nodesOf(world).some(({ successors: [first] }) => first !== undefined && memberAt(world, first.at) === undefined),
