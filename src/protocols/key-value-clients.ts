@@ -142,3 +142,15 @@ export abstract class KeyValueClients<M extends Message> extends Process<M | Rep
 function isReply(message: Message): message is Reply {
   return message.type === 'reply';
 }
+
+/** One client whose second append shows a late duplicate of its first. It then overwrites the key. */
+export const REPEATED_WRITES: Workload = {
+  operations: {
+    ann: [
+      { type: 'append', key: 'x', value: '1' },
+      { type: 'append', key: 'x', value: '2' },
+      { type: 'get', key: 'x' },
+      { type: 'put', key: 'x', value: '3' },
+    ],
+  },
+};

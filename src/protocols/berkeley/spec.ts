@@ -1,4 +1,4 @@
-import type { Spec, World } from '../../kernel/spec.ts';
+import type { Invariant, Spec, World } from '../../kernel/spec.ts';
 import { Clock, Leader } from './berkeley.ts';
 
 /** A clock that is off by more than this is faulty. */
@@ -28,4 +28,13 @@ export const spec: Spec = {
       world.all(Clock).some(([, clock]) => isFaulty(clock) && Math.abs(clock.errorMs) <= OUTLIER_MS),
   },
   eventually: { together: areSynchronized },
+};
+
+/** If measurements are exact, every correction moves a clock to an average, and so never beyond all initial offsets. */
+export const noClockOvershoots: Invariant = (world) => {
+  const offsetsMs = world.all(Clock).map(([, { aheadMs }]) => aheadMs);
+  const beyond = world
+    .all(Clock)
+    .find(([, { errorMs }]) => errorMs < Math.min(...offsetsMs) || errorMs > Math.max(...offsetsMs));
+  return beyond === undefined ? null : `${beyond[0]} is corrected too far, to an error of ${beyond[1].errorMs} ms`;
 };

@@ -12,4 +12,5 @@ export const variants: Variants = checksOf(entry, {
     nodes: { ...entry.nodes, client: () => new ObservedClient([address('first'), address('second')], 2) },
     check: { timely: true, budgets: { crashes: 1, duplicates: 1 }, crashing: ['first', 'second'], ...atomicHistory },
   },
+  'unsynced-writes': { check: { ...entry.check, disk: 'explicit' } },
 });

@@ -1,5 +1,6 @@
 import type { World } from '../../kernel/spec.ts';
 import { checksOf, type Variants } from '../entry.ts';
+import { REPEATED_WRITES } from '../key-value-clients.ts';
 import { Replica } from './chain-replication.ts';
 import * as entry from './index.ts';
 
@@ -30,5 +31,13 @@ export const variants: Variants = checksOf(entry, {
       budgets: { crashes: 1 },
       prune: hasManyRetries,
     },
+  },
+  'late-duplicate': {
+    nodes: entry.keyValueService(['head', 'tail'], REPEATED_WRITES),
+    check: { budgets: { timers: 0, duplicates: 1 }, eventually: undefined },
+  },
+  'unsynced-writes': {
+    nodes: entry.chain(['head', 'tail'], [1, 1]),
+    check: { ...entry.check, disk: 'explicit', crashing: ['head', 'tail'] },
   },
 });

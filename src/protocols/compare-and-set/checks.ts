@@ -13,4 +13,8 @@ export const variants: Variants = checksOf(entry, {
     nodes: { ...entry.nodes, ann: adder, bob: adder },
     check: { timely: true, budgets: { crashes: 1 }, crashing: ['cell'], ...atomicHistory },
   },
+  'unsynced-writes': {
+    nodes: entry.adders(['ann'], 1),
+    check: { disk: 'explicit', budgets: { crashes: 1 }, eventually: undefined },
+  },
 });

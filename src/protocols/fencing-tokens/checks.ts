@@ -11,4 +11,5 @@ export const variants: Variants = checksOf(entry, {
       eventually: { allWorkersFinish },
     },
   },
+  'unsynced-writes': { check: { ...entry.check, disk: 'explicit' } },
 });

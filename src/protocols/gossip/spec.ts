@@ -2,7 +2,10 @@ import type { Spec, World } from '../../kernel/spec.ts';
 import { Member } from './gossip.ts';
 
 function allKnow(world: World): boolean {
-  return world.all(Member).every(([, { counts, sum, others }]) => sum === others.length + 1 && counts.size === sum);
+  const members = world.all(Member);
+  return (
+    members.length > 0 && members.every(([, { sum, others }]) => sum === others.length + 1 && sum === members.length)
+  );
 }
 
 export const spec: Spec = {

@@ -38,6 +38,16 @@ export const spec: Spec = {
     },
   },
   steps: {
+    /** The counter stays small because it starts again whenever the physical clock advances l. */
+    counterIsReset: (before, after) => {
+      for (const [at, { time, receipts }] of after.all(Clock)) {
+        const old = before.process(at);
+        if (!(old instanceof Clock) || time.count === 0) continue;
+        const heardMs = receipts.at(-1)?.sent.ms ?? 0;
+        if (time.ms > Math.max(old.time.ms, heardMs)) return `${at} went from ${format(old.time)} to ${format(time)}`;
+      }
+      return null;
+    },
     /** Theorem 1, for the events of one node. */
     eventsAdvanceClock: (before, after) => {
       for (const [at, clock] of after.all(Clock)) {

@@ -14,4 +14,5 @@ export const variants: Variants = checksOf(entry, {
     nodes: entry.market({ mailer: '*.new', archive: 'orders.*' }, ['orders.new'], broker),
     check: entry.check,
   },
+  'unsynced-writes': { check: { ...entry.check, disk: 'explicit' } },
 });

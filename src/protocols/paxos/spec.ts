@@ -87,7 +87,7 @@ const valueAdopted: Goal = (world) =>
   proposersOf(world).some((each) => each.chosen !== null && each.chosen !== each.input);
 
 /** A quorum reports votes for different values. This takes three ballots, and is the only case that tests B3 fully. */
-const conflictingVotes: Goal = (world) =>
+export const conflictingVotes: Goal = (world) =>
   proposersOf(world).some(
     (each) => hasPromises(each) && new Set(reportedVotes(each).map(({ value }) => value)).size > 1,
   );

@@ -1,6 +1,7 @@
 import { address } from '../../kernel/address.ts';
 import type { World } from '../../kernel/spec.ts';
 import { checksOf, type Variants } from '../entry.ts';
+import { REPEATED_WRITES } from '../key-value-clients.ts';
 import { crashStop } from '../recovery.ts';
 import * as entry from './index.ts';
 import { Server } from './primary-backup.ts';
@@ -31,4 +32,13 @@ export const variants: Variants = checksOf(entry, {
     },
     check: { timely: true, budgets: { crashes: 1 }, crashing: ['a'], prune: hasManyRetries },
   },
+  'two-clients': {
+    nodes: entry.keyValueService(['a', 'b'], { operations: { ann: [append('1')], bob: [append('2')] } }),
+    check: { budgets: { timers: 1 }, eventually: undefined },
+  },
+  'late-duplicate': {
+    nodes: entry.keyValueService(['a', 'b'], REPEATED_WRITES),
+    check: { budgets: { timers: 0, duplicates: 1 }, eventually: undefined },
+  },
+  'unsynced-writes': { check: { ...entry.check, disk: 'explicit', budgets: { crashes: 1, timers: 1 } } },
 });

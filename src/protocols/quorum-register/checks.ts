@@ -33,4 +33,8 @@ export const variants: Variants = checksOf(entry, {
       eventually: withTermination(['cid']).eventually,
     },
   },
+  'unsynced-writes': {
+    nodes: entry.register(['a', 'b'], { ann: writer(1) }),
+    check: { disk: 'explicit', budgets: { timers: 0, crashes: 1 } },
+  },
 });

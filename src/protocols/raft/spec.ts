@@ -110,10 +110,11 @@ export const spec: Spec = {
           ? `${a} could be elected without the entry that ${b} has committed at index ${index}`
           : null;
       }),
-    /** A candidate counts only votes that were cast for it, and a voter remembers its vote across a crash. */
+    /** A candidate counts only votes that were cast for it in its term, and a voter remembers its vote across a crash. */
     votesAreRemembered: (world) =>
       inPairs(world, ([a, candidate], [b, voter]) => {
-        const remembers = voter.currentTerm > candidate.currentTerm || voter.votedFor === a;
+        const isSameTerm = voter.currentTerm === candidate.currentTerm;
+        const remembers = voter.currentTerm > candidate.currentTerm || (isSameTerm && voter.votedFor === a);
         return candidate.votes.has(b) && !remembers ? `${a} counts a vote that ${b} has not recorded` : null;
       }),
     /** A follower has every entry that it has acknowledged to the leader of its term. */
@@ -195,3 +196,10 @@ const { clientsAreServed: _, ...serverGoals } = spec.goals ?? {};
 
 /** For servers without clients, where no operation can complete. */
 export const specWithoutClients: Spec = { ...spec, goals: serverGoals, eventually: {} };
+
+/** Some server leads, and every server has applied all of its log. */
+export function leaderIsFollowed(world: World): boolean {
+  const servers = world.all(Server).map(([, server]) => server);
+  const leader = servers.find(({ role, others }) => role === 'leader' && others.length < servers.length);
+  return servers.length > 0 && servers.every(({ lastApplied }) => lastApplied === leader?.log.length);
+}

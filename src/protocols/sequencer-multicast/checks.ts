@@ -7,4 +7,5 @@ export const variants: Variants = checksOf(entry, {
     nodes: entry.group(['a'], (others) => new OrderedMember(others, 2)),
     check: { timely: true, budgets: { crashes: 1, drops: 1, duplicates: 1 } },
   },
+  'unsynced-writes': { check: { ...entry.check, disk: 'explicit' } },
 });

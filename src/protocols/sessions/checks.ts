@@ -15,4 +15,5 @@ export const variants: Variants = checksOf(entry, {
   'monotonic-reads': only('monotonicReads'),
   'writes-follow-reads': only('writesFollowReads'),
   'monotonic-writes': only('monotonicWrites'),
+  'unsynced-writes': { check: { ...entry.check, disk: 'explicit' } },
 });

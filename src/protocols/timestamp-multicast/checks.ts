@@ -4,4 +4,8 @@ import { TimedMember } from './timestamp-multicast.ts';
 
 export const variants: Variants = checksOf(entry, {
   'two-from-each-sender': { nodes: peers(['a', 'b'], (others) => new TimedMember(others, 2)), check: { timely: true } },
+  'unsynced-writes': {
+    nodes: peers(['a', 'b'], (others) => new TimedMember(others, 1)),
+    check: { ...entry.check, disk: 'explicit' },
+  },
 });

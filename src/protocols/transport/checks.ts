@@ -7,4 +7,5 @@ export const variants: Variants = checksOf(entry, {
     nodes: entry.conversation(['one', 'two'], (...given) => new Listener(...given)),
     check: { timely: true, budgets: { drops: 1, duplicates: 1 } },
   },
+  'unsynced-writes': { check: { disk: 'explicit', budgets: { crashes: 1, timers: 1 } } },
 });

@@ -6,4 +6,5 @@ export const variants: Variants = checksOf(entry, {
     nodes: entry.participants(['a', 'b'], 2),
     check: { timely: true, budgets: { crashes: 1 }, crashing: ['a'] },
   },
+  'unsynced-writes': { check: { timely: true, budgets: { crashes: 1 }, disk: 'explicit' } },
 });

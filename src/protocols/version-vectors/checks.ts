@@ -8,4 +8,5 @@ export const variants: Variants = checksOf(entry, {
     nodes: entry.store(['a', 'b'], { ann: 'a', bob: 'a' }, (others) => new Replica(others)),
     check: { ...entry.check, crashing: ['a'] },
   },
+  'unsynced-writes': { check: { ...entry.check, disk: 'explicit' } },
 });
