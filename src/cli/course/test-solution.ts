@@ -7,8 +7,8 @@ import { argumentWords, flagWords, shellLine } from '../../kernel/shell.ts';
 import { formatTrace } from '../../kernel/trace.ts';
 import { gradeTest, type TestResult } from '../../lab/course/grade.ts';
 import { type Lab, LabError, type LabTest } from '../../lab/course/lab.ts';
+import { startSolution } from '../../lab/course/start-solution.ts';
 import { FAILURES_DIRECTORY } from '../../lab/course/workspace.ts';
-import { startProgram } from '../../lab/external/child/index.ts';
 import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import type { Arguments } from '../arguments.ts';
 import { EXIT, type ExitCode, UsageError } from '../command.ts';
@@ -53,7 +53,7 @@ async function grade(given: Arguments, terminal: Terminal): Promise<ExitCode> {
   const results: SavedResult[] = [];
   for (const test of tests) {
     // Each test has its own processes, so that its result does not depend on the tests before it.
-    using program = startProgram(command, {
+    using program = startSolution(command, {
       cwd: directory,
       stepTimeoutMs,
       ...(given.has('logs') && { onStderr: (text: string) => terminal.warn(text.replace(/\r?\n$/, '')) }),

@@ -21,7 +21,7 @@ export const FAILURES_DIRECTORY = 'failures';
 
 const PACKAGE = new URL('../../../', import.meta.url);
 
-function courseFile(path: string): URL {
+export function courseFile(path: string): URL {
   return new URL(`course/${path}`, PACKAGE);
 }
 

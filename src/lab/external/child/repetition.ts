@@ -8,6 +8,7 @@
 import { diff } from '../../../kernel/data/diff.ts';
 import { equalInOrder } from '../../../kernel/data/equal.ts';
 import { print } from '../../../kernel/data/print.ts';
+import { unguarded } from '../../../kernel/determinism/guard.ts';
 import { excerpt, ProgramError } from '../program.ts';
 import { parseReplyLine } from '../reply.ts';
 import type { Instance } from './instance.ts';
@@ -22,8 +23,10 @@ const RESTARTS = [4, 16, 64, 256];
 const KEPT_PER_KIND = 4;
 const KEPT_STEPS_MAX = 128;
 
+const START = '{"event":"start"';
+
 const ADVICE =
-  'a reply may depend only on the event, so keep everything in "state" and not in global variables, ' +
+  'a reply may depend only on the event, so keep everything in "state" or in records, and not in global variables or files, ' +
   'use no random numbers or clock, and sort a set or hash table before iterating over it';
 
 interface Step {
@@ -37,8 +40,13 @@ export class RepetitionCheck {
   readonly #counts = new Map<string, number>();
   readonly #kept: Step[] = [];
   #samples = 0;
+  #checksRestarts: boolean;
+  #recoveries = 0;
+  /** The start events that the first instance has answered since it last handled any other event. */
+  readonly #freshStarts = new Set<string>();
 
-  constructor(first: Instance, second: Instance) {
+  constructor(first: Instance, second: Instance, checksRestarts: boolean) {
+    this.#checksRestarts = checksRestarts;
     this.#first = first;
     this.#second = second;
   }
@@ -52,9 +60,14 @@ export class RepetitionCheck {
     const key = this.#counts.size < KINDS_MAX || this.#counts.has(kind) ? kind : '';
     const count = (this.#counts.get(key) ?? 0) + 1;
     this.#counts.set(key, count);
-    if (count > FIRST_STEPS && count % REPEAT_INTERVAL !== 0) return false;
+    if (kind === 'start') this.#freshStarts.add(step.line);
+    else this.#freshStarts.clear();
+    const isRecovery = this.#checksRestarts && kind === 'start' && !step.line.endsWith('"records":[]}');
+    if (isRecovery) this.#recoveries += 1;
+    if (!isRecovery && count > FIRST_STEPS && count % REPEAT_INTERVAL !== 0) return false;
     this.#samples += 1;
-    const isRestart = RESTARTS.includes(this.#samples);
+    // Early in a run, the second instance has seen most steps, and so has the same global variables as the first.
+    const isRestart = RESTARTS.includes(this.#samples) || (isRecovery && this.#recoveries === 1);
     if (isRestart) this.#second.stop();
     const earlier = this.#kept[this.#samples % Math.max(1, this.#kept.length)] ?? step;
     try {
@@ -74,20 +87,33 @@ export class RepetitionCheck {
     return true;
   }
 
-  #repeat(steps: readonly Step[]): void {
+  /**
+   * Asks the first instance again if a node starts with the same records as before. The cache would hide that the program
+   * remembers the node's earlier incarnation, and the node would lose its data without an explanation.
+   * @throws ProgramError
+   */
+  onCached(line: string, reply: string): void {
+    if (!this.#checksRestarts || !line.startsWith(START) || this.#freshStarts.has(line)) return;
+    this.#freshStarts.add(line);
+    try {
+      unguarded(() => this.#repeat([{ line, reply }], this.#first));
+    } catch (error) {
+      // The failed run is replayed for its trace, and its earlier starts must then succeed as they did.
+      this.#checksRestarts = false;
+      throw error;
+    }
+  }
+
+  #repeat(steps: readonly Step[], instance: Instance = this.#second): void {
     for (const { line, reply } of steps) {
-      const again = this.#second.ask(line);
+      const again = askAgain(instance, line);
       if (again === reply) continue;
       const [first, second] = [parseReplyLine(reply).reply, parseReplyLine(again).reply];
       if (equalInOrder(first, second)) continue;
       // If an extra line has displaced a reply, report that instead.
       this.#first.finish();
       this.#second.finish();
-      const [change] = diff(first, second);
-      const difference =
-        change === undefined
-          ? 'the order of keys differs'
-          : `${excerpt(change.path)} was ${excerpt(print(change.before))}, then ${excerpt(print(change.after))}`;
+      const difference = describeDifference(first, second);
       const event = line === steps[0]?.line ? 'this event' : `the earlier event ${excerpt(line)}`;
       throw new ProgramError(
         'nondeterministic',
@@ -97,9 +123,27 @@ export class RepetitionCheck {
   }
 }
 
+function askAgain(instance: Instance, line: string): string {
+  try {
+    return instance.ask(line);
+  } catch (error) {
+    if (!(error instanceof ProgramError) || error.code !== 'exited') throw error;
+    throw new ProgramError('exited', `when an event was repeated, ${error.message}\nNote that ${ADVICE}`);
+  }
+}
+
+function describeDifference(first: Readonly<Record<string, unknown>>, second: typeof first): string {
+  const { error } = second;
+  if (typeof error === 'string')
+    return `repeated in a separate process, it threw ${excerpt(error.split('\n')[0] ?? '')}`;
+  const [change] = diff(first, second);
+  if (change === undefined) return 'the order of keys differs';
+  return `${excerpt(change.path)} was ${excerpt(print(change.before))}, then ${excerpt(print(change.after))}`;
+}
+
 /** Returns the timer's name or the message's type. Both follow the state, so the search starts at the end. */
 function kindOf(line: string): string {
-  if (line.startsWith('{"event":"start"')) return 'start';
+  if (line.startsWith(START)) return 'start';
   if (line.startsWith('{"event":"timer"')) return line.slice(line.lastIndexOf('"timer":')).replace(/,"now":.*/, '');
   return /"type": ?"[^"]*"/.exec(line.slice(line.lastIndexOf('"message":{"src":')))?.[0] ?? '';
 }

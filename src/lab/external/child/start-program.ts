@@ -21,6 +21,16 @@ export interface ProgramOptions {
   readonly stepTimeoutMs?: number | undefined;
   /** Receives the program's stderr in pieces, during calls, and at most 64 KiB per call. Default: it is dropped. */
   readonly onStderr?: ((text: string) => void) | undefined;
+  /**
+   * Variables added to the environment of the second instance, which repeats a sample of the steps.
+   * @internal
+   */
+  readonly secondEnv?: Readonly<Record<string, string>>;
+  /**
+   * Whether to repeat every restart of a node, even a cached one, to find state that survives a crash.
+   * @internal
+   */
+  readonly checksRestarts?: boolean;
 }
 
 export interface RunningProgram extends Program, Disposable {
@@ -52,8 +62,12 @@ class ChildProgram implements RunningProgram {
     if (!(stepTimeoutMs > 0)) throw new RangeError(`stepTimeoutMs must be positive: got ${stepTimeoutMs}`);
     const env = { ...process.env, ...REPRODUCIBLE, ...options.env };
     this.#first = new Instance({ command, cwd, env }, stepTimeoutMs, onStderr);
-    this.#second = new Instance({ command, cwd, env: { ...env, ...SECOND_INSTANCE } }, stepTimeoutMs, ignore);
-    this.#repetition = new RepetitionCheck(this.#first, this.#second);
+    this.#second = new Instance(
+      { command, cwd, env: { ...env, ...SECOND_INSTANCE, ...options.secondEnv } },
+      stepTimeoutMs,
+      ignore,
+    );
+    this.#repetition = new RepetitionCheck(this.#first, this.#second, options.checksRestarts ?? false);
   }
 
   call(line: string): string {
@@ -61,6 +75,8 @@ class ChildProgram implements RunningProgram {
     if (result === undefined) {
       result = unguarded(() => this.#execute(line));
       this.#cache.set(line, result);
+    } else if (typeof result === 'string' && !this.#isDisposed) {
+      this.#repetition.onCached(line, result);
     }
     if (typeof result !== 'string') throw result;
     return result;

@@ -1,0 +1,18 @@
+import { delimiter } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { type ProgramOptions, type RunningProgram, startProgram } from '../external/child/start-program.ts';
+import { courseFile } from './workspace.ts';
+
+/** Starts a solution for grading, with the checks that find state outside its nodes: in global variables, or in files. */
+export function startSolution(command: string | readonly string[], options: ProgramOptions): RunningProgram {
+  const path = (name: string): string => fileURLToPath(courseFile(`common/hide-files/${name}`));
+  const { NODE_OPTIONS = '', PYTHONPATH } = process.env;
+  const secondEnv = {
+    // The clock is rounded down, and a file from the same millisecond is older than the solution's start.
+    COTERIE_HIDE_FILES_SINCE_MS: String(Date.now() + 1),
+    NODE_OPTIONS: `${NODE_OPTIONS} --require ${JSON.stringify(path('preload.cjs'))}`,
+    PYTHONPATH: [path(''), ...(PYTHONPATH ? [PYTHONPATH] : [])].join(delimiter),
+    PYTHONDONTWRITEBYTECODE: '1',
+  };
+  return startProgram(command, { ...options, secondEnv, checksRestarts: true });
+}
