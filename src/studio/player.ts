@@ -75,6 +75,7 @@ export class Scene implements Runtime<RunningTimer> {
       // After a gap in a recording, the timers and local messages from before the gap are no longer pending.
       if (this.replay.isUp(step.node)) this.#crash(step.node);
       for (const { name } of this.replay.births(step.node)) this.#forget(step.node, name);
+      for (const at of this.written.keys()) if (nodeOf(at) === step.node) this.written.delete(at);
     }
     const repeated = this.replay.take(step);
     const process = repeated?.process;
@@ -97,11 +98,9 @@ export class Scene implements Runtime<RunningTimer> {
       // storage gets that notification directly, with no flush step in the trace, so remove the pending flush here.
       else if (event.from === at) this.flushes.set(at, (this.flushes.get(at) ?? []).slice(1));
     }
-    // Rebuild a child process's storage from the log records that it recovers. The child may have been retired
-    // (stopped, with its storage deleted), and then brought back by a crash that lost the retirement.
-    if (event.type === 'recover' && this.replay.births(node.id).some(({ name }) => name === resident.name)) {
-      this.write(resident, { type: 'persist', record: event.record });
-    }
+    // Rebuild the log from the records that a process recovers. A crash may have lost the last writes, or a child
+    // process's retirement.
+    if (event.type === 'recover') this.write(resident, { type: 'persist', record: event.record });
     if (event.type === 'timer') resident.timers.delete(keyOf(event.timer));
     this.#effects = effects;
     node.give(resident, event);

@@ -3,6 +3,7 @@
  * this goes by the names that the skeletons use, and by indentation.
  */
 import type { ProcessStep } from '../../kernel/trace.ts';
+import { APP } from '../../lab/course/lab.ts';
 import type { SourceFile } from '../source/file.ts';
 import type { ExecutedMethod, StepSource } from '../source/handler.ts';
 
@@ -38,11 +39,14 @@ export function sourceOfLabStep(files: readonly SourceFile[], role: string, step
   ];
   const type = event.type === 'message' ? event.message.type : event.type === 'timer' ? String(event.timer) : null;
   const entries = find(definitionOf(ENTRIES[event.type]));
-  const blocks = [
-    ...thrownAt(whole, error),
-    ...(type === null ? [] : [...find(definitionOf(type)), ...find(branchOf(type))]),
-    ...entries,
-  ];
+  // Servers test the type of a request too, when they execute it, so only a branch in the role's own code counts.
+  const isRequest = event.type === 'message' && event.from === APP;
+  const branches = (name: string): Block[] =>
+    isRequest
+      ? [...blocksIn(own, branchOf(name)), ...find(definitionOf('request')), ...find(branchOf(APP))]
+      : find(branchOf(name));
+  const specific = type === null ? [] : [...find(definitionOf(type)), ...branches(type)];
+  const blocks = [...thrownAt(whole, error), ...specific, ...entries];
   const methods = blocks
     .filter(
       (block, index) => blocks.findIndex(({ file, start }) => file === block.file && start === block.start) === index,
@@ -80,7 +84,7 @@ function blocksOfRole(whole: readonly Block[], role: string): Block[] {
 /** Matches the definition of `on_append_entries`, `onAppendEntries` or `handleAppendEntries`, but not a call. */
 function definitionOf(type: string): RegExp {
   const name = `_?(?:on|handle)_?${type.replaceAll(/[^a-z\d]/gi, '').replaceAll(/./g, '$&_?')}`;
-  return new RegExp(`^\\s*(?:(?:export )?(?:def|function) ${name}\\(|(?:private |#)?${name}\\(.*\\{$)`, 'i');
+  return new RegExp(`^\\s*(?:(?:export )?(?:def|function) ${name}\\(|(?:private |#)?${name}(?:\\(.*\\{$|: ))`, 'i');
 }
 
 /** Matches `case 'vote'`, and an `if` or `elif` that compares with `'vote'`. */
@@ -91,7 +95,7 @@ function branchOf(type: string): RegExp {
 
 /** Returns the line of the first frame of a Python or JavaScript stack trace that is in the solution. */
 function thrownAt(whole: readonly Block[], error: string): Block[] {
-  return [...error.matchAll(/([^\s"(]+)(?:", line |:)(\d+)/g)]
+  return [...error.matchAll(/([^\s"(]+?)(?:", line |:)(\d+)/g)]
     .flatMap(([, path = '', line]) => {
       const block = whole.find(({ file }) => `/${path.replaceAll('\\', '/')}`.endsWith(`/${file.name}`));
       return block === undefined || Number(line) > block.end

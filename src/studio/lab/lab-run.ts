@@ -218,9 +218,11 @@ function defaultBudgets(steps: readonly TraceStep[]): Budgets {
   return { timers: 3, crashes: oneIf('crash'), duplicates: oneIf('duplicated'), corruptions: oneIf('corrupted') };
 }
 
-/** A boot includes its recovery and start, and a step that replies includes the arrival of the reply. */
+/** The first boots are one event. A restart includes its recovery and start, and a reply includes its arrival. */
 function endOfEvent(steps: readonly TraceStep[], at: number): number {
-  const end = steps.findIndex((step, index) => index >= at && !isStartupStep(step) && !isAtApplication(step));
+  const continues = (step: TraceStep): boolean =>
+    isStartupStep(step) || isAtApplication(step) || ('node' in step && step.type === 'boot' && step.at === 0);
+  const end = steps.findIndex((step, index) => index >= at && !continues(step));
   return end === -1 ? steps.length : end;
 }
 
