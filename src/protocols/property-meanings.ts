@@ -107,6 +107,7 @@ const BY_ENTRY: Readonly<Record<string, Meanings>> = {
     together: 'The clocks end up close to each other.',
   },
   'hybrid-clock': {
+    counterIsReset: 'The counter starts again whenever the physical clock advances the timestamp.',
     neverBehindPhysicalClock: 'A timestamp is never behind the physical clock of its node.',
     neverAheadOfFastestClock: 'A timestamp is never ahead of the fastest physical clock.',
     counts: 'The counter orders two events that have the same physical time.',
@@ -427,6 +428,8 @@ const BY_ENTRY: Readonly<Record<string, Meanings>> = {
     oneChain: 'Once mining has stopped, the running nodes have the same chain.',
   },
   chord: {
+    predecessorsOnlyGetCloser: 'A live predecessor gives way only to a closer one.',
+    newSuccessorsHaveAnswered: 'A node takes a new first successor only after that node has answered it.',
     oneOrderedRing:
       'The successors form exactly one ring, in the order of the identifiers, and every node leads to it.',
     successorListsAreValid: 'Each list of successors is in ring order, has no duplicates, and skips no founding node.',
