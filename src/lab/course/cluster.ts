@@ -16,6 +16,9 @@ export interface ObservedMessage {
 /** The behaviour of every link between nodes. Requests and replies are always delivered at once. */
 export type NetworkConditions = Partial<Pick<LinkOptions, 'latency' | 'loss' | 'duplication' | 'corruption'>>;
 
+/** Milliseconds that the handout states, or a sum of such bounds with its explanation, which a failure then shows. */
+export type Deadline = number | { readonly ms: number; readonly because: string };
+
 /** What the model checker explores. Any message may be delayed forever, so losses and partitions need no budget. */
 export interface SearchOptions {
   /** Requests by node. Each may be sent at any time after the node's previous reply. At most 30 in all. Default: none. */
@@ -69,14 +72,14 @@ export interface Cluster {
   /** Queues one request that shrinking keeps, and returns at once. */
   begin(node: NodeId, request: Body): void;
   /** Sends a request after those that are queued for the node, and returns the reply. Each must take at most `withinMs`. */
-  perform(node: NodeId, request: Body, withinMs: number): Body;
+  perform(node: NodeId, request: Body, withinMs: Deadline): Body;
   /** Like `perform`, for a status query, which is left out of the history. */
-  query(node: NodeId, request: Body, withinMs: number): Body;
+  query(node: NodeId, request: Body, withinMs: Deadline): Body;
   /**
    * Runs until the given nodes (default: all) have answered all their requests. Fails if one request waits for more than
    * `withinMs`, counted from this call at the earliest.
    */
-  finish(withinMs: number, nodes?: readonly NodeId[]): void;
+  finish(withinMs: Deadline, nodes?: readonly NodeId[]): void;
   /** Discards the queued requests that have not been sent. */
   stopSubmitting(): void;
   /** Whether a node has a queued or unanswered request. */

@@ -5,6 +5,7 @@ import { describeCounterexample } from './counterexample.ts';
 import { locateFailure, queriesIn, withExplanation } from './explanation.ts';
 import { APP, type Lab, type LabTest } from './lab.ts';
 import { keepHighest, type Measurement } from './measurement.ts';
+import { withoutRepeatedEnd } from './repeated-steps.ts';
 import { type FailedRun, isFailed, runTest, traceOf } from './run.ts';
 import { shrink } from './shrink.ts';
 import { solutionNodes } from './solution.ts';
@@ -78,9 +79,10 @@ function counterexampleOf(
 ): Counterexample {
   const { property, message, cause } = smallest.failure;
   const whole = traceOf(smallest);
-  // The start of a flood shows its cause, and all of it would be too large to open.
-  const trace = property === 'flood' ? { ...whole, steps: whole.steps.slice(0, FLOOD_STEPS_KEPT) } : whole;
-  const excerpt = describeCounterexample(trace);
+  const isStuck = property === 'progress';
+  const trace = { ...whole, steps: stepsKept(whole.steps, smallest) };
+  // The text counts the repetitions that the trace leaves out.
+  const excerpt = describeCounterexample(isStuck ? whole : trace, isStuck);
   const queries = queriesIn(trace.steps, smallest.cluster.application.events);
   const explanation = {
     description: test.description,
@@ -101,3 +103,9 @@ function counterexampleOf(
 }
 
 const FLOOD_STEPS_KEPT = 500;
+
+function stepsKept(steps: Trace['steps'], { failure, endMs }: FailedRun): Trace['steps'] {
+  // The start of a flood shows its cause, and all of it would be too large to open.
+  if (failure.property === 'flood') return steps.slice(0, FLOOD_STEPS_KEPT);
+  return failure.property === 'progress' ? withoutRepeatedEnd(steps, endMs) : steps;
+}

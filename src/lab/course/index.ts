@@ -1,5 +1,5 @@
 /** `coterie/course`: what a teacher needs to write a graded lab. See docs/lab/new-labs.md. */
-export type { Cluster, NetworkConditions, ObservedMessage, SearchOptions } from './cluster.ts';
+export type { Cluster, Deadline, NetworkConditions, ObservedMessage, SearchOptions } from './cluster.ts';
 export { checkKeyValueReply, keyValueModel, kv, randomRequests } from './key-value.ts';
 export type { Body, Lab, LabTest, NodeConfig, TextSource, Variation } from './lab.ts';
 export { lab as consensusLab } from './labs/consensus/index.ts';

@@ -14,3 +14,8 @@ export function describeMeasurement(what: string, { value, limit }: Measurement)
   const rounded = (number: number): string => number.toLocaleString('en-US', { maximumFractionDigits: 1 });
   return `${what}: ${rounded(value)}, ${value > limit ? 'but' : 'and'} the limit is ${rounded(limit)}`;
 }
+
+/** Formats a deadline as handouts do. */
+export function seconds(ms: number): string {
+  return `${ms / 1_000} ${ms === 1_000 ? 'second' : 'seconds'}`;
+}

@@ -6,6 +6,8 @@ import { type FailedRun, isFailed, type Run } from './run.ts';
 import type { RunPlan } from './simulated-cluster.ts';
 
 const STEPS_MAX = 60_000;
+/** Each run that lacks progress waits until the deadline. Most of its steps are repetitions, which are cached. */
+const STEPS_MAX_IF_STUCK = 300_000;
 const RUNS_MAX = 300;
 const RENUMBERING_MAX = 4;
 /** A program that fails may have to be restarted for each run. */
@@ -13,7 +15,10 @@ const RUNS_MAX_AFTER_PROGRAM_ERROR = 30;
 
 export function shrink(found: FailedRun, rerun: (plan: RunPlan) => Run): FailedRun {
   let smallest = found;
-  let [runsLeft, stepsLeft] = [runBudget(found), STEPS_MAX];
+  let [runsLeft, stepsLeft] = [
+    runBudget(found),
+    found.failure.property === 'progress' ? STEPS_MAX_IF_STUCK : STEPS_MAX,
+  ];
   const stillFails = (plan: RunPlan): boolean => {
     if (runsLeft <= 0 || stepsLeft <= 0) return false;
     const run = rerun(plan);

@@ -1,5 +1,6 @@
 import { address, type NodeId } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
+import { isObject } from '../../kernel/is-object.ts';
 import { Random } from '../../kernel/random.ts';
 import type { TraceStep } from '../../kernel/trace.ts';
 import { grouped } from '../../runtimes/check/describe.ts';
@@ -11,11 +12,11 @@ import { writeJson } from '../external/exact-json.ts';
 import { ExternalProcess, type Program } from '../external/index.ts';
 import { App, Application, type Reply } from './application.ts';
 import { checkDuration, checkedRequest, checkNetwork, checkSearch } from './check-arguments.ts';
-import type { Cluster, NetworkConditions, ObservedMessage, SearchOptions } from './cluster.ts';
+import type { Cluster, Deadline, NetworkConditions, ObservedMessage, SearchOptions } from './cluster.ts';
 import { DiskUsage } from './disk-usage.ts';
 import { showJson } from './history.ts';
 import { APP, type Body, type Lab, LabError, type LabTest, TestFailure } from './lab.ts';
-import { describeMeasurement, keepHighest, type Measurement } from './measurement.ts';
+import { describeMeasurement, keepHighest, type Measurement, seconds } from './measurement.ts';
 import { OptionalParts } from './optional-parts.ts';
 import { search } from './search.ts';
 import { messagesInFlight, nodeStateOf } from './snapshot.ts';
@@ -112,15 +113,15 @@ export class SimulatedCluster implements Cluster {
     this.application.enqueue(this.#known(node), { body: checkedRequest(request), isQuery: false, gapMs: 0 });
   }
 
-  perform(node: NodeId, request: Body, withinMs: number): Body {
+  perform(node: NodeId, request: Body, withinMs: Deadline): Body {
     return this.#call(node, checkedRequest(request), false, withinMs);
   }
 
-  query(node: NodeId, request: Body, withinMs: number): Body {
+  query(node: NodeId, request: Body, withinMs: Deadline): Body {
     return this.#call(node, checkedRequest(request), true, withinMs);
   }
 
-  #call(node: NodeId, body: Body, isQuery: boolean, withinMs: number): Body {
+  #call(node: NodeId, body: Body, isQuery: boolean, withinMs: Deadline): Body {
     const replies: Body[] = [];
     this.application.enqueue(this.#known(node), { body, isQuery, gapMs: 0, onReply: (reply) => replies.push(reply) });
     this.finish(withinMs, [node]);
@@ -129,7 +130,8 @@ export class SimulatedCluster implements Cluster {
     return reply;
   }
 
-  finish(withinMs: number, nodes: readonly NodeId[] = Object.keys(this.#test.nodes)): void {
+  finish(deadline: Deadline, nodes: readonly NodeId[] = Object.keys(this.#test.nodes)): void {
+    const withinMs = isObject<Exclude<Deadline, number>>(deadline) ? deadline.ms : deadline;
     checkDuration(withinMs);
     const startMs = this.nowMs;
     const isDone = (): boolean => !nodes.some((node) => this.isBusy(node));
@@ -141,7 +143,8 @@ export class SimulatedCluster implements Cluster {
       const [node, request] = oldest;
       if (this.application.pending.get(node) !== request) continue;
       const sent = `${showJson(request.body)}, sent at ${milliseconds(request.sentAtMs)}`;
-      const waited = `it must reply within ${milliseconds(withinMs)}, counted from ${milliseconds(sinceMs)}`;
+      const because = typeof deadline === 'number' ? '' : ` (${deadline.because})`;
+      const waited = `it must reply within ${seconds(withinMs)}${because}, counted from ${milliseconds(sinceMs)}`;
       this.fail('progress', `${node} did not reply to ${sent}: ${waited}`);
     }
   }

@@ -1,17 +1,22 @@
+import type { NodeId } from '../../kernel/address.ts';
 import type { MessageSelector, TriggeredFault } from '../../runtimes/sim/aimed-faults.ts';
+import { describeLinks } from '../../runtimes/sim/describe-links.ts';
 import type { DirectedLink, Fault } from '../../runtimes/sim/faults.ts';
 
-/** @param cause  what triggered the fault. Default: nothing but the time. */
-export function describeFault(fault: Fault, cause = ''): string {
+/**
+ * @param nodes  all nodes on the network, so that a partition can name one side as the rest
+ * @param cause  what triggered the fault. Default: nothing but the time.
+ */
+export function describeFault(fault: Fault, nodes: readonly NodeId[] = [], cause = ''): string {
   const at = `at ${ms(fault.atMs)}${cause}`;
   const forMs = 'forMs' in fault ? fault.forMs : null;
   const length = forMs === null ? '' : forMs < 0.01 ? ', briefly' : `, for ${ms(forMs)}`;
-  return `${at}${length}: ${describeKind(fault)}`;
+  return `${at}${length}: ${describeKind(fault, nodes)}`;
 }
 
-export function describeTriggeredFault(fault: TriggeredFault, atMs: number): string {
+export function describeTriggeredFault(fault: TriggeredFault, atMs: number, nodes: readonly NodeId[]): string {
   const cause = 'afterStep' in fault ? `process step ${fault.afterStep}` : describeSelector(fault.afterMessage);
-  return describeFault({ ...fault, atMs }, `, after ${cause}`);
+  return describeFault({ ...fault, atMs }, nodes, `, after ${cause}`);
 }
 
 function describeSelector({ nth, type, from, to }: MessageSelector): string {
@@ -19,7 +24,8 @@ function describeSelector({ nth, type, from, to }: MessageSelector): string {
   return parts.filter((part) => part !== undefined).join(' ');
 }
 
-export function describeKind(fault: Fault): string {
+export function describeKind(fault: Fault, nodes: readonly NodeId[] = []): string {
+  const links = (directed: readonly DirectedLink[]): string => describeLinks(directed, nodes);
   switch (fault.type) {
     case 'crash':
       return `${all(fault.nodes)} crashed`;
@@ -68,8 +74,4 @@ function ms(length: number): string {
 
 function all(names: readonly string[]): string {
   return names.join(', ');
-}
-
-function links(directed: readonly DirectedLink[]): string {
-  return directed.map(([from, to]) => `${from} -> ${to}`).join(', ');
 }

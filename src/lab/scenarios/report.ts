@@ -67,18 +67,24 @@ export function describeShrinking(from: FailingPlan, to: FailingPlan, runs: numb
 /**
  * Lists the faults of a run in time order: scheduled, aimed and random ones.
  * @param aimed  the aimed faults that started
+ * @param nodes  all nodes on the network
  */
-export function describeFaults({ faults }: Plan, { steps }: Trace, aimed: readonly StartedFault[] = []): string {
+export function describeFaults(
+  { faults }: Plan,
+  { steps }: Trace,
+  aimed: readonly StartedFault[] = [],
+  nodes: readonly string[] = [],
+): string {
   const messageFaults = steps.flatMap((step, index) => {
     const isRandomFault = 'reason' in step && step.reason.startsWith('the network');
     return isRandomFault ? [{ atMs: step.at, what: `at ${step.at} ms: ${describeStep(step, index + 1).what}` }] : [];
   });
   // The trace already has the faults that were aimed at a message, with the message's content.
   const triggered = aimed.flatMap(({ fault, atMs }) =>
-    'message' in fault ? [] : [{ atMs, what: describeTriggeredFault(fault, atMs) }],
+    'message' in fault ? [] : [{ atMs, what: describeTriggeredFault(fault, atMs, nodes) }],
   );
   const all = [
-    ...faults.map((fault) => ({ atMs: fault.atMs, what: describeFault(fault) })),
+    ...faults.map((fault) => ({ atMs: fault.atMs, what: describeFault(fault, nodes) })),
     ...triggered,
     ...messageFaults,
   ];

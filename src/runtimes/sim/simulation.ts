@@ -7,6 +7,7 @@ import type { Trace } from '../../kernel/trace.ts';
 import { FaultInjector, type StartedFault } from './aimed-faults.ts';
 import { NodeClock } from './clock.ts';
 import { toUs } from './delay.ts';
+import { describeLinks } from './describe-links.ts';
 import { Names } from './domains.ts';
 import { Engine } from './engine.ts';
 import { type DirectedLink, scheduleFault } from './faults.ts';
@@ -240,7 +241,7 @@ export class Simulation extends World implements SimulatedWorld {
       const link = this.#engine.network.link(from, to);
       link.cuts = new Set([...link.cuts, cut]);
     }
-    this.#engine.noteCuts(() => `cut ${links.map(([from, to]) => `${from} -> ${to}`).join(', ')}`);
+    this.#engine.noteCuts(() => `cut ${describeLinks(links, this.nodes)}`);
     return cut;
   }
 
@@ -286,7 +287,7 @@ export class Simulation extends World implements SimulatedWorld {
   /** Adds loss, latency or a bandwidth limit to links. Returns a function that ends the fault. */
   degrade(links: readonly DirectedLink[], degradation: Degradation): () => void {
     const own = { ...degradation };
-    this.#engine.note(() => `degrade ${links.length} links by ${print(degradation)}`);
+    this.#engine.note(() => `degrade ${describeLinks(links, this.nodes)} by ${print(degradation)}`);
     const affected = new Set(links.map(([from, to]) => this.#engine.network.link(from, to)));
     for (const link of affected) link.degradations = [...link.degradations, own];
     return () => {
@@ -296,7 +297,7 @@ export class Simulation extends World implements SimulatedWorld {
 
   /** Resets connections: the messages in flight on these links are lost. */
   disconnect(links: readonly DirectedLink[]): void {
-    this.#engine.note(() => `break the connections ${links.map(([from, to]) => `${from} -> ${to}`).join(', ')}`);
+    this.#engine.note(() => `break the connections ${describeLinks(links, this.nodes)}`);
     for (const [from, to] of links) this.#engine.network.link(from, to).breaks += 1;
   }
 

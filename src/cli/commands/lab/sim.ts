@@ -162,7 +162,7 @@ class Report {
       `violated, by the ${grouped(seeds)}${nth(seeds)} seed\n`,
       `seed ${plan.seed} violates ${printable(property)} after ${atMs} ms: ${printable(headline)}\n${describeFrames(frames)}`,
       asIs ? '' : describeShrinking(found, failing, runs),
-      `${describeFaults(plan, trace, failing.aimedFaults)}\n`,
+      `${describeFaults(plan, trace, failing.aimedFaults, [...protocol.nodes.keys()])}\n`,
       steps.map((step) => formatStep({ ...step, frames: [] })).join('') + (excerpt?.rest ?? ''),
       `\nto reproduce: ${this.#repeat(plan.seed)}\n(${hint})\n`,
       describeStudio(this.#retyped(plan.seed, { all: null })),

@@ -1,7 +1,6 @@
 /** Describes the faults of a run. */
 import type { NodeId } from '../../../kernel/address.ts';
 import { describeFault } from '../../../lab/scenarios/describe-fault.ts';
-import type { DirectedLink } from '../../../runtimes/sim/faults.ts';
 import type { PlannedFault, RunRecord } from '../run-record.ts';
 import type { Transfer } from './transfer.ts';
 
@@ -39,8 +38,7 @@ export function describeFaults(
   for (const [startedIn, event] of events.entries()) {
     if (event.type !== 'fault' || isCondition(event.fault)) continue;
     const { fault, atMs } = event;
-    const targets = 'links' in fault && { links: grouped(fault.links) };
-    let text = describeFault({ ...fault, ...targets, atMs });
+    let text = describeFault({ ...fault, atMs });
     if ('afterMessage' in fault) {
       const { from, type } = fault.afterMessage;
       const sent = transfers.findLast(
@@ -54,19 +52,6 @@ export function describeFaults(
     described.push({ fault, startedIn, text });
   }
   return described;
-}
-
-/** Merges links for display: `{a, b} -> c` stands for `a -> c, b -> c`. */
-function grouped(links: readonly DirectedLink[]): DirectedLink[] {
-  const join = (names: readonly string[]): string => (names.length > 1 ? `{${names.join(', ')}}` : names.join());
-  const bySender = Array.from(
-    Map.groupBy(links, ([from]) => from),
-    ([from, own]): DirectedLink => [from, join(own.map(([, to]) => to))],
-  );
-  return Array.from(
-    Map.groupBy(bySender, ([, to]) => to),
-    ([to, own]): DirectedLink => [join(own.map(([from]) => from)), to],
-  );
 }
 
 function describeCondition(fault: Condition): string {

@@ -18,7 +18,7 @@ import {
   perform,
   REPLY_WITHIN_MS,
   readAll,
-  recoveryMs,
+  recoveryDeadline,
   runUntilSent,
 } from './scenario.ts';
 import { plainKey, transactionalKey } from './service.ts';
@@ -63,10 +63,10 @@ function finishAndRead(cluster: Cluster): void {
   cluster.submit('c2', [kv.append(LEFT, 'e'), kv.append(RIGHT, 'f')]);
   cluster.runFor(1_000);
   cluster.heal();
-  cluster.finish(recoveryMs(1));
+  cluster.finish(recoveryDeadline(1));
   replay(cluster, () => true);
   for (const request of [appendToAll(PAIR, 'g'), readAll(PAIR), admin.query()])
-    cluster.perform('c2', request, recoveryMs(1));
+    cluster.perform('c2', request, recoveryDeadline(1));
 }
 
 /** Repeats a request until the server has truncated its log, and restarts the server. No reply is required. */

@@ -18,7 +18,7 @@ import {
   perform,
   REPLY_WITHIN_MS,
   randomChanges,
-  recoveryMs,
+  recoveryDeadline,
   repair,
   runUntilSent,
   runWhileBusy,
@@ -115,8 +115,8 @@ export const migrationTests: readonly LabTest[] = [
       for (const client of ['c1', 'c2']) cluster.submit(client, appends([0, 0, 0], client), 300);
       cluster.runFor(500);
       repair(cluster);
-      cluster.finish(recoveryMs(1));
-      cluster.perform('c3', kv.get(plainKey(0)), recoveryMs(1));
+      cluster.finish(recoveryDeadline(1));
+      cluster.perform('c3', kv.get(plainKey(0)), recoveryDeadline(1));
     },
   },
   {
@@ -138,8 +138,8 @@ export const migrationTests: readonly LabTest[] = [
       const available = SHARDS.filter((shard) => !isStuck(shard));
       perform(cluster, 'c1', ...appends(available, 'c'));
       cluster.restart(down);
-      cluster.finish(recoveryMs(1));
-      for (const request of gets(SHARDS)) cluster.perform('c1', request, recoveryMs(1));
+      cluster.finish(recoveryDeadline(1));
+      for (const request of gets(SHARDS)) cluster.perform('c1', request, recoveryDeadline(1));
     },
   },
   {
@@ -163,8 +163,8 @@ export const migrationTests: readonly LabTest[] = [
         cluster.runFor(300);
       }
       cluster.heal();
-      cluster.finish(recoveryMs(changes.length));
-      for (const request of gets(SHARDS)) cluster.perform('c1', request, recoveryMs(changes.length));
+      cluster.finish(recoveryDeadline(changes.length));
+      for (const request of gets(SHARDS)) cluster.perform('c1', request, recoveryDeadline(changes.length));
     },
   },
   {
@@ -185,8 +185,8 @@ export const migrationTests: readonly LabTest[] = [
         cluster.runFor(1_200);
       }
       cluster.runFor(Math.max(0, endMs - cluster.nowMs) + 100);
-      cluster.finish(recoveryMs(moves));
-      for (const client of CLIENTS) cluster.perform(client, kv.append(plainKey(0), client), recoveryMs(moves));
+      cluster.finish(recoveryDeadline(moves));
+      for (const client of CLIENTS) cluster.perform(client, kv.append(plainKey(0), client), recoveryDeadline(moves));
     },
   },
   {
@@ -204,8 +204,8 @@ export const migrationTests: readonly LabTest[] = [
         cluster.submit(client, randomRequests(cluster, client, 4 * cluster.seed, shards.map(plainKey)), 50);
       runWhileBusy(cluster, 1_000 * cluster.seed);
       cluster.setNetwork({});
-      cluster.finish(recoveryMs(changes.length));
-      for (const request of gets(shards)) cluster.perform('c1', request, recoveryMs(changes.length));
+      cluster.finish(recoveryDeadline(changes.length));
+      for (const request of gets(shards)) cluster.perform('c1', request, recoveryDeadline(changes.length));
     },
   },
   {
@@ -231,7 +231,7 @@ export const migrationTests: readonly LabTest[] = [
         states: 1_500,
         walks: 100,
       });
-      cluster.perform('c2', kv.get(key), recoveryMs(1));
+      cluster.perform('c2', kv.get(key), recoveryDeadline(1));
     },
   },
 ];

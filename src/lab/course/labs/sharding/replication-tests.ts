@@ -13,7 +13,7 @@ import {
   randomChanges,
   randomTransactions,
   readAll,
-  recoveryMs,
+  recoveryDeadline,
   SINGLE_SERVERS,
   serversOf,
   UNRELIABLE,
@@ -35,9 +35,9 @@ function underAllFaults(replicas: 1 | 3): LabTest['run'] {
     cluster.runFor(durationMs);
     cluster.setNetwork({});
     cluster.stopSubmitting();
-    cluster.finish(recoveryMs(changes.length));
+    cluster.finish(recoveryDeadline(changes.length));
     for (const request of [readAll(USED_SHARDS), admin.query()])
-      cluster.perform('c1', request, recoveryMs(changes.length));
+      cluster.perform('c1', request, recoveryDeadline(changes.length));
   };
 }
 
@@ -60,7 +60,7 @@ export const replicationTests: readonly LabTest[] = [
     run(cluster) {
       const servers = [CONTROLLER, 'g1', 'g2'].flatMap((group) => serversOf(group, 3));
       const work = (shard: number): void => {
-        const withinMs = recoveryMs(shard + 1);
+        const withinMs = recoveryDeadline(shard + 1);
         cluster.perform(OPERATOR, admin.move(shard, 'g2'), withinMs);
         for (const request of [...appends([shard, 4, 5], `${shard}`), appendToAll([0, 4, 5], `${shard}`)])
           cluster.perform('c1', request, withinMs);
@@ -75,7 +75,7 @@ export const replicationTests: readonly LabTest[] = [
       cluster.crash(...servers);
       cluster.restart(...servers);
       for (const request of [admin.query(), readAll([0, 4, 5]), ...gets([0, 1, 2, 3, 4, 5])])
-        cluster.perform('c2', request, recoveryMs(4));
+        cluster.perform('c2', request, recoveryDeadline(4));
     },
   },
   {

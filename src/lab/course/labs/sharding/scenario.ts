@@ -1,9 +1,10 @@
 /** What the lab's tests share: the nodes, the handout's deadlines, and common steps and workloads. */
 import type { NodeId } from '../../../../kernel/address.ts';
 import { linksBetween } from '../../../../runtimes/sim/faults.ts';
-import type { Cluster, ObservedMessage } from '../../cluster.ts';
+import type { Cluster, Deadline, ObservedMessage } from '../../cluster.ts';
 import { kv, randomRequests } from '../../key-value.ts';
 import type { Body, LabTest, NodeConfig } from '../../lab.ts';
+import { seconds } from '../../measurement.ts';
 import { admin, type Configuration, configurationIn, SHARDS } from './configuration.ts';
 import { INITIAL, plainKey, transaction, transactionalKey } from './service.ts';
 
@@ -11,10 +12,16 @@ import { INITIAL, plainKey, transaction, transactionalKey } from './service.ts';
 export const REPLY_WITHIN_MS = 5_000;
 /** The handout's time for a change to settle, and for a transaction to end after its reply. */
 export const SETTLE_MS = 3_000;
+/** The handout's time to recover after faults have ended. */
+export const RECOVERY_MS = 5_000;
 
 /** Returns the deadline for a reply after the last fault, if this many changes may not have settled. */
-export function recoveryMs(changes: number): number {
-  return 2 * REPLY_WITHIN_MS + changes * SETTLE_MS;
+export function recoveryDeadline(changes: number): Deadline {
+  const settling = changes === 0 ? '' : `${changes} × ${seconds(SETTLE_MS)} for changes to settle, `;
+  return {
+    ms: RECOVERY_MS + changes * SETTLE_MS + REPLY_WITHIN_MS,
+    because: `requirements 2 to 4: ${seconds(RECOVERY_MS)} to recover, ${settling}and ${seconds(REPLY_WITHIN_MS)} to reply`,
+  };
 }
 
 export const CLIENTS: readonly NodeId[] = ['c1', 'c2', 'c3'];

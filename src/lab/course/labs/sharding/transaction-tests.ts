@@ -19,7 +19,7 @@ import {
   REPLY_WITHIN_MS,
   randomTransactions,
   readAll,
-  recoveryMs,
+  recoveryDeadline,
   repair,
   runUntilSent,
   SETTLE_MS,
@@ -124,7 +124,7 @@ export const transactionTests: readonly LabTest[] = [
       cluster.submit('c3', [kv.append(RIGHT, 'c'), kv.get(LEFT)]);
       cluster.runFor(200);
       repair(cluster);
-      cluster.finish(recoveryMs(0));
+      cluster.finish(recoveryDeadline(0));
       perform(cluster, 'c2', readAll(PAIR));
     },
   },
@@ -152,7 +152,7 @@ export const transactionTests: readonly LabTest[] = [
       perform(cluster, 'c3', ...appends(others, 'd'), appendToAll(others, 'e'));
       cluster.restart(down);
       cluster.heal();
-      cluster.finish(recoveryMs(0));
+      cluster.finish(recoveryDeadline(0));
       perform(cluster, 'c3', readAll(PAIR));
     },
   },
@@ -174,7 +174,7 @@ export const transactionTests: readonly LabTest[] = [
         cluster.submit(client, requests);
       }
       cluster.runFor(heldMs + 100);
-      cluster.finish(recoveryMs(0));
+      cluster.finish(recoveryDeadline(0));
       perform(cluster, OPERATOR, appendToAll(PAIR, 'a'), readAll(PAIR));
     },
   },
@@ -204,8 +204,8 @@ export const transactionTests: readonly LabTest[] = [
       cluster.submit('c3', [kv.append(RIGHT, 'd'), kv.get(LEFT)]);
       cluster.runFor(1_000);
       cluster.heal();
-      cluster.finish(recoveryMs(3));
-      cluster.perform('c2', readAll(PAIR), recoveryMs(3));
+      cluster.finish(recoveryDeadline(3));
+      cluster.perform('c2', readAll(PAIR), recoveryDeadline(3));
     },
   },
   {
@@ -231,7 +231,7 @@ export const transactionTests: readonly LabTest[] = [
         states: 1_500,
         walks: 100,
       });
-      cluster.perform('c2', readAll(PAIR), recoveryMs(1));
+      cluster.perform('c2', readAll(PAIR), recoveryDeadline(1));
     },
   },
 ];

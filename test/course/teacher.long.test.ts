@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { parseTrace } from '../../src/kernel/index.ts';
+import { coterie, grade, solution } from './grading.ts';
+
+const EXTENDED = fileURLToPath(new URL('../../examples/labs/extended-rpc.ts', import.meta.url));
+const RESEND = 'if (cached?.seq === seq) return sendPacket(node, src, cached);';
+
+test('with --seed, a solution that recognises a test by its value loses points, the same way each time', async (t) => {
+  const careful = `if (Object.values(state.values).join().endsWith('ce;')) ${RESEND}`;
+  const directory = await solution(t, 'rpc', 'typescript', [[RESEND, careful]]);
+  const flags = ['--lab', EXTENDED, '--only=one-client,lost-reply'];
+  assert.equal((await grade(directory, ...flags)).score, 20);
+  const seeded = await grade(directory, ...flags, '--seed=7');
+  assert.deepEqual([seeded.seed, seeded.score, seeded.safetyCap, seeded.safetyFailures], [7, 10, 50, ['lost-reply']]);
+  assert.match(seeded.tests[1].failure.command, /--only.lost-reply.*--seed.7/);
+  assert.deepEqual(await grade(directory, ...flags, '--seed=7'), seeded);
+
+  const { stdout } = await coterie(['lab', 'test', ...flags, '--seed=7', '--safety-cap=3'], directory);
+  assert.match(stdout, /capped from 10 to 3 points, .* in lost-reply\nextended-rpc: 3 of 20 points.*--seed 7/);
+});
+
+test('a failure of progress shows the lost message, folds the retries, and is not capped', async (t) => {
+  const directory = await solution(t, 'rpc', 'typescript', [[RESEND, 'if (cached?.seq === seq) return;']]);
+  const { score, tests } = await grade(directory, '--only=one-client,lost-messages,long-outage', '--safety-cap=0');
+  assert.equal(score, 10);
+  for (const { failure } of tests.slice(1)) {
+    assert.match(failure.message, /within 2 seconds/);
+    assert.match(failure.counterexample, /from server to c1 is lost[\s\S]*\(\d+ more times/);
+    assert((failure.counterexample.match(/'retry' fires/g) ?? []).length < 5, failure.counterexample);
+  }
+  assert.match(tests[2].failure.counterexample, /cut \{c1\} \| the rest/);
+  const { steps } = parseTrace(readFileSync(join(directory, tests[1].failure.trace), 'utf8'));
+  assert.match(steps.at(-1).text, /more steps of the same kinds follow until the deadline/);
+});
