@@ -1,7 +1,7 @@
 /** Generates docs/lab/catalogue-entries.md from the exports of the catalogue's entries. */
 import assert from 'node:assert/strict';
 import { type Entry, entries } from '../src/cli/commands/lab/protocols.ts';
-import { loadCheckable } from '../src/cli/modules/checkable.ts';
+import { furtherChecksOf, loadCheckable } from '../src/cli/modules/checkable.ts';
 import { protocolNamed } from '../src/cli/modules/protocol-named.ts';
 import { type Protocol, settingOf } from '../src/lab/scenarios/index.ts';
 import { counted } from '../src/runtimes/check/counted.ts';
@@ -38,6 +38,7 @@ async function sectionOf({ name, about: { what, paper, year, simplified = [] } }
     Liveness: listProperties(namesIn(options.eventually), namesIn(spec.eventually)),
     Goals: listProperties(namesIn(options.goals), namesIn(spec.goals)),
     '`check`': describeCheck(options),
+    ...(await furtherChecksRow(name, options)),
     '`sim`': describeSimulation(protocol),
   };
   return [
@@ -48,6 +49,20 @@ async function sectionOf({ name, about: { what, paper, year, simplified = [] } }
     ...Object.entries(rows).map(([label, text]) => `- **${label}:** ${text}`),
     ...(simplified.length === 0 ? [] : ['- **Simplified:**', ...simplified.map((sentence) => `  - ${sentence}`)]),
   ].join('\n');
+}
+
+/** Names the further instances that `check` explores, each with the properties that only it has. */
+async function furtherChecksRow(name: string, own: ProcessModelOptions<unknown>): Promise<Record<string, string>> {
+  const known = namesIn(own.invariants, own.steps, own.eventually);
+  const described: string[] = [];
+  for (const subject of await furtherChecksOf(name)) {
+    const checkable = await loadCheckable(subject);
+    assert(checkable.type === 'processes', `${subject} must export nodes`);
+    const { invariants, steps, eventually } = checkable.options;
+    const added = namesIn(invariants, steps, eventually).filter((property) => !known.includes(property));
+    described.push(`\`${subject}\`${added.length === 0 ? '' : ` (adds \`${added.join('`, `')}\`)`}`);
+  }
+  return described.length === 0 ? {} : { 'Further instances of `check`': described.join(', ') };
 }
 
 function namesIn(...groups: readonly (object | undefined)[]): string[] {

@@ -24,7 +24,7 @@ export const about: About = {
     'Fail-stop servers are modelled with timeouts, so messages must be neither lost nor late. A tail that is wrongly removed serves stale reads.',
     'Servers keep their history on disk, so the chain also survives a crash of all servers.',
     'A joining server copies the whole history in one message, and the chain does not reply until it has.',
-    'Liveness is checked only in simulation.',
+    'The checker requires liveness only of a chain of two, and bounds the retries.',
   ],
 };
 

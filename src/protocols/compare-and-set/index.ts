@@ -13,7 +13,7 @@ export const about: About = {
   cost: '4 messages per attempt; an attempt fails if another one succeeded first',
   simplified: [
     "The retry loop is lock-free, not wait-free: one adder may keep losing. The paper's universal construction is left out.",
-    'The shared register is a process with a disk. It may crash in the simulator, but not in the model checker.',
+    'The shared register is a process with a disk, and recovers from a crash.',
     'An attempt that times out may have taken effect, so each increment is applied at least once.',
   ],
 };

@@ -18,7 +18,7 @@ export const about: About = {
   simplified: [
     'Only anti-entropy is implemented, without rumour mongering, death certificates or spatial distributions.',
     'The database is a grow-only counter, to which each node contributes 1. An exchange sends all of it.',
-    'Convergence has probability 1 but is not certain, so the simulator requires it and the checker shows that it is reachable.',
+    'Convergence has probability 1 but is not certain, so the checker requires it only of two members.',
   ],
 };
 

@@ -109,7 +109,7 @@ export const spec: Spec = {
   goals: { chosen, valueAdopted },
 };
 
-/** Termination depends on random timeouts (see `paxos/duel`), so only the simulator can require it. */
+/** Termination depends on random timeouts (see `paxos/duel`), so only the simulator can require it when messages are late. */
 export const simulatedSpec: Spec = {
   ...spec,
   goals: { valueAdopted, conflictingVotes },

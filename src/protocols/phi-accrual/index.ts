@@ -16,7 +16,6 @@ export const about: About = {
   simplified: [
     'There is one fixed threshold, Φ = 8. Applications see suspicions, and not the value of φ.',
     'The standard deviation is taken to be at least one heartbeat interval.',
-    "The checker's clocks stand still, so only the simulator exercises the estimate.",
   ],
 };
 

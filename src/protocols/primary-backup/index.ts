@@ -24,7 +24,7 @@ export const about: About = {
     'One unreplicated view service detects failures and assigns the roles. While it is down, there is no failover.',
     'There is one backup, the other servers are spares, and the primary sends the reply.',
     'The state is transferred in one message, and logs are never truncated.',
-    'Liveness is checked only in simulation.',
+    'The checker requires liveness only while the view service suspects a single server, and bounds the retries.',
   ],
 };
 

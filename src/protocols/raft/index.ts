@@ -22,7 +22,7 @@ export const about: About = {
     'There are no membership changes (section 6) and no snapshots (section 7).',
     'Reads go through the log, and client sessions never expire.',
     'The model-checked servers send one entry at a time, and drop RPCs of earlier terms instead of rejecting them.',
-    'Liveness is checked only in simulation, because it depends on randomized timeouts.',
+    'Liveness depends on randomized timeouts, so the checker requires it only where a single server can win an election.',
   ],
 };
 

@@ -1,0 +1,268 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, describe, test } from 'node:test';
+import { Runner } from '../scripts/mutate/runner.ts';
+
+/** A bug of the kind that people write, as a change to the source of a catalogue entry. */
+interface PlantedBug {
+  readonly entry: string;
+  readonly bug: string;
+  /** The changed file, below src/protocols. Default: the file that is named like the entry. */
+  readonly file?: string;
+  readonly change: readonly [from: string, to: string];
+  /** The part of the entry's default check that fails, and the property that it reports. */
+  readonly caughtBy: string;
+}
+
+/** The bugs, by what it takes to catch them. */
+const BUGS: Readonly<Record<string, readonly PlantedBug[]>> = {
+  'the specification does not share the bug': [
+    {
+      entry: 'quorum-register',
+      bug: 'versions with the same number are not ordered by writer',
+      change: [
+        'a.writer === b.writer ? a.round > b.round : a.writer > b.writer',
+        'a.writer === b.writer && a.round > b.round',
+      ],
+      caughtBy: 'checks/two-writers: storedByMajority',
+    },
+    {
+      entry: 'quorum-register',
+      bug: 'a write ties with an interrupted write of the same writer',
+      change: ['a.writer === b.writer ? a.round > b.round : a.writer > b.writer', 'a.writer > b.writer'],
+      caughtBy: 'checks/writer-crashes: storedByMajority',
+    },
+    {
+      entry: 'raft',
+      bug: 'an append prepends',
+      file: 'key-value.ts',
+      change: ['current + operation.value', 'operation.value + current'],
+      caughtBy: 'checks/late-duplicate: linearizable',
+    },
+    {
+      entry: 'message-broker',
+      bug: 'a binding matches a longer or shorter topic',
+      change: ['words.length === wanted.length && ', ''],
+      caughtBy: 'checks/routing: processedOnceInOrder',
+    },
+    {
+      entry: 'map-reduce',
+      bug: 'case distinguishes words',
+      file: 'map-reduce/word-count.ts',
+      change: ['.toLowerCase()', ''],
+      caughtBy: 'checks/two-files: eachWordCountsOnce',
+    },
+    {
+      entry: 'heartbeat',
+      bug: 'the timer is set before the timeout grows',
+      file: 'detector.ts',
+      change: [
+        'this.hear(from);\n    this.setTimer(from, this.timeoutMs(from));',
+        'this.setTimer(from, this.timeoutMs(from));\n    this.hear(from);',
+      ],
+      caughtBy: 'checks/timeouts: waitsLongerEachTime',
+    },
+    {
+      entry: 'phi-accrual',
+      bug: 'the window keeps the oldest intervals',
+      change: ['intervals.slice(-this.kept)', 'intervals.slice(0, this.kept)'],
+      caughtBy: 'checks/timeouts: waitsForTheThreshold',
+    },
+    {
+      entry: 'congestion-control',
+      bug: 'the threshold is taken after the window is reset',
+      change: [
+        'this.slowStartLimit = this.window / 2;\n    this.slowDown();',
+        'this.slowDown();\n    this.slowStartLimit = this.window / 2;',
+      ],
+      caughtBy: 'check: thresholdIsHalfTheWindow',
+    },
+    {
+      entry: 'two-phase-commit',
+      bug: 'a participant asks only about its latest transaction',
+      change: ['[...this.log].find(', '[...this.log].slice(-1).find('],
+      caughtBy: 'checks/two-transactions: settled',
+    },
+    {
+      entry: 'lamport-clock',
+      bug: 'a message is stamped before the clock ticks',
+      change: ["{ type: 'stamped', time: this.time }", "{ type: 'stamped', time: this.time - 1 }"],
+      caughtBy: 'checks/stamps: messageHasTimeOfSend',
+    },
+  ],
+  'the check has the crash, the second joiner or the size that the bug needs': [
+    {
+      entry: 'chord',
+      bug: 'a joining node learns only its first successor',
+      change: ['successors: this.successors });\n        return;', 'successors: [owner] });\n        return;'],
+      caughtBy: 'checks/two-joiners: oneOrderedRing',
+    },
+    {
+      entry: 'chord',
+      bug: 'a key that equals an identifier is misplaced',
+      change: ['isBetween(key - 1, lastReplica', 'isBetween(key, lastReplica'],
+      caughtBy: 'checks/wrap-around: keysAreReplicated',
+    },
+    {
+      entry: 'compare-and-set',
+      bug: 'the register logs the old value',
+      change: ['this.persist(this.value);', 'this.persist(message.from);'],
+      caughtBy: 'checks/register-crashes: noUpdateIsLost',
+    },
+    {
+      entry: 'paxos',
+      bug: 'an acceptor sends its promise before it logs it',
+      change: [
+        "this.persist({ promised: ballot });\n      this.send(from, { type: 'promise', ballot, vote: this.vote });",
+        "this.send(from, { type: 'promise', ballot, vote: this.vote });\n      this.persist({ promised: ballot });",
+      ],
+      caughtBy: 'checks/unsynced-writes: acceptorsRemember',
+    },
+    {
+      entry: 'raft',
+      bug: 'the majority leaves out the server itself',
+      change: ['2 * count > this.others.length + 1', '2 * count > this.others.length'],
+      caughtBy: 'checks/two-servers: electionSafety',
+    },
+    {
+      entry: 'paxos',
+      bug: 'half of the acceptors is a quorum',
+      change: ['votes.size > this.acceptors.length / 2', 'votes.size >= this.acceptors.length / 2'],
+      caughtBy: 'checks/termination: chosenByMajority',
+    },
+    {
+      entry: 'sessions',
+      bug: 'two guarantees are swapped',
+      change: ['isRead ? monotonicReads : writesFollowReads', 'isRead ? writesFollowReads : monotonicReads'],
+      caughtBy: 'checks/writes-follow-reads: writesFollowReads',
+    },
+    {
+      entry: 'raft',
+      bug: 'only the latest write is recognized as a duplicate',
+      file: 'key-value.ts',
+      change: ['sequence <= latest.sequence', 'sequence === latest.sequence'],
+      caughtBy: 'checks/late-duplicate: linearizable',
+    },
+    {
+      entry: 'ricart-agrawala',
+      bug: 'a request does not advance the clock of its receiver',
+      change: ['      this.clock = Math.max(this.clock, message.time);\n', ''],
+      caughtBy: 'checks/latecomer: grantedInOrder',
+    },
+    {
+      entry: 'maekawa',
+      bug: 'a quorum in the grid is only a row',
+      file: 'maekawa/quorums.ts',
+      change: ['row(other) === row(index) || other % side === index % side', 'row(other) === row(index)'],
+      caughtBy: 'checks/grid: alone',
+    },
+    {
+      entry: 'berkeley',
+      bug: 'a duplicated correction is applied twice',
+      change: ['(message.fromMs ?? this.adjustedMs) + message.byMs', 'this.adjustedMs + message.byMs'],
+      caughtBy: 'checks/duplicates: noClockOvershoots',
+    },
+  ],
+  "the specification has the paper's rule": [
+    {
+      entry: 'chord',
+      bug: 'any notifying node becomes the predecessor',
+      change: [
+        'if (predecessor === null || isBetween(predecessor.place, candidate.place, this.own.place)) {',
+        'if (predecessor?.at !== candidate.at) {',
+      ],
+      caughtBy: 'check: predecessorsOnlyGetCloser',
+    },
+    {
+      entry: 'chord',
+      bug: 'stabilization adopts a closer node without asking it',
+      change: [
+        'isBetween(this.own.place, predecessor.place, sender.place)) this.stabilize(predecessor);\n    else this.endStabilization();',
+        'isBetween(this.own.place, predecessor.place, sender.place)) this.successors = [predecessor, sender];\n    this.endStabilization();',
+      ],
+      caughtBy: 'check: newSuccessorsHaveAnswered',
+    },
+    {
+      entry: 'central-lock',
+      bug: 'the latest request is served first',
+      change: ["if (type === 'ask') this.queue.push(from);", "if (type === 'ask') this.queue.splice(1, 0, from);"],
+      caughtBy: 'check: grantedInOrder',
+    },
+  ],
+  'the protocol must end': [
+    {
+      entry: 'lamport-clock',
+      bug: 'a restarted process never acts again',
+      change: [
+        'override onStart(): void {\n    this.scheduleEvent();',
+        'override onStart(): void {\n    if (this.time === 0) this.scheduleEvent();',
+      ],
+      caughtBy: 'check: allEventsHappen',
+    },
+    {
+      entry: 'hybrid-clock',
+      bug: 'the last event never happens',
+      change: ['if (this.events > 0) this.setTimer', 'if (this.events > 1) this.setTimer'],
+      caughtBy: 'check: allEventsHappen',
+    },
+    {
+      entry: 'raft',
+      bug: 'a deposed leader does not restart its election timer',
+      change: ["if (this.role === 'leader') this.resetElectionTimer();", ''],
+      caughtBy: 'checks/re-election: leaderIsFollowed',
+    },
+    {
+      entry: 'paxos',
+      bug: 'only the first ballot has a timeout',
+      change: [
+        "this.setTimer('again', RETRY_MS, 3 * RETRY_MS);",
+        "if (this.ballot <= this.proposers) this.setTimer('again', RETRY_MS, 3 * RETRY_MS);",
+      ],
+      caughtBy: 'checks/termination: chosen',
+    },
+    {
+      entry: 'primary-backup',
+      bug: 'the primary never retransmits',
+      change: ['    this.ping();\n    this.updateBackup();', '    this.ping();'],
+      caughtBy: 'checks/termination: backupCatchesUp',
+    },
+    {
+      entry: 'fencing-tokens',
+      bug: 'a lost request is not retried',
+      change: [
+        'override onTimer(): void {\n    this.acquire();',
+        'override onTimer(): void {\n    if (this.token > 0) this.acquire();',
+      ],
+      caughtBy: 'checks/termination: allWorkersFinish',
+    },
+  ],
+};
+
+const CATALOGUE = join(import.meta.dirname, '../src/protocols');
+const BOUND = { states: 200_000, steps: 0 };
+
+const runner = new Runner();
+after(() => runner.close());
+
+for (const [cause, bugs] of Object.entries(BUGS)) {
+  describe(cause, () => {
+    for (const {
+      entry,
+      bug,
+      file = `${entry}/${entry}.ts`,
+      change: [from, to],
+      caughtBy,
+    } of bugs) {
+      test(`${entry}: ${bug}`, async () => {
+        const path = join(CATALOGUE, file);
+        const source = readFileSync(path, 'utf8');
+        assert.ok(source.includes(from), `${file} no longer has the code to change`);
+        const mutant = { file: path, source: source.replace(from, to) };
+        const only = caughtBy.slice(0, caughtBy.indexOf(':'));
+        const { verdict } = await runner.run({ folder: join(CATALOGUE, entry), mutant, bound: BOUND, only });
+        assert.deepEqual(verdict, { type: 'caught', by: caughtBy });
+      });
+    }
+  });
+}
