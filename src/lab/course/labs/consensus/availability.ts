@@ -1,10 +1,12 @@
 /** The tests of normal operation, and of which servers must and must not answer. */
+import { replay, sentBy } from '../../adversary.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
 import {
   CLIENTS,
   ELECTION_MS,
   FIVE,
+  HEARTBEAT_MS,
   nodesWith,
   perform,
   REPLY_WITHIN_MS,
@@ -95,16 +97,20 @@ export const availabilityTests: readonly LabTest[] = [
   },
   {
     name: 'isolated-server',
-    description: 'Each of three servers is cut off in turn, with a client that reads while the others write.',
+    description:
+      'Each of three servers is cut off in turn, with a client that reads while the others write. Old answers reach it.',
     points: 4,
     nodes: nodesWith(THREE),
     run(cluster) {
       const leader = warmUp(cluster, THREE);
       for (const server of rotated(THREE, THREE.indexOf(leader))) {
+        const cutAtMs = cluster.nowMs;
         cluster.isolate(server, ...CLIENTS.slice(0, 2));
         cluster.begin('c2', kv.get('x'));
         perform(cluster, 'c3', kv.append('x', `without-${server};`));
         cluster.begin('c1', kv.get('x'));
+        cluster.runFor(HEARTBEAT_MS);
+        replay(cluster, (message) => message.atMs < cutAtMs && sentBy(THREE, [server])(message));
         requireNoReply(cluster, ['c1', 'c2'], [server]);
         recover(cluster, THREE);
       }

@@ -4,12 +4,13 @@ import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
 import { caseOf } from '../cases.ts';
-import { catchUpBySnapshot, handOver, READER, strand, writePastCheckpoint, writeUntilCheckpoint } from './handover.ts';
+import { catchUpBySnapshot, handOver, READER, restartTwice, strand, writeUntilCheckpoint } from './handover.ts';
 import {
   busiestOf,
   CLIENTS,
   ELECTION_MS,
   HEARTBEAT_MS,
+  MANY_WRITES_STEPS_MAX,
   nodesWith,
   perform,
   proposerOf,
@@ -27,13 +28,18 @@ import {
 } from './steps.ts';
 
 /** Two servers write without a deposed leader. One of them restarts after a checkpoint, and hears only from that leader. */
-function restartAfterCheckpoint(cluster: Cluster, role: 'leader' | 'follower', when: 'at once' | 'when idle'): void {
+function restartAfterCheckpoint(
+  cluster: Cluster,
+  role: 'leader' | 'follower',
+  when: 'at once' | 'when idle',
+  writers = WRITERS,
+): void {
   const [deposed, ...pair] = trioFrom(cluster, warmUp(cluster, THREE));
   strand(cluster, [deposed], 'c1');
   for (const client of WRITERS) perform(cluster, client, kv.append('y', `${client};`));
   const leader = proposerOf(cluster, 'c4;', pair);
   const [pivot, other] = (pair[0] === leader) === (role === 'leader') ? pair : [pair[1], pair[0]];
-  writeUntilCheckpoint(cluster, pivot, WRITERS);
+  writeUntilCheckpoint(cluster, pivot, writers);
   if (when === 'at once') cluster.crash(pivot);
   else cluster.finish(REPLY_WITHIN_MS, WRITERS);
   cluster.runFor(ROUND_TRIP_MS);
@@ -65,39 +71,53 @@ const RESTARTS: readonly LabTest['run'][] = [
   restartAfterInstalling,
   restartAfterOverwriting,
   (cluster) => restartAfterCheckpoint(cluster, 'follower', 'when idle'),
-  (cluster) => restartAfterCheckpoint(cluster, 'leader', 'at once'),
+  // With one writer, no entry follows the snapshot.
+  (cluster) => restartAfterCheckpoint(cluster, 'leader', 'at once', [READER]),
 ];
 
-/** `messages` counts what the voter sends to the first candidate. With a pre-vote, its vote is the second of them. */
-const VOTE_CASES = [
-  { messages: 2, installs: false, restarts: false },
-  { messages: 2, installs: true, restarts: true },
-  { messages: 2, installs: true, restarts: false },
-  { messages: 3, installs: false, restarts: false },
-  { messages: 2, installs: false, restarts: true },
-] as const;
+interface VoteCase {
+  /** What the voter lacks: the entries of a snapshot, or only the news that its own last entry is committed. */
+  readonly lacks: 'entries' | 'commit';
+  /** Number of messages that the voter sends to the first candidate. With a pre-vote, its vote is the second. */
+  readonly messages: number;
+  /** Whether the voter then goes on until it writes to its disk. */
+  readonly persists: boolean;
+  readonly restarts: boolean;
+}
+
+const VOTE_CASES: readonly VoteCase[] = [
+  { lacks: 'entries', messages: 2, persists: false, restarts: false },
+  { lacks: 'entries', messages: 2, persists: true, restarts: true },
+  { lacks: 'entries', messages: 2, persists: true, restarts: false },
+  { lacks: 'entries', messages: 3, persists: false, restarts: false },
+  { lacks: 'entries', messages: 2, persists: false, restarts: true },
+  { lacks: 'commit', messages: 2, persists: false, restarts: true },
+];
 
 /**
- * A voter that is far behind elects one candidate, and hears from it as the leader, or even installs its snapshot. It
+ * A voter that is behind elects one candidate, and hears from it as the leader, or even installs its snapshot. It
  * has no entry of that term yet, so only the memory of its vote keeps it from electing a second candidate too.
  */
 function twoCandidates(cluster: Cluster): void {
-  const { messages, installs, restarts } = caseOf(cluster, VOTE_CASES).chosen;
+  const { lacks, messages, persists, restarts } = caseOf(cluster, VOTE_CASES).chosen;
   const [first, second, voter] = trioFrom(cluster, warmUp(cluster, THREE));
+  if (lacks === 'entries') cluster.crash(voter);
+  writeUntilCheckpoint(cluster, first, lacks === 'entries' ? WRITERS : [READER]);
   cluster.crash(voter);
-  writePastCheckpoint(cluster, first, WRITERS);
+  cluster.finish(REPLY_WITHIN_MS);
   cluster.runFor(HEARTBEAT_MS);
   cluster.crash(first, second);
   restartBehind(cluster, first, voter);
   for (let count = 0; count < messages; count += 1) runUntilSent(cluster, sentBy([voter], [first]));
-  if (installs) runUntilPersisted(cluster, voter, REPLY_WITHIN_MS / 2);
+  if (persists) runUntilPersisted(cluster, voter, REPLY_WITHIN_MS / 2);
 
   cluster.cut([[voter, first]]);
   cluster.partition([first, 'c1'], [second, READER]);
   cluster.begin('c1', kv.append('x', 'first;'));
   if (restarts) {
-    cluster.crash(voter);
     cluster.isolate(first, 'c1');
+    restartTwice(cluster, voter);
+    cluster.crash(voter);
     restartBehind(cluster, second, voter);
   } else {
     // The first leader's heartbeats keep the voter from starting an election of its own.
@@ -120,6 +140,7 @@ export const checkpointTests: readonly LabTest[] = [
       'A server restarts after it has taken or installed a snapshot, or replaced entries. Its disk is then the only copy.',
     points: 3,
     seeds: 2 * RESTARTS.length,
+    stepsMax: MANY_WRITES_STEPS_MAX,
     nodes: nodesWith(THREE),
     run(cluster) {
       caseOf(cluster, RESTARTS).chosen(cluster);
@@ -130,10 +151,10 @@ export const checkpointTests: readonly LabTest[] = [
   },
   {
     name: 'two-candidates',
-    description:
-      'A server that is far behind votes, starts to catch up, may restart, and hears from another candidate.',
+    description: 'A server that is behind votes, starts to catch up, may restart, and hears from another candidate.',
     points: 3,
     seeds: 2 * VOTE_CASES.length,
+    stepsMax: MANY_WRITES_STEPS_MAX,
     nodes: nodesWith(THREE),
     run: twoCandidates,
   },

@@ -11,6 +11,7 @@ import {
   CLIENTS,
   FIVE,
   KEYS,
+  MANY_WRITES_STEPS_MAX,
   nodesWith,
   perform,
   REPLY_WITHIN_MS,
@@ -66,8 +67,8 @@ const HANDOVERS = 6;
 /** Hands the store from one bare majority to the next, with a random choice of the faults of the scripted tests. */
 function changeMajorities(cluster: Cluster, servers: readonly NodeId[]): void {
   const { random } = cluster;
-  const majority = random.shuffle([...servers]);
-  let returning = majority.splice(0, servers.length >> 1);
+  let majority = random.shuffle([...servers]);
+  let returning = majority.splice(0, Math.floor(servers.length / 2));
   let stranded = 'c1';
   warmUp(cluster, servers);
   strand(cluster, returning, stranded);
@@ -90,7 +91,7 @@ function changeMajorities(cluster: Cluster, servers: readonly NodeId[]): void {
 
     stranded = stranded === 'c1' ? 'c3' : 'c1';
     handOver(cluster, { pivot, leaving, returning, stranded, faults: random.pick(PIVOT_FAULTS) });
-    majority.splice(0, majority.length, pivot, ...returning);
+    majority = [pivot, ...returning];
     returning = leaving;
   }
   recover(cluster, servers);
@@ -125,6 +126,7 @@ export const explorationTests: readonly LabTest[] = [
       'Bare majorities take turns. The one server that two of them share restarts, or gets old messages, at random.',
     points: 3,
     seeds: 4,
+    stepsMax: MANY_WRITES_STEPS_MAX,
     nodes: nodesWith(THREE),
     run: (cluster) => changeMajorities(cluster, THREE),
   },
@@ -178,6 +180,7 @@ export const explorationTests: readonly LabTest[] = [
     description:
       'Model checks a server that has caught up by a snapshot and a deposed leader, with their old messages.',
     points: 3,
+    stepsMax: MANY_WRITES_STEPS_MAX,
     nodes: nodesWith(THREE),
     run(cluster) {
       const { pivot, leaving } = catchUpBySnapshot(cluster);

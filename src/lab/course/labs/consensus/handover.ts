@@ -39,16 +39,16 @@ export const READER = 'c2';
 
 /** Enough for a client to find a server that it can reach, with the retries that the handout recommends. */
 const RETRIES_MS = 1_000;
-/** The handout recommends a snapshot after 50 entries. A solution that waits longer gets long values, which its limit on state cannot hold. */
+/** The handout recommends a snapshot after 50 entries. Later writes are long, so that the limit on state forces one. */
 const SHORT_WRITES = 60;
-const LONG_WRITES = 240;
+const LONG_WRITES = 140;
 const LONG_VALUE_LENGTH = 200;
 
 export function handOver(cluster: Cluster, { pivot, leaving, returning, stranded, faults }: Handover): void {
   cluster.isolate(pivot);
   cluster.restart(pivot);
   for (const fault of faults) {
-    if (fault === 'restart') reboot(cluster, pivot);
+    if (fault === 'restart') restartTwice(cluster, pivot);
     else replayTo(cluster, pivot, leaving);
   }
   cluster.heal();
@@ -59,6 +59,13 @@ export function handOver(cluster: Cluster, { pivot, leaving, returning, stranded
     REPLY_WITHIN_MS,
     CLIENTS.filter((client) => client !== stranded),
   );
+}
+
+/** The second restart shows what a solution loses if it rewrites its disk while it boots. */
+export function restartTwice(cluster: Cluster, server: NodeId): void {
+  reboot(cluster, server);
+  cluster.runFor(1);
+  reboot(cluster, server);
 }
 
 /** Replays the messages of the server's own majority first: those of the others may raise its term, and so disarm them. */

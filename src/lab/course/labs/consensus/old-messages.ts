@@ -22,6 +22,7 @@ import {
   FIVE,
   HEARTBEAT_MS,
   KEYS,
+  MANY_WRITES_STEPS_MAX,
   nodesWith,
   perform,
   REPLY_WITHIN_MS,
@@ -130,7 +131,7 @@ function oldAcknowledgements(cluster: Cluster): void {
   cluster.restart(second);
   for (let count = 0; count < 4; count += 1) {
     cluster.runFor(HEARTBEAT_MS);
-    replay(cluster, sentBy([follower], [first]));
+    replay(cluster, sentBy([follower], [first]), Number.POSITIVE_INFINITY);
   }
   cluster.runFor(ROUND_TRIP_MS);
 
@@ -177,6 +178,7 @@ const SNAPSHOT_CASES: readonly ('overtakes' | { faults: readonly PivotFault[]; c
   'overtakes',
   { faults: ['replay', 'restart'] },
   'overtakes',
+  { faults: ['replay', 'restart'], checkpoints: true },
   'overtakes',
 ];
 
@@ -212,6 +214,7 @@ export const oldMessageTests: readonly LabTest[] = [
     description: 'A snapshot reaches a server that has acknowledged later writes. Then no other server has them.',
     points: 3,
     seeds: SNAPSHOT_CASES.length,
+    stepsMax: MANY_WRITES_STEPS_MAX,
     nodes: nodesWith(THREE),
     run: oldSnapshot,
   },

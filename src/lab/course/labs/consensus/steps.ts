@@ -25,6 +25,8 @@ export const ELECTION_MS = 2_000;
 export const HEARTBEAT_MS = 200;
 /** Enough for a message and its answer on a network without faults. */
 export const ROUND_TRIP_MS = 10;
+/** The handout's limit for the tests that may need hundreds of writes. */
+export const MANY_WRITES_STEPS_MAX = 200_000;
 
 export function nodesWith(servers: readonly NodeId[]): LabTest['nodes'] {
   const withRole = (role: string) => (name: NodeId) => [name, { role, servers: [...servers] }];

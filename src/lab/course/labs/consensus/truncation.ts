@@ -7,6 +7,7 @@ import type { LabTest } from '../../lab.ts';
 import { writePastCheckpoint } from './handover.ts';
 import {
   ELECTION_MS,
+  MANY_WRITES_STEPS_MAX,
   nodesWith,
   perform,
   REPLY_WITHIN_MS,
@@ -21,7 +22,6 @@ const BYTES_MAX = 50_000;
 const VALUE_LENGTH = 200;
 const ROUNDS = 5;
 const WRITES_PER_ROUND = 20;
-const STEPS_MAX = 200_000;
 
 /** Overwrites one key 300 times, with values that add up to more than `BYTES_MAX`. */
 function writeMuch(cluster: Cluster, afterRound: () => void = () => {}): void {
@@ -41,7 +41,7 @@ export const truncationTests: readonly LabTest[] = [
     name: 'bounded-state',
     description: 'During 600 writes, half of them with one server down, no state or disk exceeds 50,000 bytes.',
     points: 5,
-    stepsMax: STEPS_MAX,
+    stepsMax: MANY_WRITES_STEPS_MAX,
     nodes: nodesWith(THREE),
     run(cluster) {
       const measure = (): void => {
@@ -59,7 +59,7 @@ export const truncationTests: readonly LabTest[] = [
     name: 'catch-up',
     description: 'A server misses 300 writes. Then it is needed for a majority, restarts, and is needed again.',
     points: 4,
-    stepsMax: STEPS_MAX,
+    stepsMax: MANY_WRITES_STEPS_MAX,
     nodes: nodesWith(THREE),
     run(cluster) {
       const [first, second, behind] = trioFrom(cluster, warmUp(cluster, THREE));
@@ -82,7 +82,7 @@ export const truncationTests: readonly LabTest[] = [
       'A reply is lost. The retry arrives after a snapshot, which all servers have loaded or one has received.',
     points: 3,
     seeds: 2,
-    stepsMax: STEPS_MAX,
+    stepsMax: MANY_WRITES_STEPS_MAX,
     nodes: nodesWith(THREE),
     run(cluster) {
       const [first, second, behind] = trioFrom(cluster, warmUp(cluster, THREE));
