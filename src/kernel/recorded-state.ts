@@ -3,7 +3,7 @@
  * the parts of the state that it changed.
  */
 import { address, type NodeId, nodeOf, processOf } from './address.ts';
-import { equal, equalInOrder } from './data/equal.ts';
+import { equalInOrder } from './data/equal.ts';
 import { kindOf } from './data/plain.ts';
 import { OwnStorage } from './own-storage.ts';
 import { type Message, type NodeDefinition, Process } from './process.ts';
@@ -59,13 +59,15 @@ export function updatesBetween(before: unknown, after: unknown, path: Path = [])
     );
   }
   if (!isFields(before) || !isFields(after)) return [[path, after]];
-  const kept = Object.keys(before).filter((name) => Object.hasOwn(after, name));
-  if (path.length > 0 && !equal(kept, Object.keys(after).slice(0, kept.length))) return [[path, after]];
-  const removed = Object.keys(before).filter((name) => !Object.hasOwn(after, name));
+  const common = Object.keys(before).filter((name) => Object.hasOwn(after, name));
+  // A key that is set again goes to the end. So each key from the first that is out of order is removed, and set again.
+  const moved = path.length === 0 ? -1 : Object.keys(after).findIndex((name, index) => name !== common[index]);
+  const kept = new Set(moved === -1 ? common : common.slice(0, moved));
+  const removed = Object.keys(before).filter((name) => !kept.has(name));
   return [
     ...removed.map((name): StateUpdate => [[...path, name]]),
     ...Object.entries(after).flatMap(([name, part]): StateUpdate[] =>
-      Object.hasOwn(before, name) ? updatesBetween(before[name], part, [...path, name]) : [[[...path, name], part]],
+      kept.has(name) ? updatesBetween(before[name], part, [...path, name]) : [[[...path, name], part]],
     ),
   ];
 }
