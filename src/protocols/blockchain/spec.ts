@@ -1,7 +1,7 @@
 import { hashHex } from '../../kernel/data/hash.ts';
 import type { Spec, World } from '../../kernel/spec.ts';
 import { Miner } from './blockchain.ts';
-import { type Block, idOf, meetsTarget, pay } from './ledger.ts';
+import type { Block } from './ledger.ts';
 
 /** Checks a chain without the miner's validation code. */
 function flawOf(chain: readonly Block[]): string | null {
@@ -9,14 +9,14 @@ function flawOf(chain: readonly Block[]): string | null {
   const spent = new Set<string>();
   for (const block of chain) {
     const { name, ...hashed } = block;
-    if (block.height > 0 && (name !== hashHex(hashed) || !meetsTarget(block))) return `${name} has no proof of work`;
+    if (block.height > 0 && (name !== hashHex(hashed) || !name.startsWith('0'))) return `${name} has no proof of work`;
     for (const transaction of block.transactions) {
       const { coin, payee, signature } = transaction;
       if (spent.has(coin)) return `coin ${coin} is spent twice`;
       const owner = owners.get(coin);
-      if (owner === undefined || signature !== pay(owner, coin, payee).signature) return `coin ${coin} is stolen`;
+      if (owner === undefined || signature !== hashHex([owner, coin, payee])) return `coin ${coin} is stolen`;
       spent.add(coin);
-      owners.set(idOf(transaction), payee);
+      owners.set(hashHex(transaction), payee);
     }
     owners.set(name, block.miner);
   }

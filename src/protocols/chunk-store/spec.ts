@@ -1,6 +1,9 @@
 import { hashHex } from '../../kernel/data/hash.ts';
 import type { Spec, World } from '../../kernel/spec.ts';
-import { ChunkServer, FileService, keyOf, piecesOf } from './chunk-store.ts';
+import { ChunkServer, FileService } from './chunk-store.ts';
+
+/** Two halves and their parity. */
+const PIECES = [0, 1, 2];
 
 function master(condition: (service: FileService, world: World) => boolean): (world: World) => boolean {
   return (world) => world.all(FileService).some(([, service]) => condition(service, world));
@@ -26,9 +29,9 @@ export const spec: Spec = {
       const service = world.all(FileService)[0]?.[1];
       if (service === undefined) return null;
       for (const { file, handles } of service.files.values()) {
-        for (const name of handles.flatMap(piecesOf)) {
+        for (const name of handles.flatMap((handle) => PIECES.map((piece) => ({ handle, piece })))) {
           const server = world.process(service.serverOf(name));
-          if (server instanceof ChunkServer && !server.pieces.has(keyOf(name))) {
+          if (server instanceof ChunkServer && !server.pieces.has(`${name.handle} ${name.piece}`)) {
             return `${file} is stored, but ${service.serverOf(name)} lacks piece ${name.piece} of chunk ${name.handle}`;
           }
         }

@@ -1,10 +1,17 @@
 import type { Address } from '../../kernel/address.ts';
+import { hashHex } from '../../kernel/data/hash.ts';
 import type { Invariant, Spec, World } from '../../kernel/spec.ts';
-import { primaryOf } from './certificates.ts';
 import { Client } from './client.ts';
 import { BusyPrimary, Liar } from './liar.ts';
-import { digestOf, hasValidSignature, NULL_DIGEST, type PrePrepare, type Signed } from './messages.ts';
+import type { PrePrepare, Request, Signed } from './messages.ts';
 import { Replica } from './pbft.ts';
+
+// Digests, signatures and the choice of primary are defined again here, so that a bug in the protocol's is caught.
+const NULL_DIGEST = 'null';
+
+function digestOf(request: Request | null): string {
+  return request === null ? NULL_DIGEST : `${request.client} ${request.number} ${request.text}`;
+}
 
 function correct(world: World): (readonly [Address, Replica])[] {
   return world.all(Replica).filter(([, replica]) => !(replica instanceof Liar || replica instanceof BusyPrimary));
@@ -36,7 +43,9 @@ function conflict(a: PrePrepare, b: PrePrepare): boolean {
 const signedMessages = new WeakSet<Signed>();
 
 function isSigned(message: Signed): boolean {
-  if (!signedMessages.has(message) && hasValidSignature(message)) signedMessages.add(message);
+  if (signedMessages.has(message)) return true;
+  const { from, signature, ...body } = message;
+  if (signature === hashHex([from, body])) signedMessages.add(message);
   return signedMessages.has(message);
 }
 
@@ -137,7 +146,7 @@ export const spec: Spec = {
     /** A replica accepts pre-prepares only from the primary of a view that it is active in. */
     logBelongsToView: eachCorrect(({ log, view, isChanging, replicas }) => {
       const foreign = [...log.values()].find(
-        (each) => isChanging || each.view !== view || each.from !== primaryOf(replicas, view),
+        (each) => isChanging || each.view !== view || each.from !== replicas[view % replicas.length],
       );
       return foreign === undefined
         ? null
