@@ -11,9 +11,10 @@ const COLUMN_WIDTH = 92;
 const ROW_HEIGHT = 58;
 
 /** Draws the tree of all blocks that any miner knows, and marks the block on which each miner builds. */
-export function picture(world: World): Drawing {
+export function picture(world: World, down?: World): Drawing {
   const miners = world.all(Miner);
-  const blocks = new Map(miners.flatMap(([, miner]) => [...miner.blocks]));
+  const crashed = down?.all(Miner) ?? [];
+  const blocks = new Map([...miners, ...crashed].flatMap(([, miner]) => [...miner.blocks]));
   const highest = heightOf(blocks);
   const lowest = Math.max(0, highest - HEIGHTS_SHOWN + 1);
   const shown = [...blocks.values()].filter(({ height }) => height >= lowest);
@@ -26,7 +27,9 @@ export function picture(world: World): Drawing {
   const shapes = shown.flatMap((block): DrawingShape[] => {
     const { x, y } = cornerOf(block);
     const parent = shown.find(({ name }) => name === block.parent);
-    const builders = miners.filter(([, { head }]) => head.name === block.name).map(([at]) => at);
+    const withHeadHere = (some: typeof miners): string[] =>
+      some.filter(([, { head }]) => head.name === block.name).map(([at]) => at);
+    const builders = [...withHeadHere(miners), ...withHeadHere(crashed).map((at) => `${at} (on disk)`)];
     const isStuck = stuck.some(([at]) => builders.includes(at));
     const text = { type: 'text', x: x + BLOCK_WIDTH / 2, align: 'middle', size: 11 } as const;
     const payees = block.transactions.map(({ payee }) => payee).join(', ');
