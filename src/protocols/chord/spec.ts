@@ -141,7 +141,8 @@ export const spec: Spec = {
     },
   },
   steps: { predecessorsOnlyGetCloser, newSuccessorsHaveAnswered },
-  goals: { aKeyMovesToAJoinedNode: (world) =>
+  goals: {
+    aKeyMovesToAJoinedNode: (world) =>
       nodesOf(world).some(({ own, store, options }) => store.size > 0 && !options.base.some(({ at }) => at === own.at)),
     aFirstSuccessorFails: (world) =>
       nodesOf(world).some(({ successors: [first] }) => first !== undefined && memberAt(world, first.at) === undefined),
