@@ -35,7 +35,7 @@ testMistakes('consensus', 'raft', [
          else if (body.type === 'call') raft.propose(body);`,
       ],
     ],
-    fails: { 'isolated-server': 'majority', 'search-takeover': 'linearizability' },
+    fails: { 'isolated-server': 'linearizability', 'search-takeover': 'linearizability' },
   },
   {
     what: 'keeps its log only in memory',
