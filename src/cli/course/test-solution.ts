@@ -7,7 +7,6 @@ import { argumentWords, flagWords, shellLine } from '../../kernel/shell.ts';
 import { formatTrace } from '../../kernel/trace.ts';
 import { gradeTest, type TestResult } from '../../lab/course/grade.ts';
 import { type Lab, LabError, type LabTest } from '../../lab/course/lab.ts';
-import { startSolution } from '../../lab/course/start-solution.ts';
 import { FAILURES_DIRECTORY } from '../../lab/course/workspace.ts';
 import { splitList } from '../../runtimes/host/net/endpoint.ts';
 import type { Arguments } from '../arguments.ts';
@@ -25,6 +24,7 @@ import {
   resultsToJson,
   type SavedResult,
 } from './report.ts';
+import { startSolution } from './start-solution.ts';
 
 const NOT_NEGATIVE = { min: 0, max: Number.MAX_SAFE_INTEGER };
 

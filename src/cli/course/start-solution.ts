@@ -1,7 +1,7 @@
 import { delimiter } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type ProgramOptions, type RunningProgram, startProgram } from '../external/child/start-program.ts';
-import { courseFile } from './workspace.ts';
+import { courseFile } from '../../lab/course/workspace.ts';
+import { type ProgramOptions, type RunningProgram, startProgram } from '../../lab/external/child/start-program.ts';
 
 /** Starts a solution for grading, with the checks that find state outside its nodes: in global variables, or in files. */
 export function startSolution(command: string | readonly string[], options: ProgramOptions): RunningProgram {
