@@ -155,8 +155,11 @@ function keepAddress({ run, seed, trace }: RunLink, session: Session): void {
   if (isGoingBack) return;
   if (trace !== null && trace.length > TRACE_MAX) return;
   const link: RunLink = { ...NO_LINK, run, seed, trace, ...place };
+  const hashAtCall = location.hash;
   void formatLink(link).then((hash) => {
-    if (hash === location.hash) return;
+    // The user may have left the run while its link was being compressed.
+    const hasLeft = location.hash !== hashAtCall && !/[#&](?:run|trace)=/.test(location.hash);
+    if (hasLeft || shown?.session !== session || hash === location.hash) return;
     const before = /&edits=([^&]*)/.exec(location.hash)?.[1] ?? '';
     if (formatEdits(link.edits) === before) history.replaceState(null, '', hash);
     else history.pushState(null, '', hash);
