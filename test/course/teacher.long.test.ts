@@ -19,7 +19,8 @@ test('with --seed, a solution that recognises a test by its value loses points, 
   assert.match(seeded.tests[1].failure.command, /--only.lost-reply.*--seed.7/);
   assert.deepEqual(await grade(directory, ...flags, '--seed=7'), seeded);
 
-  const { stdout } = await coterie(['lab', 'test', ...flags, '--seed=7', '--safety-cap=3'], directory);
+  const capped = [...flags, '--seed=7', '--safety-cap=3', '--exec-timeout=120s'];
+  const { stdout } = await coterie(['lab', 'test', ...capped], directory);
   assert.match(stdout, /capped from 10 to 3 points, .* in lost-reply\nextended-rpc: 3 of 20 points.*--seed 7/);
 });
 
