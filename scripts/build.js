@@ -13,9 +13,9 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { transformSync } from 'esbuild';
+import { build, transformSync } from 'esbuild';
 import { bundleCli } from './bundle-cli.js';
-import { bundleStudio } from './bundle-studio.js';
+import { bundleStudio, licensesOf } from './bundle-studio.js';
 import { compactCode } from './compact-code.js';
 import { mergeModules } from './merge-modules.js';
 
@@ -91,7 +91,21 @@ async function addStudio() {
   const { readSources } = await built('packaged-sources');
   const bundle = await bundleStudio(realpathSync(output), (code) => transformSync(code, { loader: 'ts' }).code);
   writeFileSync(join(output, ARCHIVE), packArchive({ sources: readSources(join(ROOT, 'src')), bundle: [...bundle] }));
-  writeFileSync(join(output, 'studio/licenses.txt'), bundle.get('licenses.txt'));
+  writeFileSync(join(output, 'studio/licenses.txt'), bundle.get('licenses.txt') + licensesOf(await bundleMarkdown()));
+}
+
+/** Puts the Markdown library into the module that uses it. Returns the files that went into the module. */
+async function bundleMarkdown() {
+  const { metafile } = await build({
+    absWorkingDir: ROOT,
+    entryPoints: ['src/cli/studio/markdown.ts'],
+    outdir: join(output, 'cli/studio'),
+    bundle: true,
+    format: 'esm',
+    minify: true,
+    metafile: true,
+  });
+  return Object.keys(metafile.inputs);
 }
 
 /** The CLI imports some of the studio's modules. The others are needed only in the bundle. */

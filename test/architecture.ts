@@ -174,6 +174,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   cli: {
     ...ON_NODE,
+    packages: ['marked'],
     folders: [
       'studio',
       ...LAB,

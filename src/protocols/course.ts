@@ -1,29 +1,34 @@
-/** The catalogue's protocols by theme, in reading order: each builds on earlier ones. */
-export const COURSE: readonly { readonly theme: string; readonly protocols: readonly string[] }[] = [
+/** One theme of the course: its lessons, then its questions, then its lab. */
+export interface Unit {
+  readonly theme: string;
+  /** The catalogue's entries whose lessons belong to the unit. */
+  readonly protocols: readonly string[];
+  /** The numbers of files in `questions/`. */
+  readonly questions?: readonly number[];
+  /** The name of the built-in lab that needs the lessons up to here. */
+  readonly lab?: string;
+}
+
+/** The syllabus, in reading order. The units up to the last lab lead to the labs, and the others are optional. */
+export const COURSE: readonly Unit[] = [
   {
-    theme: 'Reliable communication',
-    protocols: [
-      'two-generals',
-      'rpc-semantics',
-      'alternating-bit',
-      'transport',
-      'http',
-      'file-transfer',
-      'congestion-control',
-    ],
+    theme: 'Unreliable networks',
+    protocols: ['two-generals', 'alternating-bit', 'file-transfer'],
+    questions: [8, 12],
   },
   {
-    theme: 'Time, clocks and global state',
-    protocols: [
-      'lamport-clock',
-      'vector-clock',
-      'berkeley',
-      'hybrid-clock',
-      'commit-wait',
-      'chandy-lamport',
-      'termination-detection',
-    ],
+    theme: 'Remote calls',
+    protocols: ['rpc-semantics', 'linearizability'],
+    questions: [1, 2, 3, 10, 11, 14, 7, 4, 5, 13, 16, 17, 6, 9, 18, 15],
+    lab: 'rpc',
   },
+  { theme: 'Time and global state', protocols: ['lamport-clock', 'vector-clock', 'chandy-lamport'] },
+  { theme: 'Replication', protocols: ['heartbeat', 'cap', 'primary-backup'], lab: 'primary-backup' },
+  { theme: 'Consensus', protocols: ['quorum-register', 'paxos', 'raft', 'log-compaction'], lab: 'consensus' },
+  { theme: 'Transactions and sharding', protocols: ['two-phase-commit', 'sharded-store'], lab: 'sharding' },
+
+  { theme: 'Network protocols', protocols: ['transport', 'http', 'congestion-control'] },
+  { theme: 'Physical clocks', protocols: ['berkeley', 'hybrid-clock', 'commit-wait'] },
   {
     theme: 'Concurrency and mutual exclusion',
     protocols: [
@@ -42,7 +47,7 @@ export const COURSE: readonly { readonly theme: string; readonly protocols: read
   },
   {
     theme: 'Failure detection and leader election',
-    protocols: ['heartbeat', 'phi-accrual', 'swim', 'ring-election', 'bully', 'oldest-member'],
+    protocols: ['phi-accrual', 'swim', 'ring-election', 'bully', 'oldest-member'],
   },
   {
     theme: 'Multicast and messaging',
@@ -57,24 +62,12 @@ export const COURSE: readonly { readonly theme: string; readonly protocols: read
     ],
   },
   {
-    theme: 'Replication and consistency',
-    protocols: [
-      'cache',
-      'cap',
-      'sessions',
-      'version-vectors',
-      'quorum-register',
-      'chain-replication',
-      'primary-backup',
-      'lockstep',
-    ],
+    theme: 'Other forms of replication',
+    protocols: ['cache', 'sessions', 'version-vectors', 'chain-replication', 'lockstep'],
   },
-  {
-    theme: 'Consensus and atomic commit',
-    protocols: ['two-phase-commit', 'paxos', 'raft', 'byzantine-generals', 'pbft', 'blockchain'],
-  },
+  { theme: 'Byzantine faults', protocols: ['byzantine-generals', 'pbft', 'blockchain'] },
   {
     theme: 'Partitioning and parallel processing',
-    protocols: ['chord', 'chunk-store', 'sharded-store', 'map-reduce', 'dataflow'],
+    protocols: ['chord', 'chunk-store', 'termination-detection', 'map-reduce', 'dataflow'],
   },
 ];

@@ -54,6 +54,7 @@ const BY_ENTRY: Readonly<Record<string, Meanings>> = {
     outcomeIsUnknown: 'The client gives up without knowing whether its call was executed.',
     allCallsEnd: 'Every call ends.',
   },
+  linearizability: { operationsOverlap: 'Two operations wait for their replies at the primary at the same time.' },
   'alternating-bit': {
     acknowledgedIsReceived: 'The sender takes a message for acknowledged only if it was received.',
     bitIsReused: 'A third message is received, so a bit is used again.',
@@ -364,6 +365,12 @@ const BY_ENTRY: Readonly<Record<string, Meanings>> = {
     chosen: 'Every proposer learns the chosen value.',
     valueAdopted: 'A proposer learns a value other than its own.',
     conflictingVotes: 'The promises for one ballot report votes for different values.',
+  },
+  'log-compaction': {
+    committedOnMajority: 'A majority of the servers has each committed entry, in its log or in its snapshot.',
+    sameIndexSameState: 'Servers and snapshots that have reached the same index have the same state.',
+    logIsCompacted: 'No server keeps more executed entries than its limit.',
+    followerHasSnapshot: 'A follower has a snapshot.',
   },
   raft: {
     electionSafety: 'At most one leader is elected in a term.',

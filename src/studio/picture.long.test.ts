@@ -37,6 +37,8 @@ const errorsIn = (drawing?: Drawing): string =>
 const BUGS = {
   'two-generals': /One general attacks alone/,
   'rpc-semantics': /call 1 was executed more than once/,
+  linearizability: /explains this reply: cid's get → ""\..*ends with: ann's put "1", bob's get → "1"/,
+  'log-compaction': /entry 2 is committed, but no majority stores it/,
   'lamport-clock': /b receives a message no later than it was sent/,
   'vector-clock': /b has forgotten an event of a/,
   'chandy-lamport': /has 14 of the 15/,

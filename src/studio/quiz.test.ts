@@ -60,6 +60,15 @@ test('nothing that comes before the choice states the outcome, the feedback or t
   }
 });
 
+test('the syllabus says what a protocol is for, and not that or how it can fail', () => {
+  const verdict = /\b(?:impossible|cannot|can't|never|unsafe|wrong|bug|mistake|violat\w+|fails to)\b/i;
+  const listed = MISTAKES.map(({ lesson, about }) => `${lesson.title}: ${about?.what}`);
+  assert.deepEqual(
+    [...listed, ...COURSE.map(({ theme }) => theme)].filter((text) => verdict.test(text)),
+    [],
+  );
+});
+
 test('every property that a lesson can show is explained in property-meanings.ts', async () => {
   const unexplained = new Set<string>();
   for (const name of NAMES) {

@@ -11,8 +11,8 @@ import { drawPicture } from './picture.ts';
 import type { ProtocolModule } from './system.ts';
 import { matchesPattern, runWalkthrough } from './walkthrough.ts';
 
-const BEFORE_THE_LABS = `two-generals rpc-semantics lamport-clock vector-clock chandy-lamport
-  primary-backup paxos raft two-phase-commit sharded-store`.split(/\s+/);
+const BEFORE_THE_LABS = `two-generals rpc-semantics linearizability lamport-clock vector-clock chandy-lamport
+  primary-backup paxos raft log-compaction two-phase-commit sharded-store`.split(/\s+/);
 
 describe('each page of a walkthrough shows what it says, in a run that violates nothing, with a picture', async () => {
   for (const name of COURSE.flatMap(({ protocols }) => protocols)) {

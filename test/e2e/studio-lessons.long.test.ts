@@ -12,6 +12,7 @@ import { promisify } from 'node:util';
 import { chromium, type Locator, type Page } from 'playwright-core';
 import { importModule } from '../../src/cli/modules/import-module.ts';
 import { formatTrace, type Trace } from '../../src/kernel/trace.ts';
+import { LABS } from '../../src/lab/course/labs/index.ts';
 import { lastStepNumber } from '../../src/lab/scenarios/step-numbers.ts';
 import { COURSE } from '../../src/protocols/course.ts';
 import type { Lesson } from '../../src/protocols/entry.ts';
@@ -20,6 +21,7 @@ import { startRun } from '../../src/studio/open.ts';
 import { formatLink, NO_LINK } from '../../src/studio/run-link.ts';
 import type { ProtocolModule } from '../../src/studio/system.ts';
 import { MAIN } from './cluster.ts';
+import { crawlSite, sharedPhrases } from './site-crawler.ts';
 import { CHROMIUM, skip, startStudio } from './studio-process.ts';
 import { PATIENCE_MS } from './until.ts';
 
@@ -201,18 +203,23 @@ test("a run of the store shows the handler in the store's source", { skip }, asy
   await assertInView(page, highlighted(page, 'onAccepted('));
 });
 
-test('the exported site works on a static file server, with its lessons and their source', { skip }, async (t) => {
+/** Exports the site, and serves it at `/below/`. Every other path is missing. */
+async function serveExportedSite(t: TestContext): Promise<string> {
   const directory = await temporaryDirectory(t);
   await promisify(execFile)(process.execPath, [MAIN, 'studio', '--out', directory]);
   const files = createServer(async ({ url = '' }, response) => {
-    const path = url === '/below/' ? 'index.html' : url.replace('/below/', '');
-    const text = await readFile(join(directory, path)).catch(() => null);
-    if (path.endsWith('.js')) response.setHeader('content-type', 'text/javascript');
+    const path = /^\/below\/(.*)/.exec(url)?.[1];
+    const text = path === undefined ? null : await readFile(join(directory, path || 'index.html')).catch(() => null);
+    if (url.endsWith('.js')) response.setHeader('content-type', 'text/javascript');
     response.writeHead(text === null ? 404 : 200).end(text);
   });
   await once(files.listen(0, '127.0.0.1'), 'listening');
   t.after(() => files.close());
-  const address = `http://127.0.0.1:${(files.address() as AddressInfo).port}/below/`;
+  return `http://127.0.0.1:${(files.address() as AddressInfo).port}/below/`;
+}
+
+test('the exported site works on a static file server, with its lessons and their source', { skip }, async (t) => {
+  const address = await serveExportedSite(t);
   const page = await openPage(t, address);
   await page.getByRole('button', { name: 'Crash the leader' }).waitFor();
   await page.getByRole('link', { name: 'The store', exact: true }).click();
@@ -228,4 +235,37 @@ test('the exported site works on a static file server, with its lessons and thei
   await page.locator('.source ol').waitFor();
   await page.keyboard.press('ArrowRight');
   await assertInView(page, highlighted(page, "case 'which number?':"));
+
+  await t.test('it has no dead link, and no page outside the lessons has the answer to a quiz', async () => {
+    const { texts, lessons } = await crawlSite(page, address);
+    assert.deepEqual(lessons, new Set(COURSE.flatMap(({ protocols }) => protocols)));
+    const handouts = ['setup', 'protocol', ...LABS.map(({ name }) => name)].map((name) => `labs/${name}.html`);
+    for (const path of ['', '#syllabus', 'questions.html', ...handouts]) assert.ok(texts.has(path), path);
+    const leaks: string[] = [];
+    for (const name of lessons) {
+      const { lesson, mistake } = await importModule<Mistake>(`${name}/mistake`);
+      const secrets = [lesson.goal, lesson.because, mistake, lesson.answers[0]];
+      for (const [path, text] of texts)
+        leaks.push(
+          ...secrets.flatMap((secret) => sharedPhrases(secret, text)).map((each) => `${path}: ${name}: ${each}`),
+        );
+    }
+    assert.deepEqual(leaks, []);
+  });
+
+  await t.test('the syllabus leads to a question, and to a handout, which leads to its lessons', async () => {
+    await page.goto(`${address}#syllabus`);
+    await page.locator('summary').first().click();
+    const question = 'Two generals, with unbounded message loss';
+    await page.getByRole('link', { name: question }).click();
+    await page.getByRole('heading', { name: question }).waitFor();
+    await page.getByRole('link', { name: 'Syllabus' }).click();
+    await page.getByRole('link', { name: 'Lab 3: consensus' }).click();
+    await page.getByText('coterie lab new consensus').waitFor();
+    await page.locator('p', { hasText: 'introduces snapshots' }).getByRole('link', { name: 'Log compaction' }).click();
+    await page.getByRole('link', { name: '2. A bug' }).click();
+    await page.getByRole('button', { name: 'It is committed, and only a has it' }).click();
+    await page.getByRole('link', { name: 'Go on to the lab' }).click();
+    await page.getByRole('heading', { name: 'Lab 3: consensus' }).waitFor();
+  });
 });

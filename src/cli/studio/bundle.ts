@@ -14,7 +14,7 @@ const INPUTS = ['src/**/*.{ts,css,html}', 'examples/questions/*.ts', BUNDLER, 'p
 /** Keeps the latest bundle, because bundling takes seconds. */
 const CACHE = join(CHECKOUT, '.tmp/studio-bundle.json');
 /** The development dependencies that the studio needs in a checkout. */
-const PACKAGES = ['preact', '@preact/signals', '@preact/signals-core', 'htm', 'rollup'];
+const PACKAGES = ['preact', '@preact/signals', '@preact/signals-core', 'htm', 'marked', 'rollup'];
 
 type Bundle = ReadonlyMap<string, string>;
 

@@ -3,13 +3,13 @@ import { dirname, join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { assert } from '../../kernel/assert.ts';
 import { imports, withoutComments } from '../../lab/source-text.ts';
-import { COURSE } from '../../protocols/course.ts';
 import { parseScenario } from '../../store/verification/parse-scenario.ts';
 import type { ServedSource } from '../../studio/source/file.ts';
-import { entries } from '../commands/lab/protocols.ts';
 import { addressOf } from './addresses.ts';
 import { studioBundle } from './bundle.ts';
+import { HANDOUT_ADDRESSES, handoutPage } from './handouts.ts';
 import { packagedSources } from './packaged-sources.ts';
+import { exampleQuestions, syllabus } from './syllabus.ts';
 import type { UserModules } from './user-modules.ts';
 
 const PACKAGE = fileURLToPath(new URL('../../../', import.meta.url));
@@ -17,16 +17,16 @@ const NAMED_IMPORT = /(?<=\b(?:from|import)\s*\(?\s*(['"]))[@\w][^'"\n]*(?=\1)/g
 
 /** The data that the pages fetch, by its address. */
 const DATA: ReadonlyMap<string, () => unknown> = new Map<string, () => unknown>([
-  ['course.json', course],
+  ['course.json', syllabus],
   ['scenarios.json', storeScenarios],
-  ['questions.json', questions],
+  ['questions.json', exampleQuestions],
   ['sources.json', allPackagedSources],
 ]);
 
 /**
  * Returns the contents of a file of the studio's site.
  *
- * @param path  the decoded URL path: `index.html`, `src/…`, `own/…`, or `source/…`
+ * @param path  the decoded URL path: `index.html`, `labs/…`, `src/…`, `own/…`, or `source/…`
  * @param own  the user's protocol and its imports
  * @returns null if the site has no such file. Files outside the site are never read.
  */
@@ -39,7 +39,7 @@ export async function siteFile(path: string, own: UserModules | null): Promise<s
     const source = sourceOf(displayed, own);
     return source && JSON.stringify(source);
   }
-  if (!path.startsWith('own/')) return (await studioBundle()).get(path) ?? null;
+  if (!path.startsWith('own/')) return (await studioBundle()).get(path) ?? handoutPage(path);
   const code = own?.code(path) ?? null;
   return code && withAddresses(code, path);
 }
@@ -65,15 +65,6 @@ function allPackagedSources(): Readonly<Record<string, ServedSource | null>> {
   return Object.fromEntries([...packagedSources().keys()].map((address) => [address, sourceOf(address, null)]));
 }
 
-/** Returns the Lessons page's list of protocols, grouped by theme, in course order. */
-async function course(): Promise<readonly object[]> {
-  const lessons = (await entries()).map(({ name, about: { what, year }, lesson }): [string, object] => {
-    return [name, { name, what, year, title: lesson?.title ?? name }];
-  });
-  const byName = new Map(lessons);
-  return COURSE.map(({ theme, protocols }) => ({ theme, lessons: protocols.map((name) => byName.get(name)) }));
-}
-
 /** Returns the built-in scenarios that the studio can simulate. */
 async function storeScenarios(): Promise<readonly object[]> {
   const listed: object[] = [];
@@ -82,13 +73,6 @@ async function storeScenarios(): Promise<readonly object[]> {
     if (scenario.system === 'store') listed.push({ name: file.replace(/\.jsonc$/, ''), about: scenario.about });
   }
   return listed;
-}
-
-/** Returns the example questions, in numerical order. */
-async function questions(): Promise<readonly object[]> {
-  const names = (await readdir(`${PACKAGE}questions`)).sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
-  const texts = await Promise.all(names.map((name) => readFile(`${PACKAGE}questions/${name}`, 'utf8')));
-  return texts.map((text) => JSON.parse(text));
 }
 
 /** Rewrites bare import specifiers to relative URLs, because workers do not support import maps. */
@@ -103,7 +87,7 @@ function withAddresses(text: string, path: string): string {
 /** Writes the whole site as static files. */
 export async function writeSite(directory: string): Promise<void> {
   const scenarios = (await readdir(`${PACKAGE}scenarios`)).map((name) => `scenarios/${name}`);
-  for (const path of [...(await studioBundle()).keys(), ...DATA.keys(), ...scenarios]) {
+  for (const path of [...(await studioBundle()).keys(), ...DATA.keys(), ...HANDOUT_ADDRESSES, ...scenarios]) {
     const text = await siteFile(path, null);
     assert(text !== null, `the site has no ${path}`);
     const file = join(directory, path);

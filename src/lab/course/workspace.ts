@@ -70,21 +70,28 @@ export function createWorkspace(directory: string, lab: Lab, manifest: Manifest,
 }
 
 /** Returns the sections of the manual that specify the line protocol. */
-function protocolPage(): string {
+export function protocolPage(): string {
   const sections = read(new URL('docs/lab/external-nodes.md', PACKAGE)).split(/^(?=## )/m);
   const wanted = sections.filter((section) => /^## (?:The protocol|Failures)\r?\n/.test(section));
-  return [read(courseFile('common/protocol.md')), ...wanted].join('\n');
+  return [commonText('protocol'), ...wanted].join('\n');
+}
+
+/** Returns the part of a handout that is the same for every language: the task and its tests. */
+export function assignmentOf(lab: Lab): string {
+  const rows = lab.tests.map(({ name, points, description }) => `| \`${name}\` | ${points} | ${description} |`);
+  const tests = `## Tests\n\n| Test | Points | What it does |\n| --- | --: | --- |\n${rows.join('\n')}`;
+  return `${read(lab.handout).trimEnd()}\n\n${tests}`;
+}
+
+/** Returns a Markdown file that all labs share, by its name without the extension. */
+export function commonText(name: string): string {
+  return read(courseFile(`common/${name}.md`));
 }
 
 function handout(lab: Lab, language: Language, program: string): string {
-  const rows = lab.tests.map(({ name, points, description }) => `| \`${name}\` | ${points} | ${description} |`);
   const test = `${program} lab test${language === 'other' ? " --exec 'COMMAND'" : ''}`;
-  return [
-    read(lab.handout).trimEnd(),
-    `## Tests\n\n| Test | Points | What it does |\n| --- | --: | --- |\n${rows.join('\n')}`,
-    read(courseFile(`common/${language}.md`)).trimEnd(),
-    read(courseFile('common/testing.md')).replaceAll('$TEST', () => test),
-  ].join('\n\n');
+  const testing = commonText('testing').replaceAll('$TEST', () => test);
+  return [assignmentOf(lab), commonText(language).trimEnd(), testing].join('\n\n');
 }
 
 function read(source: TextSource): string {

@@ -6,7 +6,7 @@ import { Client, Copy } from './cap.ts';
 export { spec } from './spec.ts';
 
 export const about: About = {
-  what: 'during a partition, two replicas cannot be both consistent and available (see cap/silent)',
+  what: 'the choice between consistency and availability during a partition',
   paper:
     'Gilbert and Lynch, "Brewer\'s Conjecture and the Feasibility of Consistent, Available, Partition-Tolerant Web Services"',
   year: 2002,

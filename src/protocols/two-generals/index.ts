@@ -10,7 +10,7 @@ export { spec } from './spec.ts';
 export type { Plan } from './two-generals.ts';
 
 export const about: About = {
-  what: 'agreement over a network that may lose any message: impossible',
+  what: 'the problem of agreeing over a network that may lose any message',
   paper: 'Gray, "Notes on Data Base Operating Systems"',
   year: 1978,
   cost: 'no number of messages is enough',

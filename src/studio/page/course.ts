@@ -1,35 +1,47 @@
+/** The syllabus, and the searchable list of all lessons. Both show the user's progress. */
 import { signal } from '@preact/signals';
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
+import { handoutAddress, type ListedLab, type ListedLesson, type ListedUnit, SETUP_PAGE } from '../syllabus.ts';
 import { isDone, STAGE_LABELS, STAGES } from './progress.ts';
 import { SiteHeader } from './site-header.ts';
 
-interface ListedLesson {
-  readonly name: string;
-  readonly what: string;
-  readonly year: number;
-  /** The protocol's standard name. */
-  readonly title: string;
-}
-
-interface Theme {
-  readonly theme: string;
-  readonly lessons: readonly ListedLesson[];
+export interface CourseProps {
+  readonly units: readonly ListedUnit[];
 }
 
 const wanted = signal('');
-const themes = signal<readonly Theme[]>([]);
 
-/** The catalogue's lessons by theme, in prerequisite order, with the user's progress. */
-export function Course(): VNode {
-  if (themes.value.length === 0) void load();
-  const next = themes.value.flatMap(({ lessons }) => lessons).find(({ name }) => !isDone(name, 'predicted'));
+export function Syllabus({ units }: CourseProps): VNode {
+  const required = units.slice(0, units.findLastIndex(({ lab }) => lab !== null) + 1);
+  return html`
+    <${SiteHeader} current="syllabus" />
+    <main class="home syllabus">
+      <h1>Syllabus</h1>
+      <p class="lead">In this course you build a sharded, replicated key-value store. Take the units in order: each lab follows the lessons that it needs.
+        ${' '}Lessons and questions run in your browser. For the labs, <a href=${SETUP_PAGE}>install Coterie</a>.</p>
+      <${NextLesson} units=${units} />
+      ${required.map((unit, index) => html`<${Unit} key=${unit.theme} ...${unit} theme=${`${index + 1}. ${unit.theme}`} />`)}
+      <section class="theme further">
+        <h2>Further lessons</h2>
+        <p>No lab needs these lessons.</p>
+        <dl>${units.slice(required.length).map(
+          ({ theme, lessons }) => html`<div>
+            <dt>${theme}</dt>
+            <dd>${lessons.map(({ name, title }) => html`<a href=${`#lesson=${name}`}>${title}</a>`)}</dd>
+          </div>`,
+        )}</dl>
+      </section>
+    </main>`;
+}
+
+export function Lessons({ units }: CourseProps): VNode {
   const word = wanted.value.toLowerCase();
-  const found = themes.value.flatMap(({ theme, lessons }) => {
+  const found = units.flatMap(({ theme, lessons }): ListedUnit[] => {
     const shown = lessons.filter(({ name, what, title }) => {
       return `${theme} ${name} ${what} ${title}`.toLowerCase().includes(word);
     });
-    return shown.length === 0 ? [] : [{ theme, lessons: shown }];
+    return shown.length === 0 ? [] : [{ theme, lessons: shown, questions: [], lab: null }];
   });
   const onInput = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }): void => {
     wanted.value = currentTarget.value;
@@ -38,32 +50,43 @@ export function Course(): VNode {
     <${SiteHeader} current="lessons" />
     <main class="home">
       <h1>Lessons</h1>
-      <p class="lead">Each lesson explains a protocol and shows it working. It then makes one change, and asks you what goes wrong.</p>
-      ${next !== undefined && html`<${Next} ...${next} />`}
+      <p class="lead">Each lesson explains a protocol and shows it working. It then makes one change, and asks you what goes wrong.
+        ${' '}The <a href="#syllabus">syllabus</a> says which lessons each lab needs.</p>
+      <${NextLesson} units=${units} />
       <div class="tools">
         <input type="search" placeholder="Find a protocol" aria-label="Find a protocol" value=${wanted} onInput=${onInput} />
         <p>RPC semantics: <a href="./questions.html">Ask the model checker</a></p>
       </div>
-      ${found.length === 0 && word !== '' && html`<p>No lesson matches.</p>`}
-      ${found.map((each) => html`<${Lessons} key=${each.theme} ...${each} />`)}
+      ${found.length === 0 && html`<p>No lesson matches.</p>`}
+      ${found.map((unit) => html`<${Unit} key=${unit.theme} ...${unit} />`)}
     </main>`;
 }
 
-async function load(): Promise<void> {
-  themes.value = await (await fetch('./course.json')).json();
+/** Links to the first lesson not yet started. */
+function NextLesson({ units }: CourseProps): VNode | null {
+  const next = units.flatMap(({ lessons }) => lessons).find(({ name }) => !isDone(name, 'predicted'));
+  if (next === undefined) return null;
+  return html`<p><a class="button main" href=${`#lesson=${next.name}`}>Next lesson: ${next.title}</a></p>`;
 }
 
-/** The banner that links to the first lesson not yet started. */
-function Next({ name, title }: ListedLesson): VNode {
-  return html`<p><a class="button main" href=${`#lesson=${name}`}>Next lesson: ${title}</a></p>`;
-}
-
-function Lessons({ theme, lessons }: Theme): VNode {
+function Unit({ theme, lessons, questions, lab }: ListedUnit): VNode {
   const done = lessons.filter(({ name }) => isDone(name, 'predicted')).length;
   return html`<section class="theme">
     <h2>${theme} <span class="quiet">${done} of ${lessons.length}</span></h2>
     <ol>${lessons.map((each) => html`<${Item} key=${each.name} ...${each} />`)}</ol>
+    ${
+      questions.length > 0 &&
+      html`<details>
+        <summary>${questions.length} questions for the model checker</summary>
+        ${questions.map(({ number, title }) => html`<p><a href=${`questions.html#${number}`}>${title}</a></p>`)}
+      </details>`
+    }
+    ${lab !== null && html`<${LabLink} ...${lab} />`}
   </section>`;
+}
+
+export function LabLink({ name, title, summary }: ListedLab): VNode {
+  return html`<a class="lab-link" href=${handoutAddress(name)}><b>${title}</b><span>${summary}</span></a>`;
 }
 
 function Item({ name, what, year, title }: ListedLesson): VNode {

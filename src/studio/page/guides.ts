@@ -1,27 +1,23 @@
 /** The short pages about the labs, the store's scenarios and the user's own protocol. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
+import { SETUP_PAGE } from '../syllabus.ts';
+import { type CourseProps, LabLink } from './course.ts';
 import { SiteHeader } from './site-header.ts';
-
-const LABS = {
-  rpc: 'A key-value client and server with exactly-once semantics, although messages are lost, duplicated, reordered and corrupted.',
-  'primary-backup': 'A view service, state transfer to a new backup, and no stale read from a deposed primary.',
-  consensus:
-    'A replicated log with crashes, persistence and log truncation. Paxos, Raft or any other correct protocol passes.',
-  sharding: 'A shard controller, shard migration, and cross-shard transactions by two-phase commit.',
-};
 
 const LAB_COMMANDS = `coterie lab list
 coterie lab new rpc --lang python
+cd rpc
 coterie lab test`;
 
-export function Labs(): VNode {
+export function Labs({ units }: CourseProps): VNode {
   return html`<${SiteHeader} current="labs" />
     <main class="home guide">
       <h1>Labs</h1>
       <p class="lead">Build a sharded key-value store in four steps, in TypeScript, Python or any other language.</p>
-      <dl>${Object.entries(LABS).map(([name, summary]) => html`<div><dt><code>${name}</code></dt><dd>${summary}</dd></div>`)}</dl>
+      ${units.map(({ lab }) => lab !== null && html`<${LabLink} ...${lab} />`)}
       <h2>Start in a terminal</h2>
+      <p>First <a href=${SETUP_PAGE}>install Coterie</a>. The <a href="#syllabus">syllabus</a> has the lessons that each lab needs.</p>
       <pre>${LAB_COMMANDS}</pre>
       <p><code>lab new</code> writes the handout and a skeleton that runs. Without <code>--lang</code>, the skeleton is TypeScript.</p>
       <p><code>lab test</code> simulates and model checks your solution, and gives points for each test. A failure comes with a counterexample that you can open in this studio.</p>

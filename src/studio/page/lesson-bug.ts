@@ -8,6 +8,7 @@ import { meaningOf } from '../../protocols/property-meanings.ts';
 import { initialPosition, withoutSteps } from '../lesson.ts';
 import { type Quiz, quizOf } from '../quiz.ts';
 import type { Run } from '../run.ts';
+import { handoutAddress } from '../syllabus.ts';
 import { describeNothingFound } from '../verdict.ts';
 import { searchProtocol } from './ask.ts';
 import { RunDiagram, RunPicture, Stepper } from './lesson-figures.ts';
@@ -119,11 +120,13 @@ function CheckStage({ name }: Pick<BugProps, 'name'>): VNode {
   };
   const names = COURSE.flatMap(({ protocols }) => protocols);
   const next = names[names.indexOf(name) + 1];
+  const lab = COURSE.find(({ protocols }) => protocols.at(-1) === name)?.lab;
   return html`<div>
     <h2><${Mark} name=${name} stage="checked" />Model check the correct protocol</h2>
     <p role="status">${verdict}</p>
     <p class="buttons">
       <button type="button" onClick=${check}>Check</button>
+      ${lab !== undefined && html`<a href=${handoutAddress(lab)}>Go on to the lab</a>`}
       ${next !== undefined && html`<a href=${lessonLink(next, 'protocol')}>Next lesson</a>`}
       <a href="#lessons">All lessons</a>
     </p>

@@ -2,13 +2,11 @@ import { html } from 'htm/preact';
 import { render, type VNode } from 'preact';
 import { errorMessage } from '../../kernel/realms.ts';
 import { detectEncoding } from '../../kernel/text-file.ts';
+import type { CourseProps } from './course.ts';
 
 let leave: (() => void) | null = null;
 
-/**
- * Routes on the URL fragment: a run, a lesson, a section, or the home page. Imports are lazy, so that each page loads
- * only its own code.
- */
+/** Routes on the URL fragment: a run, a lesson, a section, or the home page. */
 async function show(): Promise<void> {
   if (!/[#&](?:run|trace)=/.test(location.hash)) {
     leave?.();
@@ -30,12 +28,17 @@ async function show(): Promise<void> {
 }
 
 async function pageAt(hash: string): Promise<VNode> {
-  if (hash === '#lessons') return html`<${(await import('./course.ts')).Course} />`;
-  if (hash === '#labs') return html`<${(await import('./guides.ts')).Labs} />`;
+  if (hash === '#syllabus') return withUnits((await import('./course.ts')).Syllabus);
+  if (hash === '#lessons') return withUnits((await import('./course.ts')).Lessons);
+  if (hash === '#labs') return withUnits((await import('./guides.ts')).Labs);
   if (hash === '#own') return html`<${(await import('./guides.ts')).OwnProtocol} />`;
   if (hash !== '#store') return html`<${(await import('./home.ts')).Home} />`;
   const scenarios = await (await fetch('./scenarios.json')).json();
   return html`<${(await import('./guides.ts')).StoreScenarios} scenarios=${scenarios} />`;
+}
+
+async function withUnits(page: (props: CourseProps) => VNode): Promise<VNode> {
+  return html`<${page} units=${await (await fetch('./course.json')).json()} />`;
 }
 
 /** Replaces the home page or a section with a status line, because a run can take seconds to open. */

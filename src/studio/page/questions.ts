@@ -4,7 +4,13 @@ import type { VNode } from 'preact';
 import type { Observation, QuestionRequest, QuestionResult, Reply } from './answer.ts';
 import { CHOICES, type Choice, changed, describeCall, describeReport, optionOf, type Question } from './question.ts';
 
-const examples = signal<readonly Question[]>([]);
+interface Example {
+  /** The number of the question's file, which is also the page's URL fragment. */
+  readonly number: number;
+  readonly question: Question;
+}
+
+const examples = signal<readonly Example[]>([]);
 const question = signal<Question | null>(null);
 /** The example question that the user selected, as it was before the user changed any setting. */
 const original = signal<Question | null>(null);
@@ -47,12 +53,13 @@ function Questions(): VNode {
   return html`
     <header class="top">
       <a class="brand" href="./">Coterie studio</a>
+      <nav class="sections" aria-label="Sections"><a href="./#syllabus">Syllabus</a></nav>
       <h1>RPC semantics</h1>
       <p class="goal">Change the call semantics and the fault model to see which outcomes are possible. The model checker explores every interleaving.</p>
     </header>
     <main class="home questions">
-      <nav aria-label="Example questions"><ol>${examples.value.map((each) => {
-        return html`<li><button type="button" aria-current=${each.title === value?.title} onClick=${() => open(each)}>${each.title}</button></li>`;
+      <nav aria-label="Example questions"><ol>${examples.value.map(({ number, question: each }) => {
+        return html`<li><button type="button" aria-current=${each.title === value?.title} onClick=${() => select(number)}>${each.title}</button></li>`;
       })}</ol></nav>
       ${value !== null && html`<section><${QuestionForm} question=${value} /><${Answers} /></section>`}
     </main>`;
@@ -60,8 +67,18 @@ function Questions(): VNode {
 
 async function load(): Promise<void> {
   examples.value = await (await fetch('./questions.json')).json();
-  const [first] = examples.value;
-  if (first !== undefined) open(first);
+  openLinked();
+  addEventListener('hashchange', openLinked);
+}
+
+function select(number: number): void {
+  history.replaceState(null, '', `#${number}`);
+  openLinked();
+}
+
+function openLinked(): void {
+  const linked = examples.value.find(({ number }) => location.hash === `#${number}`) ?? examples.value[0];
+  if (linked !== undefined) open(linked.question);
 }
 
 function open(chosen: Question): void {

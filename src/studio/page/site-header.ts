@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 
 /** The pages that the home page leads to, by URL fragment. */
 export const SECTIONS = {
+  syllabus: { title: 'Syllabus', summary: 'Start here: the lessons, questions and labs of the course, in order.' },
   lessons: { title: 'Lessons', summary: 'See how a protocol works, then predict and reproduce a classic bug in it.' },
   labs: { title: 'Labs', summary: 'Build a sharded key-value store in four graded labs, in any language.' },
   store: { title: 'The store', summary: "Step through Coterie's own key-value store under crashes and partitions." },

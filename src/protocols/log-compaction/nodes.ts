@@ -1,0 +1,23 @@
+import { address, type NodeId } from '../../kernel/address.ts';
+import type { Nodes } from '../entry.ts';
+import type { Workload } from '../key-value-clients.ts';
+import { Clients, Follower, Leader } from './log-compaction.ts';
+
+export const TWO_APPENDS: Workload = {
+  operations: { ann: ['1', '2'].map((value) => ({ type: 'append', key: 'x', value })) },
+};
+
+/** Returns the leader `a`, its followers, and a node `clients` that runs the workload. */
+export function service(
+  followers: readonly NodeId[],
+  workload: Workload,
+  snapshotEvery: number,
+  makeFollower = (): Follower => new Follower(snapshotEvery),
+): Nodes {
+  const addresses = followers.map((name) => address(name));
+  return {
+    a: () => new Leader(addresses, snapshotEvery),
+    ...Object.fromEntries(followers.map((name) => [name, makeFollower])),
+    clients: () => new Clients(address('a'), workload),
+  };
+}

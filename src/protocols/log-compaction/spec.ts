@@ -1,0 +1,45 @@
+import { equal } from '../../kernel/data/equal.ts';
+import type { Goal, Invariant, Spec } from '../../kernel/spec.ts';
+import { allOperationsComplete, linearizable } from '../key-value-spec.ts';
+import { Follower, Leader, Server } from './log-compaction.ts';
+
+/** Returns the last index that a server has, in its snapshot or in its log. */
+export const endOf = ({ snapshot, log }: Server): number => snapshot.index + log.length;
+
+/** A follower that is down counts as storing the entry, and is judged when it has recovered. */
+export const committedOnMajority: Invariant = (world) => {
+  for (const [, { applied, matchIndex }] of world.all(Leader)) {
+    const lacking = world.all(Follower).filter(([, follower]) => endOf(follower) < applied);
+    if (2 * lacking.length >= matchIndex.size + 1) return `entry ${applied} is committed, but no majority stores it`;
+  }
+  return null;
+};
+
+/** The state does not depend on whether a server has executed the entries or installed a snapshot. */
+const sameIndexSameState: Invariant = (world) => {
+  const states = world.all<Server>(Server).flatMap(([at, { applied, state, snapshot }]) => [
+    { at, index: applied, state },
+    { at, ...snapshot },
+  ]);
+  for (const { at, index, state } of states) {
+    const other = states.find((each) => each.index === index && !equal(each.state, state));
+    if (other !== undefined) return `${at} and ${other.at} have different states after entry ${index}`;
+  }
+  return null;
+};
+
+const logIsCompacted: Invariant = (world) => {
+  for (const [at, { applied, snapshot, snapshotEvery }] of world.all<Server>(Server)) {
+    const kept = applied - snapshot.index;
+    if (kept >= snapshotEvery) return `${at} keeps ${kept} executed entries`;
+  }
+  return null;
+};
+
+const followerHasSnapshot: Goal = (world) => world.all(Follower).some(([, { snapshot }]) => snapshot.index > 0);
+
+export const spec: Spec = {
+  invariants: { linearizable, committedOnMajority, sameIndexSameState, logIsCompacted },
+  goals: { followerHasSnapshot },
+  eventually: { allOperationsComplete },
+};
