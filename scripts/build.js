@@ -3,7 +3,7 @@
  * for Node 20, because an install from git runs it on whatever Node the machine has.
  *   1. Compile each module to one file, so that threads, processes and the catalogue are found as they are in `src/`.
  *   2. Bundle the studio with its libraries, which are development dependencies, and archive it with the TypeScript of
- *      the protocols, which it displays.
+ *      the protocols, which it displays. Bundle the library that renders its handouts, too.
  *   3. Remove the studio's modules that only a browser runs.
  *   4. Remove the declarations that no entry point reaches, and the modules that held only types.
  *   5. For a fast start, save the CLI's overview, bundle its client commands, and merge the modules of the store.

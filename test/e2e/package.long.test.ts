@@ -90,6 +90,7 @@ describe('an installed package', () => {
     assert.match(listed, /^ *gossip /m);
     await typed('coterie studio --out site');
     await access(join(directory, 'site/src/studio/page/page.js'));
+    assert.match(await readFile(join(directory, 'site/labs/rpc.html'), 'utf8'), /<h1>Lab 1/);
     const { exports } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'));
     const modules = Object.keys(exports).filter((name) => name !== './package.json');
     const names = modules.map((name) => name.replace('.', 'coterie').replace('*', 'gossip'));
