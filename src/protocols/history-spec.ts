@@ -17,18 +17,18 @@ const timeOf = (history: History<unknown>): number =>
   2 * history.filter(({ completeAt }) => completeAt !== null).length;
 
 /** Returns the client's latest operation if it has not completed. */
-function pendingOf<I>(history: History<I>, client: string): Operation<I> | undefined {
+export function pendingOf<I>(history: History<I>, client: string): Operation<I> | undefined {
   const latest = history.findLast((operation) => operation.client === client);
   return latest?.completeAt === null ? latest : undefined;
 }
 
 /** Adds an invocation. If the client's previous operation is still pending, its outcome stays unknown. */
-function withInvocation<I>(history: History<I>, client: string, input: I): History<I> {
+export function withInvocation<I>(history: History<I>, client: string, input: I): History<I> {
   const operation = { client, invokeAt: timeOf(history), completeAt: null, input, output: undefined };
   return history.toSpliced(history.findLastIndex((other) => other.client <= client) + 1, 0, operation);
 }
 
-function withResult<I>(history: History<I>, pending: Operation<I>, output: unknown): History<I> {
+export function withResult<I>(history: History<I>, pending: Operation<I>, output: unknown): History<I> {
   const completeAt = timeOf(history) + 1;
   return history.map((operation) => (operation === pending ? { ...operation, completeAt, output } : operation));
 }

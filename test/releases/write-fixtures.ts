@@ -20,7 +20,16 @@ import { describeKeys, ROOT, SHORT_LIVED, writeContents, writeUsers } from './co
 import { writeLaterContents } from './later-contents.ts';
 import { type StoredGroup, storedGroups } from './stored-groups.ts';
 
-const FIXTURES = { 'one-member': oneMember, 'three-members': threeMembers, sharded, merged, recovered, backup, lab };
+const FIXTURES = {
+  'one-member': oneMember,
+  'three-members': threeMembers,
+  sharded,
+  merged,
+  recovered,
+  backup,
+  lab,
+  chunks,
+};
 /** A trace may be cut between any two lines. */
 const TRACE_LINES = 400;
 
@@ -249,4 +258,17 @@ async function lab(out: string): Promise<void> {
     await leader.stop();
     await cp(join(leader.directory, 'recording'), join(out, 'recording'), { recursive: true });
   });
+}
+
+/** A data directory of `run chunk-store`, with its built-in files and two others, and traces of that entry. */
+async function chunks(out: string): Promise<void> {
+  const files = ['package.json', 'src/protocols/chunk-store/coding.ts'];
+  await run(`run chunk-store --data ${join(out, 'data')} --seconds 10`);
+  await run(`run chunk-store ${files.join(' ')} --data ${join(out, 'data')} --seconds 10`);
+  // The claim files of the killed nodes name this machine's paths.
+  for (const claim of globSync(join(out, 'data/*/claim-*'))) await rm(claim);
+  const texts = await Promise.all(files.map(async (file) => [file, await readFile(join(checkout, file), 'utf8')]));
+  await writeFile(join(out, 'files.json'), JSON.stringify(Object.fromEntries(texts)));
+  await run(`check chunk-store --mistake --trace ${join(out, 'checked.trace')}`, { codes: [1] });
+  await run(`sim chunk-store --seed 1 --trace ${join(out, 'simulated.trace')}`);
 }

@@ -1,103 +1,82 @@
 /**
- * A file store after "The Google File System" (Ghemawat, Gobioff and Leung, 2003). A master keeps the metadata in a log,
- * and chunkservers keep the data.
- *   1. The master splits a file into chunks, and sends three pieces of each chunk to three chunkservers.
- *   2. Once all pieces are on disk, it logs the file's chunk handles. Only then is the file visible.
- *   3. A read asks for all pieces, and completes as soon as enough of each chunk have arrived.
- * Reads therefore succeed with one chunkserver down. A crash of the master aborts the operations in progress, and the
- * client must retry them.
+ * The master of a file store after "The Google File System" (Ghemawat, Gobioff and Leung, 2003), sections 4.3 to 4.5.
+ * Its log has each file's chunks and their version. It does not log where the replicas are: the chunkservers report that.
+ *   1. A write logs a new version number, and sends each chunk to as many live chunkservers as the replication goal.
+ *   2. Once all replicas are on disk, the master logs that this version is current. Only then is it visible.
+ *   3. A read asks for replicas of the current version, and completes as soon as each chunk has arrived.
+ *   4. A chunkserver answers each heartbeat with a report of its replicas. One that stays silent counts as dead.
+ *   5. Re-replication: if a chunk has too few current replicas on live servers, another server copies it from them.
+ *   6. Garbage collection: the master tells a server to delete the stale replicas in its report.
+ * A server that has missed a write has only an older version. That replica is never counted, read or copied.
+ * A crash of the master aborts the operations in progress, and the client must retry them.
  */
 
 import type { Address } from '../../kernel/address.ts';
 import { assert } from '../../kernel/assert.ts';
 import { hashHex } from '../../kernel/data/hash.ts';
 import { Process } from '../../kernel/process.ts';
-import { CODINGS, type Piece } from './coding.ts';
+import { requireCount } from '../bounds.ts';
+import { CODINGS, type CodingName, PARITY_PIECES, type Piece } from './coding.ts';
+import { type Fetched, keyOf, type Message, type Name, type StoredPiece } from './messages.ts';
 
-/** Identifies a piece. A chunk's handle is the hash of its contents, so a late or repeated write changes nothing. */
-interface Name {
-  readonly handle: string;
-  readonly piece: number;
-}
-
-interface StoredPiece {
-  readonly name: Name;
-  readonly content: Piece;
-}
-
-type Message =
-  | { readonly type: 'store'; readonly file: string; readonly text: string }
-  | { readonly type: 'fetch'; readonly file: string }
-  | ({ readonly type: 'keep' } & StoredPiece)
-  | { readonly type: 'kept'; readonly name: Name }
-  | { readonly type: 'give'; readonly name: Name }
-  | ({ readonly type: 'given' } & StoredPiece);
-
-const PIECES = 3;
+const REPLICAS = 3;
 const CHUNK = /.{1,1000}/gsu;
-const RETRY_MS = 100;
+const HEARTBEAT_MS = 100;
+/** How long a live server may be silent. With a range, the checker need not distinguish orders of these timers. */
+const SILENCE_MS = [400, 500] as const;
 
-export function keyOf({ handle, piece }: Name): string {
-  return `${handle} ${piece}`;
-}
-
-export function piecesOf(handle: string): Name[] {
-  return Array.from({ length: PIECES }, (_, piece) => ({ handle, piece }));
-}
-
-/** Throws a RangeError unless each piece of a chunk can have its own server. */
-export function checkServers(servers: readonly Address[]): void {
-  if (servers.length < PIECES || new Set(servers).size !== servers.length) {
-    throw new RangeError(`a chunk store needs at least ${PIECES} distinct chunkservers: got [${servers.join(', ')}]`);
-  }
-}
-
-/** Stores pieces on its disk, and knows nothing of files. */
-export class ChunkServer extends Process<Message, never, StoredPiece> {
-  pieces: Map<string, Piece> = new Map();
-
-  override onRecord({ name, content }: StoredPiece): void {
-    this.pieces.set(keyOf(name), content);
-  }
-
-  override onMessage(from: Address, message: Message): void {
-    if (message.type === 'keep') {
-      const { name, content } = message;
-      this.onRecord({ name, content });
-      this.persist({ name, content });
-      this.send(from, { type: 'kept', name });
-    } else if (message.type === 'give') {
-      const content = this.pieces.get(keyOf(message.name));
-      if (content !== undefined) this.send(from, { type: 'given', name: message.name, content });
-    }
-  }
-}
-
-export interface Fetched {
-  readonly file: string;
-  readonly text: string;
-}
-
-interface Metadata {
+export interface Metadata {
   readonly file: string;
   readonly handles: readonly string[];
   /** The hash of the whole file. */
   readonly checksum: string;
+  /** The version of all its chunks, because a file is written whole. */
+  readonly version: number;
+  readonly coding: CodingName;
+  /** The replication goal. */
+  readonly replicas: number;
 }
+
+/** The fields that the records of release 0.3 lack. */
+const UNVERSIONED = { version: 0, coding: 'parity', replicas: PARITY_PIECES } as const;
+
+/** A version number that a write has taken, or the metadata of a completed write. */
+type LogRecord = Pick<Metadata, 'file' | 'version'> | Metadata;
+
+type Timer = 'again' | { readonly type: 'silence'; readonly server: Address };
 
 export interface Write {
   readonly metadata: Metadata;
-  readonly unacknowledged: Map<string, StoredPiece>;
+  /** The new contents, by handle. */
+  readonly chunks: ReadonlyMap<string, string>;
+  readonly client: string | undefined;
+}
+
+interface Read {
+  /** The pieces that have arrived, by handle and then by number. They are all of the file's current version. */
+  readonly arrived: Map<string, Map<number, Piece>>;
+  readonly client: string | undefined;
+}
+
+/** Throws a RangeError unless each replica of a chunk can have its own server. */
+export function checkServers(servers: readonly Address[], replicas: number = REPLICAS): void {
+  if (servers.length < replicas || new Set(servers).size !== servers.length) {
+    throw new RangeError(`a chunk store needs at least ${replicas} distinct chunkservers: got [${servers.join(', ')}]`);
+  }
 }
 
 /** The master. It also does the work of the paper's client library. */
-export class FileService extends Process<Message, 'again', Metadata, Fetched> {
-  /** @internal */
+export class FileService extends Process<Message, Timer, LogRecord, Fetched> {
+  /** The current version of each file. @internal */
   files: Map<string, Metadata> = new Map();
+  /** The highest version number that a write to each file has taken, even if it never completed. @internal */
+  versions: Map<string, number> = new Map();
+  /** The keys of each server's replicas, as far as the master knows, or null for a dead server. @internal */
+  locations: Map<Address, Set<string> | null>;
   /** Writes in progress, by file. @internal */
   writes: Map<string, Write> = new Map();
-  /** Reads in progress: the pieces that have arrived, by file. A read waits until its file exists. @internal */
-  reads: Map<string, Map<string, Piece>> = new Map();
+  /** Reads in progress, by file. A read waits until its file exists. @internal */
+  reads: Map<string, Read> = new Map();
   /** The last completed read of each file, with the checksum that the file had then. @internal */
   fetched: Map<string, { readonly text: string; readonly checksum: string }> = new Map();
   /** Whether any metadata came from the log. @internal */
@@ -105,43 +84,187 @@ export class FileService extends Process<Message, 'again', Metadata, Fetched> {
   /** @internal */
   readonly servers: readonly Address[];
   /** @internal */
-  readonly coding: keyof typeof CODINGS;
+  readonly coding: CodingName;
+  /** The replication goal of new writes. @internal */
+  readonly replicas: number;
 
-  constructor(servers: readonly Address[], coding: keyof typeof CODINGS) {
+  constructor(servers: readonly Address[], coding: CodingName, replicas: number = REPLICAS) {
     super();
-    checkServers(servers);
+    requireCount('replicas', replicas, coding === 'parity' ? PARITY_PIECES : 1);
+    checkServers(servers, replicas);
+    this.locations = new Map(servers.map((server) => [server, new Set()]));
     this.servers = servers;
     this.coding = coding;
+    this.replicas = replicas;
   }
 
-  override onRecord(metadata: Metadata): void {
-    this.files.set(metadata.file, metadata);
+  override onRecord(record: LogRecord): void {
+    if ('handles' in record) this.files.set(record.file, { ...UNVERSIONED, ...record });
+    else this.versions.set(record.file, record.version);
     this.hasRecovered = true;
   }
 
-  override onMessage(_from: Address, message: Message): void {
+  override onStart(): void {
+    if (this.hasRecovered) this.sendHeartbeats();
+    else this.setTimer('again', HEARTBEAT_MS);
+    for (const server of this.servers) this.setTimer({ type: 'silence', server }, ...SILENCE_MS);
+  }
+
+  override onMessage(from: Address, message: Message): void {
     switch (message.type) {
       case 'store':
-        this.store(message.file, message.text);
+        this.store(message.file, message.text, message.client);
         break;
       case 'kept':
-        this.onKept(message.name);
+        this.locations.get(from)?.add(keyOf(message.name));
+        this.completeWrites();
         break;
       case 'fetch':
-        this.reads.set(message.file, new Map());
-        this.continueRead(message.file);
+        this.fetch(message.file, message.client);
         break;
       case 'given':
         this.onGiven(message);
+        break;
+      case 'report':
+        this.onReport(from, message.keys);
         break;
       default:
         break;
     }
   }
 
-  override onTimer(): void {
-    for (const write of this.writes.values()) this.sendPieces(write);
-    for (const file of this.reads.keys()) this.continueRead(file);
+  override onTimer(timer: Timer): void {
+    if (timer === 'again') {
+      for (const write of this.writes.values()) this.sendChunks(write);
+      for (const metadata of this.files.values()) this.reReplicate(metadata);
+      this.sendHeartbeats();
+    } else {
+      this.locations.set(timer.server, null);
+    }
+  }
+
+  private store(file: string, text: string, client: string | undefined): void {
+    // The number is logged before any server sees it, so that no write after a crash uses it for other contents.
+    const version = (this.versions.get(file) ?? 0) + 1;
+    this.versions.set(file, version);
+    this.persist({ file, version });
+    const chunks = new Map((text.match(CHUNK) ?? ['']).map((chunk, index) => [hashHex(`${index} ${file}`), chunk]));
+    const { coding, replicas } = this;
+    const metadata = { file, handles: [...chunks.keys()], checksum: hashHex(text), version, coding, replicas };
+    const write = { metadata, chunks, client };
+    this.writes.set(file, write);
+    this.sendChunks(write);
+  }
+
+  private sendChunks({ metadata, chunks }: Write): void {
+    for (const [handle, chunk] of chunks) {
+      for (const name of this.missingReplicas(metadata, handle)) {
+        const content = CODINGS[metadata.coding].pieceOf(chunk, name.piece);
+        this.send(this.serverOf(name), { type: 'keep', name, content });
+      }
+    }
+  }
+
+  private completeWrites(): void {
+    for (const [file, write] of this.writes) {
+      if (!this.isStored(write)) continue;
+      const { metadata, chunks, client } = write;
+      this.writes.delete(file);
+      this.files.set(file, metadata);
+      this.persist(metadata);
+      if (client !== undefined) this.output({ file, text: [...chunks.values()].join(''), client });
+      // A read must start again, because the version that it was reading is now garbage.
+      const read = this.reads.get(file);
+      if (read !== undefined) this.fetch(file, read.client);
+    }
+  }
+
+  private fetch(file: string, client: string | undefined): void {
+    const read = { arrived: new Map(), client };
+    this.reads.set(file, read);
+    this.requestChunks(file, read, this.servers);
+  }
+
+  /** Asks for every replica on these servers, because any one server may be down. */
+  private requestChunks(file: string, { arrived }: Read, servers: readonly Address[]): void {
+    const metadata = this.files.get(file);
+    for (const name of metadata?.handles.flatMap((handle) => this.liveReplicas(metadata, handle)) ?? []) {
+      const server = this.serverOf(name);
+      const isNeeded = servers.includes(server) && !arrived.get(name.handle)?.has(name.piece);
+      if (isNeeded) this.send(server, { type: 'give', name });
+    }
+  }
+
+  private onGiven({ name, content }: StoredPiece): void {
+    for (const [file, { arrived, client }] of this.reads) {
+      const metadata = this.files.get(file);
+      if (metadata === undefined || name.version !== metadata.version) continue;
+      const { handles, coding, checksum } = metadata;
+      if (!handles.includes(name.handle)) continue;
+      arrived.set(name.handle, (arrived.get(name.handle) ?? new Map()).set(name.piece, content));
+      if (!handles.every((handle) => arrived.has(handle))) continue;
+      const chunks = handles.map((handle) => CODINGS[coding].join(arrived.get(handle) ?? new Map()));
+      if (chunks.includes(null)) continue;
+      const text = chunks.join('');
+      this.reads.delete(file);
+      this.fetched.set(file, { text, checksum });
+      this.output(client === undefined ? { file, text } : { file, text, client });
+    }
+  }
+
+  private sendHeartbeats(): void {
+    for (const server of this.servers) this.send(server, { type: 'heartbeat' });
+    this.setTimer('again', HEARTBEAT_MS);
+  }
+
+  /** A report replaces what the master knew, so it also reveals a server that has restarted with an empty disk. */
+  private onReport(server: Address, keys: readonly string[]): void {
+    this.locations.set(server, new Set(keys));
+    this.setTimer({ type: 'silence', server }, ...SILENCE_MS);
+    this.collectGarbage(server, keys);
+    for (const [file, read] of this.reads) this.requestChunks(file, read, [server]);
+    this.completeWrites();
+  }
+
+  private reReplicate(metadata: Metadata): void {
+    for (const handle of metadata.handles) {
+      const sources = this.liveReplicas(metadata, handle).map((name) => ({ server: this.serverOf(name), name }));
+      if (sources.length === 0) continue;
+      for (const name of this.missingReplicas(metadata, handle)) {
+        this.send(this.serverOf(name), { type: 'copy', name, coding: metadata.coding, sources });
+      }
+    }
+  }
+
+  /** A version that is neither current nor being written can never become current, so a late `delete` does no harm. */
+  private collectGarbage(server: Address, reported: readonly string[]): void {
+    const inUse = [...this.files.values(), ...[...this.writes.values()].map(({ metadata }) => metadata)];
+    const names = inUse.flatMap((metadata) => metadata.handles.flatMap((handle) => this.namesOf(metadata, handle)));
+    const needed = new Set(names.map(keyOf));
+    const keys = reported.filter((key) => !needed.has(key));
+    if (keys.length > 0) this.send(server, { type: 'delete', keys });
+  }
+
+  protected isStored({ metadata }: Write): boolean {
+    return metadata.handles.every((handle) => this.liveReplicas(metadata, handle).length >= metadata.replicas);
+  }
+
+  /** Returns the replicas of this version of a chunk that live servers have on disk. */
+  private liveReplicas(metadata: Metadata, handle: string): Name[] {
+    return this.namesOf(metadata, handle).filter((name) => this.locations.get(this.serverOf(name))?.has(keyOf(name)));
+  }
+
+  /** Returns the replicas that live servers must add for the chunk to meet its replication goal. */
+  private missingReplicas(metadata: Metadata, handle: string): Name[] {
+    const shortfall = metadata.replicas - this.liveReplicas(metadata, handle).length;
+    return this.namesOf(metadata, handle)
+      .filter((name) => this.locations.get(this.serverOf(name))?.has(keyOf(name)) === false)
+      .filter((_, rank) => rank < shortfall);
+  }
+
+  /** Returns the name that this version of a chunk has on each server, in order of preference. */
+  private namesOf({ version }: Metadata, handle: string): Name[] {
+    return this.servers.map((_, piece) => ({ handle, version, piece }));
   }
 
   /** The pieces of a chunk are on consecutive servers. */
@@ -149,65 +272,5 @@ export class FileService extends Process<Message, 'again', Metadata, Fetched> {
     const server = this.servers[(Number.parseInt(handle.slice(0, 6), 16) + piece) % this.servers.length];
     assert(server !== undefined, `chunk ${handle} has no server`);
     return server;
-  }
-
-  protected isStored({ unacknowledged }: Write): boolean {
-    return unacknowledged.size === 0;
-  }
-
-  private store(file: string, text: string): void {
-    const unacknowledged = new Map<string, StoredPiece>();
-    const handles = (text.match(CHUNK) ?? ['']).map((chunk) => {
-      const handle = hashHex(chunk);
-      for (const [piece, content] of CODINGS[this.coding].split(chunk).entries()) {
-        unacknowledged.set(keyOf({ handle, piece }), { name: { handle, piece }, content });
-      }
-      return handle;
-    });
-    const write = { metadata: { file, handles, checksum: hashHex(text) }, unacknowledged };
-    this.writes.set(file, write);
-    this.sendPieces(write);
-  }
-
-  private sendPieces({ unacknowledged }: Write): void {
-    for (const piece of unacknowledged.values()) this.send(this.serverOf(piece.name), { type: 'keep', ...piece });
-    this.setTimer('again', RETRY_MS);
-  }
-
-  private onKept(name: Name): void {
-    for (const [file, write] of this.writes) {
-      write.unacknowledged.delete(keyOf(name));
-      if (!this.isStored(write)) continue;
-      this.writes.delete(file);
-      this.files.set(file, write.metadata);
-      this.persist(write.metadata);
-      this.continueRead(file);
-    }
-  }
-
-  /** Requests every piece that has not arrived, because any one server may be down. */
-  private continueRead(file: string): void {
-    const [arrived, metadata] = [this.reads.get(file), this.files.get(file)];
-    if (arrived === undefined || metadata === undefined) return;
-    const missing = metadata.handles.flatMap(piecesOf).filter((name) => !arrived.has(keyOf(name)));
-    for (const name of missing) this.send(this.serverOf(name), { type: 'give', name });
-    this.setTimer('again', RETRY_MS);
-  }
-
-  private onGiven({ name, content }: StoredPiece): void {
-    const coding = CODINGS[this.coding];
-    for (const [file, arrived] of this.reads) {
-      const metadata = this.files.get(file);
-      if (metadata === undefined) continue;
-      arrived.set(keyOf(name), content);
-      const pieces = (handle: string): (Piece | undefined)[] =>
-        piecesOf(handle).map((each) => arrived.get(keyOf(each)));
-      const isReadable = (handle: string): boolean => pieces(handle).filter(Boolean).length >= coding.piecesNeeded;
-      if (!metadata.handles.every(isReadable)) continue;
-      const text = metadata.handles.map((handle) => coding.join(pieces(handle))).join('');
-      this.reads.delete(file);
-      this.fetched.set(file, { text, checksum: metadata.checksum });
-      this.output({ file, text });
-    }
   }
 }

@@ -7,13 +7,17 @@ export interface Piece {
   readonly bytes: Uint8Array;
 }
 
-/** Encodes a chunk as three pieces. */
-export interface Coding {
-  readonly piecesNeeded: number;
-  split(chunk: string): readonly Piece[];
-  /** Missing pieces are undefined. Returns null if too few are left. */
-  join(pieces: readonly (Piece | undefined)[]): string | null;
+/** Encodes a chunk as numbered pieces, one for each chunkserver that may have to store it. */
+interface Coding {
+  pieceOf(chunk: string, number: number): Piece;
+  /** Rebuilds a chunk from pieces by number. Returns null if they are too few. */
+  join(pieces: ReadonlyMap<number, Piece>): string | null;
 }
+
+export type CodingName = 'copies' | 'parity';
+
+/** Number of pieces of the parity coding that are not copies. */
+export const PARITY_PIECES = 3;
 
 const xor = (a: Uint8Array, b: Uint8Array): Uint8Array => a.map((byte, at) => byte ^ (b[at] ?? 0));
 
@@ -24,27 +28,28 @@ const whole = (chunk: string): Piece => {
 
 const textOf = (bytes: Uint8Array): string => String(decode(bytes));
 
-export const CODINGS: Readonly<Record<'copies' | 'parity', Coding>> = {
-  /** Three replicas take three times the space, and tolerate the loss of any two. */
+export const CODINGS: Readonly<Record<CodingName, Coding>> = {
+  /** Every piece is a copy, as in the paper. Three take three times the space, and tolerate the loss of any two. */
   copies: {
-    piecesNeeded: 1,
-    split: (chunk) => [whole(chunk), whole(chunk), whole(chunk)],
+    pieceOf: whole,
     join: (pieces) => {
-      const piece = pieces.find((each) => each !== undefined);
-      return piece === undefined ? null : textOf(piece.bytes);
+      const [copy] = pieces.values();
+      return copy === undefined ? null : textOf(copy.bytes);
     },
   },
-  /** Two halves and their parity take 1.5 times the space, and tolerate the loss of any one. */
+  /** Two halves and their parity take 1.5 times the space, and tolerate the loss of any one. Further pieces are copies. */
   parity: {
-    piecesNeeded: 2,
-    split: (chunk) => {
+    pieceOf: (chunk, number) => {
       const { length, bytes } = whole(chunk);
       const half = Math.ceil(length / 2);
       const [first, second] = [bytes.slice(0, half), new Uint8Array(half)];
       second.set(bytes.subarray(half));
-      return [first, second, xor(first, second)].map((each) => ({ length, bytes: each }));
+      return { length, bytes: [first, second, xor(first, second)][number] ?? bytes };
     },
-    join: ([first, second, parity]) => {
+    join: (pieces) => {
+      const copy = [...pieces].find(([number]) => number >= PARITY_PIECES)?.[1];
+      if (copy !== undefined) return textOf(copy.bytes);
+      const [first, second, parity] = [pieces.get(0), pieces.get(1), pieces.get(2)];
       const left = first?.bytes ?? (second && parity && xor(second.bytes, parity.bytes));
       const right = second?.bytes ?? (first && parity && xor(first.bytes, parity.bytes));
       const length = first?.length ?? second?.length ?? 0;

@@ -1,35 +1,40 @@
 import type { Lesson, Nodes } from '../entry.ts';
 import { FileService } from './chunk-store.ts';
 import { service } from './index.ts';
+import { walkthrough } from './walkthrough.ts';
 
 export * from './index.ts';
 
-export const mistake = 'a file counts as stored once its first piece is acknowledged';
+export const mistake = 'a file counts as stored once its first replica is acknowledged';
 
 export const lesson: Lesson = {
   title: 'Chunk store (Google File System)',
   explanation: [
-    'Files can be too large for one server, and servers fail. As in the Google File System, files are cut into chunks that chunkservers store. A master, here the node `files`, records which chunks make up each file.',
-    'This version encodes each chunk as three pieces on three servers: two halves and their parity. Any two pieces are enough to rebuild the chunk. The master resends each piece until its server acknowledges it. It records the file as stored, which makes it visible, only when all pieces are acknowledged.',
-    'A stored file can therefore be read while any one chunkserver is down.',
+    'Files can be too large for one server, and servers fail. As in the Google File System, files are cut into chunks, and several chunkservers store a replica of each. A master, here the node `files`, records which chunks make up each file.',
+    'Chunkservers report their replicas in answer to heartbeats. When a server falls silent or loses its disk, the master has another server copy the chunk, until the replication goal is met again. A file therefore outlives any number of servers, if there is time for a repair between the losses.',
+    'Each write raises the version number of the chunks. A server that has missed a write still has the old number. Its replica is stale: it is never read or copied, and the master has it deleted.',
   ],
   working:
-    'The master records the letter only after all three servers have acknowledged their pieces. b has crashed by then, but the pieces from c and a are enough to rebuild "Dear Ann".',
-  workingGoal: 'isFetchedWithServerDown',
-  bug: 'The master calls `isStored` after each acknowledgement, to decide whether the write is complete. It no longer checks for unacknowledged pieces.',
+    'The letter is stored on a and b. When a is destroyed, the master notices its silence, and has c copy the chunk from b.',
+  walkthrough,
+  bug: 'The master calls `isStored` after each acknowledgement, to decide whether the write is complete. It no longer counts the replicas.',
   diff: `
- protected isStored({ unacknowledged }: Write): boolean {
--  return unacknowledged.size === 0;
+ protected isStored({ metadata }: Write): boolean {
+-  return metadata.handles.every((handle) => this.liveReplicas(metadata, handle).length >= metadata.replicas);
 +  return true;
  }`,
-  goal: 'A file counts as stored while too few pieces exist to read it.',
+  goal: 'A write is acknowledged while the loss of one server would destroy it.',
   question:
-    'With this change, when does the master record the letter as stored? Only b has stored its piece so far, and its acknowledgement is about to arrive.',
-  answers: ['At once, with one piece on disk', 'When two pieces are on disk', 'When all three pieces are on disk'],
+    'With this change, when does the master record the letter as stored? The goal is two replicas. Only a has stored one so far, and its acknowledgement is about to arrive.',
+  answers: [
+    'At once, with one replica on disk',
+    'When two replicas are on disk',
+    'When the next heartbeat is answered',
+  ],
   because:
-    'The first acknowledgement completes the write, and the master stops resending. If the other two pieces are lost on their way, the letter can never be read. The correct master would wait for all three, so that it could lose any one server.',
+    'The first acknowledgement completes the write. If the message to b is lost, and a fails before the repair, there is nothing left to copy from. The correct master would wait for both replicas, so that it could lose either server.',
   stepsLeft: 1,
-  shown: 'files persists {file: "letter"',
+  shown: 'files persists {file: "letter", handles',
 };
 
 class Hasty extends FileService {
@@ -38,4 +43,4 @@ class Hasty extends FileService {
   }
 }
 
-export const nodes: Nodes = service(['a', 'b', 'c'], (servers) => new Hasty(servers, 'parity'));
+export const nodes: Nodes = service(['a', 'b', 'c'], (servers) => new Hasty(servers, 'copies', 2));

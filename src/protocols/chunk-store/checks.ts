@@ -1,0 +1,73 @@
+import { checksOf, type Variants } from '../entry.ts';
+import { crashStop } from '../recovery.ts';
+import { FileService } from './chunk-store.ts';
+import * as entry from './index.ts';
+import { destroy, read, write } from './requests.ts';
+import {
+  everyChunkRegainsItsReplicas,
+  isLostBeforeRepair,
+  isOutOfTurn,
+  judged,
+  operationsComplete,
+  staleReplicasAreCollected,
+  storedFileIsRead,
+} from './spec.ts';
+
+const IN_ORDER = { timely: true, network: 'fifo', inputOrder: 'listed' };
+const OVERWRITE = [write('bob', 'Dear Ann'), write('cid', 'Dear Bob'), read('ann')];
+
+export const variants: Variants = checksOf(entry, {
+  /** Server a is silent from its first crash to its second. It misses a write, and returns with a stale replica. */
+  'stale-replica': {
+    nodes: crashStop(entry.nodes, ['a'], (life) => life === 2),
+    check: {
+      ...IN_ORDER,
+      inputs: OVERWRITE,
+      budgets: { crashes: 2 },
+      crashing: ['a'],
+      prune: isOutOfTurn,
+      ...judged({ operationsComplete, everyChunkRegainsItsReplicas, staleReplicasAreCollected }),
+    },
+  },
+  /** Both servers that took the write are lost. The file must survive if c has had the time to copy it. */
+  'two-losses': {
+    check: {
+      ...IN_ORDER,
+      inputs: [write('bob', 'Dear Ann'), destroy('a'), destroy('b'), read('ann')],
+      prune: isLostBeforeRepair,
+      ...judged({ storedFileIsRead }),
+    },
+  },
+  'master-crashes': {
+    check: {
+      ...IN_ORDER,
+      inputs: OVERWRITE,
+      budgets: { crashes: 1, timers: 0 },
+      crashing: ['files'],
+      ...judged(),
+    },
+  },
+  /** The old version is being copied while the new one is being written. */
+  'repair-during-write': {
+    check: {
+      ...IN_ORDER,
+      inputs: OVERWRITE.toSpliced(1, 0, destroy('a')),
+      prune: isOutOfTurn,
+      ...judged({ operationsComplete, everyChunkRegainsItsReplicas, staleReplicasAreCollected }),
+    },
+  },
+  /** Messages about the old version arrive after the new one is current. */
+  'late-messages': {
+    check: {
+      inputs: [write('bob', 'Dear Ann'), read('ann'), write('cid', 'Dear Bob'), read('dan')],
+      inputOrder: 'listed',
+      budgets: { timers: 0 },
+      ...judged(),
+    },
+  },
+  /** A lost half is rebuilt from the other half and the parity. */
+  parity: {
+    nodes: entry.service(['a', 'b', 'c'], (servers) => new FileService(servers, 'parity')),
+    check: { ...entry.check, ...judged({ storedFileIsRead }) },
+  },
+});
