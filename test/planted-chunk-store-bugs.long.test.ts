@@ -7,6 +7,11 @@ import { Runner } from '../scripts/mutate/runner.ts';
 /** Bugs of the kind that people write, and the part of the default check that catches each. */
 const BUGS = [
   {
+    bug: 'the master does not log that a version is current',
+    change: ['this.persist(metadata);', ''],
+    caughtBy: 'checks/master-crashes: acknowledgedWriteSurvives',
+  },
+  {
     bug: 'an old replica is copied under the newest version number',
     change: [
       "{ type: 'copy', name, ",

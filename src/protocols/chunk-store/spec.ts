@@ -186,6 +186,20 @@ function see(seen: Seen, event: Event): Seen {
   return { ...seen, calls, isFetchRequested: seen.isFetchRequested || message.type === 'fetch' };
 }
 
+/** The master has the file as the last acknowledged write left it, or as a write that is still unanswered did. */
+function acknowledgedWriteSurvives(world: World): string | null {
+  const files = world.all(FileService)[0]?.[1].files;
+  const writes = seenIn(world).calls.flatMap(({ client, completeAt, input }) =>
+    input.type === 'put' ? [{ client, completeAt, file: input.key, checksum: hashHex(String(input.value)) }] : [],
+  );
+  const lost = writes.find(({ completeAt, file }) => {
+    if (files === undefined || completeAt === null) return false;
+    const notEarlier = writes.filter((other) => other.file === file && (other.completeAt ?? completeAt) >= completeAt);
+    return !notEarlier.some(({ checksum }) => checksum === files.get(file)?.checksum);
+  });
+  return lost === undefined ? null : `the master has lost ${lost.client}'s acknowledged write to ${lost.file}`;
+}
+
 /**
  * Returns model checker options that judge the requests that name a client, so that no read is stale. The `eventually`
  * properties count only from the first `fetch`. If that is the last input, it may come after every fault.
@@ -195,7 +209,7 @@ export function judged(eventually?: Readonly<Record<string, Goal>>): Checked {
   const afterFetch = (goal: Goal) => (world: World) => seenIn(world).isFetchRequested && goal(world);
   return {
     history: { start: NOTHING_SEEN, next: see },
-    invariants: { linearizable, ...spec.invariants },
+    invariants: { linearizable, acknowledgedWriteSurvives, ...spec.invariants },
     eventually:
       eventually && Object.fromEntries(Object.entries(eventually).map(([name, goal]) => [name, afterFetch(goal)])),
   };
