@@ -3,6 +3,7 @@ import { testMistakes, testReference, testSkeletons } from './grading.ts';
 testSkeletons('consensus', 'one-client');
 testReference('consensus', 'raft');
 testReference('consensus', 'paxos');
+testReference('consensus', 'pre-vote');
 
 const UP_TO_DATE = 'lastTerm > ownTerm || (lastTerm === ownTerm && lastIndex >= this.lastIndex)';
 const WRITE_NEW_ENTRIES = 'if (firstNew >= 0) this.write(after + firstNew, entries.slice(firstNew));';
@@ -259,6 +260,45 @@ testMistakes('consensus', 'raft', [
     what: 'executes a late copy of an earlier request',
     edits: [['seq > (store.replies[client]?.seq ?? 0)', 'seq !== store.replies[client]?.seq']],
     fails: { 'changing-majorities': 'linearizability' },
+  },
+]);
+
+// Pre-vote, check-quorum and pipelining each hide some of these mistakes from tests that only cut links and wait.
+testMistakes('consensus', 'pre-vote', [
+  {
+    what: 'holds a pre-vote, and forgets its vote',
+    edits: [['[record.term, record.votedFor]', '[record.term, null]']],
+    fails: { 'two-candidates': 'linearizability' },
+  },
+  {
+    what: 'holds a pre-vote, and leaves its vote out of a checkpoint',
+    edits: [[CHECKPOINT, 'this.node.checkpoint([{ ...this.voteRecord(), votedFor: null }, ']],
+    fails: { 'two-candidates': 'linearizability' },
+  },
+  {
+    what: 'holds a pre-vote, and forgets its vote when it hears from the leader',
+    edits: [['private follow() {', 'private follow() { this.state.votedFor = null;']],
+    fails: { 'two-candidates': 'linearizability' },
+  },
+  {
+    what: 'holds a pre-vote, and counts a vote of an earlier term',
+    edits: [ignoringTermOf('raft-vote')],
+    fails: { 'old-votes': 'linearizability' },
+  },
+  {
+    what: 'checks for a quorum, and leaves its term out of a checkpoint',
+    edits: [[CHECKPOINT, 'this.node.checkpoint([']],
+    fails: { 'restart-after-checkpoint': 'linearizability' },
+  },
+  {
+    what: 'pipelines, and drops the entries after a snapshot that it installs',
+    edits: [[INSTALL, `if (snapshot.index > this.state.applied) this.state.log = []; ${INSTALL}`]],
+    fails: { 'old-snapshot': 'linearizability' },
+  },
+  {
+    what: 'pipelines, and accepts entries of an earlier term',
+    edits: [ignoringTermOf('raft-append')],
+    fails: { 'restart-after-takeover': 'linearizability' },
   },
 ]);
 

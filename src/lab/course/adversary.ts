@@ -45,8 +45,15 @@ function kindOf(value: unknown, depth: number): string {
 
 /** Delivers a sample of the matching messages again, and runs until their receivers have handled them. */
 export function replay(cluster: Cluster, matches: (message: ObservedMessage) => boolean, recent?: number): void {
-  cluster.redeliver(sampleMessages(cluster.messages.filter(matches), recent));
+  deliver(cluster, sampleMessages(cluster.messages.filter(matches), recent));
+}
+
+/** Delivers copies of messages in order, even over cut links. Returns the messages that their receivers send at once. */
+export function deliver(cluster: Cluster, messages: readonly ObservedMessage[]): ObservedMessage[] {
+  const before = cluster.messages.length;
+  cluster.redeliver(messages);
   cluster.runFor(INSTANT_MS);
+  return cluster.messages.slice(before);
 }
 
 /** Matches the messages from any of `senders` to any of `receivers`. */

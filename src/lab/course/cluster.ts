@@ -111,6 +111,16 @@ export interface Cluster {
    * once. A copy arrives even if the original was lost or its link is cut. Shrinking may leave out any of them.
    */
   redeliver(messages: readonly ObservedMessage[], afterMs?: number): void;
+  /**
+   * Keeps the nodes' timers from firing until `releaseTimers`, also after a restart. The nodes still handle messages.
+   * @internal
+   */
+  holdTimers(...nodes: readonly NodeId[]): void;
+  /**
+   * Lets held timers run on from where they stopped.
+   * @internal
+   */
+  releaseTimers(...nodes: readonly NodeId[]): void;
 
   /** Size of a running node's state, as JSON. */
   stateBytes(node: NodeId): number;

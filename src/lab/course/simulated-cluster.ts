@@ -59,6 +59,8 @@ export class SimulatedCluster implements Cluster {
   readonly #program: Program;
   readonly #traffic: Traffic;
   readonly #diskUsage = new DiskUsage();
+  /** The nodes whose timers are held. */
+  readonly #held = new Set<NodeId>();
   readonly #walkSeed: number;
   #replyFailure: TestFailure | null = null;
 
@@ -223,6 +225,17 @@ export class SimulatedCluster implements Cluster {
       this.optionalParts.startTimes.set(id, this.nowMs);
       this.simulation.redeliver(sent, afterMs, `the network has kept a copy since ${milliseconds(item.atMs)}`);
     }
+  }
+
+  holdTimers(...nodes: readonly NodeId[]): void {
+    for (const node of nodes) {
+      if (!this.#held.has(node)) this.simulation.holdTimers(this.#known(node), true);
+      this.#held.add(node);
+    }
+  }
+
+  releaseTimers(...nodes: readonly NodeId[]): void {
+    for (const node of nodes) if (this.#held.delete(node)) this.simulation.holdTimers(node, false);
   }
 
   stateBytes(node: NodeId): number {

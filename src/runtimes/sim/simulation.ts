@@ -34,6 +34,9 @@ export interface RunLimits {
 /** Why `run` returned: `until` became true, `untilMs` or `steps` was reached, or no events were left (`idle`). */
 export type RunEnd = 'condition' | 'time' | 'steps' | 'idle';
 
+/** The slowest rate of a clock: one microsecond in a second. */
+const HELD_CLOCK_PPM = -999_999;
+
 /**
  * A deterministic, single-threaded simulation of a set of nodes in virtual time. The same seed and the same calls
  * reproduce the same run. Inject node, network, disk and clock faults with the methods of this class, or with the
@@ -364,6 +367,17 @@ export class Simulation extends World implements SimulatedWorld {
     const machine = this.#machine(node);
     this.#engine.note(() => `the clock of ${node} drifts by ${driftPpm} ppm`);
     machine.clock.drift(this.#engine.nowUs, driftPpm);
+    machine.onClockChange();
+  }
+
+  /**
+   * Slows a node's clock almost to a stop, or restores its nominal rate. Unlike a paused node, it still handles messages.
+   * @internal
+   */
+  holdTimers(node: NodeId, isHeld: boolean): void {
+    const machine = this.#machine(node);
+    this.#engine.note(() => `${isHeld ? 'hold' : 'release'} the timers of ${node}`);
+    machine.clock.drift(this.#engine.nowUs, isHeld ? HELD_CLOCK_PPM : 0);
     machine.onClockChange();
   }
 

@@ -52,6 +52,7 @@ export function handOver(cluster: Cluster, { pivot, leaving, returning, stranded
     else replayTo(cluster, pivot, leaving);
   }
   cluster.heal();
+  cluster.releaseTimers(pivot, ...returning);
   cluster.restart(...returning);
   strand(cluster, leaving, stranded);
   for (const key of KEYS) perform(cluster, READER, kv.get(key));
@@ -82,6 +83,12 @@ export function strand(cluster: Cluster, minority: readonly NodeId[], client: No
   cluster.begin(client, kv.append('x', value));
   runUntilProposed(cluster, value, RETRIES_MS);
   replay(cluster, (message) => message.atMs < cutAtMs && sentBy(FIVE, minority)(message));
+}
+
+/** Strands a leader, and holds its timers: one that checks for a quorum would otherwise step down, and do no harm. */
+export function strandLeader(cluster: Cluster, leader: NodeId, client: NodeId): void {
+  strand(cluster, [leader], client);
+  cluster.holdTimers(leader);
 }
 
 /** Replays to a server what the other servers sent it before `untilMs`. Twice, because a vote may follow a pre-vote. */

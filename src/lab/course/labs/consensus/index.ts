@@ -4,6 +4,7 @@ import type { Lab } from '../../lab.ts';
 import { courseMaterials } from '../../workspace.ts';
 import { availabilityTests } from './availability.ts';
 import { checkpointTests } from './checkpoints.ts';
+import { electionTests } from './elections.ts';
 import { explorationTests } from './exploration.ts';
 import { oldMessageTests } from './old-messages.ts';
 import { recoveryTests } from './recovery.ts';
@@ -24,6 +25,7 @@ export const lab: Lab = {
     ...truncationTests,
     ...oldMessageTests,
     ...checkpointTests,
+    ...electionTests,
     ...explorationTests,
   ],
 };

@@ -1,6 +1,6 @@
 /** The tests that deliver old messages at the moment at which they do most harm. */
 import type { NodeId } from '../../../../kernel/address.ts';
-import { reboot, replay, sentBy } from '../../adversary.ts';
+import { deliver, reboot, replay, sentBy } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
@@ -141,31 +141,46 @@ function oldAcknowledgements(cluster: Cluster): void {
 }
 
 /**
- * A follower's acknowledgements are held, so the leader sends it a snapshot although it has later entries. Then they
- * arrive, and the leader counts them.
+ * A follower is cut off until the leader takes a snapshot. The leader learns that it is behind, and sends the snapshot,
+ * but all that the leader had sent before arrives first. The leader then counts the acknowledgements of those entries.
  */
-function snapshotBeforeAcknowledgements(cluster: Cluster): void {
+function snapshotAfterItsEntries(cluster: Cluster): void {
   const latencyMs = 10;
   const [leader, pivot, other] = trioFrom(cluster, warmUpAll(cluster, THREE));
-  const slow = { links: [[pivot, leader]], loss: 0, extraMs: 6 * latencyMs } as const;
-  cluster.inject([{ type: 'degrade', atMs: 0, forMs: REPLY_WITHIN_MS, ...slow }]);
+  const [toPivot, toLeader] = [sentBy([leader], [pivot]), sentBy([pivot], [leader])];
+  const cutAt = cluster.messages.length;
+  cluster.isolate(pivot);
+  cluster.holdTimers(pivot);
   cluster.setNetwork({ latency: { minMs: latencyMs, meanMs: latencyMs, maxMs: latencyMs } });
   // The clients take turns, so that the next entry is on its way whenever one is committed.
   for (const client of CLIENTS) {
     cluster.begin(client, kv.append('x', `${client};`));
-    cluster.runFor(1.3 * latencyMs);
+    cluster.runFor(0.9 * latencyMs);
   }
   writeUntilCheckpoint(cluster, leader, CLIENTS);
   cluster.crash(other);
-  cluster.cut([[pivot, leader]]);
-  const heldUntilMs = cluster.nowMs + latencyMs;
-  cluster.runFor(HEARTBEAT_MS + 2 * latencyMs);
-  cluster.isolate(pivot);
-  replay(cluster, (message) => message.atMs <= heldUntilMs && sentBy([pivot], [leader])(message));
+  const checkpointAtMs = cluster.nowMs - latencyMs / 100;
+  const early = cluster.messages.slice(cutAt).filter((message) => toPivot(message) && message.atMs < checkpointAtMs);
+  const checkpointAt = cluster.messages.length;
+
+  // A leader that pipelines assumes that its entries have arrived, until the follower reports a gap.
+  const bytes = cluster.diskBytes(pivot);
+  const answers = deliver(cluster, early.slice(-1)).filter(toLeader);
+  if (cluster.diskBytes(pivot) === bytes) deliver(cluster, answers);
+  cluster.runFor(HEARTBEAT_MS);
+  const late = cluster.messages.slice(checkpointAt).filter(toPivot);
+  const longest = late.toSorted((a, b) => b.json.length - a.json.length).slice(0, 1);
+  deliver(cluster, early);
+  const acknowledgements = cluster.messages.slice(cutAt).filter(toLeader);
+  deliver(cluster, longest);
+  deliver(cluster, acknowledgements);
   cluster.runFor(2 * latencyMs);
+
   cluster.crash(leader);
   cluster.setNetwork({});
   cluster.heal();
+  cluster.releaseTimers(pivot);
+  if (cluster.seed > SNAPSHOT_CASES.length / 2) reboot(cluster, pivot);
   cluster.restart(other);
   cluster.finish(REPLY_WITHIN_MS);
   for (const key of KEYS) perform(cluster, READER, kv.get(key));
@@ -184,7 +199,7 @@ const SNAPSHOT_CASES: readonly ('overtakes' | { faults: readonly PivotFault[]; c
 
 function oldSnapshot(cluster: Cluster): void {
   const { chosen } = caseOf(cluster, SNAPSHOT_CASES);
-  if (chosen === 'overtakes') return snapshotBeforeAcknowledgements(cluster);
+  if (chosen === 'overtakes') return snapshotAfterItsEntries(cluster);
   const roles = catchUpBySnapshot(cluster);
   if (chosen.checkpoints) writePastCheckpoint(cluster, roles.pivot, WRITERS);
   handOver(cluster, { ...roles, stranded: 'c3', faults: chosen.faults });

@@ -1,6 +1,6 @@
 /** Scripted crashes and partitions, each of which forces a classic mistake of Raft or Paxos to show. */
 import type { NodeId } from '../../../../kernel/address.ts';
-import { reboot } from '../../adversary.ts';
+import { reboot, replay, sentBy } from '../../adversary.ts';
 import type { Cluster } from '../../cluster.ts';
 import { kv } from '../../key-value.ts';
 import type { LabTest } from '../../lab.ts';
@@ -134,11 +134,17 @@ export const recoveryTests: readonly LabTest[] = [
       const [deposed, restarted, absent] = trioFrom(cluster, warmUp(cluster, THREE));
       cluster.isolate(deposed, 'c1');
       cluster.begin('c1', kv.append('x', 'old;'));
+      runUntilProposed(cluster, 'old;');
+      // A leader that checks for a quorum would step down.
+      cluster.holdTimers(deposed);
       perform(cluster, 'c2', kv.append('x', 'new;'));
       cluster.crash(restarted, absent);
       cluster.runFor(ROUND_TRIP_MS);
       cluster.heal();
+      cluster.releaseTimers(deposed);
       restartBehind(cluster, deposed, restarted);
+      // A leader that pipelines sends its entries only once.
+      if (cluster.seed === 2) replay(cluster, sentBy([deposed], [restarted]));
       cluster.finish(REPLY_WITHIN_MS);
       recover(cluster, THREE);
     },

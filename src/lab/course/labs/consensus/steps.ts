@@ -45,6 +45,7 @@ export function submitRandom(cluster: Cluster, count: number, gapMs = 0): void {
 export function recover(cluster: Cluster, servers: readonly NodeId[]): void {
   cluster.heal();
   cluster.setNetwork({});
+  cluster.releaseTimers(...servers);
   cluster.restart(...servers);
   cluster.finish(REPLY_WITHIN_MS);
   for (const key of KEYS) perform(cluster, 'c4', kv.get(key));

@@ -81,12 +81,12 @@ export const truncationTests: readonly LabTest[] = [
     description:
       'A reply is lost. The retry arrives after a snapshot, which all servers have loaded or one has received.',
     points: 3,
-    seeds: 2,
+    seeds: 3,
     stepsMax: MANY_WRITES_STEPS_MAX,
     nodes: nodesWith(THREE),
     run(cluster) {
       const [first, second, behind] = trioFrom(cluster, warmUp(cluster, THREE));
-      if (cluster.seed === 2) cluster.crash(behind);
+      if (cluster.seed > 1) cluster.crash(behind);
       cluster.cut(oneWay({ from: THREE, to: ['c1'] }));
       cluster.begin('c1', kv.append('x', 'once;'));
       cluster.runFor(ELECTION_MS);
@@ -102,6 +102,7 @@ export const truncationTests: readonly LabTest[] = [
         perform(cluster, 'c2', kv.append('y', 'caught-up;'));
         // Only the server that was behind has that write, so it answers the retry.
         cluster.crash(first);
+        if (cluster.seed === 3) reboot(cluster, behind);
         cluster.runFor(ELECTION_MS);
         cluster.restart(second);
         cluster.heal();
