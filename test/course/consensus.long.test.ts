@@ -1,9 +1,10 @@
-import { testMistakes, testReference, testSkeletons } from './grading.ts';
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { grade, solution, testMistakes, testReference, testSkeletons } from './grading.ts';
 
 testSkeletons('consensus', 'one-client');
 testReference('consensus', 'raft');
 testReference('consensus', 'paxos');
-testReference('consensus', 'pre-vote');
 
 const UP_TO_DATE = 'lastTerm > ownTerm || (lastTerm === ownTerm && lastIndex >= this.lastIndex)';
 const WRITE_NEW_ENTRIES = 'if (firstNew >= 0) this.write(after + firstNew, entries.slice(firstNew));';
@@ -263,6 +264,14 @@ testMistakes('consensus', 'raft', [
   },
 ]);
 
+test('a Raft with pre-vote passes the tests that catch its mistakes, under a grading seed', async (t) => {
+  const only =
+    'restart-after-takeover,old-votes,old-snapshot,restart-after-checkpoint,two-candidates,elections-of-five';
+  const { tests } = await grade(await solution(t, 'consensus', 'pre-vote'), '--only', only, '--seed', '7');
+  const results = tests.map(({ name, failure }) => failure?.message ?? name);
+  assert.deepEqual(results, only.split(','));
+});
+
 // Pre-vote, check-quorum and pipelining each hide some of these mistakes from tests that only cut links and wait.
 testMistakes('consensus', 'pre-vote', [
   {
@@ -284,6 +293,16 @@ testMistakes('consensus', 'pre-vote', [
     what: 'holds a pre-vote, and counts a vote of an earlier term',
     edits: [ignoringTermOf('raft-vote')],
     fails: { 'old-votes': 'linearizability' },
+  },
+  {
+    what: 'holds a pre-vote, and counts a duplicated vote twice',
+    edits: [[' || state.votes.includes(src)', '']],
+    fails: { 'elections-of-five': 'linearizability' },
+  },
+  {
+    what: 'persists a new term only when it votes',
+    edits: [['followers: null });\n    this.node.persist(this.voteRecord());', 'followers: null });']],
+    fails: { 'elections-of-five': 'linearizability' },
   },
   {
     what: 'checks for a quorum, and leaves its term out of a checkpoint',

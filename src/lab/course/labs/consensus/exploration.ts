@@ -107,7 +107,7 @@ export const explorationTests: readonly LabTest[] = [
   {
     name: 'all-faults-three',
     description: 'Three servers crash, pause and are partitioned at random, on a network with all faults.',
-    points: 5,
+    points: 4,
     seeds: 10,
     nodes: nodesWith(THREE),
     run: underRandomFaults(THREE),
@@ -115,7 +115,7 @@ export const explorationTests: readonly LabTest[] = [
   {
     name: 'all-faults-five',
     description: 'The same with five servers.',
-    points: 5,
+    points: 4,
     seeds: 6,
     nodes: nodesWith(FIVE),
     run: underRandomFaults(FIVE),
