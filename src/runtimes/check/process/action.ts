@@ -97,7 +97,9 @@ export function describeAction(action: Action): string {
     case 'drop':
       return `${print(action.contents.message)} from ${action.contents.from} to ${action.contents.to} is lost`;
     case 'cut':
-      return action.cut === 0 ? 'the network is whole again' : `the network cuts off ${action.side.join(', ')}`;
+      return action.cut === 0
+        ? 'the network is whole again'
+        : `the network splits: {${action.side.join(', ')}} | the rest`;
     case 'failure':
       return describeEvent(action.node, action.event) + describeCorruption(action.corrupted);
     default:
