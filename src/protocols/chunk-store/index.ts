@@ -88,9 +88,12 @@ const POEMS = [0, 100, 200, 500].flatMap((startMs, attempt) =>
   ]).map((input) => ({ ...input, atMs: startMs + (input.atMs ?? 0) })),
 );
 
-/** The letter is overwritten during the random faults, and again while b is down. */
+/**
+ * The letter is overwritten during the random faults, and twice while b is down. The last write reaches even a master that
+ * ran out of memory, and so took a second to restart.
+ */
 const LETTERS = [
-  ...[0, 120, 240, 360, 500, 800].map((atMs, at) => ({ ...write(`writer ${at + 1}`, `Draft ${at + 1}`), atMs })),
+  ...[0, 120, 240, 360, 800, 1_500].map((atMs, at) => ({ ...write(`writer ${at + 1}`, `Draft ${at + 1}`), atMs })),
   ...[120, 240, 360, 700, 1_600, LAST_READ_MS].map((atMs, at) => ({ ...read(`reader ${at + 1}`), atMs })),
 ];
 
