@@ -80,6 +80,8 @@ function tryWrite(
   cluster.releaseTimers(leader);
   cluster.begin(client, kv.append('x', `${client};`));
   cluster.runUntil(() => !cluster.isBusy(client), ELECTION_MS);
+  // A counterexample ends at the time of the wrong reply, and should not end with the steps below.
+  cluster.runFor(ROUND_TRIP_MS);
   cluster.holdTimers(leader);
   connectOnly(cluster, servers);
 }
