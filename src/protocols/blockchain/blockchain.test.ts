@@ -33,6 +33,8 @@ test('a miner accepts a block only with a proof of work and valid transactions',
   const invalid = {
     'no work': [0, 1, 2, 3].map((nonce) => withNonce(contents, nonce)).find((block) => !meetsTarget(block)),
     'changed contents': { ...solve(contents), miner: 'eve' },
+    'no block': undefined,
+    'no transactions': solve({ parent: 'genesis', height: 1, miner: 'b' }),
     'a wrong height': solve({ ...contents, height: 2 }),
     'a double spend': solve({ ...contents, transactions: [toBob, pay('ann', 'genesis', 'cid')] }),
     'a wrong signature': solve({ ...contents, transactions: [pay('eve', 'genesis', 'eve')] }),

@@ -9,14 +9,7 @@
 import type { Address } from '../../kernel/address.ts';
 import { Process } from '../../kernel/process.ts';
 import { type Block, GENESIS, hasProofOfWork, idOf, solve, spend, type Transaction, unspentCoins } from './ledger.ts';
-
-export type Message =
-  | { readonly type: 'transaction'; readonly transaction: Transaction }
-  | { readonly type: 'block'; readonly block: Block }
-  /** Requests a missing block. */
-  | { readonly type: 'which?'; readonly name: string }
-  /** Acknowledges that a block and all its ancestors are stored. */
-  | { readonly type: 'have'; readonly name: string };
+import { isWellFormed, type Message } from './messages.ts';
 
 const TRY_EVERY_MS = 100;
 
@@ -74,6 +67,7 @@ export class Miner extends Process<Message, 'try', Block> {
   }
 
   override onMessage(from: Address, message: Message): void {
+    if (!isWellFormed(message)) return;
     switch (message.type) {
       case 'transaction':
         this.pool.set(idOf(message.transaction), message.transaction);

@@ -6,9 +6,9 @@ import { Forger } from './forger.ts';
 import { idOf, pay, type Transaction } from './ledger.ts';
 import { oneChain, spec } from './spec.ts';
 
-export type { Message } from './blockchain.ts';
 export { Miner } from './blockchain.ts';
 export type { Block, Transaction } from './ledger.ts';
+export type { Message } from './messages.ts';
 export { picture } from './picture.ts';
 export { spec } from './spec.ts';
 
@@ -23,6 +23,7 @@ export const about: About = {
     'A transaction transfers one whole coin. There are no amounts, fees or Merkle trees.',
     'The lower hash decides between chains of equal length, instead of the order of arrival.',
     'A node announces its head until each peer has acknowledged it.',
+    'The attacker replays and edits messages, a limited number of times. It does not mine a secret branch.',
   ],
 };
 
@@ -44,7 +45,7 @@ export const check: Checked = { timely: true, budgets: { drops: 1, crashes: 1 },
 const MINERS = ['a', 'b', 'c', 'd'];
 
 export const larger: Larger = {
-  nodes: { ...peers([...MINERS, 'forger'], (others) => new Miner(others, 6, 2)), forger: () => new Forger() },
+  nodes: { ...peers([...MINERS, 'forger'], (others) => new Miner(others, 6, 2)), forger: () => new Forger(20) },
   inputs: [
     ...submit(pay('eve', 'genesis', 'eve'), MINERS),
     ...submit(TO_BOB, ['a', 'b']),

@@ -21,6 +21,15 @@ test('a lieutenant relays only the first of two orders from the commander', () =
   assert.deepEqual(relayed, [2, 0]);
 });
 
+test('a lieutenant ignores a malformed order', () => {
+  const [commander, self] = [address('commander'), address('a')];
+  const lieutenant = new Lieutenant({ commander, lieutenants: [self, address('b'), address('c')], traitorsMax: 1 });
+  for (const fields of [{ order: 'attack' }, { path: [] }, { order: 'wait', path: [] }]) {
+    const event = { type: 'message', from: commander, message: { type: 'order', ...fields } } as const;
+    assert.deepEqual(step(lieutenant, event, { self, now: 0, choose: () => 0 }), []);
+  }
+});
+
 test('m traitors need 3m lieutenants', () => {
   assert.throws(() => army(['a', 'b'], 1), { name: 'RangeError', message: 'OM(1) needs 3 or more lieutenants: got 2' });
   assert.throws(() => army([]), RangeError);

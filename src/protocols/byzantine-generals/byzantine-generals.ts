@@ -11,7 +11,7 @@ import { Process } from '../../kernel/process.ts';
 
 export type Order = 'attack' | 'retreat';
 
-interface Message {
+export interface Message {
   readonly type: 'order';
   readonly order: Order;
   /** The generals who passed the order on before the sender, beginning with the commander. */
@@ -81,6 +81,8 @@ export class Lieutenant extends General {
   }
 
   override onMessage(from: Address, message: Message): void {
+    // A malformed message counts as a missing one.
+    if (!Array.isArray(message.path) || !ORDERS.includes(message.order)) return;
     const path = [...message.path, from];
     if (this.heard.has(path.join(' '))) return;
     this.heard.set(path.join(' '), message.order);

@@ -12,7 +12,7 @@ export const about: About = {
   cost: '(n - 1)² messages for one traitor, and O(n^(m + 1)) for m',
   simplified: [
     'Only the oral message algorithm is implemented, on a complete network. The one with signed messages is not.',
-    'A traitor lies or stays silent, but is never late. One deadline therefore replaces the timeouts of the rounds.',
+    'A traitor lies, stays silent, or replays and edits messages, but is never late. One deadline therefore replaces the timeouts of the rounds.',
     'A general that crashes counts as a traitor. Runs with more than m traitors are not judged.',
   ],
 };
@@ -34,7 +34,7 @@ export function army(lieutenants: readonly NodeId[], traitorsMax: number = Math.
 
 export const nodes: Nodes = army(['a', 'b', 'c']);
 
-/** The lieutenants are interchangeable, so one of them is enough to crash. Termination is left to the simulator. */
+/** The lieutenants are interchangeable, so one of them is enough to crash. Termination is left to `checks.ts` and the simulator. */
 export const check: Checked = {
   timely: true,
   budgets: { crashes: 1 },
@@ -47,7 +47,7 @@ export const check: Checked = {
 
 /** OM(2). The faults strike while the orders are in flight. */
 export const larger: Larger = {
-  nodes: army(['a', 'b', 'c', 'd', 'e', 'f']),
+  nodes: generals(['a', 'b', 'c', 'd', 'e', 'f'], 2, 100),
   scenario: { durationMs: 5, swarm: { longestMs: 5 } },
 };
 

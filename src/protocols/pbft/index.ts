@@ -3,7 +3,7 @@ import type { AnyProcess } from '../../kernel/process.ts';
 import { type About, ALL_BUT_CRASHES, type Checked, type Input, type Larger, type Nodes } from '../entry.ts';
 import { Client } from './client.ts';
 import { deploy, type Make, smallest } from './deployment.ts';
-import { LyingPrimary } from './liar.ts';
+import { LyingPrimary, Silent } from './liar.ts';
 import type { Message } from './messages.ts';
 import { type Options, Replica } from './pbft.ts';
 import { answered, spec } from './spec.ts';
@@ -22,7 +22,7 @@ export const about: About = {
     'A stable checkpoint travels with its whole state, also in view-change messages.',
     'The optimizations of section 5 are left out: MACs, tentative execution, read-only requests and digest replies.',
     'Replicas log to disk and retransmit on request, so a replica that restarts does not count as faulty.',
-    '`check` covers one request and one view change, with a fixed set of lies by the first primary, requests that are authentic by assumption, FIFO links, and a timeout only when no message is in flight. `sim` has none of these limits.',
+    '`check` covers one request and one view change with four replicas, FIFO links, a timeout only when no message is in flight, and a primary that equivocates. It tries every replay and every edit of one message against a single replica or client, along one scripted run. `sim` has none of these limits.',
   ],
 };
 
@@ -42,7 +42,8 @@ export const nodes: Nodes = smallest();
 export const inputs: readonly Input[] = [];
 
 function isObsolete(message: Message, receiver: AnyProcess): boolean {
-  if (receiver instanceof Client) return message.type === 'reply' && message.number <= receiver.results.length;
+  if (receiver instanceof Silent) return true;
+  if (receiver instanceof Client) return message.type !== 'reply' || message.number <= receiver.results.length;
   return (receiver instanceof Replica || receiver instanceof LyingPrimary) && receiver.isObsolete(message);
 }
 

@@ -5,6 +5,7 @@
 import type { Address } from '../../kernel/address.ts';
 import { hashHex } from '../../kernel/data/hash.ts';
 import { Process } from '../../kernel/process.ts';
+import { Adversary, type Signing } from '../adversary.ts';
 import { primaryOf } from './certificates.ts';
 import {
   type Checkpoint,
@@ -23,6 +24,10 @@ import {
   type Vote,
 } from './messages.ts';
 import { Replica } from './pbft.ts';
+import { isWellFormed } from './schema.ts';
+
+/** A receiver accepts only the first valid one of these messages, and they are rare and have many fields. */
+const EDITED_COPIES: Partial<Record<Message['type'], number>> = { 'view-change': 3, 'new-view': 8 };
 
 type Proposal = readonly [prePrepare: PrePrepare, prepare: Vote, commit: Vote];
 
@@ -58,6 +63,19 @@ function viewChange(
   return sign(liar, { type: 'view-change', view, stable, certificates });
 }
 
+/** A faulty replica holds one key. Without `clients`, requests have no signatures, and it must not invent any. */
+function signingAs(self: Address, clients: readonly Address[] | null): Signing {
+  return {
+    isSealed: (part) => clients === null && 'client' in part,
+    sign(part) {
+      if (!('signature' in part)) return part;
+      if ('client' in part) return part['client'] === self ? signRequest(part as unknown as Request) : part;
+      const { from: _, signature: __, ...body } = part;
+      return sign(self, body);
+    },
+  };
+}
+
 /** A reply that puts a request of the liar before the client's. */
 function falseReply(liar: Address, view: number, request: Request): Message {
   const result = `${digestOf(ownRequest(liar, 0))}, ${digestOf(request)}`;
@@ -66,10 +84,15 @@ function falseReply(liar: Address, view: number, request: Request): Message {
 
 /**
  * For the simulator: runs the protocol, and at random sends each message, omits it, or replaces it by a lie. It discards
- * its prepared certificates, so that view changes lose what only one correct replica has prepared.
+ * its prepared certificates, so that view changes lose what only one correct replica has prepared. It also makes the
+ * generic moves of `Adversary`: it sends edited copies ahead of its messages, and replays old messages to anyone.
  */
 export class Liar extends Replica {
+  adversary: Adversary<Message> = new Adversary();
+
   override onMessage(from: Address, message: Message): void {
+    if (!isWellFormed(message)) return;
+    this.adversary.observe(message);
     const request = message.type === 'request' || message.type === 'pre-prepare' ? message.request : null;
     if (request !== null) super.send(request.client, falseReply(this.self, this.view, request));
     if (message.type === 'view-change' || message.type === 'request') this.prepared.clear();
@@ -89,12 +112,32 @@ export class Liar extends Replica {
   }
 
   protected override send(to: Address, message: Message): void {
+    this.adversary.observe(message);
+    if (to !== this.self && this.choose([true, false])) this.makeGenericMoves(to, message);
     const behavior = this.choose(['correct', 'correct', 'omit', 'lie']);
     if (behavior === 'omit') return;
     for (const each of behavior === 'lie' ? this.choose(this.liesFor(message)) : [message]) super.send(to, each);
   }
 
-  /** Lists alternatives to a message. Each alternative is a sequence of messages. */
+  /** The parts of a record, such as a certificate, can be swapped into messages too. */
+  protected override persist(record: Parameters<Replica['onRecord']>[0]): void {
+    if (record.type === 'prepared') this.adversary.observe(viewChange(this.self, this.view, this.stable, [record]));
+    super.persist(record);
+  }
+
+  private makeGenericMoves(to: Address, message: Message): void {
+    const { adversary, self, clients, replicas } = this;
+    const edit = (original: Message): Message => adversary.edit(original, signingAs(self, clients));
+    for (let count = EDITED_COPIES[message.type] ?? 1; count > 0; count -= 1) {
+      const edited = edit(message);
+      super.send(to, this.choose([false, false, false, true]) ? edit(edited) : edited);
+    }
+    const old = adversary.replay();
+    const anyone = [...new Set([...replicas, ...(clients ?? [])])].filter((each) => each !== self);
+    super.send(this.choose(anyone), this.choose([false, true]) ? edit(old) : old);
+  }
+
+  /** Lists the lies that take several edits which fit together. Each is a sequence of messages. */
   private liesFor(message: Message): readonly (readonly Message[])[] {
     const { self, view } = this;
     switch (message.type) {
@@ -105,22 +148,11 @@ export class Liar extends Replica {
       case 'reply':
         return [[{ ...message, result: 'rum' }]];
       case 'checkpoint':
-        return [
-          [this.falseCheckpoint()],
-          impersonateUnsigned(this.replicas, message),
-          // The right digest under several sequence numbers, in the hope that each copy counts.
-          [0, 1, 2].map((offset) =>
-            sign(self, { type: 'checkpoint', sequence: message.sequence + offset, digest: message.digest }),
-          ),
-          ...this.falseStates().map((state) => [state]),
-        ];
+        return [[this.falseCheckpoint()], ...this.falseStates().map((state) => [state])];
       case 'stable-checkpoint':
         return this.falseStates().map((state) => [state]);
       case 'view-change':
-        return [
-          impersonateUnsigned(this.replicas, message),
-          ...this.falseViewChanges(message.view).map((change) => [change]),
-        ];
+        return this.falseViewChanges(message.view).map((change) => [change]);
       case 'new-view':
         return this.falseNewViews(message).map((newView) => [newView]);
       case 'request':
@@ -142,13 +174,9 @@ export class Liar extends Replica {
     return [
       conflicting,
       conflicting.flatMap((each) => impersonate(replicas, each)),
-      conflicting.flatMap((each) => impersonateUnsigned(replicas, each)),
       this.forgedRequests().flatMap((request) => propose(self, view, sequence, request)),
       this.forgedRequests().map((request) => ({ type: 'request', request })),
-      propose(self, view, sequence + 0.5, null),
       propose(self, view, sequence + 1, this.log.get(sequence)?.request ?? null),
-      // A sequence number beyond the watermarks, and a replay of the others' votes.
-      [...propose(self, view, sequence + 100, null), ...this.votes.values()],
       [viewChange(self, view + 1, INITIAL_CHECKPOINT, [])],
     ];
   }
@@ -176,8 +204,6 @@ export class Liar extends Replica {
     const forgeries = [[prepare], impersonate(replicas, prepare), this.prepared.get(sequence)?.prepares ?? []];
     return [
       viewChange(self, view, INITIAL_CHECKPOINT, []),
-      viewChange(self, view + 1, stable, []),
-      viewChange(self, view - 0.5, stable, []),
       viewChange(self, view, this.choose(this.falseStates()), []),
       ...forgeries.map((prepares) => viewChange(self, view, stable, [{ type: 'prepared', prePrepare, prepares }])),
     ];
@@ -206,6 +232,11 @@ export class BusyPrimary extends Replica {
     else if (this.view === 0 && this.waiting.size === 0 && !this.replicas.includes(from))
       super.onMessage(this.self, { type: 'request', request: ownRequest(this.self, this.executed.length) });
   }
+}
+
+/** A faulty replica that takes no part, so that every quorum needs all the others. */
+export class Silent extends Process<Message> {
+  override onMessage(): void {}
 }
 
 /**

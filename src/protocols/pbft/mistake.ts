@@ -1,6 +1,8 @@
+import type { Spec } from '../../kernel/spec.ts';
 import type { Lesson, Nodes } from '../entry.ts';
 import { smallest } from './deployment.ts';
 import { Replica } from './pbft.ts';
+import { spec as complete } from './spec.ts';
 
 export * from './index.ts';
 
@@ -33,6 +35,12 @@ export const lesson: Lesson = {
   stepsLeft: 1,
   shown: 'c: prepared.get(1) is now',
 };
+
+const { proofsHaveQuorums: _, ...invariants } = complete.invariants ?? {};
+const { commitsHaveQuorums: __, ...steps } = complete.steps ?? {};
+
+/** The two omitted properties would report the small quorum itself, before the harm that it does. */
+export const spec: Spec = { ...complete, invariants, steps };
 
 class SmallQuorum extends Replica {
   override readonly quorum: number = 2;

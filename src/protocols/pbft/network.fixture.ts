@@ -1,19 +1,11 @@
 import assert from 'node:assert/strict';
 import { type Address, address, step } from '../../kernel/index.ts';
 import { requestsToCarryOver } from './certificates.ts';
-import {
-  digestOf,
-  INITIAL_CHECKPOINT,
-  type Message,
-  type NewView,
-  type PrePrepare,
-  type PreparedCertificate,
-  type Request,
-  sign,
-  type ViewChange,
-  type Vote,
-} from './messages.ts';
+import { type Message, type NewView, type PreparedCertificate, type Request, sign } from './messages.ts';
 import { type Options, Replica } from './pbft.ts';
+import { prePrepare, viewChange } from './script.ts';
+
+export { certificate, prePrepare, viewChange, vote } from './script.ts';
 
 export interface Sent {
   readonly from: string;
@@ -85,28 +77,6 @@ export const Y: Request = { client: address('bob'), number: 1, text: 'y' };
 
 function primaryOf(view: number): string {
   return 'abcd'.charAt(view % 4);
-}
-
-export function prePrepare(
-  view: number,
-  sequence: number,
-  request: Request | null,
-  from = primaryOf(view),
-): PrePrepare {
-  return sign(address(from), { type: 'pre-prepare', view, sequence, request });
-}
-
-export function vote(type: Vote['type'], from: string, { view, sequence, request }: PrePrepare): Vote {
-  return sign(address(from), { type, view, sequence, digest: digestOf(request) });
-}
-
-export function certificate(proposal: PrePrepare): PreparedCertificate {
-  const backups = [...'abcd'].filter((name) => name !== proposal.from).slice(0, 2);
-  return { type: 'prepared', prePrepare: proposal, prepares: backups.map((from) => vote('prepare', from, proposal)) };
-}
-
-export function viewChange(view: number, from: string, certificates: readonly PreparedCertificate[] = []): ViewChange {
-  return sign(address(from), { type: 'view-change', view, stable: INITIAL_CHECKPOINT, certificates });
 }
 
 export function newView(

@@ -1,30 +1,38 @@
 import type { Address } from '../../kernel/address.ts';
-import { hashHex } from '../../kernel/data/hash.ts';
-import type { Invariant, Spec, World } from '../../kernel/spec.ts';
+import type { Goal, Invariant, Spec, StepInvariant, World } from '../../kernel/spec.ts';
+import { deterministic } from '../../lab/histories/sequential-model.ts';
+import type { Checked } from '../entry.ts';
+import { checkHistory } from '../history-spec.ts';
 import { Client } from './client.ts';
 import { BusyPrimary, Liar } from './liar.ts';
-import type { PrePrepare, Request, Signed } from './messages.ts';
+import type { Message, PrePrepare } from './messages.ts';
 import { Replica } from './pbft.ts';
+import {
+  faultsTolerated,
+  flawOfProof,
+  flawOfProposals,
+  isSigned,
+  isSignedByClient,
+  leaderOf,
+  nameOf,
+  quorumSize,
+} from './proofs-spec.ts';
 
-// Digests, signatures and the choice of primary are defined again here, so that a bug in the protocol's is caught.
-const NULL_DIGEST = 'null';
-
-function digestOf(request: Request | null): string {
-  return request === null ? NULL_DIGEST : `${request.client} ${request.number} ${request.text}`;
-}
+const FAULTY = [Liar, BusyPrimary];
+const NULL_REQUEST = nameOf(null);
 
 function correct(world: World): (readonly [Address, Replica])[] {
-  return world.all(Replica).filter(([, replica]) => !(replica instanceof Liar || replica instanceof BusyPrimary));
+  return world.all(Replica).filter(([, replica]) => !FAULTY.some((kind) => replica instanceof kind));
 }
 
 function anyCorrect(condition: (replica: Replica) => boolean): (world: World) => boolean {
   return (world) => correct(world).some(([, replica]) => condition(replica));
 }
 
-function eachCorrect(flawOf: (replica: Replica) => string | null): Invariant {
+function eachCorrect(flawOf: (replica: Replica, at: Address) => string | null): Invariant {
   return (world) => {
     for (const [at, replica] of correct(world)) {
-      const flaw = flawOf(replica);
+      const flaw = flawOf(replica, at);
       if (flaw !== null) return `${at} ${flaw}`;
     }
     return null;
@@ -36,23 +44,28 @@ function committedIn(world: World): PrePrepare[] {
 }
 
 function conflict(a: PrePrepare, b: PrePrepare): boolean {
-  return a.sequence === b.sequence && a.request !== b.request && digestOf(a.request) !== digestOf(b.request);
+  return a.sequence === b.sequence && a.request !== b.request && nameOf(a.request) !== nameOf(b.request);
 }
 
-/** Messages that have passed `isSigned`. Messages are immutable, so the result cannot change. */
-const signedMessages = new WeakSet<Signed>();
-
-function isSigned(message: Signed): boolean {
-  if (signedMessages.has(message)) return true;
-  const { from, signature, ...body } = message;
-  if (signature === hashHex([from, body])) signedMessages.add(message);
-  return signedMessages.has(message);
+/** Judges each step of a correct replica that is running both before and after it. */
+function eachStep(flawOf: (before: Replica, after: Replica) => string | null): StepInvariant {
+  return (before, after) => {
+    for (const [at, replica] of correct(before)) {
+      const next = after.process(at);
+      const flaw = next instanceof Replica ? flawOf(replica, next) : null;
+      if (flaw !== null) return `${at} ${flaw}`;
+    }
+    return null;
+  };
 }
 
 export function answered(world: World): boolean {
   const clients = world.all(Client);
   return clients.length > 0 && clients.every(([, { results, texts }]) => results.length === texts.length);
 }
+
+/** The replica has followed its script to the last view and the last checkpoint. */
+export const scriptIsAccepted: Goal = anyCorrect(({ view, lowWatermark }) => view === 4 && lowWatermark === 6);
 
 export const spec: Spec = {
   invariants: {
@@ -62,7 +75,7 @@ export const spec: Spec = {
       for (const one of all) {
         const other = all.find((each) => each.view === one.view && conflict(one, each));
         if (other === undefined) continue;
-        return `'${digestOf(one.request)}' and '${digestOf(other.request)}' are both prepared with sequence number ${one.sequence} in view ${one.view}`;
+        return `'${nameOf(one.request)}' and '${nameOf(other.request)}' are both prepared with sequence number ${one.sequence} in view ${one.view}`;
       }
       return null;
     },
@@ -86,7 +99,7 @@ export const spec: Spec = {
         for (const accepted of log.values()) {
           const lost = committed.find((each) => each.view < accepted.view && conflict(each, accepted));
           if (lost === undefined) continue;
-          return `'${digestOf(lost.request)}' was committed with sequence number ${lost.sequence}, but ${at} accepts '${digestOf(accepted.request)}' in view ${accepted.view}`;
+          return `'${nameOf(lost.request)}' was committed with sequence number ${lost.sequence}, but ${at} accepts '${nameOf(accepted.request)}' in view ${accepted.view}`;
         }
       }
       return null;
@@ -102,13 +115,13 @@ export const spec: Spec = {
       return null;
     },
     executedAtMostOnce: eachCorrect(({ executed }) => {
-      const twice = executed.find((digest, index) => digest !== NULL_DIGEST && executed.indexOf(digest) < index);
+      const twice = executed.find((digest, index) => digest !== NULL_REQUEST && executed.indexOf(digest) < index);
       return twice === undefined ? null : `executes '${twice}' twice`;
     }),
     /** Validity: a replica accepts a request in the name of a correct client only if that client made it. */
     requestsAreGenuine: (world) => {
       for (const [client, { texts }] of world.all(Client)) {
-        const genuine = texts.map((text, index) => digestOf({ client, number: index + 1, text }));
+        const genuine = texts.map((text, index) => nameOf({ client, number: index + 1, text }));
         const accepted = correct(world).flatMap(([, { executed, waiting }]) => [...executed, ...waiting.keys()]);
         const forged = accepted.find((digest) => digest.startsWith(`${client} `) && !genuine.includes(digest));
         if (forged !== undefined) return `'${forged}' is accepted, but ${client} never asked for it`;
@@ -140,65 +153,110 @@ export const spec: Spec = {
     }),
     /** Waiting for a request that is null or already executed would cause view changes without end. */
     waitsOnlyForPendingRequests: eachCorrect(({ waiting, executed }) => {
-      const needless = [...waiting.keys()].find((digest) => digest === NULL_DIGEST || executed.includes(digest));
+      const needless = [...waiting.keys()].find((digest) => digest === NULL_REQUEST || executed.includes(digest));
       return needless === undefined ? null : `waits for '${needless}'`;
     }),
     /** A replica accepts pre-prepares only from the primary of a view that it is active in. */
     logBelongsToView: eachCorrect(({ log, view, isChanging, replicas }) => {
       const foreign = [...log.values()].find(
-        (each) => isChanging || each.view !== view || each.from !== replicas[view % replicas.length],
+        (each) => isChanging || each.view !== view || each.from !== leaderOf(replicas, view),
       );
       return foreign === undefined
         ? null
         : `accepts a pre-prepare of ${foreign.from} for view ${foreign.view} in view ${view}`;
     }),
-    /** A replica counts a message only if the replica that it names has signed it. */
-    countsOnlySignedMessages: eachCorrect(({ log, votes, changes }) => {
-      const forged = [...log.values(), ...votes.values(), ...changes.values()].find((each) => !isSigned(each));
+    /** A replica counts a message only if the replica that it names has signed it. Its own votes are implicit. */
+    countsOnlySignedMessages: eachCorrect(({ log, votes, changes, replicas }, at) => {
+      if ([...votes.values()].some(({ from }) => from === at)) return 'counts its own vote a second time';
+      const forged = [...log.values(), ...votes.values(), ...changes.values()].find(
+        (each) => !isSigned(replicas, each),
+      );
       return forged === undefined ? null : `counts a ${forged.type} that ${forged.from} did not sign`;
     }),
-    /** Certificates, stable checkpoints and new views rest on a quorum of distinct replicas. */
-    proofsHaveQuorums: eachCorrect(({ prepared, stable, viewMessage, quorum }) => {
-      const proofs = [
-        ...[...prepared.values()].map(({ prePrepare, prepares }) => [prePrepare, ...prepares]),
-        ...(stable.state.length > 0 ? [stable.proof] : []),
-        ...(viewMessage?.type === 'new-view' ? [viewMessage.viewChanges] : []),
-      ];
-      const weak = proofs.find((proof) => new Set(proof.map(({ from }) => from)).size < quorum);
-      return weak === undefined
-        ? null
-        : `relies on a proof that is signed by only ${weak.map(({ from }) => from).join(', ')}`;
+    /** A replica waits for a request, or accepts it in a pre-prepare, only if a known client has signed it. */
+    acceptsOnlySignedRequests: eachCorrect(({ waiting, log, clients }) => {
+      const requests = [...waiting.values(), ...[...log.values()].flatMap(({ request }) => request ?? [])];
+      const forged = requests.find((request) => clients !== null && !isSignedByClient(clients, request));
+      return forged === undefined ? null : `accepts '${nameOf(forged)}', which no known client has signed`;
     }),
-    /** A new view proposes the request that was prepared in the highest view (section 4.4). */
-    newViewKeepsLatestPrepared: eachCorrect(({ viewMessage }) => {
-      if (viewMessage?.type !== 'new-view') return null;
-      const prepared = viewMessage.viewChanges.flatMap(({ certificates }) =>
-        certificates.map((each) => each.prePrepare),
-      );
-      const wrong = viewMessage.prePrepares.find((proposal) => {
-        const [latest] = prepared
-          .filter(({ sequence }) => sequence === proposal.sequence)
-          .sort((a, b) => b.view - a.view);
-        return latest !== undefined && conflict(latest, proposal);
-      });
-      return wrong === undefined
-        ? null
-        : `enters view ${wrong.view} with another request at sequence number ${wrong.sequence}`;
+    /** Certificates, checkpoints and view changes rest on matching, signed messages from a quorum of distinct replicas. */
+    proofsHaveQuorums: eachCorrect(({ prepared, stable, changes, viewMessage, replicas }) => {
+      for (const proof of [...prepared.values(), stable, ...changes.values(), viewMessage]) {
+        const flaw = proof === null ? null : flawOfProof(replicas, proof);
+        if (flaw !== null) return `relies on ${flaw}`;
+      }
+      return null;
     }),
-  },
-  steps: {
-    /** Fairness: while a replica's oldest request waits, nothing that the primary does postpones the view change. */
-    timeoutIsNotPostponed: (before, after) => {
-      for (const [at, { waiting, view, isChanging, timers }] of correct(before)) {
-        const [oldest] = waiting.keys();
-        const next = after.process(at);
-        if (oldest === undefined || isChanging || !(next instanceof Replica)) continue;
-        if (next.view !== view || !next.waiting.has(oldest)) continue;
-        if (next.timers.get('impatient') !== timers.get('impatient'))
-          return `${at} restarts its view-change timer, although '${oldest}' still waits`;
+    /** A new view proposes the request that was prepared in the highest view, and nothing else (section 4.4). */
+    newViewKeepsLatestPrepared: eachCorrect(({ viewMessage, lowWatermark }) =>
+      viewMessage?.type === 'new-view' ? flawOfProposals(viewMessage, lowWatermark) : null,
+    ),
+    /** While its view lasts, a correct replica holds the pre-prepare that it has voted for, even after a restart. */
+    votesAreRemembered: (world) => {
+      const replicas = new Map(correct(world));
+      for (const vote of [...replicas.values()].flatMap(({ votes }) => [...votes.values()])) {
+        const sender = replicas.get(vote.from);
+        if (vote.type === 'checkpoint' || sender === undefined || vote.sequence <= sender.lowWatermark) continue;
+        const accepted = sender.log.get(vote.sequence);
+        if (sender.view > vote.view || (accepted?.view === vote.view && nameOf(accepted.request) === vote.digest))
+          continue;
+        return `${vote.from} has forgotten its ${vote.type} for '${vote.digest}' in view ${vote.view}`;
       }
       return null;
     },
+  },
+  steps: {
+    /** Fairness: while a replica's oldest request waits, nothing that the primary does postpones the view change. */
+    timeoutIsNotPostponed: eachStep(({ waiting, view, isChanging, timers }, next) => {
+      const [oldest] = waiting.keys();
+      if (oldest === undefined || isChanging || next.view !== view || !next.waiting.has(oldest)) return null;
+      if (next.timers.get('impatient') === timers.get('impatient')) return null;
+      return `restarts its view-change timer, although '${oldest}' still waits`;
+    }),
+    /** Within a view, a replica accepts one pre-prepare for each sequence number, and keeps it until a checkpoint. */
+    onePrePreparePerSequence: eachStep(({ log, view }, next) => {
+      if (next.view !== view) return null;
+      for (const { sequence, request } of log.values()) {
+        const kept = next.log.get(sequence);
+        if (sequence > next.lowWatermark && (kept === undefined || nameOf(kept.request) !== nameOf(request)))
+          return `gives up '${nameOf(request)}' at sequence number ${sequence} in view ${view}`;
+      }
+      return null;
+    }),
+    /** Nothing takes back an execution or a stable checkpoint, and a certificate stays until a checkpoint covers it. */
+    progressIsKept: eachStep(({ executed, lowWatermark, prepared }, next) => {
+      if (next.lowWatermark < lowWatermark) return `returns from checkpoint ${lowWatermark} to ${next.lowWatermark}`;
+      const undone = executed.find((digest, index) => next.executed[index] !== digest);
+      if (undone !== undefined) return `takes back the execution of '${undone}'`;
+      for (const [sequence, { prePrepare }] of prepared) {
+        if (sequence > next.lowWatermark && (next.prepared.get(sequence)?.prePrepare.view ?? -1) < prePrepare.view)
+          return `discards its certificate for sequence number ${sequence} from view ${prePrepare.view}`;
+      }
+      return null;
+    }),
+    /** A replica commits only with a quorum of matching commits. Its own, and one that just arrives, are not in `votes`. */
+    commitsHaveQuorums: eachStep(({ committed, votes, replicas }, next) => {
+      for (const { view, sequence, request } of next.committed.values()) {
+        if (committed.get(sequence)?.view === view) continue;
+        const matching = [...votes.values()].filter(
+          (vote) =>
+            vote.type === 'commit' &&
+            vote.view === view &&
+            vote.sequence === sequence &&
+            vote.digest === nameOf(request),
+        );
+        if (new Set(matching.map(({ from }) => from)).size + 2 < quorumSize(replicas))
+          return `commits '${nameOf(request)}' in view ${view} without a quorum of matching commits`;
+      }
+      return null;
+    }),
+    /** Only its own timeout, or f + 1 other replicas, make a replica leave its view, and it never returns (section 4.5.2). */
+    viewChangesAreJustified: eachStep(({ view, timers, replicas }, next) => {
+      if (next.view < view) return `returns from view ${view} to view ${next.view}`;
+      if (next.view === view || !next.isChanging || (next.view === view + 1 && timers.has('impatient'))) return null;
+      const senders = [...next.changes.values()].filter((change) => change.view >= next.view).length - 1;
+      return senders > faultsTolerated(replicas) ? null : `follows only ${senders} other replicas to view ${next.view}`;
+    }),
   },
   goals: {
     prepared: anyCorrect(({ prepared }) => prepared.size > 0),
@@ -214,3 +272,19 @@ export const spec: Spec = {
     resultIsAccepted: (world) => world.all(Client).some(([, { results }]) => results.length > 0),
   },
 };
+
+/** The sequential specification of the service: an operation appends itself to a list, and returns the list. */
+const appendOnlyList = deterministic<string, string, unknown>({
+  name: 'append-only list',
+  init: () => '',
+  run(list, operation) {
+    const after = list === '' ? operation : `${list}, ${operation}`;
+    return [after, after];
+  },
+});
+
+/** Judges the requests that clients send, and the replies that they accept, with the history checker. */
+export const linearizableResults: Checked = checkHistory(spec, appendOnlyList, {
+  inputOf: (message: Message) => (message.type === 'request' ? nameOf(message.request) : null),
+  resultOf: (message) => (message.type === 'reply' ? { output: message.result } : null),
+});
