@@ -29,6 +29,9 @@ import { isWellFormed } from './schema.ts';
 /** A receiver accepts only the first valid one of these messages, and they are rare and have many fields. */
 const EDITED_COPIES: Partial<Record<Message['type'], number>> = { 'view-change': 3, 'new-view': 8 };
 
+/** Number of times that a liar makes generic moves after it starts. Two liars would answer each other's without end. */
+const MOVES_MAX = 50;
+
 type Proposal = readonly [prePrepare: PrePrepare, prepare: Vote, commit: Vote];
 
 function unsignedRequest(client: Address, number: number): Request {
@@ -89,10 +92,11 @@ function falseReply(liar: Address, view: number, request: Request): Message {
  */
 export class Liar extends Replica {
   adversary: Adversary<Message> = new Adversary();
+  movesLeft: number = MOVES_MAX;
 
   override onMessage(from: Address, message: Message): void {
     if (!isWellFormed(message)) return;
-    this.adversary.observe(message);
+    this.observe(message);
     const request = message.type === 'request' || message.type === 'pre-prepare' ? message.request : null;
     if (request !== null) super.send(request.client, falseReply(this.self, this.view, request));
     if (message.type === 'view-change' || message.type === 'request') this.prepared.clear();
@@ -112,8 +116,8 @@ export class Liar extends Replica {
   }
 
   protected override send(to: Address, message: Message): void {
-    this.adversary.observe(message);
-    if (to !== this.self && this.choose([true, false])) this.makeGenericMoves(to, message);
+    this.observe(message);
+    if (this.movesLeft > 0 && to !== this.self && this.choose([true, false])) this.makeGenericMoves(to, message);
     const behavior = this.choose(['correct', 'correct', 'omit', 'lie']);
     if (behavior === 'omit') return;
     for (const each of behavior === 'lie' ? this.choose(this.liesFor(message)) : [message]) super.send(to, each);
@@ -121,12 +125,17 @@ export class Liar extends Replica {
 
   /** The parts of a record, such as a certificate, can be swapped into messages too. */
   protected override persist(record: Parameters<Replica['onRecord']>[0]): void {
-    if (record.type === 'prepared') this.adversary.observe(viewChange(this.self, this.view, this.stable, [record]));
+    if (record.type === 'prepared') this.observe(viewChange(this.self, this.view, this.stable, [record]));
     super.persist(record);
+  }
+
+  private observe(message: Message): void {
+    if (this.movesLeft > 0) this.adversary.observe(message);
   }
 
   private makeGenericMoves(to: Address, message: Message): void {
     const { adversary, self, clients, replicas } = this;
+    this.movesLeft -= 1;
     const edit = (original: Message): Message => adversary.edit(original, signingAs(self, clients));
     for (let count = EDITED_COPIES[message.type] ?? 1; count > 0; count -= 1) {
       const edited = edit(message);
