@@ -189,6 +189,24 @@ const BUGS: Readonly<Record<string, readonly PlantedBug[]>> = {
       change: ["if (type === 'ask') this.queue.push(from);", "if (type === 'ask') this.queue.splice(1, 0, from);"],
       caughtBy: 'check: grantedInOrder',
     },
+    {
+      entry: 'maekawa',
+      bug: 'a message does not advance the clock of its receiver',
+      change: ['    this.clock = Math.max(this.clock, time);\n', ''],
+      caughtBy: 'checks/latecomer: newRequestsComeLast',
+    },
+    {
+      entry: 'swim',
+      bug: 'any ack ends a probe',
+      change: ['else if (target === this.probe?.target) {', 'else {'],
+      caughtBy: 'checks/late-ack: onlyTheTargetAnswers',
+    },
+    {
+      entry: 'berkeley',
+      bug: 'a measurement ignores the round trip',
+      change: ['(askedMs + this.now()) / 2', 'this.now()'],
+      caughtBy: 'checks/delays: noClockOvershoots',
+    },
   ],
   'the protocol must end': [
     {

@@ -179,6 +179,7 @@ const BY_ENTRY: Readonly<Record<string, Meanings>> = {
   maekawa: {
     locksAreHeld: 'A process counts only the locks that are really held for it.',
     onlyEarlierRequestsPreempt: 'Only an earlier request can take a lock away, so the earliest cannot starve.',
+    newRequestsComeLast: 'A new request has a higher timestamp than every request that its process has heard of.',
     inquires: 'A member asks for its lock back.',
     waitsWithPartOfQuorum: 'A process waits while it holds some of its locks.',
   },

@@ -24,6 +24,18 @@ export const spec: Spec = {
       return null;
     },
   },
+  steps: {
+    /** A new request goes behind those that its node has heard of, so a waiting request is overtaken only so often. */
+    newRequestsComeLast: (before, after) => {
+      for (const [at, { requested }] of after.all(Member)) {
+        const earlier = before.process(at);
+        if (!(earlier instanceof Member) || requested === 0 || requested === earlier.requested) continue;
+        const known = earlier.waiting.concat(earlier.lockedFor ?? []).find(({ time }) => time >= requested);
+        if (known !== undefined) return `${at} requests at ${requested}, after it heard of a request at ${known.time}`;
+      }
+      return null;
+    },
+  },
   goals: {
     inquires: (world) => world.all(Member).some(([, { hasInquired }]) => hasInquired),
     waitsWithPartOfQuorum: (world) => world.all(Member).some(([, { isInside, locks }]) => !isInside && locks.size > 0),

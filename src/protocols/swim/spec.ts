@@ -1,5 +1,5 @@
 import type { Address } from '../../kernel/address.ts';
-import type { Goal, Invariant, Spec, World } from '../../kernel/spec.ts';
+import type { Goal, Invariant, Spec, StepInvariant, World } from '../../kernel/spec.ts';
 import type { Suspicion } from '../detector.ts';
 import { Member, type News } from './swim.ts';
 
@@ -40,6 +40,19 @@ export const liveness: Readonly<Record<string, Goal>> = {
   },
   disseminationEnds: (world) => world.all(Member).every(([, { sendCounts }]) => sendCounts.size === 0),
 };
+
+/** For a group in which `absent` never runs: no ack from another member may end a probe of it. */
+export function onlyTheTargetAnswers(absent: Address): StepInvariant {
+  return (before, after) => {
+    for (const [at, { probe }] of after.all(Member)) {
+      const earlier = before.process(at);
+      if (earlier instanceof Member && earlier.probe?.target === absent && probe === null) {
+        return `${at} ends its probe of ${absent}, which has never answered`;
+      }
+    }
+    return null;
+  };
+}
 
 /** Checks the outputs of a simulation: no member is declared dead unless some member has suspected it. */
 export function suspicionPrecedesDeath(outputs: readonly { readonly output: Suspicion }[]): string | null {
