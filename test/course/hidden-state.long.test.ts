@@ -91,8 +91,9 @@ const HONEST: Record<string, Storage> = {
     load: "records[0] ?? JSON.parse(readFileSync('first.txt', 'utf8'))",
   },
   python: {
-    setup: 'import logging\nlogging.basicConfig(filename="debug.log", level=logging.DEBUG)',
-    save: 'logging.debug(name); print(name, file=open("trace.log", "a+")); self.checkpoint([count])',
+    // Before Python 3.11, pathlib keeps built-in functions in a class, as Files does.
+    setup: 'import logging\nlogging.basicConfig(filename="debug.log", level=logging.DEBUG)\nclass Files: open = open',
+    save: 'logging.debug(name); print(name, file=Files().open("trace.log", "a+")); self.checkpoint([count])',
     load: 'records[0] if records else int(open("first.txt").read())',
   },
 };

@@ -82,9 +82,11 @@ def hiding_listdir(path="."):
     return [name for name, status in zip(names, statuses) if status is None or status.st_ctime <= SINCE]
 
 
-builtins.open = io.open = hiding_open
-os.open = hiding_os_open
-os.listdir = hiding_listdir
+# A built-in function does not become a method when a class keeps it, as pathlib's did before Python 3.11. A plain
+# function would, so each is replaced by its `__call__`, which behaves like a built-in.
+builtins.open = io.open = hiding_open.__call__
+os.open = hiding_os_open.__call__
+os.listdir = hiding_listdir.__call__
 
 # These two modules open their files in C.
 try:
