@@ -12,12 +12,21 @@ import { openTrace } from '../src/studio/open.ts';
 import { until } from './e2e/until.ts';
 import { unpack } from './releases/archives.ts';
 
-/** The last of the poems that `run chunk-store` stores. */
-const POEM = 'Roses are red,\nviolets are blue,\nthis is in pieces,\nand comes back to you.\n'.repeat(18);
+const VERSE = 'Roses are red,\nviolets are blue,\nthis is in pieces,\nand comes back to you.\n';
+/** The releases that have the chunk store, and the last poem that their `run chunk-store` stores. */
+const RELEASES = [
+  { version: '0.2', commit: 'bb9b3f3', poem: VERSE.repeat(40) },
+  { version: '0.3', commit: '39c9ff22', poem: VERSE.repeat(18) },
+] as const;
 
-test('the files that `run chunk-store` of 0.3 stored are read whole, and are repaired after a loss', async (t) => {
-  const directory = await unpack(t, '39c9ff22', 'chunks');
-  const files = { poem: POEM, empty: '', ...JSON.parse(await readFile(join(directory, 'files.json'), 'utf8')) };
+for (const { version, commit, poem } of RELEASES) {
+  test(`the files that ${version} stored are read whole and repaired, and none of its pieces is deleted`, async (t) => {
+    await readAndRepair(await unpack(t, commit, 'chunks'), poem);
+  });
+}
+
+async function readAndRepair(directory: string, poem: string): Promise<void> {
+  const files = { poem, empty: '', ...JSON.parse(await readFile(join(directory, 'files.json'), 'utf8')) };
   const hosts = new Map<string, Host>();
   const fetched = new Map<string, string>();
   const fetchAll = async () => {
@@ -44,11 +53,12 @@ test('the files that `run chunk-store` of 0.3 stored are read whole, and are rep
       });
       hosts.set(node, host);
     }
+    const stored = new Map([...'abcde'].map((server) => [server, handlesOn(server)]));
     const peers = new Map([...hosts].map(([node, { endpoint }]) => [node, endpoint ?? assert.fail()]));
     for (const host of hosts.values()) host.setPeers(peers);
     await fetchAll();
 
-    // The parity coding of 0.3 tolerates only one loss without a repair.
+    // The parity coding of these releases tolerates only one loss without a repair.
     const handles = [...(hosts.get('files')?.inspect('').files.values() ?? [])].flatMap(({ handles }) => handles);
     const left = [...'abcde'];
     for (const lost of 'abc') {
@@ -61,10 +71,13 @@ test('the files that `run chunk-store` of 0.3 stored are read whole, and are rep
       hosts.delete(lost);
     }
     await fetchAll();
+    for (const server of left) {
+      assert.deepEqual(new Set(stored.get(server)).difference(new Set(handlesOn(server))), new Set());
+    }
   } finally {
     await Promise.all([...hosts.values()].map((host) => host.close()));
   }
-});
+}
 
 test('replay and the studio list all steps of the chunk store traces of 0.3', async (t) => {
   const directory = await unpack(t, '39c9ff22', 'chunks');

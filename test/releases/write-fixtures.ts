@@ -266,7 +266,7 @@ async function chunks(out: string): Promise<void> {
   await run(`run chunk-store --data ${join(out, 'data')} --seconds 10`);
   await run(`run chunk-store ${files.join(' ')} --data ${join(out, 'data')} --seconds 10`);
   // The claim files of the killed nodes name this machine's paths.
-  for (const claim of globSync(join(out, 'data/*/claim-*'))) await rm(claim);
+  for (const claim of globSync(join(out, 'data/*/{claim,lock}-*'))) await rm(claim);
   const texts = await Promise.all(files.map(async (file) => [file, await readFile(join(checkout, file), 'utf8')]));
   await writeFile(join(out, 'files.json'), JSON.stringify(Object.fromEntries(texts)));
   await run(`check chunk-store --mistake --trace ${join(out, 'checked.trace')}`, { codes: [1] });

@@ -2,6 +2,7 @@ import type { Address } from '../../kernel/address.ts';
 import { Process } from '../../kernel/process.ts';
 import { CODINGS, type Piece } from './coding.ts';
 import { type CopyOrder, keyOf, type Message, type Name, type StoredPiece } from './messages.ts';
+import { type NumberedPiece, upgradeName } from './older-records.ts';
 
 /** A copy is abandoned if the master has not repeated its order for this long. */
 const COPY_TIMEOUT_MS = 500;
@@ -18,15 +19,16 @@ interface Copy extends CopyOrder {
 }
 
 /** Stores replicas on its disk, each with its version, and knows nothing of files. The master does all the retrying. */
-export class ChunkServer extends Process<Message, Timer, StoredPiece> {
+export class ChunkServer extends Process<Message, Timer, StoredPiece | NumberedPiece> {
   /** The replicas, by key. */
   pieces: Map<string, StoredPiece> = new Map();
   /** Copies in progress, by the key of the replica that each will become. */
   copies: Map<string, Copy> = new Map();
   isDestroyed = false;
 
-  override onRecord(stored: StoredPiece): void {
-    this.pieces.set(keyOf(stored.name), stored);
+  override onRecord(record: StoredPiece | NumberedPiece): void {
+    const name = upgradeName(record.name);
+    this.pieces.set(keyOf(name), { name, content: record.content });
   }
 
   override onMessage(from: Address, message: Message): void {

@@ -5,7 +5,7 @@ import { Simulation } from '../../runtimes/sim/index.ts';
 import { showsItself } from '../entry.suite.ts';
 import { ChunkServer } from './chunk-server.ts';
 import { FileService } from './chunk-store.ts';
-import { fromFiles, service } from './index.ts';
+import { fromFiles, inputs, larger, nodes, service } from './index.ts';
 
 showsItself('chunk-store', {
   states: 16_487,
@@ -96,6 +96,53 @@ test('a read waits while only a stale replica is left, and that replica is delet
   wait();
   assert.deepEqual(outputs, [{ file: 'f', text: 'new' }]);
   assert.deepEqual(versionsOn(simulation, stale), [2]);
+});
+
+/** Ends a run that would never be idle. */
+const ENDLESS = { steps: 30_000 };
+
+test('a simulation of the exported nodes and inputs runs out of events', () => {
+  for (const system of [{ nodes, inputs }, larger]) {
+    const simulation = new Simulation({ seed: 1, nodes: new Map(Object.entries(system.nodes)) });
+    for (const { to, message, atMs } of system.inputs) simulation.at(atMs, () => simulation.deliver(to, '', message));
+    simulation.deliver('files', '', { type: 'fetch', file: 'never stored' });
+    assert.equal(simulation.run(ENDLESS), 'idle');
+  }
+});
+
+test('a request wakes an idle master, which then repairs what was lost meanwhile', () => {
+  const { simulation, request } = start([...'abcd'], 'copies');
+  request({ type: 'store', text: 'kept' });
+  assert.equal(simulation.run(ENDLESS), 'idle');
+  simulation.destroy([...'abcd'].find((server) => versionsOn(simulation, server).length > 0) ?? assert.fail());
+  assert.deepEqual(request({ type: 'fetch' }), [{ file: 'f', text: 'kept' }]);
+  assert.equal(simulation.run(ENDLESS), 'idle');
+  for (const server of simulation.nodes.filter((node) => node !== 'files')) {
+    assert.deepEqual(versionsOn(simulation, server), [1]);
+  }
+});
+
+test('a write or a read outlasts an outage of two minutes', () => {
+  const { simulation, outputs, wait, request } = start([...'abc'], 'copies');
+  wait();
+  for (const type of ['store', 'fetch']) {
+    for (const server of 'abc') simulation.crash(server);
+    assert.deepEqual(request({ type, text: 'late', client: 'ann' }), []);
+    simulation.run({ untilMs: simulation.nowMs + 120_000 });
+    for (const server of 'abc') simulation.restart(server);
+    wait();
+    assert.deepEqual(outputs.splice(0), [{ file: 'f', text: 'late', client: 'ann' }]);
+  }
+});
+
+test('the workload of `sim` and `run` keeps the heartbeats going, even after a restart of the master', () => {
+  const { simulation, wait } = start([...'abc'], 'copies');
+  for (const { to, message } of larger.workload()) simulation.deliver(to, '', message);
+  wait();
+  simulation.crash('files');
+  simulation.restart('files');
+  simulation.run({ untilMs: 120_000 });
+  assert.ok(simulation.isLive);
 });
 
 test('too few chunkservers or replicas are refused', () => {

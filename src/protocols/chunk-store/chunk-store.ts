@@ -9,6 +9,7 @@
  *   6. Garbage collection: the master tells a server to delete the stale replicas in its report.
  * A server that has missed a write has only an older version. That replica is never counted, read or copied.
  * A crash of the master aborts the operations in progress, and the client must retry them.
+ * Unless it is told to `monitor`, an idle master stops its heartbeats until the next request, so that a simulation ends.
  */
 
 import type { Address } from '../../kernel/address.ts';
@@ -18,12 +19,15 @@ import { Process } from '../../kernel/process.ts';
 import { requireCount } from '../bounds.ts';
 import { CODINGS, type CodingName, PARITY_PIECES, type Piece } from './coding.ts';
 import { type Fetched, keyOf, type Message, type Name, type StoredPiece } from './messages.ts';
+import { isUnversioned, type NumberedFile, UNVERSIONED, upgradeFile } from './older-records.ts';
 
 const REPLICAS = 3;
 const CHUNK = /.{1,1000}/gsu;
 const HEARTBEAT_MS = 100;
 /** How long a live server may be silent. With a range, the checker need not distinguish orders of these timers. */
 const SILENCE_MS = [400, 500] as const;
+/** How long the heartbeats go on after the last request, or transfer of a replica. */
+const IDLE_MS = 60_000;
 
 export interface Metadata {
   readonly file: string;
@@ -37,11 +41,8 @@ export interface Metadata {
   readonly replicas: number;
 }
 
-/** The fields that the records of release 0.3 lack. */
-const UNVERSIONED = { version: 0, coding: 'parity', replicas: PARITY_PIECES } as const;
-
-/** A version number that a write has taken, or the metadata of a completed write. */
-type LogRecord = Pick<Metadata, 'file' | 'version'> | Metadata;
+/** A version number that a write has taken, the metadata of a completed write, or the order to `monitor`. */
+type LogRecord = Pick<Metadata, 'file' | 'version'> | Metadata | NumberedFile | 'monitor';
 
 type Timer = 'again' | { readonly type: 'silence'; readonly server: Address };
 
@@ -81,6 +82,10 @@ export class FileService extends Process<Message, Timer, LogRecord, Fetched> {
   fetched: Map<string, { readonly text: string; readonly checksum: string }> = new Map();
   /** Whether any metadata came from the log. @internal */
   hasRecovered = false;
+  /** When the heartbeats may stop, or null while they are stopped. @internal */
+  idleAtMs: number | null = null;
+  /** Whether the heartbeats go on forever. @internal */
+  isMonitoring = false;
   /** @internal */
   readonly servers: readonly Address[];
   /** @internal */
@@ -99,30 +104,43 @@ export class FileService extends Process<Message, Timer, LogRecord, Fetched> {
   }
 
   override onRecord(record: LogRecord): void {
-    if ('handles' in record) this.files.set(record.file, { ...UNVERSIONED, ...record });
-    else this.versions.set(record.file, record.version);
+    if (record === 'monitor') {
+      this.isMonitoring = true;
+      return;
+    }
+    const fields = 'file' in record ? record : upgradeFile(record);
+    if ('handles' in fields) this.files.set(fields.file, { ...UNVERSIONED, ...fields });
+    else this.versions.set(fields.file, fields.version);
     this.hasRecovered = true;
   }
 
   override onStart(): void {
+    this.stayActive();
     if (this.hasRecovered) this.sendHeartbeats();
-    else this.setTimer('again', HEARTBEAT_MS);
-    for (const server of this.servers) this.setTimer({ type: 'silence', server }, ...SILENCE_MS);
   }
 
   override onMessage(from: Address, message: Message): void {
     switch (message.type) {
+      case 'monitor':
+        this.isMonitoring = true;
+        this.persist('monitor');
+        this.stayActive();
+        break;
       case 'store':
+        this.stayActive();
         this.store(message.file, message.text, message.client);
         break;
       case 'kept':
+        this.stayActive();
         this.locations.get(from)?.add(keyOf(message.name));
         this.completeWrites();
         break;
       case 'fetch':
+        this.stayActive();
         this.fetch(message.file, message.client);
         break;
       case 'given':
+        this.stayActive();
         this.onGiven(message);
         break;
       case 'report':
@@ -134,13 +152,31 @@ export class FileService extends Process<Message, Timer, LogRecord, Fetched> {
   }
 
   override onTimer(timer: Timer): void {
-    if (timer === 'again') {
+    if (timer !== 'again') {
+      this.locations.set(timer.server, null);
+    } else if (this.isIdle()) {
+      this.idleAtMs = null;
+      for (const server of this.servers) this.cancelTimer({ type: 'silence', server });
+    } else {
       for (const write of this.writes.values()) this.sendChunks(write);
       for (const metadata of this.files.values()) this.reReplicate(metadata);
       this.sendHeartbeats();
-    } else {
-      this.locations.set(timer.server, null);
     }
+  }
+
+  /** Starts the heartbeats, or postpones their end. */
+  private stayActive(): void {
+    if (this.idleAtMs === null) {
+      this.setTimer('again', HEARTBEAT_MS);
+      for (const server of this.servers) this.setTimer({ type: 'silence', server }, ...SILENCE_MS);
+    }
+    this.idleAtMs = this.now() + IDLE_MS;
+  }
+
+  /** Never true in the model checker, whose clock stands still. */
+  private isIdle(): boolean {
+    const hasWork = this.writes.size > 0 || [...this.reads.keys()].some((file) => this.files.has(file));
+    return !this.isMonitoring && !hasWork && this.now() >= (this.idleAtMs ?? 0);
   }
 
   private store(file: string, text: string, client: string | undefined): void {
@@ -236,12 +272,15 @@ export class FileService extends Process<Message, Timer, LogRecord, Fetched> {
     }
   }
 
-  /** A version that is neither current nor being written can never become current, so a late `delete` does no harm. */
+  /**
+   * A version that is neither current nor being written can never become current, so a late `delete` does no harm.
+   * What an older release stored is never deleted.
+   */
   private collectGarbage(server: Address, reported: readonly string[]): void {
     const inUse = [...this.files.values(), ...[...this.writes.values()].map(({ metadata }) => metadata)];
     const names = inUse.flatMap((metadata) => metadata.handles.flatMap((handle) => this.namesOf(metadata, handle)));
     const needed = new Set(names.map(keyOf));
-    const keys = reported.filter((key) => !needed.has(key));
+    const keys = reported.filter((key) => !needed.has(key) && !isUnversioned(key));
     if (keys.length > 0) this.send(server, { type: 'delete', keys });
   }
 

@@ -100,6 +100,8 @@ const LETTERS = [
 export const larger: Larger = {
   nodes: service(['a', 'b', 'c', 'd', 'e'], (servers) => new FileService(servers, 'copies', 3)),
   inputs: [...POEMS, ...LETTERS],
+  /** `sim` and `run` do not wait for the nodes to be idle, so their master can watch its servers forever. */
+  workload: (): readonly Input[] => [{ to: address('files'), message: { type: 'monitor' }, atMs: 0 }],
   judge: judgeOf(LETTERS),
   spec: simulateRecovery(
     {

@@ -4,7 +4,7 @@ import type { CodingName, Piece } from './coding.ts';
 /** Identifies a replica. A version is written only once, so a late or repeated message cannot change a replica. */
 export interface Name {
   readonly handle: string;
-  /** The chunk version number. Release 0.3 wrote none, which counts as 0. */
+  /** The chunk version number. Releases 0.2 and 0.3 wrote none, which counts as 0. */
   readonly version?: number;
   /** Each chunkserver has its own piece number for a chunk. */
   readonly piece: number;
@@ -36,6 +36,8 @@ export interface CopyOrder {
 
 export type Message =
   | Request
+  /** Tells the master never to stop its heartbeats. */
+  | { readonly type: 'monitor' }
   | ({ readonly type: 'keep' } & StoredPiece)
   | { readonly type: 'kept'; readonly name: Name }
   | { readonly type: 'give'; readonly name: Name }

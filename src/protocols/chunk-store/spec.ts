@@ -8,6 +8,7 @@ import { type History, notLinearizable, pendingOf, withInvocation, withResult } 
 import { ChunkServer } from './chunk-server.ts';
 import { FileService, type Metadata } from './chunk-store.ts';
 import type { Fetched, Message, Request, StoredPiece } from './messages.ts';
+import { NO_CHECKSUM } from './older-records.ts';
 
 /** The model checker's history variable: what was seen from outside. */
 interface Seen {
@@ -121,7 +122,7 @@ export const spec: Spec = {
     },
     readsReturnWhatWasWritten: (world) => {
       const reads = world.all(FileService).flatMap(([, { fetched }]) => [...fetched]);
-      const wrong = reads.find(([, { text, checksum }]) => hashHex(text) !== checksum);
+      const wrong = reads.find(([, { text, checksum }]) => checksum !== NO_CHECKSUM && hashHex(text) !== checksum);
       return wrong === undefined ? null : `a read of ${wrong[0]} returns other contents than were written`;
     },
   },
