@@ -18,7 +18,7 @@ export const walkthrough: readonly WalkthroughPage[] = [
   },
   {
     title: 'A snapshot replaces executed entries',
-    text: 'Request #2 appends "2". These servers take a snapshot after two executed entries, so a writes down their result and discards both, in one atomic checkpoint. That would also have to keep any later entries. a does not wait for c. The reply to Ann is lost.',
+    text: 'Request #2 appends "2". These servers take a snapshot after two executed entries, so server a writes down their result and discards both, in one atomic checkpoint. If its log had later entries, the checkpoint would have to include them. It does not wait for server c. The reply to Ann is lost.',
     events: [
       'a receives {type: "request"',
       LOST_TO_C,
@@ -50,7 +50,7 @@ export const walkthrough: readonly WalkthroughPage[] = [
   },
   {
     title: 'A lagging follower installs the snapshot',
-    text: 'c returns with an empty log. The entries that it needs no longer exist, so it gets the snapshot of a. It writes the snapshot to its disk, takes the state from it, and only then acknowledges index 2.',
+    text: 'c returns with an empty log. The entries that it needs no longer exist, so it gets a snapshot from server a. It writes the snapshot to its disk, takes the state from it, and only then acknowledges index 2.',
     events: ['c restarts', 'c receives {type: "snapshot"'],
     shown: ['c: snapshot.index was 0, is now 2', 'c sends {type: "stored", index: 2}'],
   },

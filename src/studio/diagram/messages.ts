@@ -56,8 +56,11 @@ export function messageSegment(
   }
   const x2 = left + ((places[endsIn[message] ?? 0] ?? 0) - from) * scale;
   const isLost = messages.end[message] === MessageEnd.lost;
-  // The sender was not recorded, so only the end of the line is drawn.
-  if ((messages.sentIn[message] ?? 0) < 0) return { x1: x1 - REACH / 3, y1: toY + (y1 - toY) / 3, x2, y2: toY };
+  // The sender was not recorded, so only the end of the line is drawn. It must not seem to start in another lane.
+  if ((messages.sentIn[message] ?? 0) < 0) {
+    const lanes = Math.abs((messages.from[message] ?? 0) - (messages.to[message] ?? 0));
+    return { x1: x1 - REACH / 3, y1: toY + (y1 - toY) / Math.max(3, 2 * lanes), x2, y2: toY };
+  }
   return { x1, y1, x2, y2: isLost ? y1 + (toY - y1) * LOST_AT : toY };
 }
 

@@ -60,7 +60,7 @@ export async function* checkSolution(
     counted(duplicates, 'duplicate'),
     ...(corruptions > 0 ? [counted(corruptions, 'corruption')] : []),
   ];
-  const bounds = `Explored with ${counted(pending.length, 'further request')} of the recorded run, any loss or delay, and up to ${faults.join(', ')}. Deadlines and costs are not checked.`;
+  const bounds = `Explored with ${counted(pending.length, 'further request')} of the recorded run, any loss or delay, and up to ${faults.join(', ')}. Only wrong replies and errors were searched for: run 'lab test' to check progress and costs.`;
 
   for (const limit of STATES) {
     for (const only of [...focus, null]) {

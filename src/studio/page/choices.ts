@@ -2,6 +2,7 @@ import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import { nodeOf } from '../../kernel/address.ts';
 import { describeChoices } from '../../kernel/describe-choice.ts';
+import { LabRun } from '../lab/lab-run.ts';
 import { type Choice, FAULTS, type NodeMoment } from '../run.ts';
 import { contentsOf } from '../step-rows.ts';
 import { messageOf } from '../timeline.ts';
@@ -51,6 +52,7 @@ export function Choices({ session }: { readonly session: Session }): VNode {
         },
       )}</p>`
     }
+    ${session.run instanceof LabRun && html`<p class="quiet">Your solution need only survive the faults that the handout lists.</p>`}
   </section>`;
 }
 
