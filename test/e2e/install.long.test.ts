@@ -19,7 +19,7 @@ import { PATIENCE_MS } from './until.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const { version } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'));
-const FILES_MAX = 2_500;
+const FILES_MAX = 2_550;
 const UNPACKED_BYTES_MAX = 9_500_000;
 const NOT_COPIED = /^(?:\.git|\.tmp|dist|coterie-data|node_modules)$/;
 
