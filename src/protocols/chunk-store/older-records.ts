@@ -19,7 +19,7 @@ export const UNVERSIONED: { version: 0; coding: 'parity'; replicas: number } = {
 };
 
 /** Release 0.2 stored no checksum. */
-export const NO_CHECKSUM = '';
+const NO_CHECKSUM = '';
 
 /** A handle's first six hex digits select its first server, which in release 0.2 was the chunk's number. */
 function handleOf(file: string, chunk: number): string {

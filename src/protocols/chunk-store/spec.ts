@@ -8,7 +8,9 @@ import { type History, notLinearizable, pendingOf, withInvocation, withResult } 
 import { ChunkServer } from './chunk-server.ts';
 import { FileService, type Metadata } from './chunk-store.ts';
 import type { Fetched, Message, Request, StoredPiece } from './messages.ts';
-import { NO_CHECKSUM } from './older-records.ts';
+
+/** A file that release 0.2 stored has no checksum to compare with. */
+const NO_CHECKSUM = '';
 
 /** The model checker's history variable: what was seen from outside. */
 interface Seen {
