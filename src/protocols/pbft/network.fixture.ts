@@ -3,7 +3,7 @@ import { type Address, address, step } from '../../kernel/index.ts';
 import { requestsToCarryOver } from './certificates.ts';
 import { type Message, type NewView, type PreparedCertificate, type Request, sign } from './messages.ts';
 import { type Options, Replica } from './pbft.ts';
-import { prePrepare, viewChange } from './script.ts';
+import { prePrepare, primaryOf, viewChange } from './script.ts';
 
 export { certificate, prePrepare, viewChange, vote } from './script.ts';
 
@@ -74,10 +74,6 @@ export class Network {
 
 export const X: Request = { client: address('ann'), number: 1, text: 'x' };
 export const Y: Request = { client: address('bob'), number: 1, text: 'y' };
-
-function primaryOf(view: number): string {
-  return 'abcd'.charAt(view % 4);
-}
 
 export function newView(
   view: number,

@@ -32,7 +32,7 @@ export interface Script {
   readonly overheard: readonly Message[];
 }
 
-const primaryOf = (view: number): string => 'abcd'.charAt(view % 4);
+export const primaryOf = (view: number): string => 'abcd'.charAt(view % 4);
 
 export function prePrepare(
   view: number,
