@@ -6,10 +6,10 @@
  *   3. A read asks for replicas of the current version, and completes as soon as each chunk has arrived.
  *   4. A chunkserver answers each heartbeat with a report of its replicas. One that stays silent counts as dead.
  *   5. Re-replication: if a chunk has too few current replicas on live servers, another server copies it from them.
- *   6. Garbage collection: the master tells a server to delete the stale replicas in its report.
+ *   6. Garbage collection: the master sends `delete` for the stale replicas in a server's report.
  * A server that has missed a write has only an older version. That replica is never counted, read or copied.
  * A crash of the master aborts the operations in progress, and the client must retry them.
- * Unless it is told to `monitor`, an idle master stops its heartbeats until the next request, so that a simulation ends.
+ * Unless it has received `monitor`, an idle master stops its heartbeats until the next request, so that a simulation ends.
  */
 
 import type { Address } from '../../kernel/address.ts';

@@ -27,7 +27,7 @@ export interface Fetched {
   readonly client?: string;
 }
 
-/** Tells a chunkserver to make the replica `name` from the replicas of other chunkservers. */
+/** Asks a chunkserver to make the replica `name` from the replicas of other chunkservers. */
 export interface CopyOrder {
   readonly name: Name;
   readonly coding: CodingName;
@@ -36,7 +36,7 @@ export interface CopyOrder {
 
 export type Message =
   | Request
-  /** Tells the master never to stop its heartbeats. */
+  /** Keeps the master's heartbeats going, even when it is idle. */
   | { readonly type: 'monitor' }
   | ({ readonly type: 'keep' } & StoredPiece)
   | { readonly type: 'kept'; readonly name: Name }

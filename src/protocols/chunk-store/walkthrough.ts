@@ -15,7 +15,7 @@ export const walkthrough: readonly WalkthroughPage[] = [
   },
   {
     title: 'A server falls silent',
-    text: 'Server a is destroyed, and nobody tells the master. Only b and c answer its heartbeat with a report of their replicas. After a timeout, the master declares a dead, so the chunk has one replica left.',
+    text: 'Server a is destroyed, and the master is not notified. Only b and c answer its heartbeat with a report of their replicas. After a timeout, the master declares a dead, so the chunk has one replica left.',
     events: [
       'a receives *"destroy"',
       "the timer 'again' fires",
@@ -30,13 +30,13 @@ export const walkthrough: readonly WalkthroughPage[] = [
   },
   {
     title: 'Copy from a current replica',
-    text: 'The master tells c to copy version 1 from b. The data goes from server to server, and not through the master. A copy in progress does not count as a replica.',
+    text: 'The master asks c to copy version 1 from b. The data goes from server to server, and not through the master. A copy in progress does not count as a replica.',
     events: ["the timer 'again' fires", 'c receives *"copy"'],
     shown: ['files sends *"copy"* to c', 'c sends *"give"*version: 1* to b'],
   },
   {
     title: 'The goal is met again',
-    text: 'Server c writes the chunk to its disk, with the version number, and tells the master. The letter would now survive the loss of b too.',
+    text: 'Server c writes the chunk to its disk, with the version number, and reports it to the master. The letter would now survive the loss of b too.',
     events: ['b receives *"give"', 'c receives *"given"', 'files receives *"kept"* from c'],
     shown: ['c persists *version: 1', 'c sends *"kept"* to files'],
   },

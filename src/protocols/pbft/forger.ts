@@ -64,7 +64,7 @@ export function forgerOf({ receiver, deliveries, overheard }: Script, clients: r
       const isReplay = next === undefined || this.choose(['replay', 'edit']) === 'replay';
       const message = isReplay ? adversary.replay() : adversary.edit(next.message, signing);
       const from = next?.from ?? ACCOMPLICE;
-      // Without a signature, only the sender's address tells one vote from another.
+      // Without a signature, only the sender's address distinguishes one vote from another.
       const senders = message.type === 'reply' && clients.includes(receiver) ? [from, from, ACCOMPLICE] : [from];
       for (const each of senders) this.send(receiver, { type: 'deliver', from: each, message });
       this.end = this.position + MESSAGES_AFTER_MOVE;
