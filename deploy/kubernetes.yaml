@@ -60,7 +60,7 @@ spec:
                   matchLabels: { app: "coterie" }
       containers:
         - name: coterie
-          image: "coterie:0.4.0"
+          image: "coterie:0.5.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

@@ -4,8 +4,10 @@
  * and their releases.
  */
 
-/** The format of this version. It adds the comparison of replicas' hashes to format 7. */
-export const FORMAT = 8;
+/** The format of this version. It adds the repair of damaged rows from peers to format 8. */
+export const FORMAT = 9;
+/** The format of 0.4. It adds the comparison of replicas' hashes to format 7. */
+export const FORMAT_0_4 = 8;
 /** The format of 0.3. It adds lease checkpoints and advertised URLs to format 6. */
 export const FORMAT_0_3 = 7;
 /** The format of 0.2. It adds native clients, packed batches, users, alarms and sharding to format 4. */
@@ -14,4 +16,4 @@ export const FORMAT_0_2 = 6;
 export const FORMAT_UNNAMED = 4;
 
 /** Data in these formats opens without a migration. Format 5 was never released. */
-export const OPENED_FORMATS: readonly number[] = [FORMAT_UNNAMED, FORMAT_0_2, FORMAT_0_3, FORMAT];
+export const OPENED_FORMATS: readonly number[] = [FORMAT_UNNAMED, FORMAT_0_2, FORMAT_0_3, FORMAT_0_4, FORMAT];
