@@ -88,3 +88,18 @@ test('large values come in parts that a client takes with its default limit', as
   for (const key of 'abcde') await member.call(PutRequest.of({ key: Buffer.from(key), value: Buffer.alloc(1e6) }));
   assert.equal((await partsOf(stream())).flatMap(({ kvs }) => kvs).length, 5);
 });
+
+test('a sort target without an order sorts the whole range in ascending order, as in Range', async (t) => {
+  const { member, stream } = await start(t, 0);
+  const keys = Array.from({ length: 700 }, (_, n) => `k${999 - n}`);
+  for (const key of keys) await put(member, key);
+  const parts = await partsOf(stream({ sortBy: 'create' }));
+  assert.deepEqual(
+    parts.flatMap(({ kvs }) => kvs.map(({ key }) => Buffer.from(key).toString())),
+    keys,
+  );
+  assert.deepEqual(
+    parts.map(({ count }) => count),
+    [0, 0, 700],
+  );
+});

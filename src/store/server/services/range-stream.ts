@@ -32,7 +32,7 @@ export function rangeStreamHandler(member: Member): ServerStreamHandler<RangeReq
     if (isFiltered(request)) return yield FILTERED;
     let first: RangeResponse | null = null;
     let keysSent = 0;
-    for await (const page of readSnapshot(member, { ...request, sortBy: 'key' }, { signal, principal }, ended)) {
+    for await (const page of readSnapshot(member, request, { signal, principal }, ended)) {
       if (isRefused(page)) return yield refusalFailure(page);
       first ??= page;
       keysSent += page.kvs.length;
@@ -53,6 +53,8 @@ async function* readSnapshot(
   options: CallOptions,
   ended: Promise<void>,
 ): AsyncGenerator<RangeResponse | StoreRefusal> {
+  // A sort target without an order means ascending, as in Range. Pages follow the order of keys, so they cannot be used.
+  if (whole.sortBy !== 'key') return yield await member.call(whole, { ...options, ended });
   const pagesFrom = (source: Pick<HeldReads, 'call'>) =>
     readPages(whole, new PageSize(), (page) => source.call(page, options));
   if (whole.revision > 0) return yield* pagesFrom(member);
