@@ -1,9 +1,11 @@
 import { assert } from '../../../kernel/assert.ts';
+import { Replica } from '../../../replication/replica.ts';
 import type { GroupId } from '../../api/shard.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
 import { ROUTER } from '../../sharding/map.ts';
 import type { Overview } from '../../sharding/placement/messages.ts';
 import { Router } from '../../sharding/router/router.ts';
+import { GroupMachine } from '../../sharding/shard/machine.ts';
 import { sumGroupStats } from '../describe-shards.ts';
 import type { Environment } from '../environment.ts';
 import type { JobRunner, KeyspaceStats, KeyspaceTotals, MemberContext } from './keyspace.ts';
@@ -21,9 +23,12 @@ export class StatsCache implements KeyspaceStats {
   /** Groups for which the core knows no leader, and which did not answer a probe from this member either. */
   leaderless: Set<GroupId> = new Set();
   readonly #jobs: JobRunner;
+  readonly #node: MemberContext['node'];
   readonly #core: CoreReplica;
   readonly #router: Router;
   readonly #environment: Environment;
+  /** Highest revision that a replica on this node was seen to have executed. */
+  #executedRevision = 0;
   #totals = { keys: 0, bytes: 0 };
   /**
    * The latest fetch of statistics. While it is in flight, `finishedAtMs` is infinite, so new callers wait for this
@@ -35,6 +40,7 @@ export class StatsCache implements KeyspaceStats {
     const router = node.inspect(ROUTER);
     assert(router instanceof Router, `process "${ROUTER}" of member ${node.node} must be a router`);
     this.#jobs = jobs;
+    this.#node = node;
     this.#core = core;
     this.#router = router;
     this.#environment = environment;
@@ -42,8 +48,20 @@ export class StatsCache implements KeyspaceStats {
 
   stats(): KeyspaceTotals {
     const { machine } = this.#core;
-    const revision = Math.max(machine.state.shardedAt, machine.sequencer.position ?? 0, this.#router.knownRevision);
-    return { revision, compactRevision: machine.state.compacted, ...this.#totals };
+    const { shardedAt, compacted } = machine.state;
+    const heard = Math.max(machine.sequencer.position ?? 0, this.#router.knownRevision);
+    if (heard === 0 || this.#core.election.leader === null) this.#readLocalReplicas();
+    const revision = Math.max(shardedAt, compacted, heard, this.#executedRevision);
+    return { revision, compactRevision: compacted, ...this.#totals };
+  }
+
+  /** Without word from the sequencer, only the local replicas know how far the store has got. */
+  #readLocalReplicas(): void {
+    for (const name of this.#node.processes) {
+      const replica = this.#node.inspect(name);
+      if (replica instanceof Replica && replica.learner.machine instanceof GroupMachine)
+        this.#executedRevision = Math.max(this.#executedRevision, replica.learner.machine.state.revision);
+    }
   }
 
   /**
