@@ -15,6 +15,8 @@ interface ActiveWatch {
 }
 
 const watches = new Map<number, ActiveWatch>();
+/** The cancellable calls in flight, by request id. */
+const calls = new Map<number, AbortController>();
 
 const post = (message: ThreadMessage): void => parentPort?.postMessage(message);
 const options: Omit<InstanceOptions, 'onConsole' | 'onWaiting' | 'onWarning' | 'onFailed'> = workerData;
@@ -47,10 +49,16 @@ async function handle(command: ThreadRequest): Promise<unknown> {
       return consoleUrl;
     case 'call': {
       const request = StoreRequest.decode(command.request);
-      const response = member.call(request);
+      if (command.isCancellable) calls.set(command.id, new AbortController());
+      const signal = calls.get(command.id)?.signal;
+      const response = signal
+        ? member.call(request, { signal }).finally(() => calls.delete(command.id))
+        : member.call(request);
       monitor.calls.track(request, response);
       return copy(StoreResponse.encode(await response));
     }
+    case 'cancel':
+      return calls.get(command.call)?.abort();
     case 'watch': {
       const end = new AbortController();
       const parts = new EmbeddedBackend(member).watch(WatchCreate.decode(command.request), end.signal);
@@ -63,6 +71,7 @@ async function handle(command: ThreadRequest): Promise<unknown> {
     }
     case 'unwatch':
       watches.get(command.watch)?.end.abort();
+      await watches.get(command.watch)?.parts.return?.(); // closes a watch that is not being read
       watches.delete(command.watch);
       return null;
     case 'status':

@@ -5,6 +5,7 @@ import { printable } from '../../../kernel/printable.ts';
 import { isError } from '../../../kernel/realms.ts';
 import { REUSE_REMEDY } from '../../../runtimes/host/directory/lock.ts';
 import { startThread } from '../../../runtimes/host/installation.ts';
+import { onAbort } from '../../api/calls/abort.ts';
 import { type StoreRefusal, StoreRequest, StoreResponse } from '../../api/command_pb.ts';
 import type { ResponseTo } from '../../api/response.ts';
 import { WatchCreate, WatchResponse } from '../../api/watch_pb.ts';
@@ -23,7 +24,8 @@ import { openFailure } from './embedded.ts';
  */
 type ThreadCommand =
   | { readonly type: 'start' | 'status' | 'close' }
-  | { readonly type: 'call'; readonly request: Uint8Array }
+  | { readonly type: 'call'; readonly request: Uint8Array; readonly isCancellable: boolean }
+  | { readonly type: 'cancel'; readonly call: number }
   | { readonly type: 'watch'; readonly watch: number; readonly request: Uint8Array }
   /** `next` pulls one watch response. The thread reads no further until the next pull, which gives backpressure. */
   | { readonly type: 'next' | 'unwatch'; readonly watch: number };
@@ -134,10 +136,20 @@ export class ThreadedBackend implements Backend {
     }
   }
 
-  async call<Request extends ClientRequest>(request: Request): Promise<ResponseTo<Request> | StoreRefusal> {
-    const command = { type: 'call', request: StoreRequest.encode(request).slice() } as const;
-    const message = await this.#request(command, !isIdempotent(request));
-    return StoreResponse.decode(message as Uint8Array) as ResponseTo<Request> | StoreRefusal;
+  async call<Request extends ClientRequest>(
+    request: Request,
+    signal: AbortSignal | undefined,
+  ): Promise<ResponseTo<Request> | StoreRefusal> {
+    const isCancellable = signal !== undefined;
+    const command = { type: 'call', request: StoreRequest.encode(request).slice(), isCancellable } as const;
+    const call = this.#next;
+    const stopListening = signal && onAbort(signal, () => void this.#request({ type: 'cancel', call }).catch(() => {}));
+    try {
+      const message = await this.#request(command, !isIdempotent(request));
+      return StoreResponse.decode(message as Uint8Array) as ResponseTo<Request> | StoreRefusal;
+    } finally {
+      stopListening?.();
+    }
   }
 
   async *watch(request: WatchCreate, signal: AbortSignal): AsyncGenerator<WatchResponse> {

@@ -10,6 +10,7 @@
  */
 import type { View } from '../../../kernel/storage.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
+import type { AbortSignalLike } from '../../api/calls/abort.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { Blocker, GroupId } from '../../api/shard.ts';
@@ -89,7 +90,7 @@ export interface KeyspaceRequests {
    * Executes a native client's valid request through the router.
    * @param onBlocked  called if the request was sent to a group that is now down, and goes on waiting for it
    */
-  route(routed: EncodedRequest, onBlocked: (blocker: Blocker) => void): Promise<Execution>;
+  route(routed: EncodedRequest, signal: AbortSignalLike, onBlocked: (blocker: Blocker) => void): Promise<Execution>;
 }
 
 export type JobRunner = Pick<KeyspaceRequests, 'runJob'>;

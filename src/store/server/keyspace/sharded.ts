@@ -1,4 +1,5 @@
 import type { Outcome } from '../../../replication/state-machine.ts';
+import type { AbortSignalLike } from '../../api/calls/abort.ts';
 import { ShardUnavailableError } from '../../api/calls/errors.ts';
 import { RETRY_MS_MAX } from '../../api/calls/native-messages.ts';
 import { StoreRequest } from '../../api/command_pb.ts';
@@ -149,9 +150,10 @@ export class ShardedKeyspace implements Keyspace {
     return isIdempotent(read) && validate(read) === null;
   }
 
-  route(routed: EncodedRequest, onBlocked: (blocker: Blocker) => void): Promise<Execution> {
+  route(routed: EncodedRequest, signal: AbortSignalLike, onBlocked: (blocker: Blocker) => void): Promise<Execution> {
     const { request } = routed;
-    const options = request.type === 'put' || isIdempotent(request) ? {} : { timeoutMs: NATIVE_WRITE_TIMEOUT_MS };
+    const options =
+      request.type === 'put' || isIdempotent(request) ? { signal } : { signal, timeoutMs: NATIVE_WRITE_TIMEOUT_MS };
     return this.#route(routed, options, onBlocked);
   }
 

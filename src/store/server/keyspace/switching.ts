@@ -11,6 +11,7 @@
  */
 
 import type { Outcome } from '../../../replication/state-machine.ts';
+import type { AbortSignalLike } from '../../api/calls/abort.ts';
 import type { StoreRequest } from '../../api/command_pb.ts';
 import type { Blocker, GroupId } from '../../api/shard.ts';
 import type { WatchCreate, WatchRequest } from '../../api/watch_pb.ts';
@@ -123,8 +124,8 @@ export class SwitchingKeyspace implements Keyspace {
     return this.#current.isRouted(read);
   }
 
-  route(routed: EncodedRequest, onBlocked: (blocker: Blocker) => void): Promise<Execution> {
-    return this.#current.route(routed, onBlocked);
+  route(routed: EncodedRequest, signal: AbortSignalLike, onBlocked: (blocker: Blocker) => void): Promise<Execution> {
+    return this.#current.route(routed, signal, onBlocked);
   }
 
   fetchWatchPosition(): Promise<SequencerReply> | null {

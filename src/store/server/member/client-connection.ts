@@ -12,6 +12,7 @@ import type { Blocker } from '../../api/shard.ts';
 import { REPLICA } from '../../machine/process-names.ts';
 import { needsSpace } from '../../machine/validate.ts';
 import type { ClientConnection, ClientListener, RoutedRequest } from '../api.ts';
+import { CallSignal } from '../call-signal.ts';
 import { acceptsNativeClients } from '../keyspace/cluster-format.ts';
 import type { KeyspaceRequests, MemberContext } from '../keyspace/keyspace.ts';
 import type { Quota } from '../maintenance/quota.ts';
@@ -35,6 +36,8 @@ export class LocalClientConnection implements ClientConnection {
    */
   readonly #name: string;
   readonly #parts: Parts;
+  /** Cancels the connection's requests in the router. A client that still wants them resends them. */
+  readonly #closed = new CallSignal();
   /**
    * How often each request in flight in the router has arrived, by sequence number. A retransmission shares the result
    * of the first transmission.
@@ -78,7 +81,7 @@ export class LocalClientConnection implements ClientConnection {
       if (!isRead && core.election.leader === null) throw new UnavailableError('no leader');
       if (quota.needsAlarm && needsSpace(request)) await quota.raiseAlarm();
       const requestId = { client: String(session), sequence, acknowledged };
-      const reply = await keyspace.route({ request, encoded, principal, requestId }, (blocker) =>
+      const reply = await keyspace.route({ request, encoded, principal, requestId }, this.#closed, (blocker) =>
         this.#reportBlocked(refusal, blocker),
       );
       this.#reply(isRead ? { type: 'readReply', id: sequence, reply } : { type: 'reply', session, sequence, reply });
@@ -110,5 +113,6 @@ export class LocalClientConnection implements ClientConnection {
 
   close(): void {
     this.#parts.listeners.delete(this.#name);
+    this.#closed.abort();
   }
 }

@@ -1,7 +1,7 @@
 import type { Method } from '../../api/codec.ts';
 import { UnknownVariantError } from '../../api/wire.ts';
+import { CallSignal } from '../call-signal.ts';
 import type { Call, Origin } from '../transport/call.ts';
-import { CallSignal } from './call-signal.ts';
 import { errorFailure, type Failure } from './failure.ts';
 import type { InFlightCall, InFlightCalls } from './in-flight-calls.ts';
 

@@ -58,9 +58,9 @@ export function serveCluster(registry: ServiceRegistry, member: Member, scheme: 
     return new Failure(status.FAILED_PRECONDITION, what.type === 'promote' ? text : `${text}: ${refused}`);
   };
 
-  registry.unary(clusterService.memberList, async ({ linearizable }) => {
+  registry.unary(clusterService.memberList, async ({ linearizable }, { signal }) => {
     // After a linearizable read, this member has applied all earlier membership changes.
-    if (linearizable) await member.call(range(Buffer.from('\0'), { keysOnly: true }), { isForCore: true });
+    if (linearizable) await member.call(range(Buffer.from('\0'), { keysOnly: true }), { isForCore: true, signal });
     return listResponse(member.status(), scheme);
   });
   registry.unary(clusterService.memberAdd, async ({ peerUrls, learner, name, replaces }) => {

@@ -65,8 +65,8 @@ export function serveMaintenance(
     await member.refresh();
     return statusResponse(member.status(), member.diskSpace);
   });
-  registry.unary(maintenanceService.alarm, async (request, { principal }) => {
-    const alarms = await handleAlarm(member, request, principal);
+  registry.unary(maintenanceService.alarm, async (request, caller) => {
+    const alarms = await handleAlarm(member, request, caller);
     const status = member.status();
     return alarms instanceof Failure ? alarms : { ...memberHeader(status), revision: status.revision, alarms };
   });
@@ -127,11 +127,11 @@ function refuseDowngrade({ action, version }: DowngradeRequest): Failure {
 async function handleAlarm(
   member: Member,
   { action, alarm, member: id }: AlarmRequest,
-  principal: string,
+  { principal, signal }: Caller,
 ): Promise<Alarm[] | Failure> {
   // Catch up, to see alarms changed through other members. A quarantined member cannot, but must still list its own.
   if (action !== 'get' || !isQuarantinedMember(member.status()))
-    await member.call(range(EVERYTHING.key), { isForCore: true });
+    await member.call(range(EVERYTHING.key), { isForCore: true, signal });
   if (member.isSharded) await member.refresh();
   const status = member.status();
   if (action === 'get') return activeAlarms(status).filter((active) => alarm === 'all' || active.alarm === alarm);
@@ -142,7 +142,7 @@ async function handleAlarm(
   if (alarm !== 'noSpace') return [];
   const { alarms = [], isFull } = status;
   if (!raised && !alarms.includes(id)) return isFull && alarms.length === 0 ? DISKS_ARE_FULL : [];
-  const response = await member.call({ type: 'setAlarm', member: id, raised }, { principal });
+  const response = await member.call({ type: 'setAlarm', member: id, raised }, { principal, signal });
   return isRefused(response) ? refusalFailure(response) : [{ member: id, alarm }];
 }
 

@@ -10,9 +10,9 @@
  */
 import type { Codec, Method } from '../../api/codec.ts';
 import { WireError } from '../../api/wire.ts';
+import { CallSignal } from '../call-signal.ts';
 import { type Call, type HeaderList, type MethodTable, type Origin, receiveOne } from '../transport/call.ts';
 import { BidiStream } from './bidi-stream.ts';
-import { CallSignal } from './call-signal.ts';
 import { EncodedChunks } from './encode-slices.ts';
 import { errorFailure, Failure } from './failure.ts';
 import { type InFlightCall, InFlightCalls } from './in-flight-calls.ts';

@@ -17,7 +17,9 @@ import { isLocalToken, LOCAL_TOKEN_PREFIX } from '../../../api/security/local-to
 import { toPrincipal } from '../../../machine/auth/principal.ts';
 import type { Member } from '../../api.ts';
 import type { Call, CallHandler, Interceptor, Origin } from '../../transport/call.ts';
+import type { HttpRequest } from '../../transport/http/site.ts';
 import { errorFailure, Failure, NO_LEADER, refusalFailure } from '../failure.ts';
+import type { Caller } from '../registry.ts';
 import { BCRYPT_FORMAT, type PasswordScheme, verifyPassword } from './passwords.ts';
 import { type AccessRule, accessRule } from './rules.ts';
 import { TokenRenewals } from './token-renewals.ts';
@@ -109,20 +111,23 @@ export class Authenticator {
   /** Verifies a password and resolves with a new token. Only the token's digest is replicated, never the password. */
   async logIn(
     { name, password }: Credentials,
-    { origin, connection }: Pick<Call, 'origin' | 'connection'>,
+    { origin, connection, signal }: Pick<Caller, 'origin' | 'connection' | 'signal'>,
   ): Promise<string | Failure> {
     const isUpToDate = await this.#member.catchUp();
     const reject = isUpToDate ? refusalFailure : unconfirmedFailure;
     const { isEnabled, users } = this.#member.auth.state;
     if (!isEnabled) return reject(refuse('authOff'));
     const { passwordHash = '', stamp = 0 } = users.get(name) ?? {};
-    if (!(await verifyPassword(password, passwordHash, origin.address, this.passwordScheme)))
+    if (!(await verifyPassword(password, passwordHash, origin.address, this.passwordScheme, signal)))
       return reject(countAuthRefusal('grpc', refuse('wrongPassword')));
+    signal.throwIfAborted();
     const token = this.#member.environment.randomBytes(24).toString('base64url');
     if (!isUpToDate) return this.#grantLocally(LOCAL_TOKEN_PREFIX + token, toPrincipal(name, stamp), connection);
     const [digest, ttlMs] = [tokenDigest(token), this.#renewals.validMs];
     this.#renewals.onGrant(digest);
-    const done = await this.#member.call(AuthRequest.of({ action: 'logIn', user: name, stamp, hash: digest, ttlMs }));
+    const done = await this.#member.call(AuthRequest.of({ action: 'logIn', user: name, stamp, hash: digest, ttlMs }), {
+      signal,
+    });
     return isRefused(done) ? refusalFailure(done) : token;
   }
 
@@ -197,7 +202,7 @@ const UNKNOWN_TOKEN = toPrincipal('', -1);
  */
 export async function httpPrincipal(
   { auth }: Member,
-  { authorization, origin }: { readonly authorization: string | undefined; readonly origin: Origin },
+  { authorization, origin, signal }: Pick<HttpRequest, 'authorization' | 'origin' | 'signal'>,
 ): Promise<string | null> {
   const { principal, address } = origin;
   if (auth.authorize(principal, 'user') === null) return principal;
@@ -205,7 +210,8 @@ export async function httpPrincipal(
   if (encoded === undefined) return null;
   const [name = '', ...password] = Buffer.from(encoded, 'base64').toString().split(':');
   const { passwordHash = '', stamp = 0 } = auth.state.users.get(name) ?? {};
-  return (await verifyPassword(password.join(':'), passwordHash, address)) ? toPrincipal(name, stamp) : null;
+  const isMatch = await verifyPassword(password.join(':'), passwordHash, address, 'scrypt', signal);
+  return isMatch ? toPrincipal(name, stamp) : null;
 }
 
 /** Counts authentication and permission errors in `coterie_refused_total`. Returns `refusal` unchanged. */

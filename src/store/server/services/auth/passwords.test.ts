@@ -11,3 +11,14 @@ test('a flood of passwords is cut off, and one from elsewhere waits for one of t
   assert.equal(order.indexOf('other'), 1);
   assert.deepEqual([await verifyPassword('wrong', hash, ''), await verifyPassword('', '', '')], [false, false]);
 });
+
+test('cancelled checks give up their places in a full queue at once', async () => {
+  const hash = await hashPassword('right', '');
+  const running = verifyPassword('right', hash, '');
+  const callers = Array.from({ length: 255 }, () => new AbortController());
+  const checks = callers.map(({ signal }) => verifyPassword('right', hash, '', 'scrypt', signal));
+  for (const caller of callers) caller.abort();
+  const dropped = Promise.all(checks.map((check) => assert.rejects(check, { name: 'AbortError' })));
+  assert.equal(await Promise.race([running, dropped.then(() => 'dropped')]), 'dropped');
+  assert.equal(await verifyPassword('right', hash, ''), true);
+});

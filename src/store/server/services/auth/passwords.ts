@@ -1,6 +1,7 @@
 import { createHmac, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { startThread } from '../../../../runtimes/host/installation.ts';
+import { type AbortSignalLike, onAbort } from '../../../api/calls/abort.ts';
 import { OverloadedError } from '../../../api/calls/errors.ts';
 import type { BcryptTask } from './bcrypt.thread.ts';
 
@@ -29,12 +30,10 @@ const VERIFIED_MAX = 10_000;
 /**
  * Queues of pending hashes, by client address.
  *
- * scrypt runs in Node's thread pool, which also syncs the log, so only one hash runs at a time. Only the head of each
- * address's queue enters the global queue. A password-guessing client therefore delays other addresses by at most one
- * hash.
+ * scrypt runs in Node's thread pool, which also syncs the log, so only one hash runs at a time. The addresses take turns,
+ * so a password-guessing client delays other addresses by at most one hash. The running hash is the first of the first queue.
  */
-const queues = new Map<string, { last: Promise<unknown>; length: number }>();
-let last: Promise<unknown> = Promise.resolve();
+const queues = new Map<string, Set<() => void>>();
 let waiting = 0;
 
 /** HMACs of recently verified passwords. They save a scrypt run when all instances of a service log in at once. */
@@ -44,13 +43,21 @@ const PROOF_KEY = randomBytes(32);
 /**
  * Hashes a password with a random salt. A password that is too long for bcrypt is hashed with scrypt.
  * @param source  the client's address, for fair queueing
+ * @param signal  drops the hash from the queue
  * @throws OverloadedError  if too many hashes are queued
  */
-export function hashPassword(password: string, source: string, scheme: PasswordScheme = 'scrypt'): Promise<string> {
+export function hashPassword(
+  password: string,
+  source: string,
+  scheme: PasswordScheme = 'scrypt',
+  signal?: AbortSignalLike,
+): Promise<string> {
   if (scheme === 'bcrypt' && Buffer.byteLength(password) <= BCRYPT_PASSWORD_BYTES_MAX)
-    return enqueue(source, async () => String(await runBcrypt({ password, cost: BCRYPT_COST })));
+    return enqueue(source, signal, async () => String(await runBcrypt({ password, cost: BCRYPT_COST })));
   const salt = randomBytes(16).toString('base64url');
-  return enqueue(source, async () => [SCHEME, salt, (await derive(password, salt)).toString('base64url')].join('$'));
+  return enqueue(source, signal, async () =>
+    [SCHEME, salt, (await derive(password, salt)).toString('base64url')].join('$'),
+  );
 }
 
 /**
@@ -64,11 +71,12 @@ export async function verifyPassword(
   hash: string,
   source: string,
   usual: PasswordScheme = 'scrypt',
+  signal?: AbortSignalLike,
 ): Promise<boolean> {
   if (password.length > PASSWORD_LENGTH_MAX) return false;
   // Even a password in the `verified` cache goes through the queue. Otherwise a correct guess would be answered at
   // once, and an attacker could take any delay to mean a wrong guess and move on, bypassing the queue's rate limit.
-  return enqueue(source, async () => {
+  return enqueue(source, signal, async () => {
     const proof = createHmac('sha256', PROOF_KEY).update(`${hash.length} ${hash}${password}`).digest('base64');
     if (verified.has(proof)) return true;
     const checked = hash === '' && usual === 'bcrypt' ? BCRYPT_DECOY : hash;
@@ -100,28 +108,38 @@ async function matchesScrypt(password: string, hash: string): Promise<boolean> {
   return expected.length === KEY_BYTES && timingSafeEqual(found, expected);
 }
 
-async function enqueue<T>(source: string, work: () => Promise<T>): Promise<T> {
-  const queue = queues.get(source) ?? { last: Promise.resolve(), length: 0 };
-  if (waiting >= WAITING_MAX || queue.length >= WAITING_PER_SOURCE_MAX) {
+async function enqueue<T>(source: string, signal: AbortSignalLike | undefined, work: () => Promise<T>): Promise<T> {
+  signal?.throwIfAborted();
+  const queue = queues.get(source) ?? new Set();
+  if (waiting >= WAITING_MAX || queue.size >= WAITING_PER_SOURCE_MAX) {
     throw new OverloadedError(
       `too many password checks are queued (limits: ${WAITING_PER_SOURCE_MAX} per address, ${WAITING_MAX} in total); retry later`,
     );
   }
-  const joinGlobalQueue = (): Promise<T> => {
-    const done = last.then(work, work);
-    last = done;
-    return done;
-  };
-  const done = queue.last.then(joinGlobalQueue, joinGlobalQueue);
-  queues.set(source, Object.assign(queue, { last: done, length: queue.length + 1 }));
+  const { promise: turn, resolve: start } = Promise.withResolvers<void>();
+  queues.set(source, queue.add(start));
   waiting += 1;
+  if (waiting === 1) start();
+  const stopListening = signal && onAbort(signal, start);
   try {
-    return await done;
+    await turn;
+    signal?.throwIfAborted();
+    return await work();
   } finally {
+    stopListening?.();
+    const hadTurn = firstInLine() === start;
     waiting -= 1;
-    queue.length -= 1;
-    if (queue.length === 0) queues.delete(source);
+    queue.delete(start);
+    if (hadTurn || queue.size === 0) queues.delete(source);
+    if (queue.size > 0) queues.set(source, queue);
+    firstInLine()?.();
   }
+}
+
+function firstInLine(): (() => void) | undefined {
+  const [queue = []] = queues.values();
+  const [start] = queue;
+  return start;
 }
 
 function derive(password: string, salt: string): Promise<Buffer> {

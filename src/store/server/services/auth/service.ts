@@ -138,12 +138,12 @@ function serveQueries(registry: ServiceRegistry, member: Member): void {
 async function withPasswordHash(
   action: 'addUser' | 'setPassword',
   { name, password, hashedPassword }: ChangePasswordRequest,
-  { origin }: Caller,
+  { origin, signal }: Caller,
   { passwordScheme }: Authenticator,
 ): Promise<AuthChange> {
   if (password === '' && hashedPassword !== '') return HASHED;
   if (password.length > PASSWORD_LENGTH_MAX) return TOO_LONG;
-  return { action, user: name, hash: await hashPassword(password, origin.address, passwordScheme) };
+  return { action, user: name, hash: await hashPassword(password, origin.address, passwordScheme, signal) };
 }
 
 function currentHeader(member: Member): Done {

@@ -58,7 +58,9 @@ export class HttpServer {
       countRefusal('http', 'tooSlow');
       exchange.cancel();
     }, PAGE_TIMEOUT_MS).unref();
+    const closed = new AbortController();
     const onClosed = (): void => {
+      closed.abort();
       clearTimeout(timer);
       account.hold(-heldBytes);
     };
@@ -80,7 +82,7 @@ export class HttpServer {
     account.connection.chargeWork(FRAMES_PER_TURN);
     await arrived.promise; // only then is the request known to be well-formed
     const posted = isPost ? { body: bodyBytes > post.bodyBytesMax ? null : Buffer.concat(chunks) } : null;
-    const { status, body, headers } = await this.#renderPage(exchange, url, posted);
+    const { status, body, headers } = await this.#renderPage(exchange, url, posted, closed.signal);
     if (exchange.isClosed) return;
     heldBytes += body.length;
     account.hold(body.length);
@@ -92,12 +94,13 @@ export class HttpServer {
     { method, host, headers, isSecure, origin }: Exchange,
     url: URL | null,
     posted: Pick<HttpRequest, 'body'> | null,
+    signal: AbortSignal,
   ): Promise<HttpResponse> {
     if (method !== 'GET' && method !== 'HEAD' && posted === null)
       return { status: 405, body: 'Method Not Allowed\n', headers: { allow: 'GET, HEAD' } };
     try {
       const header = (name: string): string | undefined => headers.get(name);
-      const request = { method, host, authorization: header('authorization'), header, isSecure, origin };
+      const request = { method, host, authorization: header('authorization'), header, isSecure, origin, signal };
       const page = url && (await this.#site({ ...request, ...posted, url }));
       return page ?? { status: 404, body: '404 page not found\n' };
     } catch {

@@ -1,4 +1,4 @@
-import type { AbortSignalLike } from '../../api/calls/abort.ts';
+import type { AbortSignalLike } from '../api/calls/abort.ts';
 
 /** Shared by all calls, because creating an error captures a stack trace. */
 const CANCELLED: unknown = AbortSignal.abort().reason;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { onAbort } from '../../api/calls/abort.ts';
+import { onAbort } from '../api/calls/abort.ts';
 import { CallSignal } from './call-signal.ts';
 
 test('aborting calls each listener once, except those removed before their turn', () => {

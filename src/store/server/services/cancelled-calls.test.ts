@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict';
+import crypto from 'node:crypto';
+import { mkdtempDisposable } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { freePorts } from '../../../../test/e2e/ports.ts';
+import { until } from '../../../../test/e2e/until.ts';
+import { authService } from '../../api/auth_pb.ts';
+import { connect, open } from '../../client/index.ts';
+import { CallSignal } from '../call-signal.ts';
+import { enableSharding, LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
+import { TestClient } from '../transport/grpc/test-client.fixture.ts';
+import { MemoryClient } from '../transport/memory.fixture.ts';
+import { verifyPassword } from './auth/passwords.ts';
+import { enableAuth, methodsOf } from './services.fixture.ts';
+
+const WRONG = { name: 'root', password: 'wrong' };
+const eventually = (isTrue: () => boolean) =>
+  until(
+    () => isTrue() || undefined,
+    () => String(isTrue),
+  );
+
+const LOGINS: Record<string, (address: string, signal: AbortSignal) => Promise<unknown>> = {
+  gRPC: async (address, signal) => {
+    using client = new TestClient(address);
+    const { path, request } = authService.authenticate;
+    await new Promise((resolve) => {
+      const call = client.grpc.makeUnaryRequest(path, Buffer.from, Buffer.from, request.encode(WRONG), resolve);
+      signal.addEventListener('abort', () => call.cancel());
+    });
+  },
+  'the gateway': (address, signal) =>
+    fetch(`http://${address}/v3/auth/authenticate`, { method: 'POST', body: JSON.stringify(WRONG), signal }),
+  'a web page': (address, signal) =>
+    fetch(`http://${address}/`, { headers: { authorization: `Basic ${btoa('root:wrong')}` }, signal }),
+};
+
+for (const [transport, logIn] of Object.entries(LOGINS))
+  test(`a queued login through ${transport} is not hashed once its caller has gone`, async (t) => {
+    await using served = await serveMember();
+    await enableAuth(new MemoryClient(methodsOf(t, served.member)));
+    const unblocked = Promise.withResolvers<void>();
+    const scrypt = t.mock.method(crypto, 'scrypt', (...args) =>
+      unblocked.promise.then(() => args.at(-1)(null, Buffer.alloc(32))),
+    );
+    syncBuiltinESMExports();
+    t.after(() => {
+      unblocked.resolve();
+      scrypt.mock.restore();
+      syncBuiltinESMExports();
+    });
+    void verifyPassword('running', '', '');
+    const checks = [CallSignal, AbortSignal].map(({ prototype }) => t.mock.method(prototype, 'throwIfAborted').mock);
+    const queued = () =>
+      checks.flatMap(({ calls }) => calls).filter(({ stack }) => stack.stack?.includes('passwords.ts'));
+    const caller = new AbortController();
+    logIn(served.address, caller.signal).catch(() => {});
+    await eventually(() => queued().length > 0);
+    caller.abort();
+    await eventually(() => queued().some(({ error }) => error !== undefined));
+    unblocked.resolve();
+    await verifyPassword('next', '', '127.0.0.1');
+    assert.deepEqual(
+      scrypt.mock.calls.map((call) => call.arguments[0]),
+      ['running', 'next'],
+    );
+  });
+
+test('the routed requests of a native client are cancelled when its connection closes', async (t) => {
+  await using served = await serveMember();
+  await enableSharding([served], ['m']);
+  const { node } = served.member;
+  const deliver = node.deliver.bind(node);
+  const waiting = new Set<number>();
+  t.mock.method(node, 'deliver', (to, message, from) => {
+    if (message.job?.requestId !== undefined) waiting.add(message.id);
+    else if (message.type !== 'cancel' || !waiting.delete(message.id)) deliver(to, message, from);
+  });
+  {
+    await using store = connect(served.address, LONG_TIMEOUT);
+    const caller = new AbortController();
+    store.get('k', { signal: caller.signal }).catch(() => {});
+    await eventually(() => waiting.size > 0);
+    caller.abort();
+  }
+  await eventually(() => waiting.size === 0);
+});
+
+test('an embedded member drops a cancelled write that was waiting for a quorum', async () => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-cancel-'));
+  const [first, second] = await freePorts(2);
+  const cluster = { a: `127.0.0.1:${first}`, b: `127.0.0.1:${second}` };
+  const start = (name: string) => open(join(directory.path, name), { name, cluster });
+  const [started, peer] = await Promise.all([start('a'), start('b')]);
+  await using store = started;
+  await peer.close();
+  await until(
+    async () => (await store.status()).leader === null || undefined,
+    () => 'the leader to be lost',
+  );
+  const caller = new AbortController();
+  const cancelled = store.put('cancelled', '', { signal: caller.signal });
+  await store.status();
+  caller.abort();
+  await assert.rejects(cancelled, { name: 'AbortError' });
+  await using _restarted = await start('b');
+  await until(
+    () => store.put('later', '').catch(() => undefined),
+    () => 'a write to succeed',
+  );
+  assert.equal(await store.get('cancelled'), null);
+});
