@@ -3,7 +3,6 @@ import type { RetentionPolicy } from '../../api/member-status.ts';
 import { describe } from '../kv/bytes.ts';
 import { InvalidArgumentError } from '../kv/errors.ts';
 import { positive } from '../kv/operations.ts';
-import { warnOnce } from '../kv/warnings.ts';
 
 const FORMS = "a duration with a unit, such as '1h', or { revisions: N } or { seconds: N }";
 
@@ -23,10 +22,8 @@ export function toRetentionPolicy(given: string | RetentionPolicy | undefined): 
     throw new InvalidArgumentError(`keepHistory must be ${FORMS}: got an object with neither field`);
   }
   if (seconds !== undefined) {
-    warnOnce(
-      'unknownOption',
-      'keepHistory',
-      'open() ignores keepHistory.seconds, because keepHistory.revisions is set',
+    throw new InvalidArgumentError(
+      'keepHistory takes only one of "revisions" and "seconds", as each could discard history that the other keeps: remove one',
     );
   }
   return { revisions: positive(revisions, 'keepHistory.revisions') };

@@ -48,7 +48,16 @@ import { Counters } from './increment.ts';
 import type { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 import { ClientLease, LEASE_OPTIONS, type Lease, type LeaseCalls, type LeaseOptions } from './lease.ts';
-import { op, positive, RANGE_OPTIONS, type RangeOptions, rangeRequest, type Txn, wholeNumber } from './operations.ts';
+import {
+  checkCommitOptions,
+  op,
+  positive,
+  RANGE_OPTIONS,
+  type RangeOptions,
+  rangeRequest,
+  type Txn,
+  wholeNumber,
+} from './operations.ts';
 import { asWrite, nestingDepth, warnIfInBody } from './outside-writes.ts';
 import { type DeleteResult, type PutResult, type TxnResult, toKeyValue, toKeyValues, toTxnResult } from './results.ts';
 import { type Selection, toKeyRange } from './selection.ts';
@@ -58,6 +67,7 @@ import type { Transaction } from './transaction.ts';
 import { hasTtl, SharedLeases } from './ttl.ts';
 import { TxnBuilder } from './txn-builder.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
+import { checkWriteOptions } from './unsafe-options.ts';
 import { warnOnce } from './warnings.ts';
 import { watchChanges } from './watch.ts';
 
@@ -156,7 +166,7 @@ export class BackedKeyValueStore implements KeyValueStore {
   }
 
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<PutResult & ConditionResult> {
-    warnOfUnknownOptions('put', options, STORE_PUT_OPTIONS);
+    checkWriteOptions('put', options, STORE_PUT_OPTIONS);
     warnIfInBody(this, 'store.put()');
     const { lease = 0n, previous = false, ttlMs } = options;
     const request = op.put(key, value, { lease, previous, ttlMs });
@@ -170,9 +180,9 @@ export class BackedKeyValueStore implements KeyValueStore {
   }
 
   async delete(keys: Bytes | Selection, options: DeleteOptions = {}): Promise<DeleteResult & ConditionResult> {
-    warnOfUnknownOptions('delete', options, STORE_DELETE_OPTIONS);
     warnIfInBody(this, 'store.delete()');
     const request = op.delete(keys, { previous: options.previous ?? false });
+    checkWriteOptions('delete', options, STORE_DELETE_OPTIONS, request.end.length > 0);
     const condition = conditionOf(request, { if: options.if });
     const response = await (condition === null
       ? this.#call(request, options)
@@ -195,8 +205,8 @@ export class BackedKeyValueStore implements KeyValueStore {
   }
 
   async commit(txn: Txn, options: ReadOptions = {}): Promise<TxnResult> {
-    warnOfUnknownOptions('commit', options, READ_OPTIONS);
     const request = op.txn(txn);
+    checkCommitOptions(request, options, READ_OPTIONS);
     if (nestingDepth(this) > 0 && !isReadOnly(request))
       warnIfInBody(this, 'store.txn(), store.commit() or a recipe that writes');
     try {
@@ -207,7 +217,7 @@ export class BackedKeyValueStore implements KeyValueStore {
   }
 
   transact<R>(body: (transaction: Transaction) => R | PromiseLike<R>, options: CallOptions = {}): Promise<R> {
-    warnOfUnknownOptions('transact', options, CALL_OPTIONS);
+    checkWriteOptions('transact', options, CALL_OPTIONS);
     return traced('transact', 'internal', () => transact(this, body, { signal: options.signal }));
   }
 
@@ -243,7 +253,7 @@ export class BackedKeyValueStore implements KeyValueStore {
   }
 
   async compact(revision: number, options: CallOptions = {}): Promise<void> {
-    warnOfUnknownOptions('compact', options, CALL_OPTIONS);
+    checkWriteOptions('compact', options, CALL_OPTIONS);
     await this.#call(compact(wholeNumber(revision, 'revision')), options);
   }
 

@@ -47,19 +47,29 @@ export function withOutcome<R extends object>(
     ConditionResult;
 }
 
-/** Returns the compare for a write's options, or null if the write is unconditional. */
-export function conditionOf(
-  { key, end }: Pick<KeyRange, 'key'> & Partial<KeyRange>,
-  { if: read, ifAbsent = false }: Pick<PutOptions, 'if' | 'ifAbsent'>,
-): Compare | null {
+/** Returns what a write expects to replace: an earlier read, null for a missing key, or undefined for anything. */
+export function expectedRead<Read>(options: {
+  readonly if?: Read | null | undefined;
+  readonly ifAbsent?: boolean | undefined;
+}): Read | null | undefined {
+  const { if: read, ifAbsent = false } = options;
   if (typeof ifAbsent !== 'boolean')
     throw new InvalidArgumentError(`ifAbsent must be true or false: got ${describe(ifAbsent)}`);
   if (ifAbsent && read !== undefined)
     throw new InvalidArgumentError('put options "if" and "ifAbsent" cannot be combined: pass only one');
-  if (!ifAbsent && read === undefined) return null;
+  return ifAbsent ? null : read;
+}
+
+/** Returns the compare for a write's options, or null if the write is unconditional. */
+export function conditionOf(
+  { key, end }: Pick<KeyRange, 'key'> & Partial<KeyRange>,
+  options: Pick<PutOptions, 'if' | 'ifAbsent'>,
+): Compare | null {
+  const read = expectedRead(options);
+  if (read === undefined) return null;
   if (end !== undefined && end.length > 0)
     throw new InvalidArgumentError('the option "if" needs a single key: for a range, use store.transact()');
-  return compare.modRevision(key).equals(read === undefined || read === null ? 0 : revisionRead(key, read));
+  return compare.modRevision(key).equals(read === null ? 0 : revisionRead(key, read));
 }
 
 function revisionRead(key: Uint8Array, read: KeyValue): number {

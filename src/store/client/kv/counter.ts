@@ -4,12 +4,13 @@ import { describe, toText } from './bytes.ts';
 import type { IncrementOptions } from './call-options.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
 import { validTtl } from './ttl.ts';
-import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
+import type { OptionNames } from './unknown-options.ts';
+import { checkWriteOptions } from './unsafe-options.ts';
 
 const OPTIONS: OptionNames<IncrementOptions> = { ttlMs: true, signal: true };
 
 export function validateIncrement(by: number, options: IncrementOptions): void {
-  warnOfUnknownOptions('increment', options, OPTIONS);
+  checkWriteOptions('increment', options, OPTIONS);
   if (!Number.isSafeInteger(by)) throw new InvalidArgumentError(`by must be a safe integer: got ${describe(by)}`);
   if (options.ttlMs !== undefined) validTtl(options.ttlMs);
 }

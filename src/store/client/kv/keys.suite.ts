@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { op, type Store } from '../index.ts';
+import { compare, op, type Store } from '../index.ts';
 
 const HOUR_MS = 3_600_000;
 const INVALID = { code: 'invalidArgument' };
@@ -20,6 +20,38 @@ export function keysSuite(current: () => Store): void {
     await assert.rejects(store.put('a', '', { ...ttl, lease: 7n }), INVALID);
     for (const ttlMs of [0, -1, Number.NaN, Number.POSITIVE_INFINITY, '5'])
       await assert.rejects(store.put('a', '', { ttlMs }), INVALID);
+  });
+
+  it('narrows a prefix by its bounds, in every call that takes a selection', async () => {
+    const store = current();
+    const { revision } = await store.put('a', '');
+    for (const key of ['k1', 'k3', 'k5', 'k7', 'z']) await store.put(key, '');
+    const names = (kvs) => Array.fromAsync(kvs, ({ keyText }) => keyText);
+    for (const [bounds, expected] of [
+      [{ from: 'k5' }, ['k5', 'k7']],
+      [{ to: 'k5' }, ['k1', 'k3']],
+      [{ from: 'k3', to: Buffer.from('k7') }, ['k3', 'k5']],
+      [{ from: '', to: 'zz' }, ['k1', 'k3', 'k5', 'k7']],
+      [{ from: undefined, to: 'k3' }, ['k1']],
+      [{ prefix: '', from: 'k7', to: 'zz' }, ['k7', 'z']],
+      [{ from: 'y' }, []],
+      [{ to: 'b' }, []],
+    ]) {
+      const keys = { prefix: 'k', ...bounds };
+      assert.deepEqual(await names(store.range(keys, { pageSize: 1 })), expected);
+      assert.deepEqual(await names(store.range(keys, { order: 'descend' })), expected.toReversed());
+      assert.deepEqual(await store.transact((tx) => names(tx.range(keys))), expected);
+      assert.equal(await store.count(keys), expected.length);
+      const isEmpty = await store.commit({ compares: [compare.version(keys).equals(0)] });
+      assert.equal(isEmpty.succeeded, expected.length === 0);
+    }
+    for await (const { keyText } of store.watch({ prefix: 'k', from: 'k4' }, { revision })) {
+      assert.equal(keyText, 'k5');
+      break;
+    }
+    await store.delete({ prefix: 'k', to: 'k3' });
+    await store.commit({ success: [op.delete({ prefix: 'k', from: 'k7' })] });
+    assert.deepEqual(await names(store.range({ from: 'a' })), ['a', 'k3', 'k5', 'z']);
   });
 
   it('puts and deletes only if the key is absent or unchanged', async () => {

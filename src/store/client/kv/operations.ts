@@ -1,13 +1,15 @@
 import type { Compare, DeleteRequest, Operation, PutRequest, RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import type { KeyRange } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
+import { isReadOnly } from '../../machine/validate.ts';
 import { type Bytes, describe, toBytes, toKey } from './bytes.ts';
 import { type CallOptions, READ_OPTIONS, type ReadOptions } from './call-options.ts';
 import { InvalidArgumentError } from './errors.ts';
 import type { Lease } from './lease.ts';
-import { refuseMisnamedBound, type Selection, toKeyRange } from './selection.ts';
+import { type Selection, toDeletedRange, toKeyRange } from './selection.ts';
 import { type ExpiringPut, validTtl } from './ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
+import { checkWriteOptions } from './unsafe-options.ts';
 
 /** Options of a range read, for `op.get` and `store.range`. */
 export interface ReadShape {
@@ -110,7 +112,7 @@ export const op: {
   },
   count: (keys) => rangeRequest(toKeyRange(keys), {}, true),
   put(key, value, shape) {
-    warnOfUnknownOptions('put', shape, PUT_OPTIONS);
+    checkWriteOptions('op.put', shape, PUT_OPTIONS);
     const { lease = 0n, previous = false, ttlMs } = shape ?? {};
     const put: PutRequest = {
       type: 'put',
@@ -124,19 +126,24 @@ export const op: {
     return ttlMs === undefined ? put : expiring(put, ttlMs);
   },
   delete(keys, shape) {
-    warnOfUnknownOptions('delete', shape, DELETE_OPTIONS);
-    refuseMisnamedBound(keys);
-    const { key, end } = toKeyRange(keys);
+    const { key, end } = toDeletedRange(keys);
+    checkWriteOptions('op.delete', shape, DELETE_OPTIONS, end.length > 0);
     return { type: 'delete', key, end, previous: shape?.previous ?? false };
   },
   txn(txn) {
+    const { compares = [], success = [], failure = [] } = txn;
+    const request: TxnRequest = { type: 'txn', compares, success, failure };
     // Callers may also pass an already built `TxnRequest`, recognized by its `type` field. Check only plain objects for
     // unknown fields.
-    if (!('type' in txn)) warnOfUnknownOptions('commit', txn, TXN_FIELDS);
-    const { compares = [], success = [], failure = [] } = txn;
-    return { type: 'txn', compares, success, failure };
+    if (!('type' in txn)) checkCommitOptions(request, txn, TXN_FIELDS);
+    return request;
   },
 };
+
+export function checkCommitOptions(request: TxnRequest, options: unknown, known: Readonly<Record<string, true>>): void {
+  if (isReadOnly(request)) warnOfUnknownOptions('commit', options, known);
+  else checkWriteOptions('commit', options, known);
+}
 
 function expiring(put: PutRequest, ttlMs: number): ExpiringPut {
   if (put.lease === 0n) return { ...put, ttlMs: validTtl(ttlMs) };

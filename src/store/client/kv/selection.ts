@@ -1,19 +1,32 @@
 import { isBytes } from '../../../kernel/realms.ts';
-import type { KeyRange } from '../../api/span.ts';
+import { compareBytes } from '../../api/byte-string.ts';
+import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import { type Bytes, describe, NO_BOUND, prefixEnd, toBytes, toKey } from './bytes.ts';
+import { type Bytes, describe, NO_BOUND, prefixEnd, toBytes, toKey, toText } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { unknownNames } from './unknown-options.ts';
+import { BOUNDS_ADVICE, refuseRestrictions, unsupported } from './unsafe-options.ts';
 import { warnOnce } from './warnings.ts';
 
 /**
  * A set of keys: one key, all keys with a prefix, or the range `from <= key < to`. The empty prefix selects every key.
  * Without `to`, the range has no upper bound.
+ *
+ * `from` and `to` also narrow a prefix. They are whole keys: `{ prefix: 'audit/', to: 'audit/2025' }`.
  */
 export type Selection =
   | { readonly key: Bytes }
   | { readonly prefix: Bytes }
   | { readonly from: Bytes; readonly to?: Bytes };
+
+interface BoundedPrefix {
+  readonly prefix: Bytes;
+  readonly from?: Bytes;
+  readonly to?: Bytes;
+}
+
+/** The fields of a range, and options that do no harm if they are misplaced among them. */
+const DELETE_FIELDS = { prefix: true, from: true, to: true, previous: true, signal: true } as const;
 
 /** Converts a selection to a key range in etcd's encoding. A string or a byte array selects one key. */
 export function toKeyRange(selection: Selection | Bytes): KeyRange {
@@ -22,12 +35,12 @@ export function toKeyRange(selection: Selection | Bytes): KeyRange {
     if ('key' in selection) {
       // Callers may pass a `KeyValue` or a `Change`, which has many fields besides `key`. So warn about ignored fields
       // only if `prefix` or `from` is present, which suggests that the caller meant a range.
-      if ('prefix' in selection || 'from' in selection) warnOfIgnoredFields(selection, ['key']);
+      if ('prefix' in selection || 'from' in selection || 'to' in selection) warnOfIgnoredFields(selection, ['key']);
       return oneKey(selection.key);
     }
     if ('prefix' in selection) {
-      warnOfIgnoredFields(selection, ['prefix']);
-      return prefixRange(toBytes(selection.prefix, 'a prefix'));
+      warnOfIgnoredFields(selection, ['prefix', 'from', 'to']);
+      return narrowedPrefix(selection);
     }
     if ('from' in selection) {
       warnOfIgnoredFields(selection, ['from', 'to']);
@@ -39,18 +52,34 @@ export function toKeyRange(selection: Selection | Bytes): KeyRange {
   );
 }
 
-/**
- * Rejects a delete of `{ from, end }` or another misspelling of `to`. Ignoring the field would delete every key after
- * the intended bound.
- */
-export function refuseMisnamedBound(selection: Selection | Bytes): void {
-  if (typeof selection !== 'object' || selection === null || 'key' in selection || 'prefix' in selection) return;
-  if (!('from' in selection) || selection.to !== undefined) return;
-  const [name] = unknownNames(selection, { from: true, to: true });
-  if (name === undefined) return;
-  throw new InvalidArgumentError(
-    `delete would ignore "${name}" and remove every key from "from" on: name the upper bound "to", or leave "${name}" out`,
-  );
+/** Like `toKeyRange`, but refuses a selection that may hold more keys than the caller meant to delete. */
+export function toDeletedRange(selection: Selection | Bytes): KeyRange {
+  if (typeof selection !== 'object' || selection === null || 'key' in selection) return toKeyRange(selection);
+  if ('prefix' in selection) requireBoundsInPrefix(selection);
+  if ('from' in selection && selection.to !== undefined) refuseRestrictions('delete', selection, DELETE_FIELDS, true);
+  else if ('prefix' in selection || 'from' in selection) {
+    // Any unknown field may be the bound that is missing.
+    const [name] = unknownNames(selection, DELETE_FIELDS);
+    if (name !== undefined) throw unsupported('delete', `"${name}"`, `leave it out, ${BOUNDS_ADVICE}`);
+  }
+  return toKeyRange(selection);
+}
+
+function requireBoundsInPrefix(selection: BoundedPrefix): void {
+  const prefix = toBytes(selection.prefix, 'a prefix');
+  for (const name of ['from', 'to'] as const) {
+    if (!(name in selection)) continue;
+    const given = selection[name];
+    if (given === undefined)
+      throw new InvalidArgumentError(
+        `"${name}" is undefined: give a key, or leave "${name}" out to delete without that bound`,
+      );
+    const bound = toBytes(given, `"${name}"`);
+    if (compareBytes(bound.subarray(0, prefix.length), prefix) === 0) continue;
+    throw new InvalidArgumentError(
+      `in a delete, "${name}" must be a whole key that starts with the prefix "${toText(prefix)}": got "${toText(bound)}"`,
+    );
+  }
 }
 
 function warnOfIgnoredFields(selection: object, used: readonly string[]): void {
@@ -67,6 +96,16 @@ function oneKey(key: Bytes): KeyRange {
 
 function prefixRange(prefix: Uint8Array): KeyRange {
   return prefix.length === 0 ? { key: NO_BOUND, end: NO_BOUND } : { key: prefix, end: prefixEnd(prefix) };
+}
+
+function narrowedPrefix({ prefix, from, to }: BoundedPrefix): KeyRange {
+  const whole = prefixRange(toBytes(prefix, 'a prefix'));
+  const bounds = boundedRange(from ?? NO_BYTES, to ?? undefined);
+  const endsEarlier = !isUnbounded(bounds.end) && (isUnbounded(whole.end) || compareBytes(bounds.end, whole.end) < 0);
+  return {
+    key: compareBytes(bounds.key, whole.key) > 0 ? bounds.key : whole.key,
+    end: endsEarlier ? bounds.end : whole.end,
+  };
 }
 
 function boundedRange(from: Bytes, to: Bytes | undefined): KeyRange {

@@ -13,7 +13,7 @@ import { incremented, validateIncrement } from './counter.ts';
 import { InvalidArgumentError, RefusedError } from './errors.ts';
 import { KeyValue } from './key-value.ts';
 import type { KeyValueStore } from './key-value-store.ts';
-import { compare, op, type PutShape, wholeNumber } from './operations.ts';
+import { compare, op, PUT_OPTIONS, type PutShape, wholeNumber } from './operations.ts';
 import { PendingWork } from './pending-work.ts';
 import type { TxnResult } from './results.ts';
 import { type Selection, toKeyRange } from './selection.ts';
@@ -21,6 +21,7 @@ import { type OwnWrite, RangeRead } from './transact-range.ts';
 import type { Transaction, TransactionRangeOptions } from './transaction.ts';
 import type { ReadWriteSet } from './turns.ts';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
+import { checkWriteOptions } from './unsafe-options.ts';
 
 const RANGE_OPTIONS: OptionNames<TransactionRangeOptions> = {
   limit: true,
@@ -100,10 +101,12 @@ export class Attempt implements OpenTransaction {
   }
 
   put(key: Bytes, value: Bytes, options: Pick<PutShape, 'ttlMs' | 'lease'> = {}): void {
+    checkWriteOptions('tx.put', options, PUT_OPTIONS);
     this.#write(op.put(key, value, options));
   }
 
-  delete(key: Bytes): void {
+  delete(key: Bytes, options?: unknown): void {
+    checkWriteOptions('tx.delete', options, {});
     this.#write(op.delete(toKey(key)));
   }
 

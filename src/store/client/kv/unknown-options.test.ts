@@ -13,7 +13,7 @@ const MISTAKES = [
   [(store) => store.get('k', { rev: 1 }), /"rev": did you mean "revision"/],
   [(store) => store.get('k', { consistency: 'serializable' }), /got 'serializable'/],
   [(store) => store.range({ prefix: '' }, { reverse: true }), /did you mean "order"/],
-  [(store) => store.range({ prefix: '', limit: 1 }), /selection \{ prefix \} ignores "limit"/],
+  [(store) => store.range({ prefix: '', limit: 1 }), /selection \{ prefix, from, to \} ignores "limit"/],
   [(store) => store.watch('k', { prefix: true }), /\{ prefix: '…' \} in place of the key/],
   [(store) => store.commit({ compare: [] }), /did you mean "compares"/],
   [(store) => store.transact((tx) => tx.get('k'), { retries: 3 }), /^transact\(\).*"retries": it takes signal/],
@@ -62,9 +62,70 @@ test('correct calls emit no warning', async (t) => {
   assert.deepEqual(warnings, []);
 });
 
-test('a delete with a misnamed upper bound is refused, and deletes nothing', async () => {
+const prefix = 'c/';
+const entries = (store) => store.collection(prefix, schema);
+const absent = [compare.version('c/1').equals(0)];
+
+const HARMFUL_MISTAKES = [
+  [(store) => store.delete({ from: 'a', end: 'b' }), /"end".*"to"/],
+  [(store) => store.delete({ from: 'a', to: 'z', limit: 1 }), /"limit"/],
+  [(store) => store.delete({ prefix, start: 'c/2' }), /"start".*"from"/],
+  [(store) => store.delete({ prefix, to: 'c/9', beginning: 'c/2' }), /"beginning"/],
+  [(store) => store.delete({ prefix, to: undefined }), /"to" is undefined/],
+  [(store) => store.delete({ prefix, from: undefined }), /"from" is undefined/],
+  [(store) => store.delete({ prefix, from: '2' }), /whole key.*"c\/": got "2"/],
+  [(store) => store.commit({ success: [op.delete({ prefix, to: 'x' })] }), /whole key.*got "x"/],
+  [(store) => store.delete({ prefix }, { to: 'c/0' }), /^delete\(\).*"to"/],
+  [(store) => store.delete({ prefix }, { maxModRevision: 1 }), /"maxModRevision"/],
+  [(store) => store.delete({ prefix }, 10), /number 10/],
+  [(store) => store.delete('c/1', { dryRun: true }), /"dryRun"/],
+  [(store) => store.put('c/1', '2', { NX: true }), /"NX".*ifAbsent: true/],
+  [(store) => store.put('c/1', '2', 'NX'), /'NX'/],
+  [(store) => store.put('c/1', '2', { if_absent: true }), /"if_absent"/],
+  [(store) => store.put('c/1', '2', { overwrite: false }), /"overwrite"/],
+  [(store) => store.put('c/1', '2', { prevExist: false }), /"prevExist"/],
+  [(store) => store.put('c/1', '', { ignoreValue: true }), /"ignoreValue"/],
+  [(store) => store.increment('c/1', 1, { if: null }), /^increment\(\).*"if"/],
+  [(store) => store.commit({ success: [op.put('c/1', '2', { ifAbsent: true })] }), /^op\.put\(\)/],
+  [(store) => store.commit({ success: [op.delete('c/1', { if: null })] }), /^op\.delete\(\)/],
+  [(store) => store.commit({ compare: absent, success: [op.delete('c/1')] }), /"compare".*"compares"/],
+  [(store) => store.commit({ comapres: absent, success: [op.delete('c/1')] }), /"comapres"/],
+  [(store) => store.commit({ success: [op.delete('c/1')] }, { if: absent }), /^commit\(\).*"if"/],
+  [(store) => store.transact((tx) => tx.put('c/1', '2', { ifAbsent: true })), /^tx\.put\(\)/],
+  [(store) => store.transact((tx) => tx.delete('c/1', { if: null })), /^tx\.delete\(\)/],
+  [(store) => store.transact((tx) => tx.delete('c/1'), { dryRun: true }), /^transact\(\)/],
+  [(store) => entries(store).put('1', 2, { ifNotExists: true }), /^collection\.put\(\)/],
+  [(store) => entries(store).put('1', 2, { ifAbsent: true, if: null }), /cannot be combined/],
+  [(store) => entries(store).delete('1', { revision: 1 }), /^collection\.delete\(\)/],
+  [(store) => entries(store).update('1', () => 2, { if: null }), /^collection\.update\(\)/],
+  [(store) => store.transact((tx) => entries(store).in(tx).put('1', 2, { nx: true })), /in\(tx\)\.put/],
+  [() => open(':memory:', { keepHistory: { revisions: 1, seconds: 60 } }), /only one/],
+];
+
+for (const [mistake, message] of HARMFUL_MISTAKES) {
+  test(`a call that would change more than was asked is refused every time: ${message.source}`, async () => {
+    await using store = await open(':memory:');
+    const { revision } = await store.put('c/1', '1');
+    for (let time = 0; time < 2; time += 1)
+      await assert.rejects(async () => mistake(store), { code: 'invalidArgument', message });
+    assert.equal((await store.get('c/1'))?.modRevision, revision);
+  });
+}
+
+test('a write whose unknown options ask for no less than it does is executed', async (t) => {
+  collectWarnings(t);
   await using store = await open(':memory:');
-  await store.put('z', 'kept');
-  await assert.rejects(store.delete({ from: 'a', end: 'b' }), { code: 'invalidArgument', message: /"end".*"to"/ });
-  assert.equal(await store.count({ prefix: '' }), 1);
+  await store.put('c/1', '1', { NX: false, overwrite: true, XX: undefined, prevKv: true, timeout: 5, checksum: 1 });
+  await store.put('c/1', '2', await store.get('c/1'));
+  assert.equal((await store.commit({ compare: absent, success: [op.get('c/1')] })).results.length, 1);
+  assert.equal((await store.delete({ prefix, previous: true }, { maxRetries: 3, token: '' })).deleted, 1);
+});
+
+test('a collection honours ifAbsent, also in a transaction', async () => {
+  await using store = await open(':memory:');
+  const ifAbsent = { ifAbsent: true };
+  const inTransaction = (key, value) => store.transact((tx) => entries(store).in(tx).put(key, value, ifAbsent));
+  assert.deepEqual([await entries(store).put('a', 1, ifAbsent), await inTransaction('a', 2)], [true, false]);
+  assert.deepEqual([await inTransaction('b', 1), await entries(store).put('b', 2, ifAbsent)], [true, false]);
+  assert.deepEqual(await Array.fromAsync(entries(store).list(), ({ value }) => value), [1, 1]);
 });

@@ -7,8 +7,6 @@ import { warnOnce } from './warnings.ts';
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
 const EXPIRY = 'to expire a key, pass { ttlMs }, in milliseconds';
-const CONDITION =
-  'for a conditional write, use store.put(key, value, { ifAbsent: true }) or { if: kv }, or store.txn().if(…)';
 
 /**
  * Maps option names that other libraries use, in lower case, to our options with the same meaning, for suggestions in
@@ -45,11 +43,8 @@ const SYNONYMS: ReadonlyMap<string, readonly string[]> = new Map([
   ['timeoutms', ['signal']],
 ]);
 
-/** Advice for options of other stores in a write, by lower-case name. */
-const WRITE_ADVICE: ReadonlyMap<string, string> = new Map([
-  ...['ex', 'px', 'ttl', 'ttlseconds', 'expirein', 'expiration'].map((name) => [name, EXPIRY] as const),
-  ...['nx', 'xx', 'if', 'ifabsent', 'ifnotexists', 'versionstamp'].map((name) => [name, CONDITION] as const),
-]);
+/** What other stores call `ttlMs`, in lower case. */
+const EXPIRY_NAMES: readonly string[] = ['ex', 'px', 'ttl', 'ttlseconds', 'expirein', 'expiration'];
 
 /** Option objects already warned about, so that options passed on to an inner call cause no second warning. */
 const reported = new WeakSet<object>();
@@ -77,10 +72,15 @@ export function unknownNames(options: object, known: Readonly<Record<string, tru
   return Object.keys(options).filter((name) => !Object.hasOwn(known, name));
 }
 
+/** Returns a name in lower case and without separators. */
+export function plainName(name: string): string {
+  return name.toLowerCase().replaceAll(/[-_]/g, '');
+}
+
 /** Returns the known option that a caller most likely meant by `name`, or null. */
 export function intendedOption(name: string, known: Readonly<Record<string, true>>): string | null {
   const names = Object.keys(known);
-  const plain = name.toLowerCase().replaceAll(/[-_]/g, '');
+  const plain = plainName(name);
   const lowerCase = names.map((each) => each.toLowerCase());
   // Suggest a similar spelling only for longer names. A short name is within two edits of too many unrelated options.
   const similar = plain.length > 4 ? nearest(plain, lowerCase) : null;
@@ -94,13 +94,12 @@ export function intendedOption(name: string, known: Readonly<Record<string, true
 }
 
 function adviceFor(name: string, known: Readonly<Record<string, true>>): string {
-  const advice = 'ttlMs' in known ? WRITE_ADVICE.get(name.toLowerCase()) : undefined;
-  if (advice !== undefined) return advice;
+  if ('ttlMs' in known && EXPIRY_NAMES.includes(name.toLowerCase())) return EXPIRY;
   if (name === 'prefix') return "select keys by passing { prefix: '…' } in place of the key";
   const intended = intendedOption(name, known);
   return intended === null ? `it takes ${listNames(known)}` : `did you mean "${intended}"?`;
 }
 
 function listNames(known: Readonly<Record<string, true>>): string {
-  return Object.keys(known).join(', ');
+  return Object.keys(known).join(', ') || 'no options';
 }

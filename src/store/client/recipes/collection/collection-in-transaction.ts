@@ -3,11 +3,13 @@
  * the call. Each call therefore waits for the earlier writes, and takes effect in order even if it is not awaited.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { expectedRead } from '../../kv/conditional-writes.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import { wholeNumber } from '../../kv/operations.ts';
 import type { OpenTransaction } from '../../kv/transact.ts';
 import type { TransactionRangeOptions } from '../../kv/transaction.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import { checkWriteOptions } from '../../kv/unsafe-options.ts';
 import type { Entry, EntryCodec, InvalidEntryOptions } from './entry-codec.ts';
 import type { ConditionOptions, EntryPutOptions, UpdateOptions } from './write-options.ts';
 
@@ -37,7 +39,12 @@ interface WriteOrder {
 }
 
 const DELETE_OPTIONS: OptionNames<Omit<ConditionOptions, 'signal'>> = { if: true };
-const PUT_OPTIONS: OptionNames<Omit<EntryPutOptions, 'signal'>> = { ttlMs: true, lease: true, if: true };
+const PUT_OPTIONS: OptionNames<Omit<EntryPutOptions, 'signal'>> = {
+  ttlMs: true,
+  lease: true,
+  if: true,
+  ifAbsent: true,
+};
 const UPDATE_OPTIONS: OptionNames<Omit<UpdateOptions, 'signal'>> = { ttlMs: true, lease: true, repair: true };
 const LIST_OPTIONS: OptionNames<ListOptions> = { limit: true, order: true, pageSize: true, onInvalid: true };
 
@@ -63,8 +70,9 @@ export class JoinedCollection<Input, Output> implements CollectionInTransaction<
   }
 
   put(key: string, value: Input, options: Omit<EntryPutOptions, 'signal'> = {}): Promise<boolean> {
-    warnOfUnknownOptions('collection.in(tx).put', options, PUT_OPTIONS);
-    const { lease = 0n, ttlMs, if: entry } = options;
+    checkWriteOptions('collection.in(tx).put', options, PUT_OPTIONS);
+    const { lease = 0n, ttlMs } = options;
+    const entry = expectedRead(options);
     return this.#write(this.#codec.encode(key, value), async (text) => {
       if (entry !== undefined && !isUnchanged(await this.#stored(key), entry)) return false;
       this.#transaction.put(this.#codec.prefix + key, text, { lease, ttlMs });
@@ -73,7 +81,7 @@ export class JoinedCollection<Input, Output> implements CollectionInTransaction<
   }
 
   delete(key: string, options: Omit<ConditionOptions, 'signal'> = {}): Promise<boolean> {
-    warnOfUnknownOptions('collection.in(tx).delete', options, DELETE_OPTIONS);
+    checkWriteOptions('collection.in(tx).delete', options, DELETE_OPTIONS);
     return this.#write(this.#stored(key), async () => {
       const kv = await this.#stored(key);
       if (kv === null || (options.if !== undefined && !isUnchanged(kv, options.if))) return false;
@@ -87,7 +95,7 @@ export class JoinedCollection<Input, Output> implements CollectionInTransaction<
     change: (value: Output | null) => Input | Promise<Input>,
     options: Omit<UpdateOptions, 'signal'> = {},
   ): Promise<void> {
-    warnOfUnknownOptions('collection.in(tx).update', options, UPDATE_OPTIONS);
+    checkWriteOptions('collection.in(tx).update', options, UPDATE_OPTIONS);
     const { lease = 0n, ttlMs, repair } = options;
     const transaction = this.#transaction;
     return this.#write(this.#stored(key), async () => {

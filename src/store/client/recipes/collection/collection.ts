@@ -2,6 +2,7 @@ import type { Operation } from '../../../api/kv_pb.ts';
 import { isWaiter } from '../../../api/lock-keys.ts';
 import type { GetOptions } from '../../kv/call-options.ts';
 import type { WatchOptions } from '../../kv/change.ts';
+import { expectedRead } from '../../kv/conditional-writes.ts';
 import type { KeyValue } from '../../kv/key-value.ts';
 import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op, type RangeOptions, wholeNumber } from '../../kv/operations.ts';
@@ -9,7 +10,8 @@ import { asWrite } from '../../kv/outside-writes.ts';
 import type { TxnResult } from '../../kv/results.ts';
 import { joinTransaction, retryOnConflict } from '../../kv/transact.ts';
 import type { Transaction } from '../../kv/transaction.ts';
-import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import type { OptionNames } from '../../kv/unknown-options.ts';
+import { checkWriteOptions } from '../../kv/unsafe-options.ts';
 import type { StandardSchema } from '../standard-schema.ts';
 import { type CollectionInTransaction, JoinedCollection } from './collection-in-transaction.ts';
 import { type Entry, EntryCodec, type InvalidEntryOptions } from './entry-codec.ts';
@@ -27,7 +29,7 @@ export type EntryChange<T> = Entry<T> | { readonly key: string; readonly value: 
 export interface Collection<Input, Output = Input> {
   /** Reads one entry. Resolves with null if the key does not exist. */
   get(key: string, options?: GetOptions): Promise<Entry<Output> | null>;
-  /** Writes a value. Resolves with false if the `if` condition did not hold. */
+  /** Writes a value. Resolves with false if the `if` or `ifAbsent` condition did not hold. */
   put(key: string, value: Input, options?: EntryPutOptions): Promise<boolean>;
   /** Deletes a key. Resolves with false if the key did not exist or the `if` condition did not hold. */
   delete(key: string, options?: ConditionOptions): Promise<boolean>;
@@ -47,7 +49,7 @@ export interface Collection<Input, Output = Input> {
 
 const PAGE_SIZE = 512;
 const DELETE_OPTIONS: OptionNames<ConditionOptions> = { if: true, signal: true };
-const PUT_OPTIONS: OptionNames<EntryPutOptions> = { ttlMs: true, lease: true, ...DELETE_OPTIONS };
+const PUT_OPTIONS: OptionNames<EntryPutOptions> = { ttlMs: true, lease: true, ifAbsent: true, ...DELETE_OPTIONS };
 const UPDATE_OPTIONS: OptionNames<UpdateOptions> = { lease: true, ttlMs: true, repair: true, signal: true };
 
 export class StoredCollection<Input, Output> implements Collection<Input, Output> {
@@ -67,7 +69,7 @@ export class StoredCollection<Input, Output> implements Collection<Input, Output
   }
 
   async put(key: string, value: Input, options: EntryPutOptions = {}): Promise<boolean> {
-    warnOfUnknownOptions('collection.put', options, PUT_OPTIONS);
+    checkWriteOptions('collection.put', options, PUT_OPTIONS);
     const { lease = 0n, ttlMs } = options;
     return await asWrite(this.#store, 'collection.put()', async () => {
       const put = op.put(this.#prefix + key, await this.#codec.encode(key, value), { lease, ttlMs });
@@ -76,7 +78,7 @@ export class StoredCollection<Input, Output> implements Collection<Input, Output
   }
 
   async delete(key: string, options: ConditionOptions = {}): Promise<boolean> {
-    warnOfUnknownOptions('collection.delete', options, DELETE_OPTIONS);
+    checkWriteOptions('collection.delete', options, DELETE_OPTIONS);
     const write = () => this.#write(key, op.delete(this.#prefix + key), options);
     const { results } = await asWrite(this.#store, 'collection.delete()', write);
     return results.some((result) => result.type === 'delete' && result.deleted > 0);
@@ -87,7 +89,7 @@ export class StoredCollection<Input, Output> implements Collection<Input, Output
     change: (value: Output | null) => Input | Promise<Input>,
     options: UpdateOptions = {},
   ): Promise<void> {
-    warnOfUnknownOptions('collection.update', options, UPDATE_OPTIONS);
+    checkWriteOptions('collection.update', options, UPDATE_OPTIONS);
     const { signal, lease = 0n, ttlMs, repair } = options;
     const body = async (tx: Transaction): Promise<void> => {
       const text = await this.#codec.updated(key, await tx.get(this.#prefix + key), change, repair);
@@ -150,8 +152,9 @@ export class StoredCollection<Input, Output> implements Collection<Input, Output
     }
   }
 
-  #write(key: string, operation: Operation, { if: entry, signal }: ConditionOptions): Promise<TxnResult> {
+  #write(key: string, operation: Operation, options: EntryPutOptions): Promise<TxnResult> {
+    const entry = expectedRead(options);
     const compares = entry === undefined ? [] : [compare.modRevision(this.#prefix + key).equals(entry?.revision ?? 0)];
-    return this.#store.commit({ compares: compares, success: [operation] }, { signal });
+    return this.#store.commit({ compares: compares, success: [operation] }, { signal: options.signal });
   }
 }

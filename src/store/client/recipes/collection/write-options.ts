@@ -10,7 +10,10 @@ export interface ConditionOptions extends CallOptions {
   readonly if?: Entry<unknown> | null;
 }
 
-export interface EntryPutOptions extends ConditionOptions, Pick<PutShape, 'lease' | 'ttlMs'> {}
+export interface EntryPutOptions extends ConditionOptions, Pick<PutShape, 'lease' | 'ttlMs'> {
+  /** Writes only if the key does not exist. Default: false. */
+  readonly ifAbsent?: boolean | undefined;
+}
 
 export interface UpdateOptions extends CallOptions, Pick<PutShape, 'lease' | 'ttlMs'> {
   /**

@@ -6,6 +6,7 @@ import type { KeyValueStore } from '../../kv/key-value-store.ts';
 import { compare, op } from '../../kv/operations.ts';
 import { keysRead } from '../../kv/results.ts';
 import { warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import { checkWriteOptions } from '../../kv/unsafe-options.ts';
 import { distinctMicros, sortableTimestamp } from '../names.ts';
 import { JobState } from '../queue/job-keys.ts';
 import { CronKeys, type LastRun, newTriggerId, parseBody, parseLastRun, parseSkipped } from './cron-keys.ts';
@@ -131,7 +132,7 @@ export async function triggerCron(store: KeyValueStore, name: string, options: C
 }
 
 export async function removeCron(store: KeyValueStore, name: string, options: CallOptions): Promise<boolean> {
-  warnOfUnknownOptions('removeCron', options, CALL_OPTIONS);
+  checkWriteOptions('removeCron', options, CALL_OPTIONS);
   const { jobs, claims, lastRun } = new CronKeys(name);
   const { signal } = options;
   if ((await readCronStatus(store, name, { signal })) === null) return false;

@@ -9,6 +9,7 @@ import { scan } from '../../kv/scan.ts';
 import { joinTransaction } from '../../kv/transact.ts';
 import type { Transaction } from '../../kv/transaction.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import { checkWriteOptions } from '../../kv/unsafe-options.ts';
 import { warnOnce } from '../../kv/warnings.ts';
 import { keyPrefix } from '../names.ts';
 import { addMany } from './add-many.ts';
@@ -192,7 +193,7 @@ export class StoredQueue<T, Result = unknown> implements Queue<T, Result> {
   }
 
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
-    warnOfUnknownOptions('cancel', options, CALL_OPTIONS);
+    checkWriteOptions('cancel', options, CALL_OPTIONS);
     return cancelJob(this.#store, this.#keys, this.#outcomes, toId(id), options);
   }
 

@@ -1,0 +1,71 @@
+/**
+ * Refuses an unknown option if ignoring it would delete or overwrite more than the caller asked for. Other unknown options
+ * only cause a warning, because working programs pass them. The patterns match names as `plainName` returns them.
+ */
+import { describe } from './bytes.ts';
+import { InvalidArgumentError } from './errors.ts';
+import { intendedOption, plainName, unknownNames, warnOfUnknownOptions } from './unknown-options.ts';
+
+type KnownNames = Readonly<Record<string, true>>;
+
+/** Conditions, for which `false` is a condition too, as in `prevExist: false`. */
+const EXISTENCE = /^(prev)?exists?$/;
+/** Conditions, and requests to keep a part of what is stored, unless their value is `false`. */
+const RESTRICTIONS: readonly RegExp[] = [
+  /^(if|only|unless|when|where|condition|compare|expect|must|notexist|nooverwrite)/,
+  /^(nx|xx|gt|lt|cas|etag|checks?|match|absent|(create|insert|update)only|dryrun)$/,
+  /^(prev|previous|old)(value|index)$|^(prev|mod|create)?(rev|revision|version|versionstamp)$/,
+  /^(ignorevalue|ignorelease|keepttl|merge|append)$/,
+];
+/** Restrictions if their value is `false`. */
+const PERMISSIONS = /^(overwrite|replace|upsert|create)$/;
+/** Bounds and filters, which restrict only the delete of a range. */
+const BOUNDS: readonly RegExp[] = [
+  /^(from|to|upto|gte|lte|min|max|count|take|first|last|skip|offset|cursor|pattern|suffix)(keys?)?$/,
+  /^(start|end(?!point)|range|limit|before|after|until|since|older|newer|filter|except|exclude|keep(?!alive))/,
+  /^(min|max)(age|mod|create|rev|count)/,
+];
+
+const CONDITION_ADVICE =
+  'for a conditional write, use store.put(key, value, { ifAbsent: true }) or { if: kv }, or store.txn().if(…)';
+export const BOUNDS_ADVICE = 'name the bounds "from" and "to" in the first argument, or read the keys and delete each';
+
+/**
+ * Like `warnOfUnknownOptions`, for a call that writes.
+ * @param isRange  whether the call deletes a range of keys
+ * @throws InvalidArgumentError  if an unknown option would restrict the write
+ */
+export function checkWriteOptions(call: string, options: unknown, known: KnownNames, isRange = false): void {
+  if (typeof options === 'object' && options !== null) refuseRestrictions(call, options, known, isRange);
+  else if (isRange && ['string', 'number', 'function'].includes(typeof options))
+    throw unsupported(call, describe(options), BOUNDS_ADVICE);
+  else if (typeof options === 'string' && isRestriction(plainName(options), true))
+    throw unsupported(call, describe(options), CONDITION_ADVICE);
+  warnOfUnknownOptions(call, options, known);
+}
+
+export function refuseRestrictions(call: string, options: object, known: KnownNames, isRange: boolean): void {
+  // A `KeyValue` may be passed for its `lease`. Its version and revisions are no conditions.
+  if ('keyText' in options) return;
+  for (const name of unknownNames(options, known)) {
+    const value: unknown = Reflect.get(options, name);
+    if (value === undefined) continue;
+    const [plain, intended] = [plainName(name), intendedOption(name, known)];
+    if (isRange && BOUNDS.some((bound) => bound.test(plain))) throw unsupported(call, `"${name}"`, BOUNDS_ADVICE);
+    if (intended !== null && isRestriction(plainName(intended), value))
+      throw unsupported(call, `"${name}"`, `did you mean "${intended}"?`);
+    if (isRestriction(plain, value)) throw unsupported(call, `"${name}"`, `leave it out, or, ${CONDITION_ADVICE}`);
+  }
+}
+
+function isRestriction(name: string, value: unknown): boolean {
+  if (EXISTENCE.test(name)) return true;
+  if (value === false) return PERMISSIONS.test(name);
+  return !(Array.isArray(value) && value.length === 0) && RESTRICTIONS.some((pattern) => pattern.test(name));
+}
+
+export function unsupported(call: string, what: string, advice: string): InvalidArgumentError {
+  return new InvalidArgumentError(
+    `${call}() does not take ${what}, and ignoring it could change more than you asked for: ${advice}`,
+  );
+}
