@@ -3,6 +3,7 @@ import { renewed } from '../kernel/data/renewed.ts';
 import { type Boot, Process } from '../kernel/process.ts';
 import type { Opened, PaxosMessage, ReadReply, Refused, Reply } from './messages.ts';
 import { DEFAULT_LIMITS } from './options.ts';
+import { requestIdBase } from './request-ids.ts';
 import { NO_SESSION } from './sessions.ts';
 
 /** Asks a `SessionClient` to execute a command within `timeoutMs`. */
@@ -145,7 +146,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   nonces = 0;
   /** Calls in flight, by sequence number. The numbering continues across sessions. @internal */
   calls: Map<number, Outstanding> = new Map();
-  /** @internal */
+  /** Queries in flight, by `wireId`. @internal */
   queries: Map<number, OutstandingQuery> = new Map();
   /** @internal */
   isTimerSet = false;
@@ -305,8 +306,15 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
   private onQuery(query: Query | Question): void {
     this.scheduleRetry(query.timeoutMs);
     const outstanding = { query, deadlineMs: this.now() + query.timeoutMs, sentAtMs: this.now(), copies: 0 };
-    this.queries = renewed(this.queries, query.id).set(query.id, outstanding);
+    this.queries = renewed(this.queries, query.id).set(this.wireId(query.id), outstanding);
     this.sendQuery(outstanding);
+  }
+
+  /** Returns the id under which a query is sent. Its caller may use the same ids again after a restart. */
+  private wireId(id: number): number {
+    const base = requestIdBase(this.options.life);
+    const idMax = Number.MAX_SAFE_INTEGER - base;
+    return id <= idMax ? base + id : id - idMax - 1;
   }
 
   private sendQuery(outstanding: OutstandingQuery): void {
@@ -315,7 +323,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (to === null) return;
     outstanding.copies += 1;
     outstanding.sentAtMs = this.now();
-    const { id } = query;
+    const id = this.wireId(query.id);
     if (query.type === 'question') this.send(to, { type: 'consult', client: this.self, id, question: query.question });
     else this.send(to, { type: 'read', id, query: query.query, consistency: query.consistency });
   }
@@ -325,11 +333,11 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (outstanding === undefined) return;
     this.queries.delete(id);
     if (!isStale(outstanding.query)) this.noteReply(outstanding);
-    this.output({ type: 'answered', id, reply });
+    this.output({ type: 'answered', id: outstanding.query.id, reply });
   }
 
   private onCancel({ id }: Cancel): void {
-    this.queries.delete(id);
+    this.queries.delete(this.wireId(id));
     for (const [sequence, { call }] of this.calls) if (call.id === id) this.calls.delete(sequence);
   }
 
@@ -365,8 +373,9 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     const [nowMs, { retryMs, isNeverDuplicated }] = [this.now(), this.options];
     if (typeof of !== 'number') return;
     if (session === NO_SESSION) {
-      if (!this.queries.delete(of)) return;
-      this.output({ type: 'unavailable', id: of, reason: 'noLeader' });
+      const outstanding = this.queries.get(of);
+      if (outstanding === undefined) return;
+      this.failQuery(outstanding);
     } else {
       const outstanding = this.calls.get(of);
       if (outstanding === undefined || this.session.type !== 'open' || this.session.session !== session) return;
@@ -378,6 +387,11 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
     if (this.divertedAtMs !== null && nowMs - this.divertedAtMs < BLOCKED_TARGET_INTERVALS * retryMs) return;
     this.divertedAtMs = nowMs;
     this.nextTarget();
+  }
+
+  private failQuery({ query: { id } }: OutstandingQuery): void {
+    this.queries.delete(this.wireId(id));
+    this.output({ type: 'unavailable', id, reason: 'noLeader' });
   }
 
   private fail(sequence: number, { call: { id }, copies }: Outstanding, reason: Unavailability): void {
@@ -434,9 +448,7 @@ export class SessionClient extends Process<SessionClientMessage, 'retry', never,
 
   private endOverdue(nowMs: number): void {
     for (const [sequence, call] of this.calls) if (nowMs >= call.deadlineMs) this.fail(sequence, call, 'noLeader');
-    for (const [id, { deadlineMs }] of this.queries) {
-      if (nowMs >= deadlineMs && this.queries.delete(id)) this.output({ type: 'unavailable', id, reason: 'noLeader' });
-    }
+    for (const query of this.queries.values()) if (nowMs >= query.deadlineMs) this.failQuery(query);
   }
 
   /**

@@ -34,11 +34,9 @@ export interface SimulatedMemberOptions {
 export function simulatedMember({ name, members, createIncarnation, wake }: SimulatedMemberOptions): NodeDefinition {
   const cluster = new Map(members.map((member) => [member, { host: member, port: PEER_PORT }]));
   const options: MemberOptions = { name, directory: null, cluster, clientAddress: clientAddress(name) };
-  // `defineMemberNode` returns a definition that holds state of the processes, so call it anew at every boot.
-  const processes: NodeDefinition = (boot) => defineMemberNode(options, false)(boot);
   return hostingNode(
     (machine) => startMember(options, machine, createIncarnation(machine.incarnation), wake),
-    Object.assign(processes, defineMemberNode(options, false)), // copies `spawn` and `relays`
+    defineMemberNode(options, false),
   );
 }
 

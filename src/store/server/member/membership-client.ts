@@ -2,6 +2,7 @@ import type { Address } from '../../../kernel/address.ts';
 import { Process } from '../../../kernel/process.ts';
 import type { MembershipChange } from '../../../replication/membership.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
+import { requestIdBase } from '../../../replication/request-ids.ts';
 
 /** Process name of the membership client. Peers send their replies to it, so it cannot change. */
 export const MEMBERSHIP_CLIENT = 'operator';
@@ -56,11 +57,14 @@ type Input = PaxosMessage | ChangeRequest | LeaderFound;
  */
 export class MembershipClient extends Process<Input, 'retry', never, ChangeResult> {
   readonly replica: Address;
+  /** Added to the id of each request that is sent. */
+  readonly idBase: number;
   readonly pending: Map<number, PendingChange> = new Map();
 
-  constructor(replica: Address, announcement: MembershipChange) {
+  constructor(replica: Address, incarnation: number, announcement: MembershipChange) {
     super();
     this.replica = replica;
+    this.idBase = requestIdBase(incarnation);
     this.add(ANNOUNCEMENT_ID, announcement, Number.POSITIVE_INFINITY);
   }
 
@@ -73,7 +77,7 @@ export class MembershipClient extends Process<Input, 'retry', never, ChangeResul
   }
 
   override onMessage(_from: Address, message: Input): void {
-    if (message.type === 'membershipChanged') return this.onReply(message.id, message.refused);
+    if (message.type === 'membershipChanged') return this.onReply(message.id - this.idBase, message.refused);
     if (message.type === 'ask') this.add(message.id, message.change, this.now() + message.timeoutMs);
     if (message.type === 'ask' || message.type === 'leaderFound') this.sendPending();
   }
@@ -88,7 +92,12 @@ export class MembershipClient extends Process<Input, 'retry', never, ChangeResul
         this.finish({ id, refused: pending.lastRefusal, attempts: pending.attempts, isTimedOut: true });
       } else {
         pending.attempts += 1;
-        this.send(this.replica, { type: 'changeMembership', client: this.self, id, change: pending.change });
+        this.send(this.replica, {
+          type: 'changeMembership',
+          client: this.self,
+          id: this.idBase + id,
+          change: pending.change,
+        });
       }
     }
     if (this.pending.size > 0) this.setTimer('retry', RETRY_MS_MIN, RETRY_MS_MAX);

@@ -40,8 +40,9 @@ export function defineMemberNode(options: MemberOptions, clusterExists: boolean)
     defersLongResponses: true,
   });
   const to = options.announces === false ? { peer: null, client: '' } : own; // omitted addresses keep their values
-  const client = new MembershipClient(address(name, REPLICA), { type: 'move', node: name, to });
-  const definition = (boot: Boot): ReadonlyMap<string, AnyProcess> =>
-    new Map<string, AnyProcess>([...processesOf(store, boot), [MEMBERSHIP_CLIENT, client]]);
+  const definition = (boot: Boot): ReadonlyMap<string, AnyProcess> => {
+    const client = new MembershipClient(address(name, REPLICA), boot.life, { type: 'move', node: name, to });
+    return new Map<string, AnyProcess>([...processesOf(store, boot), [MEMBERSHIP_CLIENT, client]]);
+  };
   return Object.assign(definition, store);
 }

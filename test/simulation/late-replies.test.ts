@@ -1,0 +1,58 @@
+/** Restarts a real member in the simulator while the leader's replies to it are on their way. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LeaseTimeToLiveRequest } from '../../src/store/api/lease_pb.ts';
+import { op } from '../../src/store/client/index.ts';
+import { RunningMember } from '../../src/store/server/member/member.ts';
+import { simulate } from '../../src/store/simulated/index.ts';
+import { seedCount } from '../seeds.ts';
+
+const DELAY_MS = 200;
+const many = (call) => Promise.all(Array.from({ length: 20 }, call));
+
+/** Runs `before` on a follower, restarts it before the replies arrive, and runs `after` on its next incarnation. */
+async function acrossRestart(t, before, after) {
+  const members = new Map<string, RunningMember>();
+  const { onOutput } = RunningMember.prototype;
+  t.mock.method(RunningMember.prototype, 'onOutput', function (process, output) {
+    members.set(this.name, this);
+    onOutput.call(this, process, output);
+  });
+  for (let seed = 1; seed <= seedCount(2, 50); seed += 1) {
+    await simulate({ seed, faults: [] }, async ({ store, simulation }) => {
+      const lease = await store.lease(3_600, { keepAlive: false });
+      await store.put('key', 'value');
+      await store.clock.wait(2_000);
+      const leader = members.values().find(({ core }) => core.isLeader).name;
+      const follower = members.keys().find((name) => name !== leader);
+      simulation.degrade([[leader, follower]], { loss: 0, extraMs: DELAY_MS });
+      await store.clock.wait(2_000);
+      void before(members.get(follower), lease.id);
+      await store.clock.wait(DELAY_MS / 2);
+      simulation.crash(follower);
+      simulation.restart(follower);
+      const crashed = members.get(follower);
+      while (members.get(follower) === crashed) await store.clock.wait(1);
+      await after(members.get(follower));
+    });
+  }
+}
+
+const askForLease = (member, id) => many(() => member.call(LeaseTimeToLiveRequest.of({ id })));
+
+test('a late reply does not answer a read of the next incarnation', (t) =>
+  acrossRestart(t, askForLease, async (member) => {
+    for (const { kvs } of await many(() => member.call(op.get('key')))) assert.equal(kvs?.length, 1);
+  }));
+
+test('a late reply does not answer a lease query of the next incarnation', (t) =>
+  acrossRestart(t, askForLease, async (member) => {
+    for (const { ttlSeconds } of await askForLease(member, 222n)) assert.equal(ttlSeconds, -1);
+  }));
+
+test('a late reply does not confirm a membership change of the next incarnation', (t) =>
+  acrossRestart(
+    t,
+    (member) => member.changeMembers({ type: 'move', node: member.name, to: { peer: null, client: '' } }),
+    async (member) => assert.match(String(await member.changeMembers({ type: 'remove', node: 'nobody' })), /nobody/),
+  ));
