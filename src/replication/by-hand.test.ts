@@ -290,6 +290,7 @@ function removal(node: string) {
 /** Asks the leader a to remove a member. The returned function reports the leader's reply so far. */
 function removing(group: HandGroup, node: string, among: string): () => boolean {
   group.give('a', removal(node));
+  group.settle(among, is('accept'));
   assert.notEqual(group.replica('a').reconfiguration.pending, null);
   group.settle(among);
   group.heartbeat('a', among);
@@ -348,7 +349,7 @@ test("a new leader says nothing of its predecessor's removal before a quorum has
   group.begin('a');
   removing(group, 'c', 'abc');
   group.give('a', { type: 'abdicate' });
-  group.settle('ab', is('heartbeatAck'));
+  group.settle('ab', is('heartbeatAck', 'b'));
   const answer = (): string => {
     group.give('b', removal('c'));
     return JSON.stringify(group.take(is('membershipChanged')));

@@ -180,8 +180,8 @@ const RULES: Readonly<Record<string, readonly [Parameters<typeof replicaWith>[0]
   '7: a handover follows the wait': [
     {
       leader: class extends Leader {
-        override transferLeadership(replica: Replica, named?: string): void {
-          asIf(this.term, { isWaiting: false }, () => super.transferLeadership(replica, named));
+        override continueTransfer(replica: Replica): void {
+          asIf(this.term, { isWaiting: false }, () => super.continueTransfer(replica));
         }
       },
     },

@@ -6,16 +6,7 @@ import { batchOf, CommandSet, commandsOf } from './batch.ts';
 import type { Candidate } from './election.ts';
 import { commandBytes, NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
 import { everyone, isAcceptQuorum, type Membership } from './membership.ts';
-import type {
-  Accept,
-  Accepted,
-  Command,
-  Heartbeat,
-  HeartbeatAck,
-  Request,
-  TransferLeadership,
-  Value,
-} from './messages.ts';
+import type { Accept, Accepted, Command, Heartbeat, HeartbeatAck, Request, Value } from './messages.ts';
 import { untilBeatMs } from './node-heartbeat.ts';
 import { driftFactor, electionTimeoutMs, LEASE_MS_MAX, leaseGapMs } from './options.ts';
 import type { Replica } from './replica.ts';
@@ -44,6 +35,8 @@ const ANNOUNCE_DELAY_MS = 1;
 const SILENT_TIMEOUTS = 4;
 /** Replaces `SILENT_TIMEOUTS` if the operator has chosen the election timeout, which then has its own margin. */
 const SILENT_TIMEOUTS_CHOSEN = 2;
+/** How long a leadership transfer waits for its transferee to respond. */
+const TRANSFEREE_TIMEOUT_MS = 1_000;
 /** Factors applied to the lease length at each heartbeat: it grows if the lease has lapsed, and shrinks otherwise. */
 const LEASE_WIDENING = 1.25;
 const LEASE_NARROWING = 0.99;
@@ -68,6 +61,14 @@ export interface Progress {
   readonly isLowOnSpace: boolean;
 }
 
+/** A leadership transfer that waits for its transferee to acknowledge heartbeat `beat`, at most until `untilMs`. */
+interface PendingTransfer {
+  /** The requested transferee, or null for any. */
+  readonly named: NodeId | null;
+  readonly beat: number;
+  readonly untilMs: number;
+}
+
 /** The leader's state, from its election until it steps down. */
 export interface Term {
   readonly ballot: Ballot;
@@ -81,10 +82,7 @@ export interface Term {
    * Whether an earlier leader may still hold a lease. Meanwhile this leader proposes, but executes and answers nothing.
    */
   isWaiting: boolean;
-  /**
-   * Leadership transfer that was requested while `isWaiting` and starts once earlier leaders' leases expire, or null.
-   */
-  pendingTransfer: TransferLeadership | null;
+  pendingTransfer: PendingTransfer | null;
   /** Lease length that heartbeats request. Invariant: `leaseMs <= LEASE_MS_MAX`. */
   leaseMs: number;
   /** Invariant: every slot with `chosen < slot < nextSlot` is in `proposals`. */
@@ -203,7 +201,7 @@ export class Leader extends Role {
     const { term } = this;
     if (term === null) return;
     term.isWaiting = false;
-    if (term.pendingTransfer !== null) this.send(this.self, term.pendingTransfer, EARLY);
+    if (term.pendingTransfer !== null) this.beginTransfer(term, term.pendingTransfer.named, replica);
     this.setTimer('execute', 0);
     replica.reader.answerConfirmed(replica);
   }
@@ -436,7 +434,9 @@ export class Leader extends Role {
     if (this.now() - term.beatAtMs > electionTimeoutMs(timing)) term.awakeSinceMs = this.now();
     term.beatAtMs = this.now();
     if (!this.hasActiveQuorum(replica)) return replica.resign('noQuorum');
-    if (replica.isLowOnSpace && this.hasTransfereeWithSpace(term, replica)) return this.transferLeadership(replica);
+    if (replica.isLowOnSpace && this.hasTransfereeWithSpace(term, replica)) this.transferLeadership(replica);
+    this.continueTransfer(replica);
+    if (this.term === null) return;
     replica.reconfiguration.resume(replica);
     if (replica.quiescence?.tryQuiesce(term, replica)) return;
     term.leaseMs = this.nextLeaseMs(term, replica);
@@ -448,11 +448,11 @@ export class Leader extends Role {
     this.setTimer('heartbeat', replica.quiescence === null ? timing.heartbeatMs : untilBeatMs(this.now(), timing));
   }
 
-  /** Returns whether a command, a membership change or the wait for earlier leases is unfinished. */
-  hasWork({ isWaiting, proposals, queue, due }: Term, { reconfiguration }: Replica): boolean {
+  /** Returns whether a command, a membership change, a transfer or the wait for earlier leases is unfinished. */
+  hasWork({ isWaiting, proposals, queue, due, pendingTransfer }: Term, { reconfiguration }: Replica): boolean {
     const isChanging =
       reconfiguration.pending !== null || reconfiguration.deferred !== null || reconfiguration.slot !== NO_SLOT;
-    return isWaiting || isChanging || proposals.size + queue.length + due.length > 0;
+    return isWaiting || isChanging || pendingTransfer !== null || proposals.size + queue.length + due.length > 0;
   }
 
   /**
@@ -578,6 +578,11 @@ export class Leader extends Role {
     return sentAtMs !== undefined && sentAtMs > this.activityCutoffMs(replica);
   }
 
+  /** Returns whether a member has acknowledged heartbeat number `beat` of this term, or a later one. @internal */
+  hasAcknowledged(node: NodeId, beat: number): boolean {
+    return (this.term?.progress.get(node)?.beat ?? 0) >= beat;
+  }
+
   /** Returns the liveness cutoff: a member counts as alive if it has acknowledged a heartbeat sent after this time. */
   private activityCutoffMs({ detector, timing }: Replica): number {
     const timeouts = timing.toleratedStallMs === undefined ? SILENT_TIMEOUTS : SILENT_TIMEOUTS_CHOSEN;
@@ -606,32 +611,67 @@ export class Leader extends Role {
    * Returns whether leadership could be transferred to a voter with free disk space. False for a newly elected leader,
    * because it may be the only replica that can lead.
    */
-  private hasTransfereeWithSpace({ isWaiting, progress }: Term, replica: Replica): boolean {
+  private hasTransfereeWithSpace({ isWaiting }: Term, replica: Replica): boolean {
     const hasSettled = !isWaiting && !this.isInGracePeriod(replica);
     const { voters } = replica.learner.membership;
-    return hasSettled && voters.some((voter) => progress.has(voter) && !this.isLowOnSpace(voter, replica));
+    return hasSettled && voters.some((voter) => this.isAlive(voter, replica) && !this.isLowOnSpace(voter, replica));
   }
 
   /**
    * Transfers leadership to `named`, or else to the most up-to-date voter, preferring voters with disk space. The
-   * transferee will not wait for earlier leader leases to expire, so the transfer is postponed until this leader has
-   * waited them out itself (failover rule 7).
+   * transferee must first acknowledge a new heartbeat, because a transfer to a dead member would leave the group without
+   * a leader for an election timeout.
    */
   transferLeadership(replica: Replica, named?: NodeId): void {
     const { term } = this;
+    const wanted = named ?? null;
+    if (term === null || this.rankTransferees(term, wanted, replica).length === 0) return;
+    const { pendingTransfer: pending } = term;
+    if (pending === null || (pending.named !== null && pending.named !== wanted))
+      this.beginTransfer(term, wanted, replica);
+  }
+
+  private beginTransfer(term: Term, named: NodeId | null, replica: Replica): void {
+    this.sendHeartbeat(replica.learner.membership.voters, replica);
+    term.pendingTransfer = { named, beat: term.beat, untilMs: this.now() + TRANSFEREE_TIMEOUT_MS };
+  }
+
+  /**
+   * Completes the pending transfer once the best transferee has responded. The transferee will not wait for earlier
+   * leader leases to expire, so this leader first waits them out itself (failover rule 7).
+   *
+   * After the timeout, a transfer to a named voter is abandoned. Any other leader must go, and takes the best voter that
+   * has responded. If none has, there is no quorum to lose, and it tries the best of the silent ones. @internal
+   */
+  continueTransfer(replica: Replica): void {
+    const { term } = this;
+    if (term === null || term.pendingTransfer === null || term.isWaiting) return;
+    const { named, beat, untilMs } = term.pendingTransfer;
+    const ranked = this.rankTransferees(term, named, replica);
+    const responsive = ranked.find((voter) => this.hasAcknowledged(voter, beat));
+    if (responsive !== ranked[0] && this.now() < untilMs) return;
+    term.pendingTransfer = null;
+    if (responsive !== undefined || named === null) this.handOver(replica, responsive);
+  }
+
+  /** Steps down at once, and asks `named` or the best voter to take over if failover rule 7 allows it. @internal */
+  handOver(replica: Replica, named: NodeId | null = null): void {
+    const { term } = this;
     if (term === null) return;
-    if (term.isWaiting) {
-      term.pendingTransfer = { type: 'abdicate', ...(named === undefined ? {} : { heir: named }) };
-      return;
-    }
-    const isEligible = (voter: NodeId) => voter !== replica.node && (named === undefined || voter === named);
-    const others = replica.learner.membership.voters.filter(isEligible);
-    const executed = (voter: NodeId) => term.progress.get(voter)?.chosen ?? NO_SLOT;
-    const shortage = (voter: NodeId) => Number(this.isLowOnSpace(voter, replica));
-    const [transferee] = others.sort((a, b) => shortage(a) - shortage(b) || executed(b) - executed(a));
-    if (transferee === undefined) return;
+    const [transferee] = this.rankTransferees(term, named, replica);
     replica.resign('handedOver');
-    this.send(this.peer(transferee), { type: 'takeOver', released: term.ballot });
+    if (transferee !== undefined && !term.isWaiting)
+      this.send(this.peer(transferee), { type: 'takeOver', released: term.ballot });
+  }
+
+  /** Returns the voters that could take over, best first. */
+  private rankTransferees({ progress }: Term, named: NodeId | null, replica: Replica): NodeId[] {
+    const shortage = (voter: NodeId) => Number(this.isLowOnSpace(voter, replica));
+    const executed = (voter: NodeId) => progress.get(voter)?.chosen ?? NO_SLOT;
+    const beat = (voter: NodeId) => progress.get(voter)?.beat ?? 0;
+    return replica.learner.membership.voters
+      .filter((voter) => voter !== replica.node && (named === null || voter === named))
+      .sort((a, b) => shortage(a) - shortage(b) || executed(b) - executed(a) || beat(b) - beat(a));
   }
 }
 

@@ -287,8 +287,6 @@ export type MembershipChanged = {
 };
 
 /** Asks the leader to transfer leadership, for example before a shutdown. `heir` names the transferee. */
-export type TransferLeadership = Abdicate;
-/** The public type `PaxosMessage` lists the request under its name on the wire. */
 type Abdicate = { readonly type: 'abdicate'; readonly heir?: NodeId };
 
 /** Asks the replica to flush now, for example before a shutdown, so that the next start has no log to replay. */

@@ -38,10 +38,10 @@ function check(replica: typeof Replica): Result<unknown, unknown> {
 }
 
 describe('every run of two members that remove each other', () => {
-  test('chooses one value a slot: 48,745 states', () => {
+  test('chooses one value a slot: 75,079 states', () => {
     const result = check(Synod);
     assert.equal(result.verdict, 'holds', print(result.violations[0]));
-    assert.equal(result.states, 48_745);
+    assert.equal(result.states, 75_079);
   });
 
   const mutants: Readonly<Record<string, Parameters<typeof replicaWith>[0]>> = {

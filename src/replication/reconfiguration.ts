@@ -16,11 +16,15 @@ import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 
 const TOO_NEW = 'the leader is new and has not yet heard from a quorum: ask again';
+const IN_PROGRESS = 'another membership change is in progress: ask again when it is done';
+/** How long a change waits for the members that it needs. The refusal must come before the caller's own timeout. */
+const RESPONSE_TIMEOUT_MS = 2_000;
 
 /**
  * Membership changes, one member at a time, as values in the log (compare Ongaro's Raft thesis, 2014, section 4.1).
  * Quorums before and after a change must intersect (`isSafeStep`).
  *   1. The leader checks the change: a promoted learner must have caught up, and a removal must leave a live quorum.
+ *      A member counts as alive only if it acknowledges a heartbeat that was sent after the request arrived.
  *   2. It drains the pipeline, proposes the new membership, and proposes nothing else until that slot is chosen.
  *   3. The change takes effect from the next slot.
  *   4. The leader replies once a quorum of the new voters has durably learned the change. Only then may the next change
@@ -37,42 +41,37 @@ export class Reconfiguration extends Role {
    */
   slot: Slot = NO_SLOT;
   /**
-   * A change request that is postponed to check whether the members that it needs are alive, or null. Quiescent members
-   * and passive learners get no regular heartbeats, so the request waits until they answer one, at most until
-   * `untilMs`. @internal
+   * A change request that waits for the members that it needs to acknowledge heartbeat `beat`, at most until `untilMs`,
+   * or null. @internal
    */
-  deferred: { readonly message: ChangeMembership; readonly untilMs: number } | null = null;
+  deferred: { readonly message: ChangeMembership; readonly beat: number; readonly untilMs: number } | null = null;
 
   onChangeMembership(message: ChangeMembership, replica: Replica): void {
-    const { passiveLearners, detector, election, leader, learner, node, quiescence } = replica;
-    if (!replica.isLeader) {
-      if (election.leader !== null && election.leader !== node) return this.send(this.peer(election.leader), message);
-      return this.answer(message, 'there is no leader at the moment: ask again');
-    }
-    const getsHeartbeats = quiescence === null && !passiveLearners?.isPassive(message.change.node, learner.membership);
-    const silentMembers = getsHeartbeats || this.deferred !== null ? [] : this.silentMembers(message.change, replica);
-    if (silentMembers.length === 0) return this.begin(message, replica);
-    this.deferred = { message, untilMs: this.now() + detector.timeoutMs };
-    leader.sendHeartbeat(silentMembers, replica);
+    const { election, leader, node } = replica;
+    if (leader.term !== null) return this.confirmMembers(message, leader.term, replica);
+    if (election.leader !== null && election.leader !== node) return this.send(this.peer(election.leader), message);
+    this.answer(message, 'there is no leader at the moment: ask again');
+  }
+
+  /** Begins a change, or defers it until the members that it needs have responded. */
+  private confirmMembers(message: ChangeMembership, term: Term, replica: Replica): void {
+    if (this.checkLiveness(message.change, () => false, replica) === null) return this.begin(message, replica);
+    const waiting = this.deferred?.message;
+    if (waiting?.client === message.client && waiting.id === message.id) return;
+    // An automatic change gives way, and is started again later.
+    if (waiting !== undefined && waiting.client !== this.self) return this.answer(message, IN_PROGRESS);
+    this.deferred = { message, beat: term.beat + 1, untilMs: this.now() + RESPONSE_TIMEOUT_MS };
+    replica.leader.sendHeartbeat(new Set([...replica.learner.membership.voters, message.change.node]), replica);
   }
 
   resume(replica: Replica): void {
-    const { deferred } = this;
-    if (
-      deferred === null ||
-      (this.now() < deferred.untilMs && this.silentMembers(deferred.message.change, replica).length > 0)
-    )
-      return;
+    if (this.deferred === null) return;
+    const { message, beat, untilMs } = this.deferred;
+    const refused = this.checkLiveness(message.change, (node) => replica.leader.hasAcknowledged(node, beat), replica);
+    if (refused !== null && this.now() < untilMs) return;
     this.deferred = null;
-    this.begin(deferred.message, replica);
-  }
-
-  /** Returns the members that must be alive for this change and have not acknowledged a recent heartbeat. */
-  private silentMembers({ type, node }: MembershipChange, replica: Replica): NodeId[] {
-    const { voters, learners } = replica.learner.membership;
-    const promoted = type === 'promote' && learners.includes(node) ? [node] : [];
-    const needed = type === 'remove' ? voters.filter((voter) => voter !== node) : promoted;
-    return needed.filter((each) => !replica.leader.isAlive(each, replica));
+    if (refused === null) this.begin(message, replica);
+    else this.answer(message, refused);
   }
 
   private begin(message: ChangeMembership, replica: Replica): void {
@@ -93,13 +92,14 @@ export class Reconfiguration extends Role {
    */
   advance(replica: Replica): void {
     const { membership } = replica.learner;
-    if (!replica.isLeader || membership.joining.size === 0) return;
+    const { leader } = replica;
+    if (leader.term === null || membership.joining.size === 0 || this.deferred !== null) return;
+    const isAlive = (node: NodeId): boolean => leader.isAlive(node, replica);
     for (const [node, replaces] of membership.joining) {
       const gone = isVoter(membership, node) ? replaces : null;
       const change: MembershipChange = gone === null ? { type: 'promote', node } : { type: 'remove', node: gone };
-      if (this.checkChange(change, replica) !== null) continue;
-      this.pending = { type: 'changeMembership', client: this.self, id: 0, change };
-      return replica.leader.propose(replica);
+      if (this.checkChange(change, replica) !== null || this.checkLiveness(change, isAlive, replica) !== null) continue;
+      return this.confirmMembers({ type: 'changeMembership', client: this.self, id: 0, change }, leader.term, replica);
     }
   }
 
@@ -135,13 +135,11 @@ export class Reconfiguration extends Role {
     const { leader, learner, limits } = replica;
     const { term } = leader;
     if (term === null || this.pending !== null || this.slot !== NO_SLOT || term.nextSlot <= term.recoveredThrough)
-      return 'another membership change is in progress: ask again when it is done';
+      return IN_PROGRESS;
     if (change.type === 'remove' && !this.isRecoveryAcknowledged(term, replica)) return TOO_NEW;
     const after = changed(learner.membership, change);
     if (typeof after === 'string') return after;
-    if (change.type === 'remove' || change.type === 'demote') return this.objectionToLoss(change.node, after, replica);
     if (change.type !== 'promote') return null;
-    if (!leader.isAlive(change.node, replica)) return `${change.node} is not responding: promote it when it is running`;
     const chosen = term.progress.get(change.node)?.chosen ?? NO_SLOT;
     const behind = learner.chosen - chosen;
     // The learner must have executed the slot that added it, or at least slot 1, even if it is only a few slots behind.
@@ -163,14 +161,28 @@ export class Reconfiguration extends Role {
     );
   }
 
+  /** Returns the reason why a change is unsafe if only the members for which `isAlive` holds are running, or null. */
+  private checkLiveness(change: MembershipChange, isAlive: (node: NodeId) => boolean, replica: Replica): string | null {
+    const { type, node } = change;
+    const { membership } = replica.learner;
+    const after = changed(membership, change);
+    if (typeof after === 'string' || after === membership) return null;
+    if (type === 'promote' && !isAlive(node)) return `${node} is not responding: promote it when it is running`;
+    return type === 'remove' || type === 'demote' ? this.objectionToLoss(node, after, replica, isAlive) : null;
+  }
+
   /** Returns the reason why `node` cannot stop voting, or null if the remaining live voters form a quorum. */
-  protected objectionToLoss(node: NodeId, after: Membership, replica: Replica): string | null {
-    const silent = after.voters.filter((voter) => !replica.leader.isAlive(voter, replica));
+  protected objectionToLoss(
+    node: NodeId,
+    after: Membership,
+    replica: Replica,
+    isAlive: (node: NodeId) => boolean = (voter) => replica.leader.isAlive(voter, replica),
+  ): string | null {
+    const silent = after.voters.filter((voter) => !isAlive(voter));
     const { prepare, accept } = quorumSizes(after);
     const needed = Math.max(prepare, accept);
     const answering = after.voters.length - silent.length;
     if (answering >= needed) return null;
-    if (replica.leader.isInGracePeriod(replica)) return TOO_NEW;
     return (
       `without ${node}, only ${answering} of ${after.voters.length} voters would be reachable, and a quorum needs ${needed}: ` +
       `start ${silent.join(' and ')}, or replace ${silent.length === 1 ? 'it' : 'them'} first`
@@ -215,8 +227,7 @@ export class Reconfiguration extends Role {
    */
   finish(refused: string | null): void {
     if (this.pending !== null) this.answer(this.pending, refused);
-    if (this.deferred !== null)
-      this.answer(this.deferred.message, refused ?? 'another membership change was in progress: ask again');
+    if (this.deferred !== null) this.answer(this.deferred.message, IN_PROGRESS);
     this.deferred = null;
     this.pending = null;
     this.slot = NO_SLOT;

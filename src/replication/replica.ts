@@ -177,6 +177,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
         this.quiescence?.onHeartbeatAck(from, message, this);
         this.reader.answerConfirmed(this);
         this.reconfiguration.settle(this);
+        this.leader.continueTransfer(this);
+        this.reconfiguration.resume(this);
         return this.reconfiguration.advance(this);
       case 'read':
         return this.reader.onRead(from, message, this);

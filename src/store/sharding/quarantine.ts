@@ -32,8 +32,7 @@ export class Quarantine extends Part<PaxosMessage, 'flush', never, QuarantineCha
     this.output({ type: 'quarantine', isActive }, EARLY);
     replica.quiescence?.wake(replica);
     if (!isActive) return replica.election.awaitLeader(replica);
-    replica.leader.transferLeadership(replica);
-    if (replica.isLeader) replica.resign('handedOver'); // the transfer was postponed
+    replica.leader.handOver(replica);
     replica.election.withdraw();
     replica.election.leader = null;
     replica.quiescence?.subscribe({});
