@@ -1,5 +1,5 @@
 import { run } from './run.ts';
-import { OUTPUT_GRACE_MS, processInterrupted, processTerminal } from './terminal.ts';
+import { ignoreHangupWithoutTerminal, OUTPUT_GRACE_MS, processInterrupted, processTerminal } from './terminal.ts';
 
 /** The commands whose output is only a log. Its reader must neither stop them, nor keep them from exiting. */
 const SERVERS = ['serve', 'etcd', 'up'];
@@ -12,6 +12,7 @@ export async function start(): Promise<void> {
 
   const typed = process.argv.slice(2);
   const isServer = SERVERS.includes(typed[0] ?? '');
+  if (isServer) ignoreHangupWithoutTerminal();
 
   // The reader of a pipe may close it early, as `head` does.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {

@@ -28,8 +28,8 @@ export interface Terminal {
   input(bytesMax?: number): Promise<string>;
   /** Asks for one line per prompt, without echo. Resolves with null unless stdin is a terminal. */
   askHidden?(prompts: readonly string[]): Promise<string[] | null>;
-  /** Resolves on SIGINT or SIGTERM, or when the parent that forked this process exits. */
-  interrupted(): Promise<void>;
+  /** Resolves on SIGINT, SIGTERM, SIGHUP or one of `more`, or when the parent that forked this process exits. */
+  interrupted(more?: readonly NodeJS.Signals[]): Promise<void>;
   /** Sends an event to the parent over IPC, if this process was forked. */
   notifyParent(event: { readonly event: string; readonly name: string }): void;
   /** Ends the process at once. Absent if the command shares its process, as in a test. */
@@ -42,6 +42,17 @@ export const OUTPUT_GRACE_MS = 1_000;
 const interruption = Promise.withResolvers<void>();
 /** Resolves when this process is interrupted, if its command has called `Terminal.interrupted`. */
 export const processInterrupted: Promise<void> = interruption.promise;
+
+let ignoresHangup = false;
+
+/**
+ * Lets a server survive SIGHUP unless it prints to a terminal. That is the effect of `nohup`, which cannot be detected
+ * directly, because Node resets the signals that its parent has ignored.
+ */
+export function ignoreHangupWithoutTerminal(): void {
+  ignoresHangup = !process.stdout.isTTY && !process.stderr.isTTY;
+  if (ignoresHangup) process.on('SIGHUP', () => {});
+}
 
 /** Resolves each pending write to stdout. */
 const pendingWrites = new Set<() => void>();
@@ -79,11 +90,11 @@ export const processTerminal: Terminal = {
     return exactText(await collectLimited(process.stdin, 'stdin', bytesMax, UsageError), 'stdin');
   },
   askHidden: async (prompts) => (process.stdin.isTTY ? readHiddenLines(prompts, process.stdin, process.stderr) : null),
-  interrupted: () => {
+  interrupted: (more = []) => {
     // Under npm, SIGINT arrives twice for one Ctrl-C: from the terminal and from npm. Keep the handler installed, so
     // that the second signal does not kill the process.
-    process.on('SIGINT', () => interruption.resolve());
-    process.on('SIGTERM', () => interruption.resolve());
+    for (const signal of ['SIGINT', 'SIGTERM', ...more]) process.on(signal, () => interruption.resolve());
+    if (!ignoresHangup) process.on('SIGHUP', () => interruption.resolve());
     process.once('disconnect', () => interruption.resolve());
     return processInterrupted;
   },

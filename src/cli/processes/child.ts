@@ -4,6 +4,9 @@ import { constants } from 'node:os';
 import { CommandFailure } from '../command.ts';
 import { endProcessTree, markEnvironment } from './process-tree.ts';
 
+/** More signals that the caller of `runChild` must handle, because they would end it and leave the child running. */
+export const FATAL_SIGNALS: readonly NodeJS.Signals[] = ['SIGQUIT', 'SIGUSR2'];
+
 interface ChildOptions {
   /** Variables added to the inherited environment. */
   readonly env: Readonly<Record<string, string>>;

@@ -3,7 +3,7 @@ import { type Command, CommandFailure } from '../../command.ts';
 import { ENDPOINT_FLAGS, withStore } from '../../flags/store-access.ts';
 import { parseTtlSeconds } from '../../flags/ttl.ts';
 import { reportOutages } from '../../output/outages.ts';
-import { runChild } from '../../processes/child.ts';
+import { FATAL_SIGNALS, runChild } from '../../processes/child.ts';
 import type { Terminal } from '../../terminal.ts';
 
 export const lock: Command = {
@@ -19,7 +19,7 @@ export const lock: Command = {
   notes: `
 Exits with the command's exit code. If the lock is lost, for example because the store was unreachable for
 longer than the TTL, the command and all processes that it started receive SIGTERM, and SIGKILL five seconds
-later. Ctrl-C and SIGTERM end them in the same way, before the lock is released.
+later. Ctrl-C, SIGTERM and SIGHUP end them in the same way, before the lock is released.
 
 The command gets the lock's key in $COTERIE_LOCK_KEY and its fencing token in $COTERIE_LOCK_TOKEN. A
 transaction with the condition 'if create KEY = TOKEN' writes only while the lock is held. Compatible with
@@ -33,7 +33,7 @@ Example:
     const ttlSeconds = parseTtlSeconds(given);
     const interrupted = new AbortController();
     void terminal
-      .interrupted()
+      .interrupted(FATAL_SIGNALS)
       .then(() =>
         interrupted.abort(
           new CommandFailure(`interrupted by a signal while acquiring or holding the lock '${given.at(0)}'`),

@@ -12,7 +12,7 @@ import { ENDPOINT_FLAGS } from '../../flags/store-access.ts';
 import { parseTtlSeconds } from '../../flags/ttl.ts';
 import { parseJobValue } from '../../input/job-value.ts';
 import { reportOutages } from '../../output/outages.ts';
-import { runChild } from '../../processes/child.ts';
+import { FATAL_SIGNALS, runChild } from '../../processes/child.ts';
 import { parseDuration } from '../../values/duration.ts';
 
 export const work: Command = {
@@ -40,7 +40,7 @@ export const work: Command = {
     result: { help: "Store the command's output as the job's result: as JSON if it is JSON, or else as text" },
     'shutdown-timeout': {
       value: 'TIME',
-      help: 'After Ctrl-C or SIGTERM, wait at most this long for running commands (default: no limit)',
+      help: 'After Ctrl-C, SIGTERM or SIGHUP, wait at most this long for running commands (default: no limit)',
     },
     ttl: {
       value: 'TIME',
@@ -87,7 +87,7 @@ Example:
           commands.add(command);
           return command;
         }, options);
-        await Promise.race([terminal.interrupted(), once(worker.signal, 'abort')]);
+        await Promise.race([terminal.interrupted(FATAL_SIGNALS), once(worker.signal, 'abort')]);
         const failure: unknown = worker.signal.reason;
         await worker.close(shutdownMs === undefined ? {} : { timeoutMs: shutdownMs });
         // The worker does not wait for the handlers that it has aborted, whose processes may still need a SIGKILL.
