@@ -5,6 +5,7 @@ import { connect } from 'node:net';
 import { errorMessage } from '../../kernel/realms.ts';
 import { type Endpoint, formatEndpoint, parseEndpoint } from '../../runtimes/host/net/endpoint.ts';
 import { AdminError } from './errors.ts';
+import { withOfflineMember } from './offline-store.ts';
 import { checkPort } from './ports.ts';
 
 const CONNECT_MS_MAX = 5_000;
@@ -33,6 +34,29 @@ export async function addressTowards({ host, port }: Endpoint, isMember: boolean
   } finally {
     socket.destroy();
   }
+}
+
+/**
+ * Returns the local IP address of a stopped member from its stored membership: the one that it last advertised, or, if
+ * this machine no longer has that address, the one that leads to its peers.
+ * @param typedHosts  hosts that the operator has chosen for a listener, and that are therefore no default
+ */
+export async function storedLocalAddress(directory: string, typedHosts: readonly string[]): Promise<string> {
+  const { members, memberId } = await withOfflineMember(directory, async (member) => member.status());
+  const own = members.filter(({ id }) => id === memberId);
+  const routeTo = (at: Endpoint): Promise<string | null> => addressOfRoute(at).catch(() => null);
+  for (const at of own
+    .flatMap((member) => [member.peerAddress, member.clientAddress])
+    .map((text) => parseEndpoint(text))) {
+    if (at !== null && !typedHosts.includes(at.host) && (await routeTo(at)) === at.host) return at.host;
+  }
+  for (const at of members.map(({ peerAddress }) => parseEndpoint(peerAddress))) {
+    const routed = at && (await routeTo(at));
+    if (routed !== null) return routed;
+  }
+  throw new AdminError(
+    "cannot find a route to --join or to any member: give this member's addresses with --client and --peer",
+  );
 }
 
 /** Whether anything accepts TCP connections at `address`. */

@@ -4,8 +4,8 @@ import { AdminError } from './errors.ts';
 
 const USE_ADDRESS = 'use its client address instead of the directory';
 
-/** Opens a single-member store offline, runs `use`, and closes the store. */
-export async function withOfflineStore<T>(directory: string, use: (member: Member) => Promise<T>): Promise<T> {
+/** Opens a member's data without contacting its peers, runs `use`, and closes the member. */
+export async function withOfflineMember<T>(directory: string, use: (member: Member) => Promise<T>): Promise<T> {
   const owner = await ownerAfterMigration(directory);
   if (owner === null) {
     throw new AdminError(`no store found in "${directory}": expected a data directory, or a server as HOST:PORT`);
@@ -17,12 +17,19 @@ export async function withOfflineStore<T>(directory: string, use: (member: Membe
     throw error;
   });
   try {
-    if (member.status().members.every(({ name }) => name === owner.node)) return await use(member);
+    return await use(member);
+  } finally {
+    await member.close();
+  }
+}
+
+/** Opens a single-member store offline, runs `use`, and closes the store. */
+export function withOfflineStore<T>(directory: string, use: (member: Member) => Promise<T>): Promise<T> {
+  return withOfflineMember(directory, (member) => {
+    if (member.status().members.every(({ name }) => name === member.name)) return use(member);
     throw new AdminError(
       `"${directory}" holds only one member of a larger cluster, so it cannot be used offline: start the cluster, and ${USE_ADDRESS}. ` +
         "If the member was removed or its cluster is lost, see 'coterie member salvage --help'",
     );
-  } finally {
-    await member.close();
-  }
+  });
 }

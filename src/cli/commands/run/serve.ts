@@ -3,7 +3,7 @@ import { join as joinPath } from 'node:path';
 import { printable } from '../../../kernel/printable.ts';
 import { flagWords, shellLine } from '../../../kernel/shell.ts';
 import { type Endpoint, formatEndpoint, isWildcard, schemesOf } from '../../../runtimes/host/net/endpoint.ts';
-import { addressTowards, freeClientPort } from '../../../store/admin/local-address.ts';
+import { addressTowards, freeClientPort, storedLocalAddress } from '../../../store/admin/local-address.ts';
 import { checkPort } from '../../../store/admin/ports.ts';
 import { WITHOUT_TLS } from '../../../store/api/security/options.ts';
 import type { ConnectOptions } from '../../../store/client/connect.ts';
@@ -266,12 +266,18 @@ async function joiningOptionsOf(
   const through = parseHostPort(url, '--join');
   const directory = given.text('data') ?? `./coterie-data/${typedName || 'joined'}`;
   const advertised = advertisedHost(given);
-  const own = await addressTowards(through, (await ownerAfterMigration(directory)) !== null);
-  const clientText = given.text('client');
-  const client =
-    clientText === undefined ? { host: own, port: await freeClientPort(own) } : parseHostPort(clientText, '--client');
-  const peerText = given.text('peer');
-  const listen = peerText === undefined ? { host: own, port: client.port + 1 } : parseHostPort(peerText, '--peer');
+  const [typedClient, typedPeer] = ['client', 'peer'].map((flag) =>
+    given.has(flag) ? parseHostPort(given.text(flag) ?? '', `--${flag}`) : undefined,
+  );
+  const isMember = (await ownerAfterMigration(directory)) !== null;
+  const own = await addressTowards(through, isMember).catch((error) => {
+    if (!isMember) throw error;
+    // A member must restart even if the name in --join is gone.
+    const hosts = [typedClient, typedPeer].flatMap((at) => (at && isWildcard(at.host) ? advertised : at?.host) ?? []);
+    return hosts[1] ?? storedLocalAddress(directory, hosts); // with both hosts given, `own` is not used
+  });
+  const client = typedClient ?? { host: own, port: await freeClientPort(own) };
+  const listen = typedPeer ?? { host: own, port: client.port + 1 };
   checkApart(listen, client);
   const requestReply = await parseRequestReply(given, client.host, advertised);
   await checkPorts(listen, client, requestReply);
