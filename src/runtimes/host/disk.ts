@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { close as closeDescriptor, constants, fdatasync, open, write, writeSync } from 'node:fs';
 import {
   type FileHandle,
+  lchown,
   mkdir,
   open as openHandle,
   readdir,
@@ -14,6 +15,7 @@ import {
 } from 'node:fs/promises';
 import { dirname, resolve as resolvePath } from 'node:path';
 import { isError as isAnyError } from '../../kernel/realms.ts';
+import { privateMode } from './file-modes.ts';
 
 /** A file whose `write` resolves only once the data is on stable storage. `at` is a byte offset. */
 export interface DurableFile {
@@ -117,7 +119,12 @@ export async function syncDirectory(directory: string): Promise<void> {
 /** Replaces a file atomically and durably: writes and syncs a temporary file, renames it, and syncs the directory. */
 export async function replaceDurably(file: string, text: string): Promise<void> {
   const temporary = `${file}.${randomUUID()}`;
-  await writeFile(temporary, text, { flag: 'wx', flush: true });
+  await writeFile(temporary, text, { flag: 'wx', flush: true, mode: privateMode(file) });
+  // The service's user must still be able to read the file after root has run an offline command.
+  if (process.getuid?.() === 0)
+    await stat(file)
+      .then(({ uid, gid }) => lchown(temporary, uid, gid))
+      .catch(() => undefined);
   await rename(temporary, file);
   await syncDirectory(dirname(file));
 }
@@ -142,7 +149,7 @@ export function isError(error: unknown, code: string): boolean {
 }
 
 async function openDurable(path: string, flags: number): Promise<DurableFile> {
-  const cached = await openHandle(path, flags, 0o644);
+  const cached = await openHandle(path, flags, privateMode(path));
   try {
     return new LocalFile(await openDescriptor(path, constants.O_RDWR | DSYNC), cached);
   } catch (error) {

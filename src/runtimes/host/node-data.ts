@@ -1,6 +1,7 @@
 import { DataDirectory } from './directory/directory.ts';
 import { KnownPeers } from './directory/known-peers.ts';
 import { checkLookAlike } from './directory/look-alike.ts';
+import { closeToOthers } from './file-modes.ts';
 import type { HostOptions } from './host-options.ts';
 import { LazyEngine } from './lazy-engine.ts';
 import { checkDataFileExists, LmdbEngine } from './lmdb/engine.ts';
@@ -22,6 +23,12 @@ export interface NodeData {
   readonly wal: Wal;
   readonly storage: LazyEngine;
 }
+
+/** What a host and a store keep in a data directory. Its other entries, and its own mode, are the user's. */
+const OWN_ENTRIES = [
+  ...['storage', 'wal', 'identity.json', 'peers.json', 'reserve'],
+  ...['recording', 'request-reply', 'format-2', 'removed.json', 'retention.json'],
+];
 
 /** The encoded log records of each process, oldest first. */
 export type RecoveredRecords = ReadonlyMap<string, readonly Uint8Array[]>;
@@ -58,6 +65,7 @@ export async function openNodeData(
   const directory = await DataDirectory.open(path, { node, cluster, clusterId });
   const opened: { close(): Promise<void> }[] = [directory];
   try {
+    closeOwnEntries(directory, options);
     const knownPeers = await KnownPeers.open(directory.file('peers.json'), onPeersNotSaved);
     opened.push(knownPeers);
     const storage = new LazyEngine(() => (options.openStorage ?? LmdbEngine.open)(directory.file('storage'), onFull));
@@ -85,6 +93,13 @@ export async function openNodeData(
     for (const part of opened.reverse()) await part.close();
     throw error;
   }
+}
+
+function closeOwnEntries(directory: DataDirectory, options: HostOptions): void {
+  const [failure] = OWN_ENTRIES.flatMap((name) => closeToOthers(directory.file(name)));
+  if (failure === undefined) return;
+  const line = `other users may be able to read the data in "${directory.path}" (${failure}): as the files' owner, run chmod -R o-rwx on it`;
+  warn(line, { level: 'warn', event: 'dataReadable' }, options);
 }
 
 function reportDiscardedTail(tail: UnreadableTail, options: HostOptions): void {

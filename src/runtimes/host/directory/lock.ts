@@ -28,6 +28,7 @@ import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 import { isMissing } from '../disk.ts';
+import { privateMode } from '../file-modes.ts';
 import { isStorageOpen, wasStorageOpenedSince } from '../lmdb/users.ts';
 import { realSleep } from '../time.ts';
 import { claimName, type Liveness, livenessOf, parseClaim, pidOfSocket, socketName } from './lock-claim.ts';
@@ -108,7 +109,7 @@ export class DirectoryLock {
       const claim = claimName({ ...self, token, hasSocket: server !== null });
       const lock = new DirectoryLock(server, join(directory.path, claim), join(directory.path, socket));
       try {
-        await writeFile(lock.#claimPath, '', { flag: 'wx' });
+        await writeFile(lock.#claimPath, '', { flag: 'wx', mode: privateMode(lock.#claimPath) });
         const others = (await readdir(directory.path)).filter((name) => name !== claim && name !== socket);
         const { contender, stale } = await inspect(directory, here, others);
         if (contender === null && lock.#isIntact) {

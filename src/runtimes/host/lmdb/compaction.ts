@@ -80,7 +80,7 @@ export async function copyCompacted(
   const copy = join(directory, String(Math.max(0, ...numbers) + 1));
   const unfinished = copy + UNFINISHED;
   try {
-    await mkdir(unfinished);
+    await mkdir(unfinished, { mode: 0o700 });
     await root.backup(unfinished, true);
     await localDisk.sync(join(unfinished, 'data.mdb'));
     await syncDirectory(unfinished);

@@ -1,9 +1,10 @@
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Database, RootDatabase } from 'lmdb';
 import { numberedStorage, storageNumber } from '../../../kernel/child-processes.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import type { StorageEngine } from '../durable-storage.ts';
+import { closeToOthers } from '../file-modes.ts';
 import { loadLmdb } from '../installation.ts';
 import { realSleep } from '../time.ts';
 import { checkLockFile, DAMAGE_REMEDY, findDataFileFault } from './check.ts';
@@ -221,7 +222,10 @@ export class LmdbEngine implements StorageEngine {
 
 /** Takes a reader slot at once, which shows other processes that the storage is open. See users.ts. */
 function openAsReader(environment: string): RootDatabase<Buffer, string> {
+  mkdirSync(environment, { recursive: true, mode: 0o700 });
   const root = openEnvironment(environment);
+  // LMDB creates files that everybody can read. `openNodeData` reports those that cannot be closed.
+  for (const path of [dataFileOf(environment), lockFileOf(environment)]) closeToOthers(path);
   root.useReadTransaction().done();
   return root;
 }

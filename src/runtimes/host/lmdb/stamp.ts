@@ -26,7 +26,7 @@ export async function writeStamp(directory: string, dataFile: string): Promise<v
   try {
     const data = await stat(dataFile, { bigint: true });
     for (let attempt = 0; attempt < WRITE_ATTEMPTS_MAX; attempt += 1) {
-      await writeFile(path, fingerprint(data));
+      await writeFile(path, fingerprint(data), { mode: 0o600 });
       if (isLater(await stat(path, { bigint: true }), data)) return;
       await realSleep(WRITE_RETRY_MS);
     }

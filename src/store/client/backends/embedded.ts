@@ -16,7 +16,7 @@ import {
   type MemberErrorCode,
 } from '../kv/errors.ts';
 import { StoppedError, watchStopped } from '../kv/stopped.ts';
-import { warn } from '../kv/warnings.ts';
+import { isWarningEvent, warn } from '../kv/warnings.ts';
 import type { Backend, ClientRequest, StoreStatus } from './backend.ts';
 
 /** Imported on first use, so that `connect()` loads neither the server nor the storage engine. */
@@ -68,7 +68,7 @@ export class EmbeddedBackend implements Backend {
         onFailed,
         listeners,
         onLog: (line, fields) => {
-          if (fields?.event === 'mostlyHistory' || fields?.event === 'walTailDiscarded') warn(fields.event, line);
+          if (isWarningEvent(fields?.event)) warn(fields.event, line);
         },
       });
       await member.applyRetention(); // the process may exit before the first periodic check

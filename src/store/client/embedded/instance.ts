@@ -9,6 +9,7 @@
  *   creates the cluster. A majority of reports is not enough, because an unreachable instance may be the one with the
  *   data.
  */
+
 import { printable } from '../../../kernel/printable.ts';
 import { errorMessage } from '../../../kernel/realms.ts';
 import { type Endpoint, formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
@@ -33,6 +34,7 @@ import { memberConsole } from '../console/member.ts';
 import type { ConsoleSettings } from '../console/open-option.ts';
 import { localClock } from '../kv/clock.ts';
 import { MemberError, RefusedError } from '../kv/errors.ts';
+import { isWarningEvent } from '../kv/warnings.ts';
 import { Members } from '../members.ts';
 import { join } from './join.ts';
 
@@ -112,8 +114,7 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
       options.onFailed(error);
     },
     onLog: (line, fields) => {
-      if (fields?.event === 'walTailDiscarded' || fields?.event === 'mostlyHistory')
-        options.onWarning(line, fields.event);
+      if (isWarningEvent(fields?.event)) options.onWarning(line, fields.event);
       if (fields?.event === 'corrupt' && fields.level === 'error') options.onWarning(line, fields.event);
     },
     peerPortListener: ({ member, monitor }) =>

@@ -8,6 +8,7 @@ export type WarningCode =
   | 'cronNeverRuns'
   | 'mostlyHistory'
   | 'walTailDiscarded'
+  | 'dataReadable'
   | 'corrupt'
   | 'lookAlikeDirectory'
   | 'jobFailed'
@@ -16,6 +17,11 @@ export type WarningCode =
   | 'lossyUpdate'
   | 'unusableProxy'
   | 'sharedAdapter';
+
+/** Returns whether an embedded member reports this event of its log as a process warning. */
+export function isWarningEvent(event: unknown): event is WarningCode {
+  return event === 'mostlyHistory' || event === 'walTailDiscarded' || event === 'dataReadable';
+}
 
 /** Maximum number of warnings remembered for deduplication. It bounds memory if option names come from data. */
 const REMEMBERED_MAX = 1_000;
