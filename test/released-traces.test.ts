@@ -14,7 +14,7 @@ import { openTrace } from '../src/studio/open.ts';
 import { startStudio } from './e2e/studio-process.ts';
 import { unpack } from './releases/archives.ts';
 
-const NEEDS_ITS_VERSION = /recorded by coterie (0\.2 or earlier|0\.3\.0).*use the version that recorded them/;
+const NEEDS_ITS_VERSION = /recorded by coterie (0\.2 or earlier|0\.[34]\.0).*use the version that recorded them/;
 const loader = { module: importModule, text: (name: string) => readFile(name, 'utf8') };
 
 async function replay(...typed: string[]) {
@@ -36,7 +36,7 @@ async function assertStudioLists(trace: Trace): Promise<void> {
   if (run.whyNotExecuted !== null) assert.throws(() => run.runRandomly(1), NEEDS_ITS_VERSION);
 }
 
-for (const commit of ['d0d8ec7', 'bb9b3f3', '39c9ff22'] as const) {
+for (const commit of ['d0d8ec7', 'bb9b3f3', '39c9ff22', '136f8113'] as const) {
   test(`replay and the studio list all steps of the traces of ${commit}`, async (t) => {
     const lab = await unpack(t, commit, 'lab');
     const files = (await readdir(lab)).filter((name) => name.endsWith('.trace'));
@@ -67,7 +67,7 @@ test('a trace of 0.1 is listed when its module no longer exists', async (t) => {
   await assertStudioLists(parseTrace(await (await fetch(new URL('simulated-example.trace', page))).text()));
 });
 
-for (const commit of ['bb9b3f3', '39c9ff22'] as const) {
+for (const commit of ['bb9b3f3', '39c9ff22', '136f8113'] as const) {
   test(`a flight recording of ${commit} lists all its steps`, async (t) => {
     const recording = join(await unpack(t, commit, 'lab'), 'recording');
     const { count, listed } = await replay(recording, '--from', '1');
@@ -120,7 +120,7 @@ test('a new trace names its version, and fails to replay if it runs differently'
   assert.equal((await runRecorded(['replay', file])).code, 1);
 });
 
-for (const commit of ['bb9b3f3', '39c9ff22'] as const) {
+for (const commit of ['bb9b3f3', '39c9ff22', '136f8113'] as const) {
   test(`the scenarios of ${commit} are still valid, and one runs`, async (t) => {
     const scenarios = join(await unpack(t, commit, 'lab'), 'scenarios');
     for (const name of await readdir(scenarios)) parseScenario(await readFile(join(scenarios, name), 'utf8'), name);

@@ -5,32 +5,32 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
 import { equal } from '../../src/kernel/data/equal.ts';
-import { FORMAT_0_3 } from '../../src/runtimes/host/directory/format.ts';
 import { LEASES, owns } from '../../src/store/api/shard.ts';
 import { connect } from '../../src/store/client/index.ts';
 import { serveMember } from '../../src/store/server/served.fixture.ts';
 import { CORE, replicaName, successorsOfAll } from '../../src/store/sharding/map.ts';
 import { readLeaseReferences } from '../../src/store/sharding/shard/lease-references.ts';
 import { unpack } from '../releases/archives.ts';
-import { describeKeys, ROOT, SHORT_LIVED, verifyHistory } from '../releases/contents.ts';
+import { describeKeys, ROOT } from '../releases/contents.ts';
 import { freePorts } from './ports.ts';
 import {
   OPTIONS,
   RELEASE_0_2,
   RELEASE_0_3,
+  RELEASE_0_4,
   readJson,
   serve,
-  settledBoundaries,
   testFixture,
+  testMergedAndRecoveredStores,
   testShardedStore,
   verifyFeatures,
-  verifyStoredGroups,
   WRITERS,
 } from './released-data.ts';
 import { until } from './until.ts';
 
 for (const writer of WRITERS) testFixture(writer, 'one-member', 1);
-testShardedStore(RELEASE_0_3);
+testShardedStore(RELEASE_0_4);
+testMergedAndRecoveredStores(RELEASE_0_4);
 
 test('after the upgrade, each lease of a sharded store of 0.3 needs only the shards that hold its keys', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'coterie-e2e-'));
@@ -61,7 +61,7 @@ test('after the upgrade, each lease of a sharded store of 0.3 needs only the sha
   );
 });
 
-for (const { version, commit, format } of [RELEASE_0_2, RELEASE_0_3]) {
+for (const { version, commit, format } of [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4]) {
   test(`a backup of ${version} is restored with its keys, leases, users, jobs and crons`, async (t) => {
     const data = await unpack(t, commit, 'backup');
     const backup = join(data, 'store.backup');
@@ -73,36 +73,3 @@ for (const { version, commit, format } of [RELEASE_0_2, RELEASE_0_3]) {
     await verifyFeatures(cluster, format);
   });
 }
-
-test('a merged store of 0.3 has all its history, and finishes the merge in which it was stopped', async (t) => {
-  const data = await unpack(t, '39c9ff22', 'merged');
-  await verifyStoredGroups(data, [
-    ': loading, 0 prepared', // the new group, which has no range yet
-    ': settled, 0 prepared', // the group of the leases
-    ': settled, 0 prepared', // the shard of the finished merge
-    'j: ceded, 0 prepared',
-    't: ceded, 0 prepared',
-  ]);
-  const expected = await readJson(data, 'expected.json');
-  const cluster = await serve(t, 3, data);
-  assert.deepEqual(await settledBoundaries(cluster), ['', 'j']);
-  await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
-  assert.deepEqual(await describeKeys(store), expected.keys);
-  await verifyHistory(store, expected);
-  await verifyFeatures(cluster, FORMAT_0_3);
-});
-
-test('a store that 0.3 recovered opens with its keys, and continues above its revision of 16 digits', async (t) => {
-  const data = await unpack(t, '39c9ff22', 'recovered');
-  const [expected, recovery] = [await readJson(data, 'expected.json'), await readJson(data, 'recovery.json')];
-  assert(recovery.revision > 1e15);
-  const cluster = await serve(t, 3, data);
-  assert.deepEqual(await settledBoundaries(cluster), ['', 'j', 't']);
-  await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
-  assert.deepEqual(await describeKeys(store), expected.keys);
-  assert.equal((await store.get(SHORT_LIVED, { revision: recovery.revision }))?.valueText, 'expiring');
-  await assert.rejects(store.get('shop/apples', { revision: expected.compacted }), { code: 'compacted' });
-  for (const key of ['bank/ann', 'orders/7', 'zoo/yak'])
-    assert((await store.put(key, '1')).revision > recovery.revision);
-  await verifyFeatures(cluster, FORMAT_0_3);
-});

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { FORMAT, FORMAT_0_2, FORMAT_0_3 } from '../../src/runtimes/host/directory/format.ts';
+import { FORMAT, FORMAT_0_2, FORMAT_0_3, FORMAT_0_4 } from '../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../src/store/client/connect.ts';
 import { connect } from '../../src/store/client/index.ts';
 import { type Commit, unpack } from '../releases/archives.ts';
@@ -16,6 +16,7 @@ import {
   verifyLease,
   verifyUsers,
 } from '../releases/contents.ts';
+import { verifyContents04 } from '../releases/contents-0.4.ts';
 import { verifyLaterContents } from '../releases/later-contents.ts';
 import { operatorOf } from '../releases/operator.ts';
 import { storedGroups } from '../releases/stored-groups.ts';
@@ -45,6 +46,7 @@ export async function verifyFeatures({ endpoints, nodes }: TestCluster, format: 
     await leases.close();
   }
   await verifyJobs(store);
+  if (format >= FORMAT_0_4) await verifyContents04(store);
   if (format >= FORMAT_0_2) await verifyUsers((login) => connect(endpoints, { ...OPTIONS, ...login }));
   await until(
     async () => (await store.get(SHORT_LIVED)) === null || undefined,
@@ -59,7 +61,7 @@ export async function verifyFeatures({ endpoints, nodes }: TestCluster, format: 
 }
 
 /** Checks at which step each member's groups were stopped. */
-export async function verifyStoredGroups(data: string, expected: readonly string[]): Promise<void> {
+async function verifyStoredGroups(data: string, expected: readonly string[]): Promise<void> {
   for (const member of ['a', 'b', 'c']) {
     const groups = await storedGroups(join(data, member));
     const steps = groups.map(({ from, phase, prepared }) => `${from}: ${phase}, ${prepared} prepared`);
@@ -68,7 +70,7 @@ export async function verifyStoredGroups(data: string, expected: readonly string
 }
 
 /** Waits until no split or merge is in progress, and returns the keys at which the shards start. */
-export async function settledBoundaries({ endpoints }: TestCluster): Promise<string[]> {
+async function settledBoundaries({ endpoints }: TestCluster): Promise<string[]> {
   const operator = operatorOf(endpoints);
   const { groups } = await until(
     async () => {
@@ -87,7 +89,8 @@ interface Writer {
 
 export const RELEASE_0_2 = { version: '0.2', commit: 'bb9b3f3', format: FORMAT_0_2 } as const;
 export const RELEASE_0_3 = { version: '0.3', commit: '39c9ff22', format: FORMAT_0_3 } as const;
-export const WRITERS: readonly Writer[] = [{ commit: 'd408555', format: 4 }, RELEASE_0_2, RELEASE_0_3];
+export const RELEASE_0_4 = { version: '0.4', commit: '136f8113', format: FORMAT_0_4 } as const;
+export const WRITERS: readonly Writer[] = [{ commit: 'd408555', format: 4 }, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4];
 
 export function testFixture({ commit, format }: Writer, fixture: string, count: number): void {
   test(`the fixture ${fixture} of format ${format} opens with its keys, history, leases, jobs and crons`, async (t) => {
@@ -128,6 +131,41 @@ export function testShardedStore({ version, commit, format }: Writer & { readonl
     const isUntouched = ({ key }) => !(key in balances);
     assert.deepEqual((await describeKeys(store)).filter(isUntouched), expected.keys.filter(isUntouched));
     await verifyHistory(store, expected);
+    await verifyFeatures(cluster, format);
+  });
+}
+
+export function testMergedAndRecoveredStores({ version, commit, format }: Writer & { readonly version: string }): void {
+  test(`a merged store of ${version} has all its history, and finishes the merge in which it was stopped`, async (t) => {
+    const data = await unpack(t, commit, 'merged');
+    await verifyStoredGroups(data, [
+      ': loading, 0 prepared', // the new group, which has no range yet
+      ': settled, 0 prepared', // the group of the leases
+      ': settled, 0 prepared', // the shard of the finished merge
+      'j: ceded, 0 prepared',
+      't: ceded, 0 prepared',
+    ]);
+    const expected = await readJson(data, 'expected.json');
+    const cluster = await serve(t, 3, data);
+    assert.deepEqual(await settledBoundaries(cluster), ['', 'j']);
+    await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
+    assert.deepEqual(await describeKeys(store), expected.keys);
+    await verifyHistory(store, expected);
+    await verifyFeatures(cluster, format);
+  });
+
+  test(`a store that ${version} recovered opens with its keys, and continues above the revision to which it jumped`, async (t) => {
+    const data = await unpack(t, commit, 'recovered');
+    const [expected, recovery] = [await readJson(data, 'expected.json'), await readJson(data, 'recovery.json')];
+    assert(recovery.revision > (format === FORMAT_0_3 ? 1e15 : 1e9));
+    const cluster = await serve(t, 3, data);
+    assert.deepEqual(await settledBoundaries(cluster), ['', 'j', 't']);
+    await using store = connect(cluster.endpoints, { ...OPTIONS, ...ROOT });
+    assert.deepEqual(await describeKeys(store), expected.keys);
+    assert.equal((await store.get(SHORT_LIVED, { revision: recovery.revision }))?.valueText, 'expiring');
+    await assert.rejects(store.get('shop/apples', { revision: expected.compacted }), { code: 'compacted' });
+    for (const key of ['bank/ann', 'orders/7', 'zoo/yak'])
+      assert((await store.put(key, '1')).revision > recovery.revision);
     await verifyFeatures(cluster, format);
   });
 }

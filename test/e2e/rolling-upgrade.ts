@@ -5,12 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runRecorded } from '../../src/cli/recorded-terminal.fixture.ts';
-import { FORMAT, FORMAT_0_3 } from '../../src/runtimes/host/directory/format.ts';
+import { FORMAT, FORMAT_0_3, FORMAT_0_4 } from '../../src/runtimes/host/directory/format.ts';
 import { connectNatively } from '../../src/store/client/connect.ts';
 import { connect, op } from '../../src/store/client/index.ts';
 import { CORE } from '../../src/store/sharding/map.ts';
 import { type Commit, unpackRelease } from '../releases/archives.ts';
 import { ROOT, verifyJobs, verifyLease, verifyUsers, writeContents, writeUsers } from '../releases/contents.ts';
+import { verifyContents04, writeContents04 } from '../releases/contents-0.4.ts';
 import { verifyLaterContents, writeLaterContents } from '../releases/later-contents.ts';
 import { operatorOf } from '../releases/operator.ts';
 import { MAIN, TestCluster, TestNode } from './cluster.ts';
@@ -73,6 +74,7 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
   await using anonymous = release.connect(endpoints, { timeoutMs: PATIENCE_MS });
   await writeContents(anonymous);
   if (format >= FORMAT_0_3) await writeLaterContents(release, endpoints);
+  if (format >= FORMAT_0_4) await writeContents04(anonymous);
   await writeUsers(isLong ? runRelease : runInProcess);
 
   await using oldLoad = new Load(endpoints, 4, release.connect(endpoints, AS_ROOT));
@@ -129,6 +131,7 @@ async function upgrade(t: TestContext, { commit, format }: OldRelease, { isShard
     for (const endpoint of endpoints) await load.verify([endpoint], AS_ROOT);
   }
   await verifyJobs(newClient);
+  if (format >= FORMAT_0_4) await verifyContents04(newClient);
   const leases = connectNatively(endpoints, AS_ROOT);
   try {
     await verifyLease(newClient, leases);

@@ -1,4 +1,4 @@
-import { FORMAT_0_3 } from '../../src/runtimes/host/directory/format.ts';
+import { FORMAT_0_4 } from '../../src/runtimes/host/directory/format.ts';
 import { testShortRollingUpgrade } from './rolling-upgrade.ts';
 
-testShortRollingUpgrade({ version: '0.3', commit: '39c9ff22', format: FORMAT_0_3 });
+testShortRollingUpgrade({ version: '0.4', commit: '136f8113', format: FORMAT_0_4 });

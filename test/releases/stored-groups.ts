@@ -11,7 +11,7 @@ export interface StoredGroup {
   readonly prepared: number;
 }
 
-/** Reads the groups from the database file of a stopped member of format 6 or 7, without the store's own readers. */
+/** Reads the groups from the database file of a stopped member of format 6 or later, without the store's own readers. */
 export async function storedGroups(directory: string): Promise<StoredGroup[]> {
   const root = open({ path: join(directory, 'storage'), noSubdir: false, readOnly: true, maxDbs: 64 });
   try {

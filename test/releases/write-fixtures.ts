@@ -17,6 +17,7 @@ import { freePorts } from '../e2e/ports.ts';
 import { until } from '../e2e/until.ts';
 import { archiveOf, releaseIn } from './archives.ts';
 import { describeKeys, ROOT, SHORT_LIVED, writeContents, writeUsers } from './contents.ts';
+import { writeContents04 } from './contents-0.4.ts';
 import { writeLaterContents } from './later-contents.ts';
 import { type StoredGroup, storedGroups } from './stored-groups.ts';
 
@@ -71,6 +72,7 @@ async function fill({ endpoints }: Members, out: string): Promise<void> {
   await using store = release.connect(endpoints, { timeoutMs: 60_000 });
   const compacted = await writeContents(store);
   await writeLaterContents(release, endpoints);
+  await writeContents04(store);
   await writeFile(join(out, 'expected.json'), JSON.stringify({ keys: await describeKeys(store), compacted }, null, 2));
   await writeUsers((line, input) => run(`${line} --endpoints ${endpoints}`, { input }));
 }
@@ -116,7 +118,7 @@ function backup(out: string): Promise<void> {
 
 /**
  * Three shards, stopped with two splits and a transaction unfinished. The first shard has copied its upper half and not yet
- * handed it off; the second has handed off and not yet purged. The first and the third have prepared an acknowledged transfer.
+ * handed it off; the second has handed off and not yet been released. The first and the third have prepared an acknowledged transfer.
  */
 function sharded(out: string): Promise<void> {
   return withCluster(3, [], async (cluster) => {
@@ -128,19 +130,19 @@ function sharded(out: string): Promise<void> {
     const groupAt = (from: string) => groups.find(({ shard }) => shard?.from === from).group;
     const first = groups.find(({ shard }) => shard?.to === 'j').group;
 
-    await restartLosing(cluster, `commit,cede:${first},purge:${groupAt('j')}`);
+    await restartLosing(cluster, `commit,cede:${first},release:${groupAt('j')}`);
+    // These wait for splits that never finish, and fail when the members stop.
+    const splits = Promise.allSettled(['e', 'n'].map((at) => asRoot(`shards split ${at}`)));
+    await untilStored(cluster, (stored) =>
+      ['held', 'loading', 'ceded'].every((wanted) => stored.some(({ phase }) => phase === wanted)),
+    );
+
+    // A split would not begin after this, while a transaction is in doubt.
     await using store = release.connect(cluster.endpoints, { ...ROOT, timeoutMs: 60_000 });
     const success = [release.op.put('bank/ann', '70'), release.op.put('zoo/yak', '130')];
     const { revision } = await store.commit({ success });
     await writeFile(join(out, 'transfer.json'), JSON.stringify({ revision }));
-    // These wait for splits that never finish, and fail when the members stop.
-    const splits = Promise.allSettled(['e', 'n'].map((at) => asRoot(`shards split ${at}`)));
-
-    await untilStored(cluster, (stored) => {
-      const phases = stored.map(({ phase }) => phase);
-      const isPrepared = stored.filter(({ prepared }) => prepared > 0).length === 2;
-      return isPrepared && ['held', 'loading', 'ceded'].every((phase) => phases.includes(phase));
-    });
+    await untilStored(cluster, (stored) => stored.filter(({ prepared }) => prepared > 0).length === 2);
     await saveMembers(cluster, out);
     await splits;
   });

@@ -16,7 +16,7 @@ import { encode } from '../../../kernel/data/encode.ts';
 import { count, finite, record, type Schema, text, type UnknownFields } from '../../../kernel/data/schema.ts';
 import { describeMismatch } from '../../../kernel/data/stored.ts';
 import { isError } from '../../../kernel/realms.ts';
-import { FORMAT, FORMAT_0_2 } from '../../../runtimes/host/directory/format.ts';
+import { FORMAT, FORMAT_0_2, FORMAT_0_4 } from '../../../runtimes/host/directory/format.ts';
 import { syncDirectory } from '../../../runtimes/host/disk.ts';
 import { bytesAt } from '../../../runtimes/host/read-at.ts';
 import type { Page } from '../../machine/portable-state.ts';
@@ -74,13 +74,13 @@ export const OLD_USER_AGENT = 'grpc-node-js/1.14.7';
  * Streams a backup of every write acknowledged before the call, with backpressure. The checksum is a chunk of its own,
  * as etcdctl expects.
  * @param caller  the client, if any. A release refuses to save a backup of a later format than its own. The rows of a
- *   backup are the same since 0.2, so an older release gets that number.
+ *   backup are the same since 0.2, so a release before 0.4 gets that number, and every other caller that of 0.4.
  */
 export async function* streamBackup(
   member: Pick<Member, 'pin'>,
   caller?: { readonly headers: ReadonlyMap<string, string> },
 ): AsyncGenerator<Uint8Array> {
-  const format = caller?.headers.get('user-agent') === OLD_USER_AGENT ? FORMAT_0_2 : FORMAT;
+  const format = caller?.headers.get('user-agent') === OLD_USER_AGENT ? FORMAT_0_2 : FORMAT_0_4;
   using state = await member.pin();
   const checksum = createHash('sha256');
   let bytes = 0;

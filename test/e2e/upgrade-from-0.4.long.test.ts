@@ -1,0 +1,4 @@
+import { FORMAT_0_4 } from '../../src/runtimes/host/directory/format.ts';
+import { testRollingUpgrades } from './rolling-upgrade.ts';
+
+testRollingUpgrades({ version: '0.4', commit: '136f8113', format: FORMAT_0_4 });
