@@ -29,23 +29,25 @@ export interface SimulatedMemberOptions {
   readonly createIncarnation: (incarnation: number) => Incarnation;
   /** Called when the member may have promise continuations to run before virtual time advances. */
   readonly wake: () => void;
+  /** Defines the member's processes. Default: those of an initial member. */
+  readonly define?: (options: MemberOptions) => NodeDefinition;
+  /** Called after every boot. */
+  readonly onStart?: (member: RunningMember, incarnation: Incarnation) => void;
 }
 
-export function simulatedMember({ name, members, createIncarnation, wake }: SimulatedMemberOptions): NodeDefinition {
+export function simulatedMember(simulated: SimulatedMemberOptions): NodeDefinition {
+  const { name, members, define = (options) => defineMemberNode(options, false) } = simulated;
   const cluster = new Map(members.map((member) => [member, { host: member, port: PEER_PORT }]));
   const options: MemberOptions = { name, directory: null, cluster, clientAddress: clientAddress(name) };
-  return hostingNode(
-    (machine) => startMember(options, machine, createIncarnation(machine.incarnation), wake),
-    defineMemberNode(options, false),
-  );
+  return hostingNode((machine) => startMember(options, machine, simulated), define(options));
 }
 
 function startMember(
   options: MemberOptions,
   machine: HostingMachine,
-  incarnation: Incarnation,
-  wake: () => void,
+  { createIncarnation, wake, onStart }: SimulatedMemberOptions,
 ): HostedCode {
+  const incarnation = createIncarnation(machine.incarnation);
   const lifecycle = new Lifecycle(options.name, (error) => {
     throw error;
   });
@@ -57,6 +59,7 @@ function startMember(
   serveNative(connections, native);
   serveGrpc(connections, methods);
   incarnation.onExternalMessage = ({ to, from, message }) => member.onExternalMessage(to, from, message);
+  onStart?.(member, incarnation);
   return {
     onOutput: (process, output) => {
       if (process === IO) return incarnation.onOutput(process, output);
@@ -72,17 +75,19 @@ function startMember(
  * because the simulated network routes by name and all members run the same version.
  */
 function memberNode(machine: HostingMachine, incarnation: Incarnation): MemberNode {
-  // Copy the node's process table, so that the code of a crashed member never sees the processes created by a later
-  // boot.
-  const processes = new Map(Array.from(machine.node.residents, ([name, { process }]) => [name, process]));
+  // The code of a crashed member must never see the processes created by a later boot.
+  const atBoot = new Map(machine.node.residents);
+  const residents = () => (incarnation.isCrashed ? atBoot : machine.node.residents);
   const ignore = (): void => undefined;
   return {
     node: machine.id,
-    processes: [...processes.keys()],
+    get processes() {
+ return [...residents().keys()];
+},
     queuedEvents: 0,
-    runs: (name) => processes.has(name),
+    runs: (name) => residents().has(name),
     inspect: (name) => {
-      const process = processes.get(name);
+      const process = residents().get(name)?.process;
       assert(process !== undefined, `member ${machine.id} must have a process "${name}"`);
       return process;
     },

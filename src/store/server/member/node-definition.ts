@@ -3,7 +3,7 @@ import { type AnyProcess, type Boot, type NodeDefinition, processesOf } from '..
 import { membershipOf } from '../../../replication/membership.ts';
 import { FORMAT } from '../../../runtimes/host/directory/format.ts';
 import { REPLICA } from '../../machine/process-names.ts';
-import { shardableNode } from '../../sharding/node.ts';
+import { type ShardableNodeOptions, shardableNode } from '../../sharding/node.ts';
 import { planMemory } from '../memory/plan.ts';
 import { MEMBERSHIP_CLIENT, MembershipClient } from './membership-client.ts';
 import type { MemberOptions } from './options.ts';
@@ -20,8 +20,9 @@ export function initialVoters({ name, cluster }: MemberOptions): NodeId[] {
 /**
  * Defines the processes of a member: those of a store node, and the membership client.
  * @param clusterExists  true if the membership comes from stored data or from peers, rather than from the options
+ * @param overrides  for simulations, which scale the limits down
  */
-export function defineMemberNode(options: MemberOptions, clusterExists: boolean): NodeDefinition {
+export function defineMemberNode(options: MemberOptions, clusterExists: boolean, overrides: Partial<ShardableNodeOptions> = {}): NodeDefinition {
   const { name, cluster, clientAddress = '', domain = name, timing = {}, forceNewCluster = false } = options;
   const voters = initialVoters(options);
   const own = { peer: options.peerAddress ?? cluster?.get(name) ?? options.listen ?? null, client: clientAddress };
@@ -38,6 +39,7 @@ export function defineMemberNode(options: MemberOptions, clusterExists: boolean)
     limits,
     groupLimits,
     defersLongResponses: true,
+    ...overrides,
   });
   const to = options.announces === false ? { peer: null, client: '' } : own; // omitted addresses keep their values
   const definition = (boot: Boot): ReadonlyMap<string, AnyProcess> => {
