@@ -70,8 +70,11 @@ describe('with a shard down that has none of its keys, a lease is listed, revoke
     'after a put there that was not executed': (store) => eachLease(store, (id) => txn(never, [set('x', id)])),
     'after a put there that was aborted': (store) => {
       const prepares = store.hold(HIGH, 'prepare');
-      store.begin({ type: 'request', request: set('x', 2n), principal: TRUSTED }, 'c', 300);
-      store.wait(2_000);
+      store.begin({ type: 'request', request: set('x', 2n), principal: TRUSTED }, 'c');
+      store.wait(300);
+      store.simulation.crash('c');
+      store.simulation.restart('c');
+      store.wait(4_000);
       prepares.lose();
     },
     'after a disaster recovery': (store) =>

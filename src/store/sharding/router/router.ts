@@ -25,6 +25,7 @@ import {
 } from '../messages.ts';
 import { backupCaller } from './backup.ts';
 import { type BlockedRequest, type Caller, findBlockedRequests } from './blocked-requests.ts';
+import { CoordinatorTask, FinishTask } from './commit.ts';
 import { CoordinatorHeartbeats } from './coordinator-heartbeats.ts';
 import { GroupHealth } from './health.ts';
 import { createTask, isBackupStep, type Job } from './jobs.ts';
@@ -47,9 +48,11 @@ export type Route = { readonly type: 'route'; readonly id: number; readonly job:
 /**
  * The end of a job, with the group that blocked it if it failed for that reason. `blocked` is not an end: it tells a
  * caller with `retriesWhenBlocked` that its write was sent to a group that is now down, and is still waiting.
+ *
+ * A request that has `bytes` takes that memory until an outcome without `isDetached`, which it gets even if it is cancelled.
  */
 export type RouterOutput =
-  | (CallOutcome & { readonly blocker?: Blocker })
+  | (CallOutcome & { readonly blocker?: Blocker; readonly isDetached?: true })
   | { readonly type: 'blocked'; readonly id: number; readonly blocker: Blocker };
 
 /** Sent by the node itself when a disaster recovery starts, because a new group may lose the rows that it has loaded. */
@@ -131,6 +134,8 @@ interface RootTask {
   outdated: { readonly group: GroupId; readonly sinceMs: number } | null;
   /** `reported`: the caller knows that the request is blocked. `fencing`: a `FenceTask` has replaced the request's task. */
   phase: 'running' | 'reported' | 'fencing';
+  /** Whether the task goes on without its caller; see `detach`. */
+  isDetached: boolean;
 }
 
 /**
@@ -212,7 +217,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
       case 'route':
         return this.onRoute(message);
       case 'cancel':
-        return void this.stop(message.id);
+        return this.onCancel(message);
       case 'core':
         return this.onCore(message);
       case 'restartTransfers':
@@ -255,8 +260,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     if (timer === 'fetch') return this.querySequencer();
     this.isTicking = false;
     this.renewMaps();
-    for (const { name, deadlineMs, blocker } of this.roots.values())
-      if (this.now() >= deadlineMs) this.fail(name, this.stop(name), blocker);
+    for (const [id, { deadlineMs }] of this.roots) if (this.now() >= deadlineMs) this.giveUp(id);
     this.queuedFetches = this.queuedFetches.filter(({ id, group }) => group !== null || this.waiters.has(id));
     this.settleRetiredCalls();
     this.health.onTick(this);
@@ -331,6 +335,11 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     }
   }
 
+  /** Whether a transaction would keep its locks until it is recovered, if this router stopped now. */
+  get isCoordinating(): boolean {
+    return this.frames.values().some(({ task }) => task instanceof CoordinatorTask || task instanceof FinishTask);
+  }
+
   get responseBytesMax(): number {
     const { min, max, shared } = INLINE_RESPONSE_BYTES;
     return this.leavesLongAnswers ? Math.max(min, Math.min(max, shared / this.roots.size)) : Number.POSITIVE_INFINITY;
@@ -394,6 +403,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
       blocker: null,
       outdated: null,
       phase: 'running',
+      isDetached: false,
     });
     this.named.set(name, id);
     this.tick();
@@ -567,7 +577,8 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   }
 
   private complete(root: number, reply: unknown): void {
-    const { name, phase, blocker } = this.rootTask(root);
+    const { name, phase, blocker, isDetached } = this.rootTask(root);
+    if (isDetached) return this.discard(root);
     this.named.delete(name);
     this.roots.delete(root);
     this.backlog.release(root);
@@ -575,6 +586,43 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     if (typeof name === 'number') return this.output({ type: 'answered', id: name, reply });
     this.leaseExpiry.onTaskEnded(name, reply, this, this.now());
     this.leaseNarrowing.onTaskEnded(name, reply, this);
+  }
+
+  private onCancel({ id: name }: Cancel): void {
+    const id = this.named.get(name);
+    if (id !== undefined && !this.rootTask(id).isDetached && !this.detach(id)) this.discard(id);
+  }
+
+  /** Tells the caller, if it still waits, that its task has failed. */
+  private giveUp(id: number): void {
+    const { name, blocker, isDetached } = this.rootTask(id);
+    if (isDetached) return this.discard(id);
+    if (typeof name === 'string' || !this.detach(id)) return this.fail(name, this.stop(name), blocker);
+    this.output({ type: 'unknownOutcome', id: name, isDetached: true, ...(blocker && { blocker }) });
+  }
+
+  /**
+   * Lets a write that a group has seen finish its attempt without its caller, and returns false for any other task. Its
+   * locks, or its place in the queue for one, would otherwise hold up other requests until the recovery timeout.
+   */
+  private detach(id: number): boolean {
+    const [root, frame] = [this.rootTask(id), this.frames.get(id)];
+    assert(frame !== undefined, () => `top-level task ${id} must be suspended between two events`);
+    const write = frame.task instanceof WriteTask ? frame.task : null;
+    if ((write === null && root.phase !== 'fencing') || !this.mayHaveExecuted(id)) return false;
+    if (write === null || write.attempt !== null) root.deadlineMs = this.now() + BACKGROUND_TIMEOUT_MS;
+    else if (write.isQueued) root.deadlineMs = this.now() + this.limits.recoveryTimeoutMs;
+    else root.deadlineMs = frame.sinceMs + this.timing.retryMs; // its reply may queue it, but it is not worth a retry
+    if (write !== null) write.isDetached = true;
+    root.isDetached = true;
+    return this.now() < root.deadlineMs;
+  }
+
+  /** Ends a task whose caller has gone, and reports that its memory is free. */
+  private discard(id: number): void {
+    const { name, caller } = this.rootTask(id);
+    const mayHaveExecuted = this.stop(name);
+    if (caller !== null && caller.bytes > 0) this.fail(name, mayHaveExecuted, null);
   }
 
   private fail(id: RootTask['name'], mayBeExecuted: boolean, blocker: Blocker | null): void {
@@ -616,6 +664,11 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   private onBlocked({ root: id, caller, blocker, isOverBudget, hasCommandInFlight }: BlockedRequest): void {
     const root = this.rootTask(id);
     root.blocker = blocker;
+    if (root.isDetached) {
+      // The outage is more than an election, so the participants recover the transaction anyway.
+      if (this.health.silenceMs(blocker.group) >= this.limits.recoveryTimeoutMs) this.discard(id);
+      return;
+    }
     if (hasCommandInFlight && caller.retriesWhenBlocked) {
       // The outcome is unknown until the group is back, so the request goes on waiting for it here.
       if (root.phase !== 'running' || typeof root.name !== 'number') return;
@@ -626,7 +679,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     const task = this.frames.get(id)?.task;
     const needsFence = root.hasCommandResult && !hasCommandInFlight && task instanceof WriteTask;
     const fence = needsFence ? task.createFence(this) : null;
-    if (fence === null) return this.fail(root.name, this.stop(root.name), blocker);
+    if (fence === null) return this.giveUp(id);
     this.abandon(id);
     root.phase = 'fencing';
     this.proceed(id, id, fence, fence.begin(this));
@@ -636,23 +689,28 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
   private stop(name: RootTask['name']): boolean {
     const id = this.named.get(name);
     if (id === undefined) return false; // the task has already finished
-    const mayHaveExecuted = this.abandon(id) || this.rootTask(id).hasCommandResult;
+    const mayHaveExecuted = this.mayHaveExecuted(id);
+    this.abandon(id);
     this.named.delete(name);
     this.roots.delete(id);
     this.backlog.release(id);
     return mayHaveExecuted;
   }
 
-  /** Cancels an effect or a task with all its subtasks, and returns whether any of their commands was sent. */
-  private abandon(id: number): boolean {
+  /** Whether a task or effect, or any of its subtasks, has sent a command. */
+  private mayHaveExecuted(id: number): boolean {
+    if (this.roots.get(id)?.hasCommandResult || this.links.isSentCommand(id)) return true;
     const frame = this.frames.get(id);
-    let hasSentCommand = this.links.isSentCommand(id);
-    if (frame !== undefined)
-      for (const index of frame.results.keys()) if (this.abandon(frame.first + index)) hasSentCommand = true;
+    return frame?.results.some((_, index) => this.mayHaveExecuted(frame.first + index)) === true;
+  }
+
+  /** Cancels an effect or a task with all its subtasks. */
+  private abandon(id: number): void {
+    const frame = this.frames.get(id);
+    if (frame !== undefined) for (const index of frame.results.keys()) this.abandon(frame.first + index);
     this.frames.delete(id);
     this.waiters.delete(id);
     this.links.calls.delete(id);
-    return hasSentCommand;
   }
 
   // ---------------------------------------------------------------------------------------------------- sequencer

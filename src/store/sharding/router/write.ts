@@ -17,6 +17,9 @@ import { ResponseTask, type RouterReply } from './read.ts';
 import { type Continuation, done, NEVER, PAUSE, sendCommand, subtask, Task, type TaskContext } from './task.ts';
 import { CreditTask, findThrottled } from './write-credits.ts';
 
+/** The result of a task without a caller, which the router discards. */
+const UNREAD: RouterReply = { type: 'answerGone', revision: 0 };
+
 /**
  * Executes a write request exactly once: with one command if a single shard owns all its keys, and otherwise as a
  * cross-shard transaction (`commit.ts`). It retries after lock conflicts and changes of the map.
@@ -49,6 +52,10 @@ export class WriteTask extends Task<RouterReply> {
   hasCredit = false;
   /** The request's place in the router's backlog (`write-backlog.ts`), which it passes at most once. */
   turn: 'optional' | 'required' | 'taken' = 'optional';
+  /** Whether the caller has gone. The task then ends as soon as it neither holds nor awaits a lock. */
+  isDetached = false;
+  /** Whether a shard has queued the request for a lock, ahead of younger transactions. */
+  isQueued = false;
 
   constructor(
     request: StoreRequest,
@@ -97,6 +104,7 @@ export class WriteTask extends Task<RouterReply> {
     context: TaskContext,
     { references, holders }: LeaseHolders = { references: [], holders: [] },
   ): Continuation<RouterReply> {
+    if (this.isDetached && !this.isQueued) return done(UNREAD);
     const { map, knownRevision } = context;
     const { request, requestId, authRevision, rejection, conditions } = this;
     const shards = shardsForRequest(map, request);
@@ -171,6 +179,8 @@ export class WriteTask extends Task<RouterReply> {
     this.attempt = null;
     this.hasCredit = false;
     this.turn = 'taken'; // the request can no longer be refused as not executed, so waiting would not help
+    this.isQueued = result.type === 'waiting';
+    if (this.isDetached && !this.isQueued) return done(UNREAD);
     if (result.type === 'executed')
       return result.response === null ? this.respond(result.outcome) : done(result.response);
     if (result.type === 'unwanted') return this.after(NEVER, 'begin');
