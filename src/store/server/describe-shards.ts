@@ -16,10 +16,10 @@ const COLUMNS_MAX = 12;
 
 const REASONS: Readonly<Record<Move['why'], string>> = {
   heal: 'a node is dead',
-  drain: 'a node is draining',
+  drain: 'a node is draining or short of disk space',
   replicas: 'its replica count has changed',
   diversity: 'its replicas share a failure domain',
-  balance: 'the load or the free disk space is unbalanced',
+  balance: 'the load is unbalanced',
   operator: 'an operator requested it',
 };
 

@@ -82,8 +82,8 @@ function memberNode(machine: HostingMachine, incarnation: Incarnation): MemberNo
   return {
     node: machine.id,
     get processes() {
- return [...residents().keys()];
-},
+      return [...residents().keys()];
+    },
     queuedEvents: 0,
     runs: (name) => residents().has(name),
     inspect: (name) => {

@@ -22,7 +22,11 @@ export function initialVoters({ name, cluster }: MemberOptions): NodeId[] {
  * @param clusterExists  true if the membership comes from stored data or from peers, rather than from the options
  * @param overrides  for simulations, which scale the limits down
  */
-export function defineMemberNode(options: MemberOptions, clusterExists: boolean, overrides: Partial<ShardableNodeOptions> = {}): NodeDefinition {
+export function defineMemberNode(
+  options: MemberOptions,
+  clusterExists: boolean,
+  overrides: Partial<ShardableNodeOptions> = {},
+): NodeDefinition {
   const { name, cluster, clientAddress = '', domain = name, timing = {}, forceNewCluster = false } = options;
   const voters = initialVoters(options);
   const own = { peer: options.peerAddress ?? cluster?.get(name) ?? options.listen ?? null, client: clientAddress };

@@ -94,7 +94,7 @@ const changesV6 = record<ChangesPage>({
 const instructionV6: Schema<Instruction> = tuple(
   count,
   union<Instruction[1]>({
-    plan: { version: ['version', number], voters: ['voters', nodesV6] },
+    plan: { version: ['version', number], voters: ['voters', nodesV6], isOptional: ['isOptional', optional(flag)] },
     abdicate: { heir: ['heir', text] },
   }),
 );

@@ -246,7 +246,9 @@ const adminRequestV6 = union<AdminRequest>({
   undrain: { node: ['node', text] },
 });
 
-const planV6 = union<MovePlan>({ plan: { version: ['version', number], voters: ['voters', nodesV6] } });
+const planV6 = union<MovePlan>({
+  plan: { version: ['version', number], voters: ['voters', nodesV6], isOptional: ['isOptional', optional(flag)] },
+});
 
 export const USAGE_FIELDS_V6: Fields<Omit<GroupUsage, 'splitPoint'>> = {
   keys: ['keys', number],
@@ -272,6 +274,7 @@ const leadV6 = record<NonNullable<ReplicaStatus['lead']>>({
   phase: ['phase', optional(oneOf('held', 'ceded'))],
   preparedWith: ['preparedWith', optional(list(count))],
   committedWith: ['committedWith', optional(list(count))],
+  losingPlan: ['losingPlan', optional(count)],
 });
 const statusV6 = union<ReplicaStatus>({
   status: { group: ['group', count], lead: ['lead', nullable(leadV6)], stored: ['stored', nullable(planV6)] },

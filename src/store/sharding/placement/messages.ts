@@ -84,6 +84,8 @@ export interface MovePlan {
   readonly type: 'plan';
   readonly version: number;
   readonly voters: readonly NodeId[];
+  /** Set for a balancing move, for which writes are never throttled. */
+  readonly isOptional?: boolean;
 }
 
 export interface GroupUsage extends Pick<GroupView, 'keys' | 'bytes' | 'load' | 'leases' | 'revisions' | 'isFilled'> {
@@ -94,7 +96,7 @@ export interface GroupUsage extends Pick<GroupView, 'keys' | 'bytes' | 'load' | 
   readonly splitPoint: { readonly epoch: number; readonly at: string } | null;
 }
 
-/** What the placer needs to know of a group to find blocked splits and merges. */
+/** What the placer needs to know of a group to find blocked splits, merges and moves. */
 export interface TransferStatus {
   /** Present while the group is the source of a split or merge; see `SplitState.phase`. */
   readonly phase?: 'held' | 'ceded';
@@ -102,6 +104,8 @@ export interface TransferStatus {
   readonly preparedWith?: readonly GroupId[];
   /** The same for overdue transactions that the group has committed, and whose votes it must keep. */
   readonly committedWith?: readonly GroupId[];
+  /** Version of the move plan whose copy does not gain on the writers. Absent if there is none. */
+  readonly losingPlan?: number;
 }
 
 /** Sent by a replica to its replica manager at startup and after changes. */

@@ -18,7 +18,7 @@ import { decideAdminRequest, hasEnoughVoters, LATER, markCancelable } from './ad
 import { BlockedTransfers } from './blocked-transfers.ts';
 import { type ClusterView, Layout } from './layout.ts';
 import type { Instruction, MovePlan, NodeReport, NodeView, PlacementQuery, ReplicaStatus } from './messages.ts';
-import { describeObstacles, planCoreChange, planLeaderTransfers, planMoves } from './policy.ts';
+import { describeObstacles, type Moves, planCoreChange, planLeaderTransfers, planMoves } from './policy.ts';
 import { firstBounds } from './split-points.ts';
 import { describeBlocked } from './transfers.ts';
 
@@ -26,6 +26,8 @@ import { describeBlocked } from './transfers.ts';
 const SILENT_REPORTS = 3;
 /** Report intervals after a move or a leadership transfer during which a group is not rebalanced. */
 const COOLDOWN_REPORTS = 5;
+/** Time after an abandoned move during which its group is not moved for balance. It doubles with each further one. */
+const BACKOFF_MS = { min: 60_000, max: 3_600_000 };
 /** Each report moves a group's average load by this share of the difference. */
 const LOAD_SMOOTHING = 1 / 30;
 /** Splitting by load stops at this many groups per node. More groups would add no throughput. */
@@ -35,6 +37,7 @@ const GROW_BLOCKED =
   "sharding has not started, because too few nodes are running and have free disk space for twice the shards' size: start or add nodes, or free some space";
 
 type SplitChange = Extract<MapChange, { readonly type: 'split' }>;
+type Backoff = { readonly to: readonly NodeId[]; readonly ms: number; readonly untilMs: number };
 /** `node` is the sender while it still leads, and null afterwards. */
 type LeaderReport = NonNullable<ReplicaStatus['lead']> & { readonly sender: NodeId; readonly node: NodeId | null };
 
@@ -51,7 +54,7 @@ type LeaderReport = NonNullable<ReplicaStatus['lead']> & { readonly sender: Node
  * 5. The replica managers of the old nodes remove their replicas.
  *
  * If a target fails during a move, the policy redirects the move. The new plan has a higher version and supersedes the
- * old one.
+ * old one. A balancing move whose copy does not gain on the writers is redirected to the nodes that it started from.
  */
 export class Placer {
   /** `CoreMembers` keeps the next three fields up to date, and consumes `coreChange`. */
@@ -65,6 +68,8 @@ export class Placer {
   /** Exponential moving average of each group's reported load. A burst is not worth copying a replica. */
   readonly averageLoads: Map<GroupId, number> = new Map();
   readonly changedAtMs: Map<GroupId, number> = new Map();
+  /** The groups whose last move was abandoned. */
+  readonly backoffs: Map<GroupId, Backoff> = new Map();
   /** When each node last lost a replica through a move. */
   readonly freedAtMs: Map<NodeId, number> = new Map();
   /** Whether sharding waits, because the first shards fit on too few nodes. */
@@ -153,7 +158,7 @@ export class Placer {
       }
       const plan = placement === undefined ? null : this.planForMove(placement);
       if (plan !== null && this.isPlanDurable(group, plan)) this.dueAtMs = atMs;
-      if (plan !== null) return [[group, plan]];
+      if (plan !== null) return [[group, placement?.move?.why === 'balance' ? { ...plan, isOptional: true } : plan]];
       if (lead === null || transferee === undefined) return [];
       this.leaderTransfers.delete(group);
       this.changedAtMs.set(group, atMs);
@@ -257,8 +262,11 @@ export class Placer {
       this.changedAtMs.set(group, nowMs);
       const { from = [], to = [] } = map.groups.get(group)?.move ?? {};
       for (const node of from) if (!to.includes(node)) this.freedAtMs.set(node, nowMs);
+      if (!equal(from, to)) this.backoffs.delete(group);
     }
     if (moved.length > 0) return [{ type: 'amend', version, moved }];
+    const moves = this.abandonLosingMoves(map, nowMs);
+    if (moves.size > 0) return [{ type: 'amend', version, moves }];
     const clusterView = this.clusterView(map, nowMs);
     this.transfers.update(map, clusterView, this.leaderReports, nowMs);
     const cancellations =
@@ -272,6 +280,19 @@ export class Placer {
     return map.settings.movesMax === 0 ? [] : this.decide(map, clusterView, nowMs);
   }
 
+  private abandonLosingMoves(map: StoreMap, nowMs: number): Moves {
+    const moves: Moves = new Map();
+    for (const [group, { move, version }] of map.groups) {
+      if (move?.why !== 'balance' || this.leaderReports.get(group)?.losingPlan !== version) continue;
+      if (equal(move.from, move.to)) continue;
+      moves.set(group, { to: move.from, why: 'balance' });
+      const last = this.backoffs.get(group);
+      const ms = last === undefined ? BACKOFF_MS.min : Math.min(2 * last.ms, BACKOFF_MS.max);
+      this.backoffs.set(group, { to: move.to, ms, untilMs: nowMs + ms });
+    }
+    return moves;
+  }
+
   private decide(map: StoreMap, clusterView: ClusterView, nowMs: number): MapChange[] {
     const groups = clusterView.groups.map((one) => ({ ...one, load: this.averageLoads.get(one.group) ?? 0 }));
     const averaged = { ...clusterView, groups };
@@ -280,15 +301,20 @@ export class Placer {
     for (const [node, atMs] of this.freedAtMs) if (nowMs - atMs > cooldownMs) this.freedAtMs.delete(node);
     const layout = new Layout(averaged, new Set(this.freedAtMs.keys()));
     for (const node of this.reports.keys()) if (!layout.nodes.has(node)) this.reports.delete(node);
-    for (const byGroup of [this.leaderReports, this.averageLoads])
+    for (const byGroup of [this.leaderReports, this.averageLoads, this.backoffs])
       for (const group of byGroup.keys()) if (isRetired(map, group)) byGroup.delete(group);
     const recent = new Set(this.changedAtMs.keys());
     this.coreChange = planCoreChange(clusterView, layout);
-    this.leaderTransfers = planLeaderTransfers(averaged, recent, layout);
     const cooling = [...(map.cooldowns ?? [])].filter(([, untilMs]) => nowMs + this.clockOffsetMs < untilMs);
     const excluded = new Set([...this.transfers.inDoubt, ...cooling.map(([group]) => group)]);
     const splits = this.planSplits(map, clusterView, layout, excluded);
-    const moves = planMoves(averaged, recent, layout);
+    const postponed = new Map([...this.backoffs].filter(([, { untilMs }]) => nowMs < untilMs));
+    const moves = planMoves(averaged, new Set([...recent, ...postponed.keys()]), layout);
+    const receiving = groups.flatMap(({ group, move, replicas }) => {
+      const { to = [] } = moves.get(group) ?? postponed.get(group) ?? move ?? {};
+      return to.filter((node) => !(move?.from ?? replicas).includes(node));
+    });
+    this.leaderTransfers = planLeaderTransfers(averaged, recent, layout, new Set(receiving));
     const busy = new Set([...excluded, ...moves.keys(), ...splits.map(({ shard }) => shard.group)]);
     const merges = this.mergePlanner.plan(map, clusterView, layout, busy, nowMs, this.transfers.count('merge'));
     const changes = [...splits, ...merges];

@@ -29,13 +29,13 @@ export type Moves = Map<GroupId, Omit<Move, 'from'>>;
  */
 type Repair = (nodes: readonly NodeId[], count: number, bytes: number, layout: Layout) => readonly NodeId[] | null;
 
-/** The repairs of a group's replica set, most urgent first. Moves for disk space count as rebalancing. */
+/** The repairs of a group's replica set, most urgent first. Moves for disk space count as drains. */
 const REPAIRS: readonly (readonly [Move['why'], Repair])[] = [
   ['heal', replaceDeadReplica],
-  ['balance', replaceFullReplica],
+  ['drain', replaceFullReplica],
   ['drain', replaceDrainingReplica],
   ['replicas', fixReplicaCount],
-  ['balance', leaveFillingDisk],
+  ['drain', leaveFillingDisk],
   ['diversity', spreadOverDomains],
 ];
 
@@ -59,8 +59,13 @@ export function planMoves(view: ClusterView, recent: ReadonlySet<GroupId>, layou
   };
   const isFree = ({ group, move }: GroupView) => movesLeft > 0 && move === null && !moves.has(group);
 
-  for (const group of groups)
-    if (group.move !== null) begin(group, group.move.why, divertMove(group.move, layout.disks.sizeOf(group), layout));
+  for (const group of groups) {
+    const { move } = group;
+    if (move === null) continue;
+    const isRepair = move.why === 'balance' && move.from.some((node) => layout.isGone(node));
+    const to = divertMove(move, layout.disks.sizeOf(group), layout);
+    begin(group, isRepair ? 'heal' : move.why, isRepair ? (to ?? move.to) : to);
+  }
   const live = ({ replicas }: GroupView) => replicas.filter((node) => layout.isLive(node)).length;
   withQuorum.sort((a, b) => live(a) - live(b) || b.bytes - a.bytes); // the largest free a disk in the fewest moves
   for (const [why, repair] of REPAIRS)
@@ -236,11 +241,14 @@ function findRebalanceMove(
 /**
  * Chooses leadership transfers, as a map from group to transferee. A leader's weight depends mostly on its group's
  * load.
+ *
+ * @param receiving  nodes whose links a copy may fill, which would delay the requests of any group that they lead
  */
 export function planLeaderTransfers(
   view: ClusterView,
   recent: ReadonlySet<GroupId>,
   layout: Layout = new Layout(view),
+  receiving: ReadonlySet<NodeId> = new Set(),
 ): Map<GroupId, NodeId> {
   const { groups, settings } = view;
   const weight = ({ load }: GroupView) => 1 + (10 * load) / settings.splitLoad;
@@ -253,7 +261,7 @@ export function planLeaderTransfers(
     if (leader === null || move !== null || recent.has(group.group) || transferees.size >= settings.movesMax) continue;
     if (group.group === LEASES.group) continue; // never rebalanced: a leader change can extend the leases' TTLs
     const [transferee = leader] = replicas
-      .filter((node) => layout.acceptsReplicas(node))
+      .filter((node) => layout.acceptsReplicas(node) && !receiving.has(node))
       .sort((a, b) => nodeWeight(a) - nodeWeight(b));
     if (nodeWeight(leader) - nodeWeight(transferee) <= MARGIN * weight(group)) continue;
     transferees.set(group.group, transferee);

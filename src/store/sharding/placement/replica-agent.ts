@@ -101,6 +101,7 @@ export class ReplicaAgent extends Part<ReplicaStatus | Tombstone, 'flush'> {
     }
     this.membership = learner.membership;
     reconfiguration.pursuePlan(replica);
+    replica.throttle.update(replica);
     const { loadSampler, pollSettings, lastStatus } = this;
     const { isLeader } = replica;
     if (lastStatus?.isLeader !== isLeader || lastStatus.isStored !== isStored(replica))
@@ -111,6 +112,7 @@ export class ReplicaAgent extends Part<ReplicaStatus | Tombstone, 'flush'> {
       loadSampler.requests + loadSampler.load === 0 &&
       lastStatus.chosen === learner.chosen &&
       !isOversized &&
+      !replica.throttle.isMoveLosing() &&
       loadSampler.splitPoint === null
     )
       return;
@@ -146,6 +148,7 @@ export class ReplicaAgent extends Part<ReplicaStatus | Tombstone, 'flush'> {
         load,
         splitPoint,
         ...transferStatusOf(replica.machine, learner.timeMs),
+        ...(replica.throttle.isMoveLosing() && { losingPlan: plan }),
       },
       stored: this.lastStatus.isStored ? { type: 'plan', version: plan, voters: voters.toSorted() } : null,
     });

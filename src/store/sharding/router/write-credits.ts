@@ -5,14 +5,15 @@ import { type StoreMap, THROTTLE_FORMAT } from '../map.ts';
 import type { QueryReplies } from '../messages.ts';
 import { type Continuation, done, sendQuery, Task, type TaskContext } from './task.ts';
 
-/** Returns the shards whose leaders must admit each write, because they are splitting, merging or moving. */
+/** Returns the shards whose leaders must admit each write, because they are splitting, merging or must move. */
 export function findThrottled({ map, clusterFormat }: TaskContext, shards: readonly Shard[]): readonly Shard[] {
   return clusterFormat < THROTTLE_FORMAT ? [] : shards.filter(({ group }) => isBeingCopied(map, group));
 }
 
 export function isBeingCopied({ splits, merges, groups }: StoreMap, group: GroupId): boolean {
+  const why = groups.get(group)?.move?.why;
   return (
-    Boolean(groups.get(group)?.move) ||
+    (why !== undefined && why !== 'balance') ||
     splits.some(({ kept }) => kept.group === group) ||
     merges?.some(({ left, right }) => left.group === group || right.group === group) === true
   );

@@ -2,25 +2,25 @@ import type { Address } from '../../../kernel/address.ts';
 import { Part } from '../../../kernel/process.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { EARLY } from '../../../replication/role.ts';
+import { ROWS } from '../../machine/mvcc/row.ts';
 import { rowCostBytes } from '../limits.ts';
 import type { CreditQuery, GroupQuery, QueryReplies } from '../messages.ts';
-import type { GroupMachine } from './machine.ts';
+import { CopyProgress, CREDIT_PAGES } from './copy-progress.ts';
 import type { GroupReplica } from './replica.ts';
 
-/** Writes may add this share of what a copy has read, so each pass of the copy is at most half as long as the last. */
-const WRITE_SHARE = 1 / 2;
-/** Bounds on the credit, in pages. Unused credit becomes backlog at the handoff, and a large debt stops writes. */
-const CREDIT_PAGES = { max: 2, min: -4 };
+/** A write needs this many times its size in credit, so what is left of a short credit goes to smaller writes. */
+const HEADROOM_FACTOR = 64;
 /** While credit is plentiful, a router gets this many pages in advance, so that small writes need no query each. */
 const ADVANCE_PAGES = 1 / 4;
-/** A copy that has read nothing for this time waits for something other than the writers, which then run freely. */
-const STALLED_MS = 2_000;
-/** So does a copy that has asked for the same page for this time. Until then, the page may just be on a slow link. */
-const REPEATED_MS_MAX = 10_000;
-/** Without credit, writes still get one page in this time, so that a slow round of the copy does not stop them. */
-const TRICKLE_MS_PER_PAGE = 2_000;
+/** An admitted write that has added no rows after this time probably never will, as when its compare fails. */
+const RESERVATION_MS = 500;
+/** Interval at which the waiting writes are considered again. */
+const REVIEW_MS = 10;
 /** A waiting query is dropped after this time. A router that still needs the reply has resent the query by then. */
 const QUERY_TIMEOUT_MS = 1_500;
+/** A move does not gain if its copy has been behind, or has not advanced at all, for this long. */
+const LOSING_MS = { behind: 3_000, stalled: 60_000 };
+const OFFER = 'snapshot';
 
 interface WaitingWrite {
   readonly client: Address;
@@ -33,92 +33,97 @@ interface WaitingWrite {
  * Backpressure for a group that is being copied: by a split or merge, or to a new replica. The copy would never end if
  * writes added rows as fast as it reads them.
  *
- * This is a token bucket on the group's leader, which the copy fills as it reads. A router asks for credit before it
- * sends a write to such a group (`router/write-credits.ts`), so a write that waits too long is known not to have been
- * executed. Writers that need less than their share never wait. Safety does not depend on any of this.
+ * The group's leader holds writes back only while a copy is behind (`copy-progress.ts`), and never for a balancing move,
+ * which the placer abandons instead. A router asks for credit before it sends a write to such a group
+ * (`router/write-credits.ts`), so a write that waits too long is known not to have been executed. Safety does not depend
+ * on any of this.
  */
 export class WriteThrottle extends Part<PaxosMessage> {
-  /** Size of the group (see `sizeOf`) up to which writes are admitted. */
-  allowedBytes = 0;
-  /** Size that the group has once the admitted writes are executed. A write may add more than it has asked for. */
-  admittedBytes = 0;
-  copiedAtMs: number = Number.NEGATIVE_INFINITY;
-  admittedAtMs = 0;
-  /** Start of the page that the copy last read. A repeated request for it earns no credit. */
-  lastPage = '';
-  lastPageSinceMs = 0;
+  static readonly laterClasses: readonly object[] = [CopyProgress];
+  /** The copy of a split or merge, or null if there is none. */
+  transfer: CopyProgress | null = null;
+  /** The copy to the learners that have yet to catch up, or null if there are none. It follows the fastest. */
+  move: CopyProgress | null = null;
+  /** Those learners, and the version of their plan. The measurement starts again when this changes. */
+  moveName = '';
+  /** The group's size at the last update. */
+  bytes = 0;
+  rows = 0;
+  /** Size of the admitted writes that have yet to be executed. */
+  reservedBytes = 0;
+  reservedSinceMs = 0;
+  reviewedAtMs = 0;
   /** By client and id, oldest first. */
   readonly waiting: Map<string, WaitingWrite> = new Map();
 
-  /** A split or merge reads a page. Both sources of a merge contribute to one page of the new group. */
-  onRowsQuery({ from, span }: GroupQuery & { type: 'rows' }, replica: GroupReplica): void {
-    const { shard, shardingLimits } = replica.machine;
-    this.onCopied(from, shardingLimits.historyPageBytesMax / (span.from === shard.from ? 2 : 1), replica);
+  isMoveLosing(): boolean {
+    if (this.move === null) return false;
+    const [{ behindSinceMs, advancedAtMs }, nowMs] = [this.move, this.now()];
+    return nowMs - (behindSinceMs ?? nowMs) > LOSING_MS.behind || nowMs - advancedAtMs > LOSING_MS.stalled;
   }
 
-  /** A replica asks for a page of the log, or for several of a snapshot. */
-  onCatchUp(message: PaxosMessage & { type: 'fetch' | 'fetchRows' }, replica: GroupReplica): void {
-    const pages = message.type === 'fetch' ? 1 : replica.limits.pagesPerFetch;
-    this.onCopied(String(message.from), pages * replica.machine.shardingLimits.historyPageBytesMax, replica);
+  /** A split or merge reads a page. */
+  onRowsQuery({ from, epoch }: GroupQuery & { type: 'rows' }, { machine: { shardingLimits } }: GroupReplica): void {
+    if (epoch !== null) return; // a backup
+    this.transfer ??= new CopyProgress(shardingLimits.historyPageBytesMax, rowCostBytes(shardingLimits), this.now());
+    this.transfer.onRowsRequest(from, this.now());
   }
 
-  private onCopied(page: string, bytes: number, replica: GroupReplica): void {
-    const pageBytes = replica.machine.shardingLimits.historyPageBytesMax;
-    if (page !== this.lastPage) this.lastPageSinceMs = this.now();
-    else if (this.now() - this.lastPageSinceMs > REPEATED_MS_MAX) return;
-    if (this.isActive(replica)) {
-      const earned = page === this.lastPage ? 0 : WRITE_SHARE * bytes;
-      const credit = Math.max(CREDIT_PAGES.min * pageBytes, this.credit(replica.machine)) + earned;
-      this.allowedBytes = this.admittedBytes + Math.min(CREDIT_PAGES.max * pageBytes, credit);
-    } else {
-      this.admittedBytes = sizeOf(replica.machine);
-      this.allowedBytes = this.admittedBytes + CREDIT_PAGES.max * pageBytes;
-    }
-    [this.lastPage, this.copiedAtMs] = [page, this.now()];
-    this.admit(replica);
+  /** A learner asks for a page of the log, or for several of a snapshot. */
+  onCatchUp(message: PaxosMessage & { type: 'fetch' | 'fetchRows' }, { acceptor }: GroupReplica): void {
+    if (message.type === 'fetch') this.move?.onLogRequest(message.from, acceptor.log, this.now());
+    else if (message.from.startsWith(ROWS)) this.move?.onRowsRequest(message.from, this.now());
+  }
+
+  /** Brings the measurements up to date. Reads rows. */
+  update(replica: GroupReplica): void {
+    const { isLeader, learner, machine } = replica;
+    const { bytes, rows } = machine.versions;
+    const written = { bytes: bytes - this.bytes, rows: rows - this.rows };
+    [this.bytes, this.rows] = [bytes, rows];
+    if (!isLeader || machine.splitState.phase !== 'held') this.transfer = null;
+    const { learners, plan } = learner.membership;
+    const moveName = isLeader && learners.length > 0 ? `${plan} ${learners}` : '';
+    if (moveName !== this.moveName)
+      this.move = moveName === '' ? null : new CopyProgress(machine.shardingLimits.historyPageBytesMax, 0, this.now());
+    this.moveName = moveName;
+    this.transfer?.update(written, learner.storage, this.now());
+    this.move?.update(written, learner.storage.pinned(OFFER) ?? learner.storage, this.now());
+    this.reservedBytes -= Math.max(0, written.bytes + written.rows * rowCostBytes(machine.shardingLimits));
+    if (this.reservedBytes <= 0 || this.now() - this.reservedSinceMs > RESERVATION_MS)
+      [this.reservedBytes, this.reservedSinceMs] = [0, this.now()];
   }
 
   onQuery(client: Address, id: number, query: CreditQuery, replica: GroupReplica): void {
+    if (this.waiting.size === 0) this.reviewedAtMs = Number.NEGATIVE_INFINITY;
     this.waiting.set(`${client} ${id}`, { client, id, query, atMs: this.now() });
     this.admit(replica);
   }
 
-  /** Answers the waiting queries in order, while there is credit. */
-  admit(replica: GroupReplica): void {
-    const { machine } = replica;
+  /** Answers the waiting queries for which there is enough credit, oldest first. */
+  admit({ machine, reconfiguration: { plan } }: GroupReplica): void {
+    const nowMs = this.now();
+    if (nowMs - this.reviewedAtMs < REVIEW_MS) return;
+    this.reviewedAtMs = nowMs;
     const pageBytes = machine.shardingLimits.historyPageBytesMax;
-    const isActive = this.isActive(replica);
+    const copies = [this.transfer, plan?.isOptional ? null : this.move];
+    const creditBytes = Math.min(
+      ...copies.flatMap((copy) => (copy === null || copy.isStalled(nowMs) ? [] : copy.creditBytes)),
+    );
     for (const [key, write] of this.waiting) {
-      const credit = isActive ? this.credit(machine) : Number.POSITIVE_INFINITY;
-      const isTrickleDue = this.now() - this.admittedAtMs >= (TRICKLE_MS_PER_PAGE * write.query.bytes) / pageBytes;
-      if (write.query.epoch !== machine.shard.epoch) this.reply(write, 'outdated');
-      else if (this.now() - write.atMs <= QUERY_TIMEOUT_MS) {
-        if (credit <= 0 && !isTrickleDue) return;
-        this.admittedBytes += write.query.bytes;
-        this.admittedAtMs = this.now();
-        const isPlentiful = this.waiting.size === 1 && credit - write.query.bytes >= 2 * ADVANCE_PAGES * pageBytes;
-        this.reply(write, isPlentiful ? ADVANCE_PAGES * pageBytes : 0);
+      const { epoch, bytes } = write.query;
+      const credit = creditBytes - this.reservedBytes;
+      if (epoch !== machine.shard.epoch) this.reply(write, 'outdated');
+      else if (nowMs - write.atMs <= QUERY_TIMEOUT_MS) {
+        if (credit < Math.min(HEADROOM_FACTOR * bytes, CREDIT_PAGES.behind * pageBytes)) continue;
+        this.reservedBytes += bytes;
+        this.reply(write, credit >= CREDIT_PAGES.gaining * pageBytes ? ADVANCE_PAGES * pageBytes : 0);
       }
       this.waiting.delete(key);
     }
   }
 
-  private isActive({ machine, learner }: GroupReplica): boolean {
-    const isCopied = machine.splitState.phase === 'held' || learner.membership.learners.length > 0;
-    return isCopied && this.now() - this.copiedAtMs < STALLED_MS;
-  }
-
-  private credit(machine: GroupMachine): number {
-    this.admittedBytes = Math.max(this.admittedBytes, sizeOf(machine));
-    return this.allowedBytes - this.admittedBytes;
-  }
-
   private reply({ client, id }: WaitingWrite, reply: QueryReplies['credit']): void {
     this.send(client, { type: 'readReply', id, reply }, EARLY);
   }
-}
-
-/** The effort of copying a group, in bytes. */
-function sizeOf({ versions, shardingLimits }: GroupMachine): number {
-  return versions.bytes + versions.rows * rowCostBytes(shardingLimits);
 }

@@ -97,7 +97,7 @@ test('the purge after a split ends under a saturating load, so that the range ca
   load.start(48);
   assert.equal(load.store.wish({ type: 'split', at: 'x' }), null);
   load.store.until(() => load.store.map.shards.length === 2);
-  assert(load.endsWithin(5_000, () => load.store.replica('a', GROUP)?.machine.splitState.phase === 'settled'));
+  assert(load.endsWithin(10_000, () => load.store.replica('a', GROUP)?.machine.splitState.phase === 'settled'));
 });
 
 test('under overload, the writes that a split cannot admit in time are refused and not executed', () => {

@@ -1,0 +1,114 @@
+/** Moves to a slow node, under writes that arrive at a fixed rate. A page is 1/64 of its default size. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { fromByteString as bytes } from '../../api/byte-string.ts';
+import { LEASES } from '../../api/shard.ts';
+import { TRUSTED } from '../../machine/auth/principal.ts';
+import { put } from '../../machine/requests.ts';
+import { THROTTLE_FORMAT } from '../map.ts';
+import { PlacedCluster } from '../placement/placed.fixture.ts';
+
+const PAGE = 16 * 1024;
+const LIMITS = {
+  ...{ historyPageBytesMax: PAGE, pageBytesMax: PAGE, batchBytesMax: PAGE, pipelineBytesMax: 4 * PAGE },
+  ...{ flushBytes: 8 * PAGE, retainedBytes: 16 * PAGE },
+};
+const LINK_PAGES_PER_SECOND = 12;
+const GROUP = 2;
+const TICKS_PER_SECOND = 4;
+
+function allowMoves(store: PlacedCluster, movesMax: number): void {
+  store.growBy({ movesMax, reportMs: 1_000, deadMs: 3_000 });
+}
+
+/** Returns a store whose groups are all on a, b and c. */
+function filled(pages: number): PlacedCluster {
+  const network = { fifo: true, links: [{ to: 'd', bytesPerSecond: LINK_PAGES_PER_SECOND * PAGE }] };
+  const store = new PlacedCluster([...'abc'], ['d'], { network, paranoid: false }, LIMITS, THROTTLE_FORMAT);
+  allowMoves(store, 0);
+  for (const group of store.map.groups.keys()) store.move(group, [...'abc']);
+  for (let page = 0; page < pages; page += 1) store.call(put(bytes(`old${page}`), new Uint8Array(PAGE)));
+  store.wait(6_000); // until the groups may move again
+  return store;
+}
+
+function drain(store: PlacedCluster): () => boolean {
+  assert.equal(store.wish({ type: 'drain', node: 'c' }), null);
+  allowMoves(store, 1);
+  return () => store.isAt(GROUP, [...'abd']);
+}
+
+/** Sends puts of the given sizes at every tick, and returns the sizes of those that were held back. */
+function writeUntil(store: PlacedCluster, isDone: () => boolean, sizes: readonly number[]): number[] {
+  const delayed = new Set<number>();
+  for (let tick = 0; !isDone(); tick += 1) {
+    assert(tick < 40 * TICKS_PER_SECOND, 'the copy must end');
+    const sentAtMs = store.simulation.nowMs;
+    for (const [index, size] of sizes.entries()) {
+      const request = put(bytes(`${index}`), new Uint8Array(size));
+      store.onOutcome(store.begin({ type: 'request', request, principal: TRUSTED }, 'a', 5_000), ({ type }) => {
+        if (type !== 'answered' || store.simulation.nowMs - sentAtMs > 200) delayed.add(size);
+      });
+    }
+    store.wait(1_000 / TICKS_PER_SECOND);
+  }
+  return [...delayed];
+}
+
+test('a drain that gains holds no write back, even at over half the speed of the copy', () => {
+  const store = filled(64);
+  assert.deepEqual(writeUntil(store, drain(store), [1.1 * PAGE]), []);
+});
+
+test('a drain that does not gain holds large writes back, lets small ones pass, and ends', () => {
+  const store = filled(40);
+  assert.deepEqual(writeUntil(store, drain(store), [PAGE, PAGE, PAGE, 1]), [PAGE]);
+});
+
+test('a drain ends under a load of only small writes', () => {
+  const store = filled(24);
+  assert.deepEqual(writeUntil(store, drain(store), Array(150).fill(200)), [200]);
+});
+
+/** Lets the placer start one move, and returns its group. It prefers the largest. */
+function balance(store: PlacedCluster): number | undefined {
+  const find = () => [...store.map.groups].find(([, { move }]) => move?.why === 'balance')?.[0];
+  assert.equal(store.wish({ type: 'grow', settings: { movesMax: 1 } }), null);
+  store.until(() => find() !== undefined);
+  const group = find();
+  allowMoves(store, 0);
+  return group;
+}
+
+test('a balancing move that does not gain is abandoned, and tried again after a growing pause', () => {
+  const store = filled(40);
+  for (const pauseMs of [60_000, 120_000]) {
+    assert.equal(balance(store), GROUP);
+    assert.deepEqual(
+      writeUntil(store, () => store.isAt(GROUP, [...'abc']), [PAGE, PAGE, 1]),
+      [],
+    );
+    store.wait(pauseMs - 10_000);
+    assert.equal(balance(store), LEASES.group);
+    store.move(LEASES.group, [...'abc']);
+    store.wait(10_000);
+  }
+  assert.equal(balance(store), GROUP);
+  assert.deepEqual(
+    writeUntil(store, () => store.map.groups.get(GROUP)?.move === null, [PAGE]),
+    [],
+  );
+  assert.equal(store.held('d'), 1, 'under a lighter load, the move must succeed');
+});
+
+test('a balancing move becomes a repair when one of the old nodes dies', () => {
+  const store = filled(100);
+  assert.equal(balance(store), GROUP);
+  allowMoves(store, 1);
+  store.simulation.crash('c');
+  store.until(() => store.map.groups.get(GROUP)?.move?.why === 'heal');
+  assert.deepEqual(
+    writeUntil(store, () => store.isAt(GROUP, [...'abd']), [PAGE, PAGE, PAGE]),
+    [PAGE],
+  );
+});
