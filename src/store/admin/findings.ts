@@ -88,8 +88,11 @@ function* checkCorruption(members: readonly MemberReport[], suggest: Suggestions
   const status = [...serving, ...members].find((member) => member.status?.corruptReplicas)?.status ?? null;
   const what = status && describeCorruption(status);
   if (!what) return;
-  const stopped = status.corruptReplicas?.find(({ isQuarantined }) => isQuarantined)?.member;
-  const replace = `To replace a member, run on an empty directory:\n${suggest.join(reachableAddress(members), stopped ?? 'NAME')}`;
+  const { member: stopped, group = 0 } = status.corruptReplicas?.find(({ isQuarantined }) => isQuarantined) ?? {};
+  const replace =
+    group > 0
+      ? `For a shard, it is enough to discard the replica:\n${suggest.client(`shards discard ${group} ${stopped}`)}`
+      : `To replace a member, run on an empty directory:\n${suggest.join(reachableAddress(members), stopped ?? 'NAME')}`;
   yield problem('corrupt', what, `${CORRUPTION_ADVICE.replaceAll('. ', '.\n')}\n${replace}`);
 }
 

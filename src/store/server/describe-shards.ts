@@ -3,10 +3,18 @@ import type { NodeId } from '../../kernel/address.ts';
 import { describeKey } from '../api/calls/describe-key.ts';
 import { LEASES } from '../api/shard.ts';
 import { CORE, type Move, uniqueInMapOrder } from '../sharding/map.ts';
+import { Layout } from '../sharding/placement/layout.ts';
 import type { GroupView, Overview } from '../sharding/placement/messages.ts';
 
 /** Symbol for each role that a node can have in a group. */
-export const SIGNS = { leader: '●', follower: '○', joining: '+', leaving: '−', unreachable: '✕' } as const;
+export const SIGNS = {
+  leader: '●',
+  follower: '○',
+  joining: '+',
+  leaving: '−',
+  unreachable: '✕',
+  quarantined: '!',
+} as const;
 export const LEGEND: string = Object.entries(SIGNS)
   .map(([role, sign]) => `${sign} ${role}`)
   .join('   ');
@@ -15,7 +23,7 @@ export const LEGEND: string = Object.entries(SIGNS)
 const COLUMNS_MAX = 12;
 
 const REASONS: Readonly<Record<Move['why'], string>> = {
-  heal: 'a node is dead',
+  heal: 'a replica is lost or quarantined',
   drain: 'a node is draining or short of disk space',
   replicas: 'its replica count has changed',
   diversity: 'its replicas share a failure domain',
@@ -50,12 +58,16 @@ export function describeContents({ group, shard }: GroupView, { merges = [] }: O
 }
 
 /** Returns the table columns that show where each group's replicas are. */
-export function replicaColumns({ nodes }: Overview): {
+export function replicaColumns(overview: Overview): {
   readonly headers: string[];
   cellsFor(group: GroupView): string[];
 } {
-  const live = new Set(nodes.filter(({ health }) => health === 'live').map(({ node }) => node));
-  const signFor = (group: GroupView, node: NodeId) => SIGNS[live.has(node) ? roleIn(node, group) : 'unreachable'];
+  const { nodes } = overview;
+  const layout = new Layout(overview);
+  const signFor = (view: GroupView, node: NodeId): string => {
+    if (layout.isUsable(node, view.group)) return SIGNS[roleIn(node, view)];
+    return layout.isQuarantined(node, view.group) ? SIGNS.quarantined : SIGNS.unreachable;
+  };
   if (nodes.length > COLUMNS_MAX)
     return {
       headers: ['REPLICAS'],

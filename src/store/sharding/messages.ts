@@ -21,7 +21,7 @@ import type { LeaseCondition } from '../machine/auth/auth.ts';
 import type { Users } from '../machine/auth/users.ts';
 import { decodeCommand } from '../machine/decode.ts';
 import type { Page } from '../machine/portable-state.ts';
-import type { CorruptAlarmCommand } from './core/corrupt-alarms.ts';
+import type { CorruptAlarmCommand, ReplicaId } from './core/corrupt-alarms.ts';
 import type { CoreRecoveryCommand, GroupRecoveryCommand } from './disaster-recovery/commands.ts';
 import type { StoreMap } from './map.ts';
 import type { AdminReply } from './placement/admin-requests.ts';
@@ -232,6 +232,8 @@ export interface MapUpdate {
   readonly moved?: readonly GroupId[];
   /** A boundary that counts as the operator's from now on. */
   readonly pinned?: string;
+  /** A quarantined replica that has left its group, and that its node may now delete. Since format 9. */
+  readonly discarded?: ReplicaId;
 }
 
 /** Cancels the split or merge whose new group is `group`, unless the map already gives keys to that group. Since format 8. */

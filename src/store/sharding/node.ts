@@ -51,7 +51,13 @@ export function shardableNode(options: ShardableNodeOptions): NodeDefinition {
       ...processesOf(core, boot),
       [ROUTER, new (options.router ?? Router)({ ...options, node: boot.node, life: boot.life, timing: routing })],
       [PULSE, new Pulse({ life: boot.life, timing: { ...timing, ...options.pulse } })],
-      [REPLICA_MANAGER, new ReplicaManager({ node: boot.node, domain: options.domain ?? boot.node, timing: routing })],
+      [
+        REPLICA_MANAGER,
+        new ReplicaManager(
+          { node: boot.node, domain: options.domain ?? boot.node, timing: routing },
+          options.forceNewCluster,
+        ),
+      ],
     ]);
   const spawn = ({ node, life, storage: own }: Boot, name: string, seed: unknown): AnyProcess => {
     const { group, initial, predecessor } = loadStored(seedV6, `the record that starts process "${name}"`, seed);

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { describeLosses, requireDisaster, withoutQuorum } from '../admin/recovery/plan.ts';
+import { cluster as fiveNodes, lose, NOW_MS, plan, survivorsOf } from '../admin/recovery/recover.fixture.ts';
+import { recover } from '../admin/recovery/recover.ts';
 import { AdministeredCluster } from '../admin/simulated-admin.fixture.ts';
+import { replicaColumns, SIGNS } from '../server/describe-shards.ts';
 import { RemovedError } from '../server/member/errors.ts';
 import { removalError } from '../server/member/removal.ts';
 import { activeCorruptAlarms, applyCorruptAlarmCommand } from './core/corrupt-alarms.ts';
@@ -25,12 +29,12 @@ function quarantine(cluster, node, group) {
   cluster.until(() => cluster.replica(node, GROUP).quarantine.isActive);
 }
 
-test('a quarantined replica executes nothing, and is not deleted when its group moves away or its node restarts', () => {
+test('a quarantined replica is replaced, executes nothing, and keeps its data until it is discarded', () => {
   const cluster = shardedCluster();
   quarantine(cluster, 'c', GROUP);
   const { chosen } = cluster.replica('c', GROUP).learner;
   cluster.put('later');
-  cluster.move(GROUP, ['a', 'b', 'd']);
+  cluster.until(() => cluster.isAt(GROUP, ['a', 'b', 'd']));
   cluster.simulation.crash('c');
   cluster.simulation.restart('c');
   cluster.wait(15_000);
@@ -38,6 +42,91 @@ test('a quarantined replica executes nothing, and is not deleted when its group 
   const { learner, machine, isLeader } = cluster.replica('c', GROUP);
   assert.deepEqual([learner.chosen, machine.store.stats().keys, isLeader], [chosen, 1, false]);
   assert.equal(cluster.overview().nodes.find(({ node }) => node === 'c').isClosed, true);
+  assert.match(cluster.overview().obstacles.join(), /has been replaced.*'shards discard 2 c'/);
+  assert.equal(cluster.wish({ type: 'discard', group: GROUP, node: 'c' }), null);
+  cluster.until(() => cluster.replica('c', GROUP) === undefined);
+  assert.deepEqual(cluster.overview().obstacles, []);
+});
+
+test('without a spare node, a quarantined replica is shown, and is copied anew once it is discarded', () => {
+  const cluster = new AdministeredCluster(['a', 'b', 'c'], []).growBy();
+  const discard = () => cluster.wish({ type: 'discard', group: GROUP, node: 'c' });
+  quarantine(cluster, 'c', GROUP);
+  const quarantined = cluster.replica('c', GROUP);
+  cluster.put('key');
+  const overview = cluster.overview();
+  assert.equal(replicaColumns(overview).cellsFor(overview.groups[1])[2], SIGNS.quarantined);
+  assert.match(overview.obstacles.join(), /group 2 on c is quarantined.*add a node/);
+
+  lose(cluster, 'b');
+  assert.match(cluster.overview().obstacles.join(), /group 2 has no quorum: start b(,|$)/);
+  assert.match(discard(), /no quorum/);
+  cluster.simulation.restart('b');
+  cluster.wait(2_000);
+  assert.equal(discard(), null);
+  cluster.until(
+    () => cluster.isAt(GROUP, ['a', 'b', 'c']) && cluster.replica('c', GROUP).machine.store.stats().keys === 1,
+  );
+  assert.notEqual(cluster.replica('c', GROUP), quarantined);
+  cluster.assertWhole();
+});
+
+test('a replica is not discarded before every member is upgraded', () => {
+  const cluster = new AdministeredCluster(['a', 'b', 'c'], [], 1, 8).growBy();
+  quarantine(cluster, 'c', GROUP);
+  assert.match(cluster.wish({ type: 'discard', group: GROUP, node: 'c' }), /version 0\.5/);
+});
+
+for (const voters of ['abc', 'ade']) {
+  const recoverWith = async (cluster) => {
+    const found = await plan(cluster);
+    requireDisaster(found);
+    await recover(survivorsOf(cluster), found, NOW_MS, () => {});
+    cluster.put('after');
+    cluster.assertWhole();
+    return [withoutQuorum(found).find(({ group }) => group === GROUP).source.node, describeLosses(found).join('\n')];
+  };
+
+  for (const group of [GROUP, CORE]) {
+    test(`a recovery passes over a quarantined replica, which stays as it is (core on ${voters}, alarm for ${group})`, async () => {
+      const cluster = fiveNodes(['abc', 'bcd', 'abc'], { voters });
+      cluster.put('key');
+      cluster.wait(500);
+      quarantine(cluster, 'b', group);
+      lose(cluster, 'de');
+      assert.equal((await recoverWith(cluster))[0], 'c');
+      cluster.wait(5_000);
+      const { quarantine: state, machine } = cluster.replica('b', GROUP);
+      assert.deepEqual([state.isActive, machine.store.stats().keys], [true, 1]);
+    });
+  }
+
+  for (const isReplaced of [false, true]) {
+    test(`a recovery continues from the last replica, and says that it is quarantined (core on ${voters}, replaced: ${isReplaced})`, async () => {
+      const cluster = fiveNodes(['abc', 'cde', 'abc'], { voters });
+      cluster.put('key');
+      cluster.wait(500);
+      quarantine(cluster, 'c', GROUP);
+      if (isReplaced) cluster.move(GROUP, ['d', 'e']);
+      lose(cluster, 'de');
+      const [source, losses] = await recoverWith(cluster);
+      assert.equal(source, 'c');
+      assert.match(losses, /group 2 .* quarantined replica on c/);
+    });
+  }
+}
+
+test('a recovery continues from a node whose core replica is quarantined, if no other node survives', async () => {
+  const cluster = new AdministeredCluster(['a', 'b', 'c'], ['d', 'e']).growBy({ movesMax: 0 });
+  for (const group of [1, GROUP]) cluster.move(group, ['a', 'b', 'c']);
+  cluster.put('key');
+  cluster.wait(500);
+  const alarm = { type: 'raiseCorrupt', cluster: cluster.members.cluster, suspects: ['a'], majority: ['b', 'c'] };
+  cluster.begin({ type: 'order', group: CORE, command: { ...alarm, group: CORE } }, 'b');
+  cluster.until(() => cluster.replica('a', GROUP).quarantine.isActive);
+  lose(cluster, 'bcde');
+  await recover(survivorsOf(cluster), await plan(cluster), NOW_MS, () => {});
+  cluster.assertWhole();
 });
 
 test("a quarantined core replica stops the node's other replicas, even after a restart without peers", () => {
@@ -65,8 +154,9 @@ test('a node that is drained with a quarantined replica is told to keep its data
   assert.match(error.message, /may be the only correct copy/);
 });
 
-test('a disaster recovery lifts the quarantine', () => {
-  const cluster = shardedCluster();
+test('a disaster recovery of 0.4 lifts every quarantine', () => {
+  const cluster = new AdministeredCluster(['a', 'b', 'c'], []).growBy();
+  cluster.put('key');
   quarantine(cluster, 'c', GROUP);
   order(cluster, { type: 'beginRecovery', revision: 1_000_000 });
   cluster.put('later');

@@ -6,7 +6,8 @@
  * is not deleted when its group moves. It only flushes, so that it does not hold on to its node's write-ahead log. To its peers it looks like a crashed replica, so
  * safety does not depend on when the quarantine begins.
  *
- * The quarantine follows from the core's CORRUPT alarms, so it survives a restart. Only a disaster recovery lifts it.
+ * The quarantine follows from the core's CORRUPT alarms, so it survives a restart. It ends when an operator discards
+ * the replica, or when a disaster recovery finds no other replica of its group.
  */
 import type { Address } from '../../kernel/address.ts';
 import { Part } from '../../kernel/process.ts';

@@ -73,14 +73,16 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
    * Older maps remove no replica. While this node catches up during a disaster recovery, it may learn that a group has
    * moved to nodes that are now lost, and its own replica is then the last copy.
    */
-  removesFromVersion = 0;
+  removesFromVersion: number;
 
   readonly node: NodeId;
   readonly domain: string;
   readonly timing: Timing;
 
-  constructor({ node, domain, timing }: Pick<ReplicaManager, 'node' | 'domain' | 'timing'>) {
+  /** @param keepsReplicas  true for a salvage, which also reads the replicas that have moved away */
+  constructor({ node, domain, timing }: Pick<ReplicaManager, 'node' | 'domain' | 'timing'>, keepsReplicas = false) {
     super();
+    this.removesFromVersion = keepsReplicas ? Number.MAX_SAFE_INTEGER : 0;
     this.node = node;
     this.domain = domain;
     this.timing = timing;

@@ -124,9 +124,10 @@ function confirmingCommand(plan: RecoveryPlan, given: Arguments): string {
 }
 
 function describePlan(plan: RecoveryPlan): string {
-  const rows = withoutQuorum(plan).map(({ group, contents, source: { node, voterSets } }) => {
+  const rows = withoutQuorum(plan).map(({ group, contents, source: { node, voterSets, isQuarantined } }) => {
     const [voters = []] = voterSets;
-    return [group, contents, voters.toSorted().join(' '), voters.includes(node) ? node : `${node} (a learner)`];
+    const note = isQuarantined ? ' (quarantined)' : voters.includes(node) ? '' : ' (a learner)';
+    return [group, contents, voters.toSorted().join(' '), node + note];
   });
   for (const { group, contents, nodes } of plan.missing)
     rows.push([group, contents, nodes.toSorted().join(' '), 'nothing: no replica survives']);
@@ -150,6 +151,7 @@ function toJson(plan: RecoveryPlan): Record<string, unknown> {
       contents,
       source: source.node,
       revision: source.revision,
+      ...(source.isQuarantined && { isQuarantined: true }),
     })),
     recreated: plan.missing.map(({ group, contents }) => ({ group, contents })),
     lostRanges: plan.missing.flatMap(({ keys }) => (keys === null ? [] : shardToJson(keys))),

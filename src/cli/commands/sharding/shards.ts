@@ -16,6 +16,7 @@ import { printResult } from '../../output/json.ts';
 import { describeOverview, describeSettings, overviewToJson } from '../../output/shards-report.ts';
 import { SuggestedCommands } from '../../output/suggestions.ts';
 import { parseDuration } from '../../values/duration.ts';
+import { discard } from './discard.ts';
 
 const { replicas, splitBytes, splitLoad, deadMs, movesMax } = DEFAULT_SETTINGS;
 const ANY = { min: 1, max: Number.MAX_SAFE_INTEGER };
@@ -291,7 +292,7 @@ Example:
   },
 };
 
-export const shards: readonly Command[] = [show, grow, set, split, merge, cancel, move];
+export const shards: readonly Command[] = [show, grow, set, split, merge, cancel, move, discard];
 
 /** Finds the group's split or merge. The new group of a merge that has handed off may be in a later one, which comes first. */
 function findTransfer({ splits, merges = [] }: Overview, group: number) {

@@ -5,6 +5,7 @@ import { assert } from '../../../kernel/assert.ts';
 import { describeKeys } from '../../api/calls/blocker.ts';
 import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import type { NodeState, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
+import { isQuarantined, type ReplicaId } from '../../sharding/core/corrupt-alarms.ts';
 import { isReshaping, transfersOf } from '../../sharding/disaster-recovery/commands.ts';
 import { CORE, type StoreMap } from '../../sharding/map.ts';
 import { AdminError } from '../errors.ts';
@@ -14,8 +15,9 @@ export interface GroupPlan {
   /** What the group holds, in words. */
   readonly contents: string;
   readonly hasQuorum: boolean;
-  /** The most up-to-date surviving replica. */
+  /** The most up-to-date surviving replica. It is a quarantined one only if no other survives. */
   readonly source: ReplicaState;
+  /** The source and the other replicas that are not quarantined. */
   readonly replicas: readonly ReplicaState[];
   /** Whether the group may lack whole key ranges, because it or the core has lost a split or a merge. */
   readonly mayLackKeys: boolean;
@@ -33,6 +35,10 @@ export interface MissingGroup extends Pick<GroupPlan, 'group' | 'contents'> {
 
 export interface RecoveryPlan {
   readonly survivors: readonly NodeId[];
+  /** Survivors that stay stopped, because their replica of the core is quarantined. None of their replicas is used. */
+  readonly stopped: readonly NodeId[];
+  /** The quarantines that the recovery ends, or null if a survivor is older than 0.5, and ends them all. */
+  readonly lifted: readonly ReplicaId[] | null;
   readonly lost: NodeState['members'];
   /** Former members, including the lost nodes that an interrupted recovery has removed. */
   readonly removed: readonly NodeId[];
@@ -59,11 +65,14 @@ export interface RecoveryPlan {
 export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
   const removed = new Set(responses.flatMap((state) => state.removed));
   const nodes = responses.filter(({ node }) => !removed.has(node));
+  const replicas = markQuarantined(nodes);
+  const cores = replicas.filter(({ group }) => group === CORE);
+  const newest = mostUpToDate(cores);
+  const stopped = cores.filter((core) => core.isQuarantined && core !== newest).map(({ node }) => node);
   const byGroup = Map.groupBy(
-    nodes.flatMap(({ replicas }) => replicas),
+    replicas.filter(({ node }) => !stopped.includes(node)),
     ({ group }) => group,
   );
-  const newest = mostUpToDate(byGroup.get(CORE) ?? []);
   const { map, members, isRestoring = false } = nodes.find(({ node }) => node === newest?.node) ?? {};
   if (map === undefined || members === undefined)
     throw new AdminError('no surviving node has a complete replica of the core: restore a backup into a new cluster');
@@ -83,23 +92,28 @@ export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
       keys: canceled.includes(group) ? null : findLostKeys(group, map, sourceOf),
     }));
   const planGroup = (group: GroupId): GroupPlan => {
-    const replicas = byGroup.get(group) ?? [];
     const source = sourceOf(group);
+    const replicas = (byGroup.get(group) ?? []).filter((replica) => replica === source || !replica.isQuarantined);
     assert(source !== undefined, () => `group ${group} must have a surviving replica`);
     const isQuorum = (voters: readonly NodeId[]): boolean =>
       2 * replicas.filter(({ node }) => voters.includes(node)).length > voters.length;
-    const hasQuorum = source.voterSets.every(isQuorum);
+    const hasQuorum = !source.isQuarantined && source.voterSets.every(isQuorum);
     const mayLackKeys = group !== CORE && lacksKeys(source, hasQuorum, map);
     return { group, contents: describeGroup(group, map), hasQuorum, source, replicas, mayLackKeys };
   };
-  const replicas = [...byGroup.values()].flat();
+  const core = planGroup(CORE);
+  const groups = [...map.groups.keys()].filter((group) => sourceOf(group) !== undefined).map(planGroup);
+  const used = [...[core, ...groups].map(({ source }) => source), ...missing.flatMap(({ incomplete }) => incomplete)];
+  const lifted = used.filter((replica) => replica.isQuarantined).map(({ group, node }) => ({ group, node }));
   return {
     survivors,
+    stopped,
+    lifted: nodes.every(({ quarantined }) => quarantined !== undefined) ? lifted : null,
     lost: members.filter(({ node }) => !survivors.includes(node)),
     removed: [...removed],
     map,
-    core: planGroup(CORE),
-    groups: [...map.groups.keys()].filter((group) => sourceOf(group) !== undefined).map(planGroup),
+    core,
+    groups,
     missing,
     canceled,
     isRestoring,
@@ -112,13 +126,26 @@ export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
   };
 }
 
-/** The executed slots count first: no other survivor may have executed a slot that the chosen replica lacks. */
+/** Returns all replicas, marked according to the latest alarms that a survivor has. */
+function markQuarantined(nodes: readonly NodeState[]): ReplicaState[] {
+  const replicas = nodes.flatMap((state) => state.replicas);
+  const informed = nodes.flatMap((state) => (state.quarantined === undefined ? [] : state.replicas));
+  const newest = mostUpToDate(informed.filter(({ group }) => group === CORE));
+  const { quarantined = [] } = nodes.find(({ node }) => node === newest?.node) ?? {};
+  return replicas.map((replica) => {
+    const groups = quarantined.filter(({ node }) => node === replica.node).map(({ group }) => group);
+    return { ...replica, isQuarantined: isQuarantined(groups, replica.group) };
+  });
+}
+
+/** No other replica that takes part may have executed a slot that the chosen replica lacks. */
 function mostUpToDate(replicas: readonly ReplicaState[]): ReplicaState | undefined {
   const isVoter = ({ node, voterSets: [voters = []] }: ReplicaState): number => Number(voters.includes(node));
   const [best] = replicas
     .filter(({ isComplete }) => isComplete)
     .sort(
       (a, b) =>
+        Number(a.isQuarantined === true) - Number(b.isQuarantined === true) ||
         b.chosenSlot - a.chosenSlot ||
         b.lastVoteRound - a.lastVoteRound ||
         b.lastSlot - a.lastSlot ||
@@ -212,6 +239,7 @@ export function describeLosses(plan: RecoveryPlan): string[] {
     ...(plan.core.hasQuorum ? [] : ['The latest changes to users, roles, alarms, members and shard settings.']),
     ...writes,
     ...ranges,
+    ...describeQuarantines(plan),
     ...(forced.length + plan.missing.length === 0
       ? []
       : [
@@ -219,6 +247,25 @@ export function describeLosses(plan: RecoveryPlan): string[] {
             'applied in some shards and not in others. Transactions in doubt are committed or aborted.',
         ]),
     "All history. Watches that could have missed a change fail with 'compacted', and must read again.",
+  ];
+}
+
+function describeQuarantines(plan: RecoveryPlan): string[] {
+  const doubtful = withoutQuorum(plan).filter(({ source }) => source.isQuarantined);
+  return [
+    ...doubtful.map(
+      ({ group, contents, source }) =>
+        `Any data of group ${group} (${contents}): it continues from the quarantined replica on ${source.node}, which differed from the majority, because no other survives.`,
+    ),
+    ...plan.stopped.map(
+      (node) =>
+        `Whatever only ${node} has. It is quarantined with all its replicas, and keeps them for 'member salvage'.`,
+    ),
+    ...(plan.lifted === null
+      ? [
+          'Every quarantine, because a survivor is older than 0.5. Upgrade it first, or stop the nodes whose data differs.',
+        ]
+      : []),
   ];
 }
 

@@ -6,6 +6,7 @@
  *   2. The core logs the recovery, which freezes the shard map, and moves the revision and the compaction revision
  *      above any that was assigned. A core without a quorum does so in the same step as it shrinks to one voter.
  *      In that step it also repeats any cancellation of a split or merge that it has lost.
+ *      It ends the quarantine of each replica that is the last of its group.
  *   3. The lost nodes leave the shard map and the membership. If they return, the survivors make them stop.
  *   4. Each group without a quorum shrinks to one voter, fails its watches, and refuses older transaction attempts.
  *      A group without a surviving replica does the same from a new, empty replica, which owns no keys yet.
@@ -74,7 +75,7 @@ class Recovery {
   }
 
   async run(): Promise<void> {
-    const { survivors, core } = this.#plan;
+    const { survivors, core, lifted } = this.#plan;
     const revision = this.#revision;
     const lost = this.#plan.lost.map(({ node }) => node);
     const prepare = {
@@ -85,14 +86,15 @@ class Recovery {
     await Promise.all(survivors.map((node) => this.#survivors.send(node, prepare)));
     this.#onProgress('recovering the core');
     if (!core.hasQuorum) await this.#forceQuorum(core, 0);
-    await this.#send({ type: 'core', command: { type: 'beginRecovery', revision } });
+    await this.#send({ type: 'core', command: { type: 'beginRecovery', revision, ...(lifted && { lifted }) } });
 
     // Plan again, because the core may just have executed changes of the map that it had only voted for.
     await this.#survivors.sleep(POLL_INTERVAL_MS);
     const plan = await this.#waitFor('inspecting the groups', hasStartedReplicas);
-    if (findDifferences({ ...plan, isResumed: true }, confirmationOf(this.#plan)).length > 0)
+    // A quarantine that only now shows was not lifted.
+    if (plan.lifted?.length || findDifferences({ ...plan, isResumed: true }, confirmationOf(this.#plan)).length > 0)
       throw new AdminError(
-        "the recovery has stopped, because it found more lost nodes or groups than its plan showed: run 'coterie recover' to see the new plan",
+        "the recovery has stopped, because it found more lost nodes, groups or quarantines than its plan showed: run 'coterie recover' to see the new plan",
       );
     const version = plan.highestMapVersion + COUNTER_MARGIN;
     const hosts = chooseHosts(plan);
@@ -171,7 +173,7 @@ class Recovery {
     mapVersion: number,
   ): Promise<null> {
     const highest = (field: (replica: ReplicaState) => number): number => Math.max(...replicas.map(field));
-    const { canceled } = this.#plan;
+    const { canceled, lifted } = this.#plan;
     return this.#survivors.send(source.node, {
       type: 'forceQuorum',
       group,
@@ -181,6 +183,7 @@ class Recovery {
       mapVersion,
       survivors: this.#plan.survivors,
       ...(group === CORE && canceled.length > 0 && { canceled }),
+      ...(group === CORE && lifted && { lifted }),
     });
   }
 
@@ -218,17 +221,21 @@ class Recovery {
  * Whether the survivors have started their replicas of the groups that seem to be missing. A survivor that has only just
  * learned of a new group may be one of its initial voters.
  */
-function hasStartedReplicas({ missing, survivors }: RecoveryPlan): boolean {
+function hasStartedReplicas({ missing, survivors, stopped }: RecoveryPlan): boolean {
   return missing.every(({ nodes, incomplete }) =>
-    nodes.every((node) => !survivors.includes(node) || incomplete.some((replica) => replica.node === node)),
+    nodes.every(
+      (node) =>
+        !survivors.includes(node) || stopped.includes(node) || incomplete.some((replica) => replica.node === node),
+    ),
   );
 }
 
 /** Spreads the groups to recreate over the survivors. */
-function chooseHosts({ missing, survivors }: RecoveryPlan): Map<MissingGroup, NodeId> {
+function chooseHosts({ missing, survivors, stopped }: RecoveryPlan): Map<MissingGroup, NodeId> {
+  const hosts = survivors.filter((node) => !stopped.includes(node));
   return new Map(
     missing.map((group, index) => {
-      const node = survivors[index % survivors.length];
+      const node = hosts[index % hosts.length];
       assert(node !== undefined, 'a recovery must have a survivor');
       return [group, node];
     }),

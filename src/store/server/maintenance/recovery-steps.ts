@@ -8,6 +8,7 @@ import type { Replica } from '../../../replication/replica.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
 import type { GroupId, Shard } from '../../api/shard.ts';
+import { activeCorruptAlarms, type ReplicaId, replicaIdV9 } from '../../sharding/core/corrupt-alarms.ts';
 import type { CoreRecoveryCommand, GroupRecoveryCommand } from '../../sharding/disaster-recovery/commands.ts';
 import type { ForceQuorum } from '../../sharding/disaster-recovery/force-quorum.ts';
 import { nodesV6 } from '../../sharding/formats/map.ts';
@@ -54,6 +55,7 @@ export const recoveryStepV7: Schema<RecoveryStep> = union<RecoveryStep>({
     mapVersion: ['mapVersion', count],
     survivors: ['survivors', nodesV6],
     canceled: ['canceled', optional(list(count))],
+    lifted: ['lifted', optional(list(replicaIdV9))],
   },
   core: { command: ['command', union<CoreRecoveryCommand>(CORE_RECOVERY_COMMANDS_V7)] },
   group: { ...GROUP, command: ['command', union<GroupRecoveryCommand>(GROUP_RECOVERY_COMMANDS_V7)] },
@@ -74,6 +76,8 @@ export interface NodeState {
   readonly isRecovering: boolean;
   /** Whether a restore has not finished. Absent in the reply of version 0.3. */
   readonly isRestoring?: boolean;
+  /** The quarantined replicas of all nodes. Absent before version 0.5. */
+  readonly quarantined?: readonly ReplicaId[];
   /** This node's replicas, including that of the core. */
   readonly replicas: readonly ReplicaState[];
 }
@@ -83,6 +87,8 @@ export interface ReplicaState {
   readonly group: GroupId;
   /** False while the replica has only part of a snapshot, or nothing yet. */
   readonly isComplete: boolean;
+  /** Added by the plan, because a node may not know of its own quarantine yet. */
+  readonly isQuarantined?: boolean;
   readonly isLeader: boolean;
   readonly promisedRound: number;
   readonly chosenSlot: number;
@@ -174,6 +180,7 @@ function inspectNode(host: AdminHost): NodeState {
     mapVersion: Math.max(map.version, manager instanceof ReplicaManager ? manager.mapVersionFloor : 0),
     isRecovering: recovery !== undefined,
     isRestoring: restore !== undefined,
+    quarantined: activeCorruptAlarms(core.machine.corruptAlarms, membership).filter((alarm) => alarm.isQuarantined),
     replicas: [
       inspectReplica(core, core.machine.splitState, revision, []),
       ...groups

@@ -28,7 +28,9 @@ export function shardsSection(overview: Overview, showsKeys: boolean): Html {
     const contents =
       showsKeys || group.shard?.partition !== null ? describeContents(group, overview) : 'key range (hidden)';
     const signs = cellsFor(group).map((cell) =>
-      cell.includes(SIGNS.unreachable) ? html`<td class="wrong">${cell}` : html`<td>${cell}`,
+      cell.includes(SIGNS.unreachable) || cell.includes(SIGNS.quarantined)
+        ? html`<td class="wrong">${cell}`
+        : html`<td>${cell}`,
     );
     return html`<tr><td>${String(group.group)}<td>${contents}${signs}<td>${group.keys}
 ${bar(group, 'bytes', formatBytes(group.bytes))}${bar(group, 'load', `${Math.round(group.load)}/s`)}\n`;

@@ -40,7 +40,7 @@ const CORRUPT_IS_AUTOMATIC = new Failure(
 );
 const IS_QUARANTINED = new Failure(
   grpcStatus.FAILED_PRECONDITION,
-  `coterie: cannot disarm CORRUPT for a member whose data differs from the majority's: the alarm clears when that member is removed. ${CORRUPTION_ADVICE}`,
+  `coterie: cannot disarm CORRUPT for a member whose data differs from the majority's: the alarm clears when that member is removed, or a shard's replica is discarded. ${CORRUPTION_ADVICE}`,
 );
 
 const NOT_LEADER = new Failure(grpcStatus.FAILED_PRECONDITION, 'etcdserver: not leader');

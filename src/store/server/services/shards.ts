@@ -46,6 +46,8 @@ function parseAdminRequest(json: string): AdminRequest | null {
       return isCount(group) && Array.isArray(to) && to.every((one) => typeof one === 'string')
         ? { type, group, to }
         : null;
+    case 'discard':
+      return isCount(group) && typeof node === 'string' ? { type, group, node } : null;
     case 'drain':
     case 'undrain':
       return typeof node === 'string' ? { type, node } : null;

@@ -1,19 +1,24 @@
 /** The CORRUPT alarms of all groups, which the core replicates. `server/consistency/check.ts` raises them. */
 
 import type { NodeId } from '../../../kernel/address.ts';
-import { count, flag, list, record, text, type Variants } from '../../../kernel/data/schema.ts';
+import { count, flag, list, record, type Schema, text, type Variants } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
 import type { Storage } from '../../../kernel/storage.ts';
 import { isMember, type Membership } from '../../../replication/membership.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { CORE } from '../map.ts';
 
+export interface ReplicaId {
+  readonly group: GroupId;
+  readonly node: NodeId;
+}
+
+export const replicaIdV9: Schema<ReplicaId> = record<ReplicaId>({ group: ['group', count], node: ['node', text] });
+
 /** A replica whose data differs from that of another replica of its group. */
-export interface CorruptAlarm {
+export interface CorruptAlarm extends ReplicaId {
   /** Id of the cluster that raised the alarm. A cluster that is forced from this data ignores the alarm. */
   readonly cluster: string;
-  readonly node: NodeId;
-  readonly group: GroupId;
   /** Whether a majority disagrees with the replica, which must then stop; see `quarantine.ts`. */
   readonly isQuarantined: boolean;
 }
@@ -79,6 +84,10 @@ export function applyCorruptAlarmCommand(
     ...current.filter((alarm) => alarm.isQuarantined || alarm.group !== group || !decided.includes(alarm.node)),
     ...suspects.filter((node) => !isStopped(node)).map((node) => ({ cluster, node, group, isQuarantined: isOutvoted })),
   ];
+}
+
+export function withoutAlarmsOf(alarms: readonly CorruptAlarm[], replicas: readonly ReplicaId[]): CorruptAlarm[] {
+  return alarms.filter((alarm) => !replicas.some(({ group, node }) => group === alarm.group && node === alarm.node));
 }
 
 const NO_GROUPS: readonly GroupId[] = [];

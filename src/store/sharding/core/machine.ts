@@ -26,7 +26,13 @@ import { Placer } from '../placement/placer.ts';
 import { executeCoreRestore, type PendingRestore } from '../restore/commands.ts';
 import { purgePage, readHistoryPage } from '../split/rows.ts';
 import { SplitState } from '../split/split-state.ts';
-import { applyCorruptAlarmCommand, type CorruptAlarm, loadCorruptAlarms, saveCorruptAlarms } from './corrupt-alarms.ts';
+import {
+  applyCorruptAlarmCommand,
+  type CorruptAlarm,
+  loadCorruptAlarms,
+  saveCorruptAlarms,
+  withoutAlarmsOf,
+} from './corrupt-alarms.ts';
 import { applyMapChange } from './map-changes.ts';
 import { Sequencer } from './sequencer.ts';
 
@@ -130,6 +136,8 @@ export class CoreMachine extends StoreMachine<CommandResult | QueryReplies[keyof
         return executeCoreRecovery(this, command);
       default:
         if (isPostponed(command, state)) return;
+        if (command.type === 'amend' && command.discarded !== undefined && command.version === state.map.version)
+          this.setCorruptAlarms(withoutAlarmsOf(this.corruptAlarms, [command.discarded]));
         state.map = applyMapChange(state.map, command);
     }
   }

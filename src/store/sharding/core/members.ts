@@ -50,6 +50,7 @@ export class CoreMembers extends Reconfiguration {
     placer.coreChange = null;
     placer.node = replica.node;
     placer.membership = replica.learner.membership;
+    placer.corruptAlarms = replica.machine.corruptAlarms;
     placer.isRemoving = (this.pending ?? this.deferred?.message)?.change.type === 'remove';
   }
 

@@ -4,6 +4,7 @@ import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import type { GroupId, Shard } from '../../api/shard.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
+import { type ReplicaId, withoutAlarmsOf } from '../core/corrupt-alarms.ts';
 import type { CoreMachine } from '../core/machine.ts';
 import { applyMapChange } from '../core/map-changes.ts';
 import type { Move, StoreMap } from '../map.ts';
@@ -23,8 +24,14 @@ export interface PlaceSurvivors {
 
 /** `revision` is the revision to which the store jumps, and identifies one run of the recovery. */
 export type CoreRecoveryCommand =
-  /** `canceled` has the new groups of the splits and merges whose cancellation the core has lost. Since format 8. */
-  | { readonly type: 'beginRecovery'; readonly revision: number; readonly canceled?: readonly GroupId[] }
+  | {
+      readonly type: 'beginRecovery';
+      readonly revision: number;
+      /** The new groups of the splits and merges whose cancellation the core has lost. Since format 8. */
+      readonly canceled?: readonly GroupId[];
+      /** The replicas whose quarantine ends. Absent, which ends all, unless every survivor runs 0.5 or later. */
+      readonly lifted?: readonly ReplicaId[];
+    }
   | { readonly type: 'endRecovery'; readonly revision: number }
   | PlaceSurvivors;
 
@@ -56,7 +63,8 @@ export function executeCoreRecovery(core: CoreMachine, command: CoreRecoveryComm
     state.recovery = revision;
     for (const group of command.canceled ?? [])
       state.map = applyMapChange(state.map, { type: 'cancelTransfer', group });
-    core.setCorruptAlarms([]); // a quarantined replica may be its group's last copy
+    const quarantines = core.corruptAlarms.filter(({ isQuarantined }) => isQuarantined);
+    core.setCorruptAlarms(command.lifted === undefined ? [] : withoutAlarmsOf(quarantines, command.lifted));
     state.compacted = revision; // the sequencer continues above the compaction revision
     if (core.isSharded) return;
     // The core has not handed off its keys yet, so it still numbers its own writes.

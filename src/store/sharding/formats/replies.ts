@@ -106,6 +106,7 @@ const nodeViewV6 = record<NodeView>({
   core: ['core', oneOf('leader', 'voter', 'learner')],
   isDraining: ['isDraining', flag],
   isClosed: ['isClosed', flag],
+  quarantined: ['quarantined', optional(list(count))],
   ...SPACE_FIELDS_V8,
 });
 const groupViewV6 = record<GroupView>({

@@ -23,7 +23,7 @@ import {
 } from '../../../kernel/data/schema.ts';
 import { ballotV4 } from '../../../replication/schema.ts';
 import type { Page } from '../../machine/portable-state.ts';
-import { CORRUPT_ALARM_COMMANDS_V8 } from '../core/corrupt-alarms.ts';
+import { CORRUPT_ALARM_COMMANDS_V8, replicaIdV9 } from '../core/corrupt-alarms.ts';
 import type { Move } from '../map.ts';
 import type {
   ChangesQuery,
@@ -127,6 +127,7 @@ export const MAP_CHANGES_V6: Variants<MapChange> = {
     ],
     moved: ['moved', optional(list(count))],
     pinned: ['pinned', optional(text)],
+    discarded: ['discarded', optional(replicaIdV9)],
   },
   grow: {
     bounds: ['bounds', or(list(text), 'hashed')],
@@ -242,6 +243,7 @@ const adminRequestV6 = union<AdminRequest>({
   merge: { at: ['at', text] },
   cancel: { group: ['group', number] },
   move: { group: ['group', number], to: ['to', nodesV6] },
+  discard: { group: ['group', count], node: ['node', text] },
   drain: { node: ['node', text] },
   undrain: { node: ['node', text] },
 });

@@ -14,6 +14,7 @@ import {
   tuple,
   type Variants,
 } from '../../../kernel/data/schema.ts';
+import { replicaIdV9 } from '../core/corrupt-alarms.ts';
 import type { CoreRecoveryCommand, GroupRecoveryCommand } from '../disaster-recovery/commands.ts';
 import type { Move } from '../map.ts';
 import type {
@@ -42,7 +43,11 @@ export const restoreProgressV7: Schema<RestoreProgress> = record<RestoreProgress
 const leasesV7 = list(tuple(bigint, count));
 
 export const CORE_RECOVERY_COMMANDS_V7: Variants<CoreRecoveryCommand> = {
-  beginRecovery: { ...REVISION, canceled: ['canceled', optional(list(count))] },
+  beginRecovery: {
+    ...REVISION,
+    canceled: ['canceled', optional(list(count))],
+    lifted: ['lifted', optional(list(replicaIdV9))],
+  },
   endRecovery: REVISION,
   placeSurvivors: {
     ...REVISION,

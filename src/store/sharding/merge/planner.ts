@@ -37,7 +37,7 @@ export class MergePlanner {
       leader !== null &&
       isFilled &&
       move === null &&
-      layout.hasQuorum(replicas) &&
+      layout.hasQuorum({ group, move, replicas }) &&
       !taken.has(group) &&
       !isSplittingOrMerging(map, group);
     const before = this.sinceMs;

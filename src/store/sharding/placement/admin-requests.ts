@@ -15,7 +15,8 @@ import type { MapChange } from '../messages.ts';
 import { singleKeySpan } from '../txn/read-write-set.ts';
 import { diskBytesFor } from './disk-budget.ts';
 import { type ClusterView, Layout, targetReplicas, without } from './layout.ts';
-import type { AdminRequest, NodeView } from './messages.ts';
+import type { AdminRequest, NodeReport, NodeView } from './messages.ts';
+import { planDiscard } from './quarantined.ts';
 import { checkSettings, type Settings } from './settings.ts';
 import { type BlockedTransfer, describeCause, transfersIn } from './transfers.ts';
 
@@ -46,6 +47,7 @@ export interface PlacerFacts {
   /** The core's replicated time. */
   readonly timeMs: number;
   readonly blocked: readonly BlockedTransfer[];
+  readonly reports?: ReadonlyMap<NodeId, { readonly report: NodeReport }>;
 }
 
 export function decideAdminRequest(
@@ -58,6 +60,7 @@ export function decideAdminRequest(
   if (map.version === 0)
     return denied("the store is not sharded, so every member holds all keys: enable sharding with 'shards grow' first");
   if (request.type === 'cancel') return onCancel(request.group, map, facts);
+  if (request.type === 'discard') return onDiscard(request, map, view, facts);
   if (map.shards.length === 0) return LATER;
   if (request.type === 'split') return onSplit(request.at, map, view, facts);
   if (request.type === 'merge') return onMerge(request.at, map, view, facts);
@@ -116,12 +119,10 @@ function onMerge(at: string, map: StoreMap, view: ClusterView, facts: PlacerFact
   const layout = new Layout(view);
   const down = view.groups.find(
     ({ group, move, replicas }) =>
-      [left.group, right.group].includes(group) && !layout.hasQuorum(move?.from ?? replicas),
+      [left.group, right.group].includes(group) && !layout.hasQuorum({ group, move, replicas }),
   );
   if (down !== undefined)
-    return denied(
-      `group ${down.group} has no quorum, so it cannot merge: start ${layout.describeDown(down.replicas)} first`,
-    );
+    return denied(`group ${down.group} has no quorum, so it cannot merge: ${layout.describeRemedy(down)} first`);
   const replicas = layout.placeNewGroup(bytesIn(left.group, view) + bytesIn(right.group, view));
   return hasEnoughVoters(replicas, view)
     ? { type: 'merge', left, right, replicas, isAutomatic: false }
@@ -140,11 +141,11 @@ function afterTransfers(
     const involved = [...sources, ...targets];
     if (!groups.some((group) => involved.includes(group) && isSplittingOrMerging(map, group))) continue;
     const down = view.groups.find(
-      ({ group, move, replicas }) => involved.includes(group) && !layout.hasQuorum(move?.from ?? replicas),
+      ({ group, move, replicas }) => involved.includes(group) && !layout.hasQuorum({ group, move, replicas }),
     );
     if (down !== undefined) {
       return denied(
-        `the ${name} must finish first, but group ${down.group} has no quorum: start ${layout.describeDown(down.replicas)}`,
+        `the ${name} must finish first, but group ${down.group} has no quorum: ${layout.describeRemedy(down)}`,
       );
     }
     const waiting = blocked.find((other) => other.name === name);
@@ -167,6 +168,18 @@ function onCancel(group: GroupId, map: StoreMap, { format, timeMs }: PlacerFacts
   if (!transfer.isCancelable)
     return denied(`the ${transfer.name} began before every member ran version 0.4, and cannot be canceled`);
   return { type: 'cancelTransfer', group, cooldownUntilMs: timeMs + COOLDOWN_MS };
+}
+
+function onDiscard(
+  request: AdminRequest & { type: 'discard' },
+  map: StoreMap,
+  view: ClusterView,
+  facts: PlacerFacts,
+): AdminReply {
+  if (!new Layout(view).isQuarantined(request.node, request.group)) return GRANTED;
+  const nodeMapVersion = facts.reports?.get(request.node)?.report.version ?? 0;
+  const step = planDiscard(request, map, view, { format: facts.format, nodeMapVersion });
+  return typeof step === 'string' ? denied(step) : (step ?? LATER);
 }
 
 function isBeingRemoved(boundary: string, { merges = [] }: StoreMap): boolean {
@@ -222,6 +235,7 @@ function onMove({ group, to }: AdminRequest & { type: 'move' }, map: StoreMap, v
 
 function describeUnavailable(node: NodeView | undefined): string {
   if (node === undefined) return 'is not a member';
+  if (node.quarantined !== undefined) return 'has a quarantined replica';
   if (node.health !== 'live') return 'is not responding';
   return node.isDraining ? 'is draining' : 'is low on disk space or about to stop';
 }
@@ -255,12 +269,14 @@ export function checkRemoval(node: NodeId, view: ClusterView): string | null {
   if (held.length > 0 && layout.isLive(node))
     return `cannot remove ${node}, which hosts replicas of ${held.length} of the groups: drain it instead, which moves its replicas and then removes it`;
   const endangered = held.find(
-    ({ move, replicas }) =>
-      ![replicas, move?.from ?? replicas, move?.to ?? replicas].every((nodes) => layout.hasQuorum(nodes)),
+    ({ group, move, replicas }) =>
+      ![replicas, move?.from ?? replicas, move?.to ?? replicas].every((nodes) =>
+        layout.hasQuorum({ group, move: null, replicas: nodes }),
+      ),
   );
   return endangered === undefined
     ? null
-    : `without ${node}, group ${endangered.group} could be left with no quorum: start ${layout.describeDown(endangered.replicas)} first`;
+    : `without ${node}, group ${endangered.group} could be left with no quorum: ${layout.describeRemedy(endangered)} first`;
 }
 
 function denied(why: string): AdminReply {

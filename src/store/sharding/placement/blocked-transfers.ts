@@ -79,8 +79,6 @@ export class BlockedTransfers {
 
 function findDownGroups(view: ClusterView): Set<GroupId> {
   const layout = new Layout(view);
-  const down = view.groups.filter(
-    ({ leader, move, replicas }) => leader === null || !layout.hasQuorum(move?.from ?? replicas),
-  );
+  const down = view.groups.filter((group) => group.leader === null || !layout.hasQuorum(group));
   return new Set(down.map(({ group }) => group));
 }

@@ -1,4 +1,6 @@
 import type { NodeId } from '../../../kernel/address.ts';
+import type { GroupId } from '../../api/shard.ts';
+import { isQuarantined } from '../core/corrupt-alarms.ts';
 import { DiskBudget, type Margins } from './disk-budget.ts';
 import type { GroupView, NodeView, Overview } from './messages.ts';
 import type { Settings } from './settings.ts';
@@ -116,18 +118,33 @@ export class Layout {
     return others.reduce((sum, other) => (other === node ? sum : sum + levelsShared(domain, this.domain(other))), 0);
   }
 
-  hasQuorum(voters: readonly NodeId[]): boolean {
-    return 2 * voters.filter((node) => this.isLive(node)).length > voters.length;
+  hasQuorum({ group, move, replicas }: Pick<GroupView, 'group' | 'move' | 'replicas'>): boolean {
+    const voters = move?.from ?? replicas;
+    return 2 * voters.filter((node) => this.isUsable(node, group)).length > voters.length;
+  }
+
+  /** A replica is usable if its node responds and it is not quarantined. Only such a replica counts towards a quorum. */
+  isUsable(node: NodeId, group: GroupId): boolean {
+    return this.isLive(node) && !this.isQuarantined(node, group);
+  }
+
+  isQuarantined(node: NodeId, group: GroupId): boolean {
+    const quarantined = this.nodes.get(node)?.quarantined;
+    return quarantined !== undefined && isQuarantined(quarantined, group);
+  }
+
+  needsReplacement(node: NodeId, group: GroupId): boolean {
+    return this.isGone(node) || this.isQuarantined(node, group);
   }
 
   isLive(node: NodeId): boolean {
     return this.nodes.get(node)?.health === 'live';
   }
 
-  /** Names the given nodes that are not live, as in "b or c". */
-  describeDown(nodes: readonly NodeId[]): string {
-    const down = nodes.filter((node) => !this.isLive(node));
-    return down.sort().join(' or ');
+  /** Says how a group can get its quorum back, as in "start b or c". */
+  describeRemedy({ group, replicas }: GroupView): string {
+    const down = replicas.filter((node) => !this.isLive(node) && !this.isQuarantined(node, group));
+    return down.length === 0 ? "run 'coterie recover'" : `start ${down.sort().join(' or ')}`;
   }
 
   isDraining(node: NodeId): boolean {

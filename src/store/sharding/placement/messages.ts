@@ -20,6 +20,8 @@ export type AdminRequest =
   /** Cancels the split or merge whose new group is `group`. It is granted once that group is deleted. */
   | { readonly type: 'cancel'; readonly group: GroupId }
   | { readonly type: 'move'; readonly group: GroupId; readonly to: readonly NodeId[] }
+  /** Deletes a quarantined replica. It is granted once the replica has no alarm. */
+  | { readonly type: 'discard'; readonly group: GroupId; readonly node: NodeId }
   /** A draining node gives up its replicas and its vote in the core, and is then removed from the cluster. */
   | { readonly type: 'drain' | 'undrain'; readonly node: NodeId };
 
@@ -50,8 +52,10 @@ export interface NodeView {
   readonly health: 'live' | 'silent' | 'dead';
   readonly core: 'leader' | 'voter' | 'learner';
   readonly isDraining: boolean;
-  /** The node accepts no new replicas, because it is low on disk space or about to stop. */
+  /** The node accepts no new replicas, because it is low on disk space, is about to stop, or has a quarantined one. */
   readonly isClosed: boolean;
+  /** The groups whose replica on this node is quarantined, if any. With the core, all of them are. */
+  readonly quarantined?: readonly GroupId[];
   /** Absent for a node of version 0.3, and until the node has reported. */
   readonly isLowOnSpace?: boolean;
   /** Absent like `isLowOnSpace`, and for a node without a disk. */

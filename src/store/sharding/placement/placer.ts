@@ -3,6 +3,7 @@ import { equal } from '../../../kernel/data/equal.ts';
 import { everyone, type Membership, type MembershipChange, membershipOf } from '../../../replication/membership.ts';
 import type { GroupId } from '../../api/shard.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
+import { type CorruptAlarm, quarantinedGroups } from '../core/corrupt-alarms.ts';
 import {
   CANCEL_FORMAT,
   effectiveSettings,
@@ -57,9 +58,10 @@ type LeaderReport = NonNullable<ReplicaStatus['lead']> & { readonly sender: Node
  * old one. A balancing move whose copy does not gain on the writers is redirected to the nodes that it started from.
  */
 export class Placer {
-  /** `CoreMembers` keeps the next three fields up to date, and consumes `coreChange`. */
+  /** `CoreMembers` keeps the next four fields up to date, and consumes `coreChange`. */
   node: NodeId = '';
   membership: Membership = membershipOf([]);
+  corruptAlarms: readonly CorruptAlarm[] = [];
   isRemoving = false;
   coreChange: MembershipChange | null = null;
 
@@ -110,7 +112,7 @@ export class Placer {
     }
     const { request } = query;
     if (request.type === 'drain' && this.membership.removed.includes(request.node)) return { type: 'granted' };
-    const facts = { format: this.format, timeMs: nowMs + this.clockOffsetMs, blocked };
+    const facts = { format: this.format, timeMs: nowMs + this.clockOffsetMs, blocked, reports: this.reports };
     return this.isRemoving ? LATER : decideAdminRequest(request, map, clusterView, facts);
   }
 
@@ -219,6 +221,7 @@ export class Placer {
     const nodes = everyone(this.membership).map((node): NodeView => {
       const { domain = node, isClosed = false, isLowOnSpace, disk } = this.reports.get(node)?.report ?? {};
       const space = { ...(isLowOnSpace !== undefined && { isLowOnSpace }), ...(disk !== undefined && { disk }) };
+      const quarantined = quarantinedGroups(this.corruptAlarms, this.membership.cluster, node);
       const core = node === this.node ? 'leader' : this.membership.voters.includes(node) ? 'voter' : 'learner';
       return {
         node,
@@ -228,6 +231,7 @@ export class Placer {
         isDraining: draining.has(node),
         isClosed,
         ...space,
+        ...(quarantined.length > 0 && { quarantined, isClosed: true }),
       };
     });
     const mayMerge = this.format >= MERGE_FORMAT;

@@ -9,10 +9,11 @@ import { assert } from '../../../kernel/assert.ts';
 import { formatBytes } from '../../../kernel/size.ts';
 import type { MembershipChange } from '../../../replication/membership.ts';
 import { type GroupId, LEASES } from '../../api/shard.ts';
-import { groupsInMerge, type Move } from '../map.ts';
+import { CORE, groupsInMerge, type Move } from '../map.ts';
 import { diskBytesFor, findFullGroups, findFullVoters } from './disk-budget.ts';
 import { type ClusterView, Layout, targetReplicas, without } from './layout.ts';
 import type { GroupView } from './messages.ts';
+import { describeQuarantined } from './quarantined.ts';
 import { AUTOMATIC_MOVES_OFF, describeSkippedRepairs } from './under-replication.ts';
 
 /**
@@ -27,7 +28,13 @@ export type Moves = Map<GroupId, Omit<Move, 'from'>>;
  * Returns better nodes for a group that should have `count` replicas of `bytes` each. Returns null if there is nothing
  * to repair or no node is available.
  */
-type Repair = (nodes: readonly NodeId[], count: number, bytes: number, layout: Layout) => readonly NodeId[] | null;
+type Repair = (
+  nodes: readonly NodeId[],
+  count: number,
+  bytes: number,
+  layout: Layout,
+  group: GroupId,
+) => readonly NodeId[] | null;
 
 /** The repairs of a group's replica set, most urgent first. Moves for disk space count as drains. */
 const REPAIRS: readonly (readonly [Move['why'], Repair])[] = [
@@ -47,7 +54,7 @@ const REPAIRS: readonly (readonly [Move['why'], Repair])[] = [
 export function planMoves(view: ClusterView, recent: ReadonlySet<GroupId>, layout: Layout = new Layout(view)): Moves {
   const { settings, groups, splits, merges = [] } = view;
   const moves: Moves = new Map();
-  const withQuorum = groups.filter(({ move, replicas }) => layout.hasQuorum(move?.from ?? replicas));
+  const withQuorum = groups.filter((group) => layout.hasQuorum(group));
   let movesLeft = settings.movesMax - withQuorum.filter(({ move }) => move !== null).length;
   const begin = (group: GroupView, why: Move['why'], to: readonly NodeId[] | null): void => {
     if (to === null) return;
@@ -62,16 +69,16 @@ export function planMoves(view: ClusterView, recent: ReadonlySet<GroupId>, layou
   for (const group of groups) {
     const { move } = group;
     if (move === null) continue;
-    const isRepair = move.why === 'balance' && move.from.some((node) => layout.isGone(node));
-    const to = divertMove(move, layout.disks.sizeOf(group), layout);
+    const isRepair = move.why === 'balance' && move.from.some((node) => layout.needsReplacement(node, group.group));
+    const to = divertMove(group.group, move, layout.disks.sizeOf(group), layout);
     begin(group, isRepair ? 'heal' : move.why, isRepair ? (to ?? move.to) : to);
   }
-  const live = ({ replicas }: GroupView) => replicas.filter((node) => layout.isLive(node)).length;
+  const live = ({ group, replicas }: GroupView) => replicas.filter((node) => layout.isUsable(node, group)).length;
   withQuorum.sort((a, b) => live(a) - live(b) || b.bytes - a.bytes); // the largest free a disk in the fewest moves
   for (const [why, repair] of REPAIRS)
     for (const group of withQuorum)
       if (isFree(group))
-        begin(group, why, repair(group.replicas, settings.replicas, layout.disks.sizeOf(group), layout));
+        begin(group, why, repair(group.replicas, settings.replicas, layout.disks.sizeOf(group), layout, group.group));
 
   const splitting = new Set(splits.flatMap(({ kept, heirs }) => [kept, ...heirs].map(({ group }) => group)));
   const merging = new Set(merges.flatMap(groupsInMerge));
@@ -95,28 +102,29 @@ export function planMoves(view: ClusterView, recent: ReadonlySet<GroupId>, layou
  * target is replaced by a node that the group was leaving, which still has the data, or else by any other eligible
  * node. If there is none, the target is dropped, provided that more than half the original number of replicas remains.
  */
-function divertMove({ from, to }: Move, bytes: number, layout: Layout): readonly NodeId[] | null {
+function divertMove(group: GroupId, { from, to }: Move, bytes: number, layout: Layout): readonly NodeId[] | null {
   const isUnfit = (node: NodeId) => !from.includes(node) && layout.isLive(node) && !layout.acceptsReplicas(node);
-  const failed = to.find((node) => layout.isGone(node) || isUnfit(node));
+  const failed = to.find((node) => layout.needsReplacement(node, group) || isUnfit(node));
   if (failed === undefined) return null;
   const others = without(to, failed);
-  const leaving = from.filter((node) => !to.includes(node) && layout.isLive(node));
+  const leaving = from.filter((node) => !to.includes(node) && layout.isUsable(node, group));
   const next = leaving[0] ?? layout.bestCandidate(others, bytes);
   if (next !== undefined) return [...others, next];
   return 2 * others.length > from.length ? others : null;
 }
 
-/** A dead node keeps its replica until another node can take it, because the dead node may come back. */
+/** Also replaces a quarantined replica. A dead node keeps its replica until another node can take it, because the dead node may come back. */
 function replaceDeadReplica(
   nodes: readonly NodeId[],
   count: number,
   bytes: number,
   layout: Layout,
+  group: GroupId,
 ): readonly NodeId[] | null {
   const removed = nodes.find((node) => !layout.nodes.has(node));
   if (removed !== undefined) return layout.fillUp(without(nodes, removed), count, bytes);
   return replaceReplica(
-    nodes.find((node) => layout.isGone(node)),
+    nodes.find((node) => layout.needsReplacement(node, group)),
     nodes,
     count,
     bytes,
@@ -280,7 +288,7 @@ export function planCoreChange(view: ClusterView, layout: Layout = new Layout(vi
   const empty = nodes.filter(({ node, isDraining }) => isDraining && !layout.holders.has(node));
   const staying = nodes.length - empty.length;
   const count = staying >= settings.coreVoters ? settings.coreVoters : Math.min(staying, 3);
-  const to = REPAIRS.map(([, repair]) => repair(voters, count, 0, layout)).find((one) => one !== null) ?? voters;
+  const to = REPAIRS.map(([, repair]) => repair(voters, count, 0, layout, CORE)).find((one) => one !== null) ?? voters;
   const left = empty.find(({ core }) => core === 'learner');
   if (left !== undefined) return { type: 'remove', node: left.node };
   const promoted = to.find((node) => !voters.includes(node));
@@ -294,12 +302,13 @@ export function describeObstacles(view: ClusterView): string[] {
   const { groups, nodes, settings } = view;
   const layout = new Layout(view);
   const open = nodes.filter(({ node }) => layout.acceptsReplicas(node)).length;
-  const stuck = groups.filter(({ move, replicas }) => !layout.hasQuorum(move?.from ?? replicas));
+  const stuck = groups.filter((group) => !layout.hasQuorum(group));
   const leaving = [...layout.holders].filter((node) => layout.isGone(node) || layout.isDraining(node));
   const few = `each group needs ${settings.replicas} replicas, but only ${open} of the nodes can host one: add a node, or lower the count with 'shards set --replicas ${Math.max(1, open)}'`;
   const cause = settings.movesMax === 0 ? AUTOMATIC_MOVES_OFF : open < settings.replicas && few;
   return [
-    ...stuck.map(({ group, replicas }) => `group ${group} has no quorum: start ${layout.describeDown(replicas)}`),
+    ...stuck.map((one) => `group ${one.group} has no quorum: ${layout.describeRemedy(one)}`),
+    ...describeQuarantined(view, layout),
     layout.isOutage &&
       `${layout.lost.length} nodes are unreachable at once, which suggests a network outage, so their replicas are not replaced: restore the nodes, or drain those that are permanently lost`,
     ...leaving.map((node) => cause && `the replicas on ${node} cannot be moved, because ${cause}`),

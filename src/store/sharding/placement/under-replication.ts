@@ -1,5 +1,5 @@
 /** Finds the groups that have fewer replicas than the settings ask for, as they do after a disaster recovery. */
-import { type ClusterView, type Layout, targetReplicas } from './layout.ts';
+import { type ClusterView, Layout, targetReplicas } from './layout.ts';
 import type { GroupView } from './messages.ts';
 
 /** With fewer voters than this, the core tolerates no failure. */
@@ -7,10 +7,14 @@ export const CORE_VOTERS_MIN = 3;
 
 export const AUTOMATIC_MOVES_OFF = "automatic moves are turned off: turn them on with 'shards set --moves 8'";
 
-/** Replicas on removed nodes do not count. Those that a move in progress is adding do. */
-export function findUnderReplicated({ groups, nodes, settings }: ClusterView): GroupView[] {
-  const members = new Set(nodes.map(({ node }) => node));
-  return groups.filter((group) => targetReplicas(group).filter((node) => members.has(node)).length < settings.replicas);
+/** Replicas that are quarantined or on removed nodes do not count. Those that a move in progress is adding do. */
+export function findUnderReplicated(view: ClusterView): GroupView[] {
+  const layout = new Layout(view);
+  return view.groups.filter((group) => keptReplicas(group, layout).length < view.settings.replicas);
+}
+
+function keptReplicas(view: GroupView, layout: Layout): readonly string[] {
+  return targetReplicas(view).filter((node) => layout.nodes.has(node) && !layout.isQuarantined(node, view.group));
 }
 
 /** Describes the missing replicas and core voters that placement would add if automatic moves were turned on. */
@@ -23,7 +27,7 @@ export function describeSkippedRepairs(view: ClusterView, layout: Layout): strin
       ? [`the core has only ${voters.length} of ${CORE_VOTERS_MIN} voters, and ${AUTOMATIC_MOVES_OFF}`]
       : [];
   const groups = findUnderReplicated(view).flatMap((group) => {
-    const kept = targetReplicas(group).filter((node) => layout.nodes.has(node));
+    const kept = keptReplicas(group, layout);
     const to = layout.fillUp(kept, settings.replicas, group.bytes);
     if (to.length === kept.length) return [];
     const move = `shards move ${group.group} ${to.toSorted().join(',')}`;
