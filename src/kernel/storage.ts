@@ -66,10 +66,21 @@ export class DamagedRowError extends Error {
   override readonly name = 'DamagedRowError';
   readonly code = 'damagedRow';
   readonly row: string;
+  /** Returns whether the row had this value before the damage, as far as its checksum can tell. @internal */
+  declare isOriginal?: (value: Uint8Array) => boolean;
 
   constructor(row: string, message: string) {
     super(message);
     this.row = row;
+  }
+}
+
+export function catchDamage<X, Y>(work: () => X, onDamage: (error: DamagedRowError) => Y): X | Y {
+  try {
+    return work();
+  } catch (error) {
+    if (error instanceof DamagedRowError) return onDamage(error);
+    throw error;
   }
 }
 

@@ -17,15 +17,15 @@
  * not execute, serve reads, lead or offer snapshots. A marker row keeps this true across a crash.
  *
  * Received rows are flushed periodically, so they are not sent again after a crash or a switch to a newer snapshot.
- * After a lost message, the next heartbeat restarts the fetch. A damaged row is repaired by deleting it and receiving a
- * snapshot.
+ * After a lost message, the next heartbeat restarts the fetch. A damaged row that has interrupted a command, or that
+ * `row-repair.ts` cannot replace, is repaired by deleting it and receiving a snapshot.
  */
 
 import type { Address, NodeId } from '../kernel/address.ts';
 import { assert } from '../kernel/assert.ts';
 import { encode } from '../kernel/data/encode.ts';
 import { decodeRow } from '../kernel/data/stored.ts';
-import { afterPrefix, MAX_KEY, type View } from '../kernel/storage.ts';
+import { afterPrefix, type DamagedRowError, MAX_KEY, type View } from '../kernel/storage.ts';
 import { compareBallots } from './ballot.ts';
 import { FetchTimeout } from './fetch-timeout.ts';
 import { type Learner, pinnedThrough } from './learner.ts';
@@ -82,11 +82,34 @@ export class CatchUp extends Role {
   offer: Offer | null = null;
   /** Whether the snapshot transfer has no request in flight, because it waits for a flush. */
   isPaused = false;
+  /**
+   * Set if `receiving` is due to a damaged row. `unloaded`: the storage is complete, but the state machine cannot load it
+   * until a row of metadata is repaired. `invalid`: the row is deleted, and only a snapshot helps.
+   */
+  damage: 'unloaded' | 'invalid' | null = null;
 
   /** Detects a snapshot transfer that a crash interrupted. */
   recover({ learner }: Replica): void {
     const row = learner.storage.get(RECEIVING_ROW);
     if (row !== undefined) this.receiving = decodeRow(slotV4, RECEIVING_ROW, row);
+    if (learner.storage.get(DAMAGED_ROW) !== undefined) this.damage = 'invalid';
+  }
+
+  /** Handles a damaged row that the start has found before executing anything. Rethrows if it needs a snapshot. */
+  postponeLoad(error: DamagedRowError, replica: Replica): void {
+    const { chosen, machine } = replica.learner;
+    const isMetadata = !error.row.startsWith(machine.rows) && !error.row.startsWith(machine.derived);
+    if (!isMetadata || chosen === NO_SLOT || replica.isAlone) throw error;
+    replica.repair.begin(error.row, replica);
+    if (!replica.repair.pending.has(error.row)) throw error;
+    this.receiving = chosen;
+    this.damage = 'unloaded';
+  }
+
+  resumeLoad(replica: Replica): void {
+    this.receiving = null;
+    this.damage = null;
+    replica.learner.recover(replica);
   }
 
   /**
@@ -98,6 +121,7 @@ export class CatchUp extends Role {
   }
 
   fetchFrom(source: NodeId, replica: Replica): void {
+    if (this.damage === 'unloaded') return;
     this.source = source;
     this.isPaused = false;
     if (this.position !== null) return this.fetchRows(source, this.position, replica);
@@ -132,7 +156,7 @@ export class CatchUp extends Role {
     const { learner, acceptor } = replica;
     if (first > learner.chosen) return;
     if (!needsSnapshot && first > acceptor.log.base) this.sendValues(from, first, replica);
-    else this.offerSnapshot(from, first, replica);
+    else if (needsSnapshot || this.receiving === null) this.offerSnapshot(from, first, replica);
   }
 
   private sendValues(to: Address, first: Slot, { acceptor, learner, limits }: Replica): void {
@@ -178,7 +202,7 @@ export class CatchUp extends Role {
    */
   private offerSnapshot(to: Address, least: Slot, { learner }: Replica): void {
     const { storage, machine, lowWater } = learner;
-    if (this.receiving !== null || learner.adopting) return;
+    if ((this.receiving !== null && this.damage !== 'unloaded') || learner.adopting) return;
     if (lowWater < least || lowWater === NO_SLOT) return this.setTimer('flush', 0);
     if (this.offer === null || this.offer.slot < lowWater) {
       storage.pin(OFFER);
@@ -199,6 +223,8 @@ export class CatchUp extends Role {
    */
   onFetchRows(receiver: Address, { slot, from, to, held }: FetchRows, replica: Replica): void {
     const { learner, limits } = replica;
+    // An unloaded replica may be quarantined without knowing it. It supplies only metadata, which the receiver verifies.
+    if (this.damage === 'unloaded' && (from.startsWith(learner.machine.rows) || to === END)) return;
     const view = learner.storage.pinned(OFFER);
     if (this.offer?.slot !== slot || view === undefined) return this.offerSnapshot(receiver, slot, replica);
     this.offer.requestedAtMs = this.now();
@@ -224,7 +250,7 @@ export class CatchUp extends Role {
     this.withdrawOffer(learner);
   }
 
-  private withdrawOffer({ storage }: Learner): void {
+  withdrawOffer({ storage }: Learner): void {
     storage.unpin(OFFER);
     this.offer = null;
   }
@@ -257,6 +283,7 @@ export class CatchUp extends Role {
       this.moveTo(position.next, { ...position, recheckFrom: row < recheckFrom ? row : recheckFrom }, learner);
     }
     storage.set(DAMAGED_ROW, encode(true));
+    this.damage = 'invalid';
     learner.commandsExecuted = null;
     learner.backlog = null;
     this.receiving = Math.max(this.receiving ?? NO_SLOT, learner.chosen) as Slot;
@@ -365,6 +392,7 @@ export class CatchUp extends Role {
     this.cancelTimer('execute');
     this.receiving = null;
     this.position = null;
+    this.damage = null;
     this.finishFetch();
     this.output({ type: 'caughtUp' }, EARLY);
     learner.adoptSnapshot(replica);
@@ -424,7 +452,7 @@ function metadataEntries({ rows, derived }: StateMachine, view: View): Entry[] {
 }
 
 /** Returns the smallest key greater than `key`. */
-function keyAfter(key: string): string {
+export function keyAfter(key: string): string {
   return `${key}\0`;
 }
 

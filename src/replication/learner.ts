@@ -1,7 +1,7 @@
 import { assert } from '../kernel/assert.ts';
 import { finite, tuple } from '../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../kernel/data/stored.ts';
-import type { Storage } from '../kernel/storage.ts';
+import { catchDamage, type Storage } from '../kernel/storage.ts';
 import { type Ballot, compareBallots, isSameBallot, NO_BALLOT } from './ballot.ts';
 import { commandsOf } from './batch.ts';
 import { NO_SLOT, type Slot, sizeOf, slotAfter, type Vote } from './log.ts';
@@ -146,8 +146,13 @@ export class Learner extends Role {
     const { acceptor, limits } = replica;
     const { log } = acceptor;
     const isUntouched = acceptor.promised.round === 0 && log.last === NO_SLOT && !this.storage.get(APPLIED_ROW);
-    this.reload(replica);
-    if (replica.catchUp.receiving === null) while (!this.machine.reload());
+    catchDamage(
+      () => {
+        this.reload(replica);
+        if (replica.catchUp.receiving === null) while (!this.machine.reload());
+      },
+      (error) => replica.catchUp.postponeLoad(error, replica),
+    );
     // A flush can become durable before the write-ahead log record of an earlier promise does.
     if (compareBallots(this.chosenBallot, acceptor.promised) > 0) acceptor.promised = this.chosenBallot;
     if (this.chosen < log.base) {
@@ -385,7 +390,7 @@ export class Learner extends Role {
     if (this.bytesSinceFlush === 0 && catchUp.lacksOnlyMetadata(this)) return;
     if (catchUp.receiving !== null) return this.beginFlush(this.lowWater); // flush the snapshot rows received so far
     if (this.commandsExecuted !== null) return; // a flush must not include part of a slot
-    if (this.chosen === this.lowWater) {
+    if (this.chosen === this.lowWater && this.bytesSinceFlush === 0) {
       if (this.flushesToTrim > 0) this.trim(replica);
       return;
     }

@@ -310,7 +310,12 @@ export type Room = {
 };
 
 /** Another component on the replica's node found this row of the replica's storage damaged. */
-export type Damaged = { readonly type: 'damaged'; readonly row: string };
+export type Damaged = {
+  readonly type: 'damaged';
+  readonly row: string;
+  /** Whether only a read has failed. Otherwise the replica's state counts as invalid. @internal */
+  readonly isRead?: true;
+};
 
 /** The connection to a node has closed. This is only a hint: the node may still be running. */
 export type Disconnected = { readonly type: 'disconnected'; readonly node: NodeId };
@@ -370,6 +375,7 @@ export type ReplicaTimer =
   | 'propose' // proposes the commands that have arrived, as one batch
   | 'news'
   | 'fetch'
+  | 'repair' // asks the peers for damaged rows
   | 'askIndex' // a follower requests a read index, or the leader starts a round of confirmation
   | 'flush';
 

@@ -198,14 +198,21 @@ export class Reader extends Role {
     this.roundBeat = 0;
   }
 
-  private answer(reading: PendingRead, index: Slot, { acceptor, learner: { machine } }: Replica): void {
+  private answer(reading: PendingRead, index: Slot, replica: Replica): void {
+    const {
+      acceptor,
+      learner: { machine },
+    } = replica;
     const { id } = reading;
     if (reading.type === 'index') {
       return this.send(reading.follower, { type: 'readIndexReply', id, ballot: acceptor.promised, index }, EARLY);
     }
     const isQuery = reading.type === 'query';
-    const reply = isQuery ? machine.read(reading.query) : machine.consult(reading.question, this.now());
-    this.send(reading.client, { type: 'readReply', id, reply }, EARLY);
+    // If a row is damaged, the client's retry gets the reply.
+    replica.repair.tryRead(() => {
+      const reply = isQuery ? machine.read(reading.query) : machine.consult(reading.question, this.now());
+      this.send(reading.client, { type: 'readReply', id, reply }, EARLY);
+    }, replica);
   }
 
   private refuseRead(reading: PendingRead): void {

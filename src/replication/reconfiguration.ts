@@ -14,6 +14,7 @@ import {
 import type { ChangeMembership } from './messages.ts';
 import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
+import { DamagedStateError } from './row-repair.ts';
 
 const TOO_NEW = 'the leader is new and has not yet heard from a quorum: ask again';
 const IN_PROGRESS = 'another membership change is in progress: ask again when it is done';
@@ -111,6 +112,7 @@ export class Reconfiguration extends Role {
   forceNewCluster(replica: Replica): void {
     const { acceptor, catchUp, leader, learner, node } = replica;
     const { log } = acceptor;
+    if (catchUp.damage !== null) throw new DamagedStateError(node);
     if (catchUp.receiving !== null)
       throw new Error(
         `cannot start a new cluster from ${node}: its data is an incomplete snapshot. Use another member, or restore from a backup`,

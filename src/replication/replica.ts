@@ -38,6 +38,7 @@ import { Quiescence } from './quiescence.ts';
 import { Reader } from './reader.ts';
 import { Reconfiguration } from './reconfiguration.ts';
 import { EARLY } from './role.ts';
+import { RowRepair } from './row-repair.ts';
 import { replicaRecordV4 } from './schema.ts';
 import { SoleMember } from './sole-member.ts';
 import type { StateMachine } from './state-machine.ts';
@@ -89,6 +90,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   readonly learner: Learner;
   /** @internal */
   readonly catchUp: CatchUp = new CatchUp();
+  /** @internal */
+  readonly repair: RowRepair = new RowRepair();
   /** @internal */
   readonly election: Election = new Election();
   /** @internal */
@@ -189,18 +192,21 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
       case 'readIndexReply':
         return this.onReadIndexReply(from, message);
       case 'fetch':
-        return this.catchUp.onFetch(from, message, this);
+        return this.serveSnapshot(() => this.catchUp.onFetch(from, message, this));
       case 'learn':
         this.yieldTo(message.ballot); // step down first, or a deposed leader would announce these values at its old ballot
         return this.catchUp.onLearn(message, nodeOf(from), this);
       case 'snapshot':
+        if (this.repair.pending.size > 0 && nodeOf(from) !== this.catchUp.source)
+          return this.repair.onSnapshot(message, nodeOf(from));
         this.catchUp.onSnapshot(message, nodeOf(from), this);
         if (this.catchUp.receiving !== null && (this.isLeader || this.election.candidacy !== null))
           this.resign('lagging');
         return;
       case 'fetchRows':
-        return this.catchUp.onFetchRows(from, message, this);
+        return this.serveSnapshot(() => this.catchUp.onFetchRows(from, message, this));
       case 'snapshotRows':
+        this.repair.onSnapshotRows(message, nodeOf(from), this);
         return this.catchUp.onSnapshotRows(message, nodeOf(from), this);
       case 'flushed':
         this.learner.onFlushed(message, this);
@@ -211,7 +217,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
       case 'room':
         return this.onRoom(message);
       case 'damaged':
-        return this.replaceRow(message.row);
+        if (!message.isRead || this.isDerived(message.row)) return this.replaceRow(message.row);
+        return this.isAlone ? undefined : this.repair.begin(message.row, this);
       case 'abdicate':
         return this.leader.transferLeadership(this, message.heir);
       case 'settle':
@@ -266,6 +273,8 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
         return this.leader.propose(this);
       case 'fetch':
         return this.catchUp.onFetchTimer(this);
+      case 'repair':
+        return this.repair.onRepairTimer(this);
       case 'askIndex':
         return this.reader.onReadIndexTimer(this);
       case 'flush':
@@ -486,7 +495,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
   /**
    * Runs `step`. If it reads a damaged storage row, abandons it, starts the repair and runs `afterwards`. The repair
    * fetches a snapshot from a peer, which has both the row and the effects of the abandoned work. Rethrows the error if
-   * no repair is possible.
+   * no repair is possible. Work that only reads uses `RowRepair.tryRead` within `step`, and keeps the state valid.
    */
   protected withSoundRows(step: () => void, afterwards: () => void = () => undefined): void {
     for (let next = step; ; ) {
@@ -502,16 +511,23 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
     }
   }
 
+  /** A pinned snapshot keeps its damaged rows, so the receiver's retry must get a new one. */
+  private serveSnapshot(serve: () => void): void {
+    if (!this.repair.tryRead(serve, this)) this.catchUp.withdrawOffer(this.learner);
+  }
+
   private isDerived(row: string): boolean {
     return row.startsWith(this.learner.machine.derived);
   }
 
-  private replaceRow(row: string): void {
+  /** @internal */
+  replaceRow(row: string): void {
     if (this.isDerived(row)) {
       this.learner.machine.derive();
       return this.output({ type: 'damaged', row }, EARLY);
     }
     if (this.isAlone) return;
+    this.repair.pending.delete(row);
     this.catchUp.replaceRow(row, this);
     if (this.isLeader || this.election.candidacy !== null) this.resign('lagging');
   }

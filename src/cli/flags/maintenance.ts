@@ -14,6 +14,10 @@ export const MAINTENANCE_FLAGS: Readonly<Record<string, Flag>> = {
     value: 'SIZE',
     help: 'Raise the NOSPACE alarm and reject writes above this data size, such as 2GiB (default: no limit)',
   },
+  'hash-check-interval': {
+    value: 'TIME',
+    help: 'Pause between comparisons of the replicas, or 0s to turn them off (default: adaptive, from 4s)',
+  },
 };
 
 export function parseMaintenance(given: Arguments): MaintenanceOptions {
@@ -21,6 +25,7 @@ export function parseMaintenance(given: Arguments): MaintenanceOptions {
   return {
     keepHistory: history === undefined ? undefined : parseHistory(history),
     quotaBytes: given.bytes('quota', { min: 1 }),
+    hashCheckIntervalMs: given.duration('hash-check-interval', { ...ANY_DURATION, minMs: 0 }),
   };
 }
 

@@ -2,7 +2,9 @@
 
 import {
   CORRUPTION_ADVICE,
+  DAMAGE_ADVICE,
   describeCorruption,
+  describeDamage,
   describeExpiry,
   describeHistory,
   describeUnwritable,
@@ -70,6 +72,7 @@ export function checkCluster(members: readonly MemberReport[], suggest: Suggesti
   }
   return [
     ...checkCorruption(members, suggest),
+    ...checkDamage(statuses, suggest),
     ...checkReachability(members, suggest),
     ...(failuresTolerated(members) < 0 ? [] : checkReplication(members, statuses, suggest)),
     ...checkGroups(statuses, suggest),
@@ -94,6 +97,12 @@ function* checkCorruption(members: readonly MemberReport[], suggest: Suggestions
       ? `For a shard, it is enough to discard the replica:\n${suggest.client(`shards discard ${group} ${stopped}`)}`
       : `To replace a member, run on an empty directory:\n${suggest.join(reachableAddress(members), stopped ?? 'NAME')}`;
   yield problem('corrupt', what, `${CORRUPTION_ADVICE.replaceAll('. ', '.\n')}\n${replace}`);
+}
+
+function* checkDamage(statuses: readonly StoreStatus[], suggest: Suggestions): Generator<Finding> {
+  const remedy = `${DAMAGE_ADVICE}\nIf this persists, restore a backup, or see: ${suggest.help('member salvage')}`;
+  for (const what of statuses.flatMap((status) => describeDamage(status) ?? []))
+    yield problem('damagedRow', what, remedy);
 }
 
 function* checkReachability(members: readonly MemberReport[], suggest: Suggestions): Generator<Finding> {
@@ -123,8 +132,12 @@ function* checkReplication(
 ): Generator<Finding> {
   const doctor = `Run on that machine: ${suggest.client('doctor')}`;
   const leaderless = statuses.filter((status) => status.leader === null && !isQuarantinedMember(status));
+  const isDamaged = ({ damagedReplicas }: StoreStatus) =>
+    damagedReplicas?.some(({ group, isServing }) => group === 0 && !isServing);
   if (leaderless.length > 0) {
-    const remedy = `If this persists, the peer ports are blocked or the network is too slow.\n${doctor}`;
+    const remedy = statuses.every(isDamaged)
+      ? 'A member cannot lead until its damaged row is repaired.'
+      : `If this persists, the peer ports are blocked or the network is too slow.\n${doctor}`;
     yield problem('noLeader', `no leader is known to ${names(leaderless)}`, remedy);
   }
   const lags = members

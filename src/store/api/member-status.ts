@@ -37,6 +37,11 @@ export interface MemberStatus {
     readonly group: number;
     readonly isQuarantined: boolean;
   }[];
+  /**
+   * This member's replicas that wait for the repair of a row that fails its checksum. May be absent if empty. A replica
+   * that is serving fails only the reads of that row.
+   */
+  readonly damagedReplicas?: readonly { readonly group: number; readonly isServing: boolean }[];
   /** Storage quota, above which the member raises a NOSPACE alarm. 0 means no quota. */
   readonly quotaBytes?: number;
   /** Size of the storage files, including free space inside them. */

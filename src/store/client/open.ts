@@ -55,6 +55,8 @@ export interface OpenOptions
   readonly electionTimeoutMs?: number | undefined;
   /** Interval between the leader's heartbeats, at most a fifth of `electionTimeoutMs`. Default: 50. */
   readonly heartbeatIntervalMs?: number | undefined;
+  /** Pause between the comparisons of a cluster's replicas, or 0 to turn them off. Default: from 4,000, growing with the data. */
+  readonly hashCheckIntervalMs?: number | undefined;
   /**
    * Serves the web console on this port of 127.0.0.1, read-only. Pass an object for another address or to allow
    * writes. Default: no port, but an instance of a `cluster` serves the console on its own port unless this is false.
@@ -71,6 +73,7 @@ const OPEN_OPTIONS: OptionNames<OpenOptions> = {
   reads: true,
   electionTimeoutMs: true,
   heartbeatIntervalMs: true,
+  hashCheckIntervalMs: true,
   console: true,
   ca: true,
   cert: true,
@@ -127,6 +130,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
     reads,
     electionTimeoutMs,
     heartbeatIntervalMs,
+    hashCheckIntervalMs,
     console: consoleOption,
     ...access
   } = options;
@@ -136,7 +140,7 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   const keepHistory = toRetentionPolicy(retention);
   const consoleSettings = toConsoleSettings(consoleOption, cluster !== undefined);
   const memoryBytes = toMemoryBytes(memory);
-  const consensus = toTimingSettings(reads, electionTimeoutMs, heartbeatIntervalMs);
+  const consensus = toTimingSettings(reads, electionTimeoutMs, heartbeatIntervalMs, hashCheckIntervalMs);
   const onConsole = (typeof consoleOption === 'object' && consoleOption.onListening) || (() => {});
   const hostsProblem = allowedHostsProblem(access.allowedHosts ?? []);
   if (hostsProblem !== null) throw new InvalidArgumentError(`allowedHosts ${hostsProblem}`);

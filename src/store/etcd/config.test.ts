@@ -243,6 +243,8 @@ describe("etcd's settings", () => {
       ['', 'timing', {}],
       ['--election-timeout=5000', 'timing', { heartbeatMs: 50, electionMs: 250, toleratedStallMs: 5_000 }],
       ['--heartbeat-interval=200', 'timing', { heartbeatMs: 200, electionMs: 250, toleratedStallMs: 1_000 }],
+      ['--corrupt-check-time=2h', 'hashCheckIntervalMs', 7_200_000],
+      ['--experimental-corrupt-check-time=0s', 'hashCheckIntervalMs', undefined],
       ['--quota-backend-bytes=0', 'quotaBytes', 2 ** 31],
       ['--quota-backend-bytes=-1', 'quotaBytes', undefined],
       ['--auth-token-ttl=60', 'tokenTtlMs', 60_000],

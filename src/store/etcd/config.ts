@@ -31,6 +31,7 @@ export interface EtcdConfig {
   readonly member: Pick<
     MemberOptions,
     | 'quotaBytes'
+    | 'hashCheckIntervalMs'
     | 'reads'
     | 'timing'
     | 'keepHistory'
@@ -88,6 +89,8 @@ export function parseConfig(values: FlagValues, reads: MemberOptions['reads'] = 
     servesGateway: values.boolean('enable-grpc-gateway') ?? true,
     member: {
       quotaBytes: parseQuota(values),
+      // 0 is etcd's default, and config files often spell it out, so it does not turn the check off.
+      hashCheckIntervalMs: Math.max(0, values.durationMs('corrupt-check-time') ?? 0) || undefined,
       reads,
       timing,
       requestLimits: {

@@ -3,7 +3,7 @@
  * index. A damaged data row fails the command if this is the only replica. With other replicas the error is rethrown,
  * because they would execute the command and the states would diverge.
  */
-import { DamagedRowError } from '../../kernel/storage.ts';
+import { catchDamage, DamagedRowError } from '../../kernel/storage.ts';
 import type { Moment } from '../../replication/state-machine.ts';
 import type { StoreRefusal } from '../api/command_pb.ts';
 import { refuseDamaged } from '../api/refusal.ts';
@@ -42,15 +42,6 @@ export class IndexRepair {
 /** Returns whether the damaged row belongs to the index, which can be rebuilt from the data rows. */
 export function isIndexDamage({ row }: DamagedRowError): boolean {
   return row.startsWith(INDEX);
-}
-
-export function catchDamage<X, Y>(work: () => X, onDamage: (error: DamagedRowError) => Y): X | Y {
-  try {
-    return work();
-  } catch (error) {
-    if (error instanceof DamagedRowError) return onDamage(error);
-    throw error;
-  }
 }
 
 /**

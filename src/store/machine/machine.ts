@@ -1,5 +1,5 @@
 import { assert } from '../../kernel/assert.ts';
-import type { Storage, View } from '../../kernel/storage.ts';
+import { catchDamage, type Storage, type View } from '../../kernel/storage.ts';
 import type { Consequences, Executed, Moment, Outcome, StateMachine } from '../../replication/state-machine.ts';
 import { Asker, type StoreRefusal, type StoreRequest, type StoreResponse } from '../api/command_pb.ts';
 import type { RangeRequest, TxnRequest } from '../api/kv_pb.ts';
@@ -8,7 +8,7 @@ import type { WatchCreate } from '../api/watch_pb.ts';
 import { alarmsIn } from './alarms.ts';
 import { Auth } from './auth/auth.ts';
 import { TRUSTED } from './auth/principal.ts';
-import { catchDamage, IndexRepair, refuseIfAlone } from './damage.ts';
+import { IndexRepair, isIndexDamage, refuseIfAlone } from './damage.ts';
 import { decodeCommand } from './decode.ts';
 import { executeCommand, runTransaction, type StepResult, type StoreState } from './execute.ts';
 import { Leases } from './lease/leases.ts';
@@ -227,7 +227,11 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
     if (!isReadOnly(request)) return refuse('malformedRequest');
     const outcome = catchDamage(
       () => this.evaluateRead(request),
-      (error) => refuseIfAlone(error, { isAlone: true }), // a read changes nothing, so replicas cannot diverge
+      // A read changes nothing, so it may fail. A member evaluates it again, and then starts the repair.
+      (error) =>
+        this.defersLongResponses && !isIndexDamage(error)
+          ? unevaluatedOutcome(this.versions.revision)
+          : refuseIfAlone(error, { isAlone: true }),
     );
     if ('type' in outcome) return outcome;
     return isUnevaluated(outcome) ? { type: 'unfinished', outcome } : this.beginResponse(request, outcome);

@@ -7,7 +7,9 @@ import { formatBytes } from '../../kernel/size.ts';
 import {
   CERTIFICATE_NAMES,
   CORRUPTION_ADVICE,
+  DAMAGE_ADVICE,
   describeCorruption,
+  describeDamage,
   describeExpiry,
   describeHistory,
   describeRetention,
@@ -124,6 +126,8 @@ function findProblems(cluster: Cluster): Problem[] {
   const corruption = describeCorruption(status);
   if (corruption !== null)
     add('Replicas differ', `CORRUPT alarm: ${corruption}. ${CORRUPTION_ADVICE}`, status.corruptReplicas?.[0]?.member);
+  const damage = describeDamage(status);
+  if (damage !== null) add('Damaged row', `Checksum error: ${damage}. ${DAMAGE_ADVICE}`, status.name);
   const voters = members.filter(({ learner }) => !learner);
   const quorum = `${Math.floor(voters.length / 2) + 1} of the ${voters.length} voters`;
   if (leader === null && voters.length === 0) add('No leader', 'This member has not joined its cluster yet.');

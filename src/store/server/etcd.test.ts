@@ -290,6 +290,7 @@ test('status reports the member as etcd does its own', async (t) => {
     replicationFactor: 0,
     isRecovering: false,
     corruptReplicas: [],
+    damagedReplicas: [],
     unwritableGroups: [],
     blockedTransfers: [],
     reachableMembers: [],

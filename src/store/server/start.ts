@@ -73,9 +73,12 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   return { ...parts, close };
 }
 
-function attachCheck(member: HostedMember, { onLog }: ServerOptions): ConsistencyCheck {
+function attachCheck(
+  member: HostedMember,
+  { onLog, hashCheckIntervalMs: intervalMs }: ServerOptions,
+): ConsistencyCheck {
   const { node, core, lifecycle, environment } = member;
-  const check = new ConsistencyCheck({ node, core, lifecycle, environment, channel: MONITOR, onLog });
+  const check = new ConsistencyCheck({ node, core, lifecycle, environment, channel: MONITOR, onLog, intervalMs });
   member.subscribe({
     onCoreEvent: () => check.onMembershipChange(),
     onDisconnected: (peer) => check.onDisconnected(peer),

@@ -7,6 +7,7 @@ import type { Endpoint } from '../../../src/runtimes/host/index.ts';
 import type { MemberDescription } from '../../../src/store/api/member-status.ts';
 import { isRefused } from '../../../src/store/api/refusal.ts';
 import { put, range } from '../../../src/store/machine/requests.ts';
+import type { MaintenanceOptions } from '../../../src/store/server/maintenance/maintenance.ts';
 import { type Served, serveMember } from '../../../src/store/server/served.fixture.ts';
 import { close, freePorts, listen } from '../../e2e/ports.ts';
 import { until } from '../../e2e/until.ts';
@@ -32,14 +33,16 @@ export class DurableCluster implements AsyncDisposable {
   readonly #machines: Machine[] = [];
   readonly #failures = new Map<string, Error>();
   readonly #reserved = new Map<number, Server>();
+  readonly #settings: MaintenanceOptions;
 
-  private constructor(directory: string) {
+  private constructor(directory: string, settings: MaintenanceOptions) {
+    this.#settings = settings;
     this.#directory = directory;
   }
 
   /** @param domains  failure domains by member name */
-  static async start(domains: ReadonlyMap<string, string>): Promise<DurableCluster> {
-    const cluster = new DurableCluster(await mkdtemp(join(tmpdir(), 'coterie-admin-')));
+  static async start(domains: ReadonlyMap<string, string>, settings: MaintenanceOptions = {}): Promise<DurableCluster> {
+    const cluster = new DurableCluster(await mkdtemp(join(tmpdir(), 'coterie-admin-')), settings);
     for (const [name, domain] of domains) await cluster.#addMachine(name, domain, await freePort(), null);
     await Promise.all(cluster.#machines.map((machine) => cluster.#start(machine)));
     await until(
@@ -152,6 +155,7 @@ export class DurableCluster implements AsyncDisposable {
   async #start(machine: Machine): Promise<void> {
     const { name, domain, directory, clientPort, joins } = machine;
     const options = {
+      ...this.#settings,
       ...{ name, domain, directory, clientAddress: `${host}:${clientPort}` },
       ...(joins !== null && { joins }),
       cluster: new Map(this.#machines.map((each) => [each.name, each.peer])),

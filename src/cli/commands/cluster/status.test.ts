@@ -42,6 +42,10 @@ test('status says what is wrong, with whom, and what to do', () => {
   );
   assert.match(described({}, {}, { leader: null, lag: 500 }), /no leader is known to c.*c by 500 revisions/s);
   assert.match(described({ isFull: true, revision: 9 }), /writes are rejected.*compact 9/s);
+  assert.match(
+    described({ damagedReplicas: [{ group: 2, isServing: false }] }),
+    /^problem: a row on the disk of .*group 2.* is damaged.*member salvage/s,
+  );
   assert.match(described({ storageBytesInUse: 90, quotaBytes: 100 }), /^note: 90% of the quota/);
   assert.match(described({ storageBytes: 1e9 }, {}), /^note: the files of a .*note: 2 voters/s);
 });

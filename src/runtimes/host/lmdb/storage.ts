@@ -5,7 +5,7 @@ import { StagingArea } from '../../../kernel/staging.ts';
 import { afterPrefix, DamagedRowError, MAX_KEY, type View } from '../../../kernel/storage.ts';
 import type { DurableStorage } from '../durable-storage.ts';
 import { explainDamage } from './check.ts';
-import { verifyValue, type Write } from './writes.ts';
+import { isOriginalValue, verifyValue, type Write } from './writes.ts';
 
 /**
  * Maximum length of a storage key: LMDB's limit with 4,096-byte pages. For a child process, the limit is four bytes
@@ -170,8 +170,10 @@ class LmdbView implements View {
     }
     if (value === undefined) return undefined;
     const whole = verifyValue(row, value);
-    if (whole === null) throw damagedRow(key, this.#file);
-    return whole;
+    if (whole !== null) return whole;
+    const error = damagedRow(key, this.#file);
+    error.isOriginal = isOriginalValue.bind(null, row, value);
+    throw error;
   }
 
   /**

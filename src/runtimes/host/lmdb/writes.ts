@@ -65,6 +65,13 @@ export function unpackWrites(slice: Uint8Array): ChecksummedWrite[] {
   return writes;
 }
 
+/** Returns whether `value` is what a damaged row held: it has either the row's checksum or the row's other bytes. */
+export function isOriginalValue(key: string, sealed: Buffer, value: Uint8Array): boolean {
+  if (sealed.length !== value.length + CHECKSUM_BYTES) return false;
+  const resealed = Buffer.concat([value, sealed.subarray(value.length)]);
+  return resealed.equals(sealed) || verifyValue(key, resealed) !== null;
+}
+
 /** Verifies a stored value's checksum. Returns the value without the checksum, or null on a mismatch. */
 export function verifyValue(key: string, sealed: Buffer): Uint8Array | null {
   const end = sealed.length - CHECKSUM_BYTES;

@@ -80,6 +80,19 @@ export const CORRUPTION_ADVICE: string =
   'First save a copy of the data directory of each member named, while that member is stopped: it may hold the only correct data. ' +
   'Then replace the member whose data is wrong. See "Replicas differ" in docs/operations/troubleshooting.md.';
 
+/** Returns one line about a member's damaged rows, or null if it knows of none. */
+export function describeDamage({ name, damagedReplicas = [] }: MemberStatus): string | null {
+  if (damagedReplicas.length === 0) return null;
+  const groups = damagedReplicas.map(({ group }) => group);
+  const where = groups.some((group) => group !== 0) ? `${name} (group ${groups.join(', ')})` : name;
+  const effect = damagedReplicas.every(({ isServing }) => isServing)
+    ? 'reads of it fail'
+    : 'the replica does not serve';
+  return `a row on the disk of ${where} is damaged: ${effect} until a peer supplies the data`;
+}
+
+export const DAMAGE_ADVICE = 'Start any member that is down, and check the disks.';
+
 /** Whether a CORRUPT alarm has stopped a member as a whole, and not only its replicas of some shards. */
 export function isQuarantinedMember(status: MemberStatus, name: string = status.name): boolean {
   const { corruptReplicas = [] } = status;

@@ -434,6 +434,7 @@ function storeStatus(status: StatusResponse, list: MemberListResponse): StoreSta
     leader: members.find(({ id }) => id === leaderId)?.name ?? null,
     ...(status.groups > 0 && { groups: status.groups, leaderlessGroups: status.leaderlessGroups }),
     ...(underReplicatedGroups > 0 && { underReplicatedGroups, replicationFactor }),
+    ...(status.damagedReplicas.length > 0 && { damagedReplicas: status.damagedReplicas }),
     ...(status.corruptReplicas.length > 0 && { corruptReplicas: status.corruptReplicas }),
     ...(status.unwritableGroups.length > 0 && { unwritableGroups: status.unwritableGroups }),
     ...(status.blockedTransfers.length > 0 && { blockedTransfers: status.blockedTransfers }),

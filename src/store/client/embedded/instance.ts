@@ -53,7 +53,7 @@ export interface InstanceOptions {
   readonly access: ConnectOptions & SecurityOptions;
   readonly keepHistory?: MemberOptions['keepHistory'];
   readonly memoryBytes?: MemberOptions['memoryBytes'];
-  readonly consensus?: Pick<MemberOptions, 'reads' | 'timing'>;
+  readonly consensus?: Pick<MemberOptions, 'reads' | 'timing' | 'hashCheckIntervalMs'>;
   readonly console?: ConsoleSettings;
   /** Receives the URL of the console's own port, if it has one. */
   readonly onConsole: (url: string) => void;

@@ -229,7 +229,7 @@ function encodeNode({ type, items }: Node): Uint8Array {
   return wire.written();
 }
 
-function decodeNode(row: Uint8Array): Node {
+export function decodeNode(row: Uint8Array): Node {
   wire.beginReading(row);
   const node = wire.readBool() ? leafOf(readItems(readVersion)) : innerOf(readItems(readChild));
   node.isChanged = false;

@@ -321,7 +321,7 @@ function leasedKey(lease: bigint, version?: Pick<Version, 'modRevision' | 'sub'>
  * Storage key prefix of the index from leases to their keys. It lies under `INDEX` because it is also derived from the
  * data rows. The letter `l` cannot collide with the key index's node ids, which are hexadecimal.
  */
-const LEASED = `${INDEX}l`;
+export const LEASED: string = `${INDEX}l`;
 
 /** A step of a rebuild ends after this many bytes of rows, which it holds in memory together. */
 const INDEX_BUILD_BYTES_PER_STEP = 4 * 2 ** 20;

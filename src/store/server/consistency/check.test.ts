@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
 import { DurableCluster } from '../../../../test/fuzz/admin/cluster.ts';
+import { nodeOf } from '../../../kernel/address.ts';
 import { checkCluster } from '../../admin/findings.ts';
 import { alarms } from '../../admin/maintenance.ts';
 import { clusterStatus } from '../../admin/status.ts';
@@ -13,6 +14,7 @@ import { rowKey } from '../../machine/mvcc/row.ts';
 import { put, range } from '../../machine/requests.ts';
 import { CORE, replicaName } from '../../sharding/map.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
+import { ConsistencyCheck } from './check.ts';
 
 const SUGGESTIONS = { client: String, help: String, defragment: String, join: (at, name) => `join ${at} for ${name}` };
 
@@ -233,6 +235,59 @@ describe('the consistency check', { concurrency: true }, () => {
       () => 'no check completes',
     );
     assert.equal(member.status().corruptReplicas, undefined);
+  });
+
+  test("checks keep the operator's interval, also after a start and a disconnection, and wait for a slow peer", async () => {
+    await using cluster = await DurableCluster.start(
+      new Map([
+        ['a', 'a'],
+        ['b', 'b'],
+      ]),
+      { hashCheckIntervalMs: 0 },
+    );
+    const { member } = await untilLeader(cluster.running);
+    const [intervalMs, costMs] = [100_000, 100];
+    let nowMs = 0;
+    const environment = {
+      ...member.environment,
+      now: () => nowMs,
+      setTimer(delayMs, callback) {
+        nowMs += delayMs;
+        queueMicrotask(callback);
+        return () => {
+          nowMs -= delayMs;
+        };
+      },
+    };
+    const lifecycle = { isClosing: false, failure: null };
+    const askedAtMs = [];
+    const node = {
+      node: member.name,
+      runs: () => true,
+      inspect: () => member.core,
+      isConnected: () => true,
+      sendAsGuest(_name, to, { id, slot }) {
+        lifecycle.isClosing = askedAtMs.push(nowMs) === 12;
+        check.onMessage(nodeOf(to), { type: 'hashReply', id, slot, hash: null, costMs });
+        check.onDisconnected(nodeOf(to));
+      },
+    };
+    const check = new ConsistencyCheck({
+      node,
+      core: member.core,
+      lifecycle,
+      environment,
+      channel: 'check',
+      intervalMs,
+    });
+    await until(
+      () => lifecycle.isClosing || undefined,
+      () => 'no check runs',
+    );
+    const gaps = askedAtMs.map((atMs, index) => atMs - (askedAtMs[index - 1] ?? 0));
+    assert(gaps[0] >= intervalMs);
+    assert.deepEqual(new Set(gaps.map((ms) => Math.min(ms, intervalMs))), new Set([19 * costMs, intervalMs]));
+    for (const { monitor } of cluster.running) assert.equal(monitor.sources.completedChecks(), 0);
   });
 
   for (const hasLease of [false, true]) {

@@ -67,6 +67,8 @@ export interface CheckSources extends MemberContext {
   /** The name under which the check's messages are sent and received. */
   readonly channel: string;
   readonly onLog: Log | undefined;
+  /** See `MaintenanceOptions.hashCheckIntervalMs`. */
+  readonly intervalMs: number | undefined;
 }
 
 export class ConsistencyCheck {
@@ -80,11 +82,12 @@ export class ConsistencyCheck {
   #onReply: (from: NodeId, reply: HashReply) => void = () => {};
   /** Cost of the current round so far. */
   #costMs = 0;
-  #nextRoundAtMs = 0;
+  #nextRoundAtMs: number;
   #isRunning = false;
 
   constructor(sources: CheckSources) {
     this.#sources = sources;
+    this.#nextRoundAtMs = sources.environment.now() + (sources.intervalMs ?? 0);
     this.#hasher = new PageHasher(sources, sources.onLog);
     this.onMembershipChange();
   }
@@ -97,6 +100,7 @@ export class ConsistencyCheck {
   /** The peer may come back with other data, so its groups are compared again soon. */
   onDisconnected(peer: NodeId): void {
     for (const { missed } of this.#compared.values()) missed.add(peer);
+    if (this.#sources.intervalMs !== undefined) return;
     this.#nextRoundAtMs = Math.min(this.#nextRoundAtMs, this.#sources.environment.now() + ROUND_PAUSE_MS_MIN);
   }
 
@@ -107,7 +111,8 @@ export class ConsistencyCheck {
   }
 
   get #isNeeded(): boolean {
-    const { core, lifecycle } = this.#sources;
+    const { core, lifecycle, intervalMs } = this.#sources;
+    if (intervalMs === 0) return false;
     return !lifecycle.isClosing && lifecycle.failure === null && everyone(core.learner.membership).length > 1;
   }
 
@@ -123,7 +128,7 @@ export class ConsistencyCheck {
   }
 
   async #runRound(): Promise<void> {
-    const { core, environment } = this.#sources;
+    const { core, environment, intervalMs } = this.#sources;
     const groups = new Set([CORE, ...core.machine.state.map.groups.keys()]);
     for (const group of this.#compared.keys()) if (!groups.has(group)) this.#compared.delete(group);
     this.#costMs = 0;
@@ -133,7 +138,8 @@ export class ConsistencyCheck {
       if (replica?.isLeader && this.#isDue(group, replica)) await this.#compareGroup(group, replica);
       else if (!replica?.isLeader) this.#compared.delete(group);
     }
-    const pauseMs = this.#costMs === 0 ? 0 : Math.max(ROUND_PAUSE_MS_MIN, ROUND_PAUSE_FACTOR * this.#costMs);
+    const pauseMs =
+      this.#costMs === 0 ? 0 : (intervalMs ?? Math.max(ROUND_PAUSE_MS_MIN, ROUND_PAUSE_FACTOR * this.#costMs));
     this.#nextRoundAtMs = Math.min(this.#nextRoundAtMs, environment.now() + pauseMs);
   }
 
@@ -164,7 +170,7 @@ export class ConsistencyCheck {
       // History grows meanwhile, so its end is fixed first. Keys move in a split, so theirs is not.
       const to = section === 'history' ? pageAt(replica, section, '').to : MAX_KEY;
       for (let page = pageAt(replica, section, '', to); page.from < page.to; ) {
-        const result = replica.isLeader ? await this.#comparePage(pass, page) : null;
+        const result = replica.isLeader ? await this.#comparePage(pass, page, STEPS_PER_PAGE) : null;
         if (result === null) {
           this.#compared.delete(group);
           break;
@@ -196,17 +202,23 @@ export class ConsistencyCheck {
     return true;
   }
 
-  /** Compares the start of `rest`, and then pauses. Returns null if this member cannot read it. */
-  async #comparePage(pass: Pass, rest: Page): Promise<PageResult | null> {
+  /** Compares `rest`, or its first `stepsMax` steps, and then pauses. Returns null if this member cannot read it. */
+  async #comparePage(pass: Pass, rest: Page, stepsMax?: number): Promise<PageResult | null> {
     const { group, replica } = pass;
     const hasher = this.#hasher;
     const [slot, busyMs] = [replica.learner.lastStartedSlot, hasher.busyMs];
-    const own = await hasher.hash(group, rest, STEPS_PER_PAGE);
-    const costMs = Math.max(PAGE_COST_MS_MIN, hasher.busyMs - busyMs);
-    this.#costMs += costMs;
+    const own = await hasher.hash(group, rest, stepsMax);
+    const ownMs = Math.max(PAGE_COST_MS_MIN, hasher.busyMs - busyMs);
+    this.#costMs += ownMs;
     if (own === null) return null;
     const page = { ...rest, to: own.end };
     const replies = await this.#ask(pass, Math.max(slot, replica.learner.lastStartedSlot), page);
+    // The slowest member sets the pace: its cache may be cold while the leader's is not.
+    const costMs = Math.max(
+      ownMs,
+      ...Array.from(replies.values(), (reply) => Math.min(reply.costMs ?? 0, REPLY_TIMEOUT_MS)),
+    );
+    this.#costMs += costMs - ownMs;
     const hashes = new Map([[replica.node, own.hash]]);
     for (const [peer, { hash }] of replies) if (hash !== null) hashes.set(peer, hash);
     for (const peer of pass.peers) if (!hashes.has(peer)) pass.missed.add(peer);
@@ -245,11 +257,18 @@ export class ConsistencyCheck {
   async #answer(leader: NodeId, { id, group, slot, page }: HashRequest): Promise<void> {
     const hasher = this.#hasher;
     this.#askers.add(leader);
+    const { busyMs } = hasher;
     const own = (await hasher.reach(group, slot)) ? await hasher.hash(group, page) : null;
     this.#askers.delete(leader);
     const replica = hasher.replicaOf(group);
     const hash = replica === null || own === null ? null : own.hash;
-    this.#send(leader, { type: 'hashReply', id, hash, slot: replica?.learner.lastStartedSlot ?? 0 });
+    this.#send(leader, {
+      type: 'hashReply',
+      id,
+      hash,
+      slot: replica?.learner.lastStartedSlot ?? 0,
+      costMs: hasher.busyMs - busyMs,
+    });
   }
 
   #send(peer: NodeId, message: CheckMessage): void {

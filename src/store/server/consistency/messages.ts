@@ -1,5 +1,5 @@
 /** The messages of the consistency check, as of format 8. They are sent as they are, so their fields cannot be renamed. */
-import { count, nullable, number, oneOf, record, text, union } from '../../../kernel/data/schema.ts';
+import { count, finite, nullable, number, oneOf, optional, record, text, union } from '../../../kernel/data/schema.ts';
 import type { Message } from '../../../kernel/process.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { shardV6 } from '../../sharding/formats/map.ts';
@@ -8,6 +8,7 @@ import { type Page, SECTIONS } from './page.ts';
 /** Asks for the hash of a page, once the group's replica has executed `slot`. */
 export interface HashRequest {
   readonly type: 'hashRequest';
+  /** Random, so that a reply from before a restart matches no request. */
   readonly id: string;
   readonly group: GroupId;
   readonly slot: number;
@@ -21,6 +22,8 @@ export interface HashReply {
   readonly hash: number | null;
   /** Last slot that the replica had started to execute when the hash was complete. */
   readonly slot: number;
+  /** Time spent on the hash. Members of 0.4 neither send nor read it. */
+  readonly costMs?: number;
 }
 
 export type CheckMessage = HashRequest | HashReply;
@@ -35,7 +38,12 @@ const pageV8 = record<Page>({
 
 const checkMessageV8 = union<CheckMessage>({
   hashRequest: { id: ['id', text], group: ['group', count], slot: ['slot', count], page: ['page', pageV8] },
-  hashReply: { id: ['id', text], hash: ['hash', nullable(count)], slot: ['slot', count] },
+  hashReply: {
+    id: ['id', text],
+    hash: ['hash', nullable(count)],
+    slot: ['slot', count],
+    costMs: ['costMs', optional(finite)],
+  },
 });
 
 export function isCheckMessage(message: Message): message is CheckMessage {

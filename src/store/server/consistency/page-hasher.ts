@@ -1,16 +1,20 @@
 import { errorMessage } from '../../../kernel/realms.ts';
 import { DamagedRowError } from '../../../kernel/storage.ts';
+import { isReadable } from '../../../replication/row-repair.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
 import { replicaName } from '../../sharding/map.ts';
 import { GroupReplica } from '../../sharding/shard/replica.ts';
-import { pollUntil } from '../environment.ts';
+import { backgroundDelay, pollUntil } from '../environment.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';
 import { hashPage, type Page, type PageHash, SECTIONS, type StoreReplica } from './page.ts';
 
 /** How long to wait for a replica to execute a slot that is chosen. */
 export const CATCH_UP_TIMEOUT_MS = 2_000;
+/** A step ends after this time, because on a cold store each row may wait for the disk. */
+const STEP_MS = 1;
+const REPAIR_TIMEOUT_MS = 1_000;
 /** A step that takes longer was probably preempted, and must not postpone the next check for minutes. */
 const STEP_COST_MS_MAX = 10;
 
@@ -42,30 +46,41 @@ export class PageHasher {
     return pollUntil(this.#context.environment, hasReached, CATCH_UP_TIMEOUT_MS, () => this.replicaOf(group) === null);
   }
 
-  /** Resolves with null if the page cannot be read. A damaged row is repaired as if a client had found it. */
+  /** Resolves with null if the page cannot be read. After the repair of a damaged row, it starts over. */
   async hash(group: GroupId, page: Page, stepsMax?: number): Promise<PageHash | null> {
-    const { node, environment } = this.#context;
+    const { environment } = this.#context;
     const replica = this.replicaOf(group);
     if (replica === null) return null;
     // Nothing else would drop the index nodes that the check has loaded into an idle replica.
     if (page.section === SECTIONS.at(-1) && replica.learner.chosen === replica.learner.lowWater) replica.machine.trim();
-    const steps = hashPage(replica, page, stepsMax);
+    let startMs = 0;
+    const steps = hashPage(replica, page, stepsMax, () => environment.realNow() - startMs >= STEP_MS);
     try {
       while (this.replicaOf(group) === replica) {
-        const startMs = environment.realNow();
+        startMs = environment.realNow();
         const step = steps.next();
-        this.busyMs += Math.min(environment.realNow() - startMs, STEP_COST_MS_MAX);
+        const costMs = Math.min(environment.realNow() - startMs, STEP_COST_MS_MAX);
+        this.busyMs += costMs;
         if (step.done) return step.value;
-        await environment.yieldToEventLoop();
+        await (costMs < STEP_MS ? environment.yieldToEventLoop() : backgroundDelay(environment, costMs));
       }
     } catch (error) {
-      if (error instanceof DamagedRowError) node.deliver(replicaName(group), { type: 'damaged', row: error.row });
-      else
-        this.#onLog?.(`cannot compare its replica of group ${group}: ${errorMessage(error)}`, {
-          level: 'error',
-          event: 'damaged',
-        });
+      if (error instanceof DamagedRowError)
+        return (await this.#repair(group, replica, error.row)) ? this.hash(group, page, stepsMax) : null;
+      this.#onLog?.(`cannot compare its replica of group ${group}: ${errorMessage(error)}`, {
+        level: 'error',
+        event: 'damaged',
+      });
     }
     return null;
+  }
+
+  /** Starts the repair of a row, and returns whether it has ended in time. */
+  async #repair(group: GroupId, replica: StoreReplica, row: string): Promise<boolean> {
+    const { node, environment } = this.#context;
+    node.deliver(replicaName(group), { type: 'damaged', row, isRead: true });
+    const isRepaired = (): boolean => isReadable(replica.learner.storage, row);
+    if (isRepaired()) return false; // a damaged key equals that of an intact row, so the scan would fail again
+    return pollUntil(environment, isRepaired, REPAIR_TIMEOUT_MS, () => this.replicaOf(group) !== replica);
   }
 }

@@ -10,6 +10,7 @@ import { CoreMachine } from '../../sharding/core/machine.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
 import { GroupReplica } from '../../sharding/shard/replica.ts';
 import { hashPage, pageAt, SECTIONS } from './page.ts';
+import { PageHasher } from './page-hasher.ts';
 import { verdictOn } from './verdict.ts';
 
 /** The parts of a replica that pages read. */
@@ -133,4 +134,32 @@ test('only a majority that can go on alone outvotes the other replicas', () => {
   assert.deepEqual(verdict({ a: 1, b: 2 }, { ...membershipOf(['a']), learners: ['b'] }), reported('a', 'b'));
   const needsAll = membershipOf(['a', 'b', 'c'], { prepare: 3, accept: 1 });
   assert.deepEqual(verdict({ a: 1, b: 1, c: 2 }, needsAll), reported('a', 'b', 'c'));
+});
+
+test('on a slow disk a step reads few rows and is followed by a pause, and the hash is the same', async (t) => {
+  const replica = replicaAfter(writes(600));
+  const { storage } = replica.machine.versions;
+  const expected = hashesOf(replica);
+  let [reads, readsAtPause] = [0, 0];
+  const [get, entries] = [storage.get.bind(storage), storage.entries.bind(storage)];
+  const counted = (row) => {
+    reads += 1;
+    return row;
+  };
+  t.mock.method(storage, 'get', (key) => counted(get(key)));
+  t.mock.method(storage, 'entries', (from, to) => Iterator.from(entries(from, to)).map(counted));
+  const readsPerStep = [];
+  const environment = {
+    realNow: () => reads / 4,
+    setTimer(_delayMs, callback) {
+      readsPerStep.push(reads - readsAtPause);
+      readsAtPause = reads;
+      callback();
+    },
+  };
+  const hasher = new PageHasher({ environment }, assert.fail);
+  t.mock.method(hasher, 'replicaOf', () => replica);
+  for (const [index, section] of ['keys', 'history'].entries())
+    assert.equal((await hasher.hash(0, pageAt(replica, section, ''))).hash, expected[index]);
+  assert.deepEqual(new Set(readsPerStep), new Set([4]));
 });

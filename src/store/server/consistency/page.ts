@@ -20,7 +20,6 @@ import type { StoreMachine } from '../../machine/machine.ts';
 import type { Version } from '../../machine/mvcc/index-nodes.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import type { Versions } from '../../machine/mvcc/versions.ts';
-import { takePage } from '../../machine/portable-state.ts';
 import { CoreMachine } from '../../sharding/core/machine.ts';
 import type { CoreReplica } from '../../sharding/core/replica.ts';
 import type { GroupReplica } from '../../sharding/shard/replica.ts';
@@ -89,18 +88,20 @@ export function pageAt(replica: StoreReplica, section: Section, from: string, to
  * Hashes a page, and yields between steps. Returns null if the replica cannot read the page any more, because of a
  * compaction, a split or a snapshot.
  * @param stepsMax  ends the page early
+ * @param isStepOver  ends a step early, after at least one row. The hash does not depend on where steps end.
  * @throws DamagedRowError
  */
 export function* hashPage(
   replica: StoreReplica,
   page: Page,
   stepsMax: number = Number.POSITIVE_INFINITY,
+  isStepOver: () => boolean = () => false,
 ): Generator<void, PageHash | null> {
   let [sum, next]: Step = [0, page.from];
   for (let steps = 0; next < page.to && steps < stepsMax; steps += 1) {
     if (steps > 0) yield;
     if (!isReadable(replica, page)) return null;
-    [sum, next] = hashStep(replica, page, [sum, next]);
+    [sum, next] = hashStep(replica, page, [sum, next], isStepOver);
   }
   return { hash: sum, end: next };
 }
@@ -113,15 +114,15 @@ function isReadable({ catchUp, machine }: StoreReplica, { section, from, through
   return section === 'keys' ? compacted <= through : rowKey(compacted + 1, 0) <= from;
 }
 
-function hashStep({ machine }: StoreReplica, page: Page, [sum, from]: Step): Step {
+function hashStep({ machine }: StoreReplica, page: Page, [sum, from]: Step, isOver: () => boolean): Step {
   const store = machine instanceof CoreMachine ? machine : machine.store;
   switch (page.section) {
     case 'keys':
-      return hashKeys(store, page, [sum, from]);
+      return hashKeys(store, page, [sum, from], isOver);
     case 'history':
-      return hashRows(store, page, [sum, from], (row) => owns(page.shard, decodeRowKey(row)));
+      return hashRows(store, page, [sum, from], isOver, (row) => owns(page.shard, decodeRowKey(row)));
     case 'leases':
-      return hashRows(store, page, [sum, from], (row) => GrantedLease.decode(row).grantedAt <= page.through);
+      return hashRows(store, page, [sum, from], isOver, (row) => GrantedLease.decode(row).grantedAt <= page.through);
     case 'settings': {
       const { map } = machine instanceof CoreMachine ? machine.state : { map: null };
       return [hash([store.auth.state, machine.splitState.shard, map?.version, map?.shards]).low, page.to];
@@ -138,7 +139,12 @@ function hashStep({ machine }: StoreReplica, page: Page, [sum, from]: Step): Ste
 }
 
 /** Reads through the key index, as clients do, so a wrong index changes the hash too. */
-function hashKeys({ versions }: StoreMachine<unknown>, { to, through, shard }: Page, [before, from]: Step): Step {
+function hashKeys(
+  { versions }: StoreMachine<unknown>,
+  { to, through, shard }: Page,
+  [before, from]: Step,
+  isOver: () => boolean,
+): Step {
   let [sum, next] = [before, from];
   for (let rows = 0, bytes = 0; next < to && rows < ROWS_PER_STEP; rows += LEAF_ROWS) {
     const found: Version[] = [];
@@ -148,10 +154,11 @@ function hashKeys({ versions }: StoreMachine<unknown>, { to, through, shard }: P
       const row = rowsOf(versions).get(rowKey(modRevision, sub));
       sum = crc32(row ?? 'missing', crc32(`${key} ${createRevision} ${version} ${lease}`, sum));
       bytes += row?.length ?? 0;
-      if (bytes >= BYTES_PER_STEP) return [sum, justAfter(key)];
+      if (bytes >= BYTES_PER_STEP || isOver()) return [sum, justAfter(key)];
     }
     rows += found.length;
     next = rest?.from ?? to;
+    if (isOver()) break;
   }
   return [sum, next];
 }
@@ -165,11 +172,15 @@ function hashRows(
   { versions }: StoreMachine<unknown>,
   { to }: Page,
   [before, from]: Step,
+  isOver: () => boolean,
   isIncluded: (row: Uint8Array) => boolean,
 ): Step {
-  const rows = takePage(rowsOf(versions).entries(from, to), ROWS_PER_STEP, BYTES_PER_STEP);
-  let sum = before;
-  for (const [key, row] of rows) if (isIncluded(row)) sum = crc32(row, crc32(key, sum));
-  const last = rows.at(-1);
-  return [sum, last === undefined ? to : justAfter(last[0])];
+  let [sum, rows, bytes] = [before, 0, 0];
+  for (const [key, row] of rowsOf(versions).entries(from, to)) {
+    if (isIncluded(row)) sum = crc32(row, crc32(key, sum));
+    rows += 1;
+    bytes += row.length;
+    if (rows === ROWS_PER_STEP || bytes >= BYTES_PER_STEP || isOver()) return [sum, justAfter(key)];
+  }
+  return [sum, to];
 }

@@ -18,6 +18,11 @@ export interface MaintenanceOptions {
   readonly keepHistory?: RetentionPolicy | undefined;
   /** A write raises the NOSPACE alarm if keys, values and history take more than this. Default: no quota. */
   readonly quotaBytes?: number | undefined;
+  /**
+   * Pause before each comparison of the replicas of the groups that this member leads, or 0 for no comparisons. Default:
+   * proportional to the cost of the last one.
+   */
+  readonly hashCheckIntervalMs?: number | undefined;
   readonly onLog?: Log;
 }
 

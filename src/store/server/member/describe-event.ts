@@ -32,6 +32,11 @@ export function logCoreEvent(
   onLog?.(describeEvent(event, { ...DEFAULT_TIMING, ...timing }), logFields(event));
 }
 
+/** Logs the damage that a shard's replica has found. Its other events would be noise. */
+export function logGroupEvent(process: string, event: ReplicaOutput, { onLog }: MemberOptions): void {
+  if (event.type === 'damaged') onLog?.(`${describeEvent(event, DEFAULT_TIMING)} (${process})`, logFields(event));
+}
+
 /** Logs the start or end of a split or merge. The line names groups but no keys, which may be confidential. */
 export function logTransferEvent(event: TransferEvent, { onLog }: MemberOptions): void {
   const fields = { level: 'info', event: event.type } as const;
@@ -65,7 +70,7 @@ export function describeEvent(event: CoreEvent, timing: Timing): string {
       if (event.row.startsWith(INDEX)) return 'found the key index damaged in storage/ and rebuilt it: check the disk';
       return `found row ${describeRow(event.row)} damaged in storage/; fetching it from a peer`;
     case 'caughtUp':
-      return 'has received the missing state, and follows the log again';
+      return 'has received the missing state from a peer';
     case 'members':
       return describeMembers(event.membership);
     default:

@@ -14,7 +14,7 @@ import type { ResponseTo } from '../../api/response.ts';
 import { GATEWAY, REPLICA } from '../../machine/process-names.ts';
 import { needsSpace } from '../../machine/validate.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
-import { REPLICA_MANAGER, ROUTER } from '../../sharding/map.ts';
+import { isReplica, REPLICA_MANAGER, ROUTER } from '../../sharding/map.ts';
 import type { TransferEvent } from '../../sharding/placement/transfer-events.ts';
 import type { QuarantineChange } from '../../sharding/quarantine.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
@@ -34,7 +34,7 @@ import { Maintenance } from '../maintenance/maintenance.ts';
 import { planMemory } from '../memory/plan.ts';
 import type { MemberNode } from '../node.ts';
 import { LocalClientConnection } from './client-connection.ts';
-import { logCoreEvent, logTransferEvent } from './describe-event.ts';
+import { logCoreEvent, logGroupEvent, logTransferEvent } from './describe-event.ts';
 import { MembershipChanges } from './membership-changes.ts';
 import { type ChangeResult, MEMBERSHIP_CLIENT } from './membership-client.ts';
 import type { MemberObserver } from './observer.ts';
@@ -272,6 +272,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
       this.#responseSlicer.bytes,
       this.#maintenance.history,
       this.reachabilityOf,
+      this.#replicas,
     );
   }
 
@@ -336,6 +337,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     else if (process === MEMBERSHIP_CLIENT) this.#membershipChanges.onResult(output as ChangeResult);
     else if (process === REPLICA) this.#onCoreEvent(output as ReplicaOutput | QuarantineChange);
     else if (process === REPLICA_MANAGER) logTransferEvent(output as TransferEvent, this.#options);
+    else if (isReplica(process)) logGroupEvent(process, output as ReplicaOutput, this.#options);
   }
 
   /**

@@ -1,10 +1,11 @@
 import type { NodeId } from '../../../kernel/address.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { Replica } from '../../../replication/replica.ts';
+import type { MemberStatus } from '../../api/member-status.ts';
 import type { StoreMachine } from '../../machine/machine.ts';
 import { REPLICA } from '../../machine/process-names.ts';
-import { REPLICA_MANAGER } from '../../sharding/map.ts';
-import { findStore } from '../../sharding/shard/machine.ts';
+import { CORE, REPLICA_MANAGER } from '../../sharding/map.ts';
+import { findStore, GroupMachine } from '../../sharding/shard/machine.ts';
 import { pollUntil } from '../environment.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';
 
@@ -55,6 +56,24 @@ export class Replicas {
     if (this.#context.lifecycle.failure !== null || this.#context.lifecycle.isClosing) return [];
     const complete = this.#all.filter(([, { catchUp, learner }]) => catchUp.receiving === null && !learner.adopting);
     return complete.flatMap(([, { learner }]) => findStore(learner.machine) ?? []);
+  }
+
+  get damaged(): NonNullable<MemberStatus['damagedReplicas']> {
+    if (this.#context.lifecycle.failure !== null || this.#context.lifecycle.isClosing) return [];
+    return this.#all
+      .filter(([, { catchUp, repair }]) => catchUp.damage !== null || repair.pending.size > 0)
+      .map(
+        ([
+          ,
+          {
+            catchUp,
+            learner: { machine },
+          },
+        ]) => ({
+          group: machine instanceof GroupMachine ? machine.shard.group : CORE,
+          isServing: catchUp.receiving === null,
+        }),
+      );
   }
 
   /** Whether any replica is still deleting compacted history. */

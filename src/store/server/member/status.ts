@@ -13,6 +13,7 @@ import type { KeyspaceStats } from '../keyspace/keyspace.ts';
 import type { DataDisk } from '../maintenance/disk-space.ts';
 import type { HistoryUsage } from '../maintenance/history-usage.ts';
 import type { MemberOptions } from './options.ts';
+import type { Replicas } from './replicas.ts';
 
 export function memberStatus(
   options: MemberOptions,
@@ -22,6 +23,7 @@ export function memberStatus(
   responseBytes: number,
   history: HistoryUsage,
   reachabilityOf: (peer: NodeId) => Reachability,
+  replicas: Pick<Replicas, 'damaged'>,
 ): MemberStatus {
   const { name, joins = '', quotaBytes = 0, keepHistory } = options;
   const { acceptor, learner, election, machine } = replica;
@@ -69,9 +71,12 @@ export function memberStatus(
     ...(machine.state.recovery !== undefined && { isRecovering: true }),
     version: VERSION,
     ...(keepHistory !== undefined && { keepHistory }),
-    // These read files or rows, and are getters for the same reason as `storageBytes`.
+    // These read files, rows or all replicas, and are getters for the same reason as `storageBytes`.
     get certificates() {
       return certificatesOf(options, Boolean(membership.addresses.get(name)?.peer));
+    },
+    get damagedReplicas() {
+      return replicas.damaged;
     },
     get historyBytes() {
       return history.bytes;

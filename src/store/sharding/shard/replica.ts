@@ -109,7 +109,7 @@ export class GroupReplica extends Replica {
     const { leaderState, agent } = this;
     if (agent.isRemoved) return;
     if (message.type === 'numbered') this.onRevisionsAssigned(message);
-    else if (message.type === 'forceQuorum') forceGroupQuorum(this, this.machine, message);
+    else if (message.type === 'forceQuorum') this.withSoundRows(() => forceGroupQuorum(this, this.machine, message));
     else if (message.type === 'clusterFormat') this.machine.clusterFormat = message.format;
     else if (message.type === 'quarantine') this.quarantine.set(message.isActive, this);
     else if (!this.quarantine.admits(from, message, this)) return;
@@ -129,7 +129,7 @@ export class GroupReplica extends Replica {
   override onTimer(timer: ReplicaTimer): void {
     if (this.agent.isRemoved || !this.quarantine.admitsTimer(timer)) return;
     super.onTimer(timer);
-    if (timer === 'execute') this.withSoundRows(() => this.continueLongQueries());
+    if (timer === 'execute') this.tryRead(() => this.continueLongQueries());
     this.advance();
   }
 
@@ -147,19 +147,33 @@ export class GroupReplica extends Replica {
   }
 
   private advance(): void {
-    this.withSoundRows(() => this.agent.advance(this));
+    if (!this.tryRead(() => this.agent.advance(this))) this.agent.lastStatus = null;
     if (this.polls.held.size > 0 && this.catchUp.receiving === null)
-      this.withSoundRows(() => this.polls.onExecuted(this.learner.chosen, this.machine));
+      this.tryPolls(() => this.polls.onExecuted(this.learner.chosen, this.machine));
     const { term } = this.leader;
     if (this.leaderState !== null && (term === null || compareBallots(term.ballot, this.leaderState.ballot) !== 0))
       this.endTerm(this.leaderState);
-    if (!this.machine.isMidCommand) this.withSoundRows(() => this.requestNarrowing());
+    if (!this.machine.isMidCommand) this.tryRead(() => this.requestNarrowing());
     if (term === null) return;
     const leaderState = this.leaderState ?? this.startTerm(term.ballot);
     if (this.mayFetch && leaderState.fetch === null && leaderState.unstamped.length > 0)
       this.fetchRevisions(leaderState);
     if (this.throttle.waiting.size > 0) this.throttle.admit(this);
     if (leaderState.pendingQueries.size > 0) this.withSoundRows(() => this.answerPendingQueries(leaderState));
+  }
+
+  /** Runs work that executes no command. Returns false if it has found a damaged row, whose repair has then begun. */
+  private tryRead(read: () => void): boolean {
+    let isRead = false;
+    this.withSoundRows(() => {
+      isRead = this.repair.tryRead(read, this);
+    });
+    return isRead;
+  }
+
+  /** Polls that need a damaged row are checked again after the next message. */
+  private tryPolls(read: () => void): void {
+    if (!this.tryRead(read)) this.polls.slot = 0;
   }
 
   private requestNarrowing(): void {
@@ -274,7 +288,8 @@ export class GroupReplica extends Replica {
     }
     if (query.type === 'rows' && leaderState !== null) this.throttle.onRowsQuery(query, this);
     if (query.type === 'changes' && query.poll !== null) {
-      if (this.catchUp.receiving === null) this.polls.onPoll(consult.client, consult.id, query, this.machine);
+      if (this.catchUp.receiving === null)
+        this.tryPolls(() => this.polls.onPoll(consult.client, consult.id, query, this.machine));
       return;
     }
     this.lastSequence += 1;
@@ -321,10 +336,11 @@ export class GroupReplica extends Replica {
     if (this.catchUp.receiving !== null || !this.isComplete(pending) || isBlockedByPrepared(query, this.machine))
       return false;
     if (query.type === 'lease' && !this.prepareLeaseReply(decodeRequest(query.body))) return false;
-    if (query.type === 'vote' || (query.type === 'count' && query.writes === 0)) {
-      if (!this.longQueries.has(`${client} ${id}`)) this.stepLongQuery({ client, id, query, progress: null });
-    } else this.send(client, { type: 'readReply', id, reply: answerQuery(query, this.machine, this.now()) }, EARLY);
-    return true;
+    return this.repair.tryRead(() => {
+      if (query.type === 'vote' || (query.type === 'count' && query.writes === 0)) {
+        if (!this.longQueries.has(`${client} ${id}`)) this.stepLongQuery({ client, id, query, progress: null });
+      } else this.send(client, { type: 'readReply', id, reply: answerQuery(query, this.machine, this.now()) }, EARLY);
+    }, this);
   }
 
   /** Runs one step of one long query. Queries that are dropped here are resent by their routers. */

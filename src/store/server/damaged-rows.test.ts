@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { MAX_KEY } from '../../kernel/storage.ts';
+import { connect } from '../client/index.ts';
+import { LEASE_PREFIX, leaseDigits } from '../machine/lease/leases.ts';
+import { rowKey } from '../machine/mvcc/row.ts';
+import { REPLICA } from '../machine/process-names.ts';
+import { damage, eventually, flush, NAMES, replicasOf, startWithKeys } from './damaged-rows.fixture.ts';
+import { LONG_TIMEOUT } from './served.fixture.ts';
+
+const leaseRow = (id) => LEASE_PREFIX + leaseDigits(BigInt(id));
+const report = ({ member }, row) => member.node.deliver(REPLICA, { type: 'damaged', row, isRead: true });
+const storageOf = ({ member }) => member.core.learner.storage;
+
+/** Returns a function that counts how often a replica has given up its state. */
+function countInvalidations(t, { running }) {
+  const mocks = running.flatMap(replicasOf).map(([, { catchUp }]) => t.mock.method(catchUp, 'replaceRow').mock);
+  return () => mocks.reduce((sum, mock) => sum + mock.callCount(), 0);
+}
+
+/** Waits until all flushed rows pass their checksums. */
+async function untilRepaired({ running }) {
+  for (const [, { learner, catchUp }] of running.flatMap(replicasOf)) {
+    await eventually(() => {
+      learner.storage.pin('test');
+      return catchUp.receiving === null && [...learner.storage.pinned('test').entries('', MAX_KEY)];
+    });
+  }
+}
+
+async function grantLeases(cluster) {
+  for (const id of [1n, 2n, 3n])
+    await cluster.first.member.call({ type: 'leaseGrant', id, ttlSeconds: 3_600 }, LONG_TIMEOUT);
+  await flush(cluster);
+}
+
+describe('damaged rows', { concurrency: 3 }, () => {
+  for (const isSharded of [false, true]) {
+    test(`the hash check repairs rows on all replicas of a ${isSharded ? 'shard' : 'store'}, which keep serving`, async (t) => {
+      await using cluster = await startWithKeys(isSharded, 1);
+      const invalidations = countInvalidations(t, cluster);
+      for (const name of NAMES) await damage(cluster.directoryOf(name), `-of-${name}`);
+      await using store = connect(cluster.first.address, LONG_TIMEOUT);
+      await store.put('d', '');
+      await untilRepaired(cluster);
+      for (const name of NAMES) assert.equal((await store.get(name)).valueText, `value-of-${name}`);
+      assert.equal(invalidations(), 0);
+    });
+  }
+
+  test('gets and watches of a shard wait for the repair', async (t) => {
+    await using cluster = await startWithKeys(true);
+    const invalidations = countInvalidations(t, cluster);
+    await using store = connect(cluster.first.address, LONG_TIMEOUT);
+    const { createRevision } = await store.get('a');
+    for (const name of NAMES) await damage(cluster.directoryOf(name), `-of-${name}`);
+    for (const name of NAMES) assert.equal((await store.get(name)).valueText, `value-of-${name}`);
+    const values = [];
+    for await (const { kv } of store.watch({ prefix: '' }, { revision: createRevision }))
+      if (values.push(kv.valueText) === 3) break;
+    assert.deepEqual(values, ['old-of-a', 'old-of-b', 'old-of-c']);
+    assert.equal(invalidations(), 0);
+  });
+
+  test('members that each cannot load another lease at their start repair each other', async () => {
+    await using cluster = await startWithKeys(false);
+    await grantLeases(cluster);
+    for (const [index, name] of NAMES.entries())
+      await damage(cluster.directoryOf(name), leaseRow(index + 1), leaseRow(1).length + 1);
+    await cluster.restart();
+    await untilRepaired(cluster);
+    await cluster.assertServes();
+    for (const { member } of cluster.running) assert.equal(member.core.machine.leases.size, 3);
+  });
+
+  test('a value is repaired although its checksum is damaged too', async (t) => {
+    await using cluster = await startWithKeys(false);
+    const invalidations = countInvalidations(t, cluster);
+    await damage(cluster.directoryOf('a'), 'old-of-a', 0, 'old-of-a'.length + 4);
+    report(cluster.first, rowKey(2, 0));
+    await untilRepaired(cluster);
+    assert.equal(invalidations(), 0);
+  });
+
+  for (const role of ['follower', 'leader']) {
+    test(`a ${role} takes a snapshot instead of another version of a row that changes in place`, async (t) => {
+      await using cluster = await startWithKeys(false);
+      const odd = await eventually(() =>
+        cluster.running.find(({ member }) => member.core.isLeader === (role === 'leader')),
+      );
+      for (const served of cluster.running)
+        storageOf(served).set('x', Buffer.from(served === odd ? 'version 1' : 'version 2'));
+      await grantLeases(cluster);
+      const invalidations = countInvalidations(t, cluster);
+      await damage(cluster.directoryOf(odd.member.name), 'version 1');
+      report(odd, 'x');
+      await untilRepaired(cluster);
+      assert.equal(invalidations(), 1);
+    });
+  }
+
+  test('a row is not taken from a quarantined peer, and the other keys are served meanwhile', async (t) => {
+    await using cluster = await startWithKeys(false);
+    const [a, , c] = cluster.running;
+    const invalidations = countInvalidations(t, cluster);
+    const { quarantine } = c.member.core;
+    const { set } = quarantine;
+    t.mock.method(quarantine, 'set', (_, replica) => set.call(quarantine, true, replica));
+    await eventually(() => quarantine.isActive);
+    for (const name of ['a', 'b']) await damage(cluster.directoryOf(name), 'old-of-a');
+    const { mock: retries } = t.mock.method(a.member.core.repair, 'onRepairTimer');
+    report(a, rowKey(2, 0));
+    await eventually(() => retries.callCount() > 3);
+    assert.throws(() => storageOf(a).get(rowKey(2, 0)), { code: 'damagedRow' });
+    assert.deepEqual(a.member.status().damagedReplicas, [{ group: 0, isServing: true }]);
+    await using store = connect(a.address, LONG_TIMEOUT);
+    await store.put('d', '');
+    assert.equal(invalidations(), 0);
+  });
+
+  test('members with damaged rows send a snapshot to one whose state is invalid', async () => {
+    await using cluster = await startWithKeys(false);
+    for (const name of NAMES) await damage(cluster.directoryOf(name), `old-of-${name}`);
+    cluster.first.member.node.deliver(REPLICA, { type: 'damaged', row: rowKey(2, 0) });
+    await eventually(() => storageOf(cluster.first).get(rowKey(2, 0)) && !cluster.first.member.isReceivingState);
+    await cluster.assertServes();
+  });
+});
