@@ -8,18 +8,25 @@ import { randomUUID } from 'node:crypto';
 import { cp, mkdir, readdir, rm } from 'node:fs/promises';
 import { basename, join, relative, sep } from 'node:path';
 import { assert } from '../../kernel/assert.ts';
+import { catchDamage } from '../../kernel/storage.ts';
+import { DamagedStateError } from '../../replication/row-repair.ts';
 import { DirectoryLock } from '../../runtimes/host/directory/lock.ts';
 import { isLockFile } from '../../runtimes/host/directory/lock-claim.ts';
+import { NodeStartError } from '../../runtimes/host/node-start-error.ts';
+import { fromByteString } from '../api/byte-string.ts';
 import { ALL_KEYS, type GroupId, owns, type Shard } from '../api/shard.ts';
 import type { Versions } from '../machine/mvcc/versions.ts';
 import { ownerAfterMigration } from '../migrations/index.ts';
 import { restore } from '../server/maintenance/restore.ts';
 import { type RestoreRecord, stateOf } from '../server/maintenance/restore-source.ts';
 import { type HostedMember, startMember } from '../server/member/start-member.ts';
+import type { CoreReplica } from '../sharding/core/replica.ts';
 import type { ForceQuorum } from '../sharding/disaster-recovery/force-quorum.ts';
+import { reloadCore, reloadGroup } from '../sharding/formats/state.ts';
 import { replicaName } from '../sharding/map.ts';
 import { GroupReplica } from '../sharding/shard/replica.ts';
 import { AdminError } from './errors.ts';
+import { dropDamagedRows } from './salvage-damaged.ts';
 import { unseenRevision } from './start-revision.ts';
 
 export interface Salvaged {
@@ -28,6 +35,11 @@ export interface Salvaged {
   readonly revision: number;
   /** The shards of which the member has no complete replica. Their keys are missing. */
   readonly missingShards: readonly GroupId[];
+  /**
+   * Present if rows are damaged: the keys that may be outdated, deleted or missing in the new store. These are all keys
+   * of a replica if it cannot tell which key a lost row held.
+   */
+  readonly uncertainKeys?: readonly Uint8Array[];
 }
 
 /** The keys of one replica. */
@@ -35,6 +47,8 @@ interface Part {
   readonly shard: Shard;
   readonly versions: Versions;
   readonly revision: number;
+  /** Null if the replica is not damaged. */
+  readonly uncertain: ReadonlySet<string> | null;
 }
 
 const TEMPORARY_COPY = 'salvage-incomplete';
@@ -50,10 +64,15 @@ export async function salvage(directory: string, target: string): Promise<Salvag
   if (relative(directory, target).split(sep)[0] !== '..')
     throw new AdminError(`"${target}" must be outside the member's directory, "${directory}"`);
   const copy = join(target, TEMPORARY_COPY);
-  try {
+  const start = async (forceNewCluster: boolean): Promise<HostedMember> => {
     await copyStopped(directory, copy);
-    const options = { name: owner.node, directory: copy, cluster: null, isOffline: true, forceNewCluster: true };
-    const member = await startMember(options);
+    return startMember({ name: owner.node, directory: copy, cluster: null, isOffline: true, forceNewCluster });
+  };
+  try {
+    const member = await start(true).catch((error: unknown) => {
+      if (error instanceof NodeStartError && error.cause instanceof DamagedStateError) return start(false);
+      throw error;
+    });
     return await writeKeys(member, target).finally(() => member.close());
   } finally {
     await rm(copy, { recursive: true, force: true });
@@ -72,15 +91,16 @@ async function copyStopped(directory: string, copy: string): Promise<void> {
 }
 
 async function writeKeys(member: HostedMember, target: string): Promise<Salvaged> {
-  const { shards } = member.core.machine.state.map;
   const parts = await executeVotes(member);
+  const { shards } = member.core.machine.state.map;
   let keys = 0;
+  // A replica that has missed a split or merge still has keys that a newer one owns.
+  const ownerOf = (key: string): Part | undefined => parts.find(({ shard }) => owns(shard, key));
   async function* records(): AsyncGenerator<RestoreRecord> {
-    for (const [index, { shard, versions, revision }] of parts.entries()) {
-      // A replica that has missed a split or merge still has keys that a newer one owns.
-      const newer = parts.slice(0, index);
+    for (const part of parts) {
+      const { versions, revision } = part;
       for (const version of versions.index.within(ALL_KEYS, revision)) {
-        if (!owns(shard, version.key) || newer.some((part) => owns(part.shard, version.key))) continue;
+        if (ownerOf(version.key) !== part) continue;
         yield { type: 'key', kv: { ...versions.read(version), lease: 0n }, sub: keys };
         keys += 1;
       }
@@ -94,32 +114,55 @@ async function writeKeys(member: HostedMember, target: string): Promise<Salvaged
     allowsOtherFiles: true,
   });
   const missing = shards.filter(({ group }) => !parts.some(({ shard }) => shard.group === group));
-  return { keys, revision, missingShards: missing.map(({ group }) => group) };
+  const uncertain = parts.flatMap((part) => [...(part.uncertain ?? [])].filter((key) => ownerOf(key) === part));
+  const isDamaged = parts.some((part) => part.uncertain !== null);
+  return {
+    keys,
+    revision,
+    missingShards: missing.map(({ group }) => group),
+    ...(isDamaged && { uncertainKeys: uncertain.sort().map(fromByteString) }),
+  };
 }
 
-/** Returns the keys of all complete replicas, newest first. The core has executed its votes when it started. */
+/** Returns the keys of all complete or damaged replicas, newest first. The core has executed its votes at its start. */
 async function executeVotes({ node, core, name, environment }: HostedMember): Promise<Part[]> {
   const groups = node.processes
     .map((process) => node.inspect(process))
     .filter((process) => process instanceof GroupReplica)
-    .filter(({ agent, catchUp, learner }) => !agent.isRemoved && catchUp.receiving === null && learner.chosen > 0);
+    .filter(
+      ({ agent, catchUp, learner }) =>
+        !agent.isRemoved && (catchUp.receiving === null || catchUp.damage !== null) && learner.chosen > 0,
+    );
+  if (core.catchUp.damage !== null)
+    catchDamage(
+      () => reloadCore(core.learner.storage, core.machine),
+      () => {},
+    );
+  const parts = [partOf(core)];
   const highest = Math.max(core.machine.state.revisionLimit, ...groups.map(({ machine }) => machine.state.revision));
   const revision = unseenRevision({ revision: highest, takenAt: null }, Date.now());
   const mapVersion = core.machine.state.map.version + 1;
-  const parts = [partOf(core.machine)];
-  for (const { acceptor, machine } of groups) {
+  for (const replica of groups) {
+    const { acceptor, catchUp, machine } = replica;
     const { group } = machine.shard;
     const round = acceptor.promised.round + 1;
     const force = { group, round, lastSlot: 0, revision, mapVersion, survivors: [name] };
     node.deliver<ForceQuorum>(replicaName(group), { type: 'forceQuorum', ...force });
     await environment.yieldToEventLoop();
     while (node.queuedEvents > 0) await environment.sleep(POLL_INTERVAL_MS);
-    assert(acceptor.promised.round >= round, `the replica of group ${group} has not executed its votes`);
-    if (machine.splitState.phase !== 'loading') parts.push(partOf(machine));
+    if (catchUp.damage !== null)
+      catchDamage(
+        () => reloadGroup(machine.versions.storage, machine),
+        () => {},
+      );
+    else assert(acceptor.promised.round >= round, `the replica of group ${group} has not executed its votes`);
+    if (machine.splitState.phase !== 'loading') parts.push(partOf(replica));
   }
   return parts.sort((one, other) => other.revision - one.revision);
 }
 
-function partOf({ splitState, versions }: { splitState: { shard: Shard }; versions: Versions }): Part {
-  return { shard: splitState.shard, versions, revision: versions.written };
+function partOf(replica: CoreReplica | GroupReplica): Part {
+  const { splitState, versions } = replica.machine;
+  const uncertain = dropDamagedRows(replica);
+  return { shard: splitState.shard, versions, revision: versions.written, uncertain };
 }

@@ -1,4 +1,5 @@
 import { printable } from '../../../kernel/printable.ts';
+import { bytesToJson } from '../../../store/client/kv/bytes.ts';
 import type { Command } from '../../command.ts';
 import { counted } from '../../output/columns.ts';
 import { printResult, printWarning } from '../../output/json.ts';
@@ -15,6 +16,7 @@ latest version of each key that the member had, to read with 'serve --data NEW_D
 
 The keys keep their revisions, and may include writes that were never acknowledged. Leases, users and history
 are left out. A node of a sharded store has only some of the shards, and the command lists the others.
+If rows are damaged, the command lists the keys that may be outdated, deleted or missing in NEW_DIR.
 NEW_DIR needs space for two copies of DIR while the command runs.
 
 Example:
@@ -25,12 +27,16 @@ Example:
     // Imported lazily, so that other commands do not load the storage engine.
     const admin = await import('../../../store/admin/salvage.ts');
     const result = await admin.salvage(given.at(0), given.at(1));
-    const { keys, revision, missingShards } = result;
+    const { keys, revision, missingShards, uncertainKeys = [] } = result;
     if (missingShards.length > 0) {
       const what = `the keys of these shards are missing, because this node has no replica: ${missingShards.join(', ')}`;
       printWarning(given, terminal, `${what}. Salvage the other nodes too`);
     }
     const text = `salvaged ${counted(keys, 'key')}, written up to revision ${revision}, into ${printable(given.at(1))}\n`;
-    return printResult(given, terminal, result, text);
+    const heading =
+      "rows are damaged, so these keys may be outdated, deleted or missing. Compare them with another member's:\n";
+    const list = uncertainKeys.map((key) => `  ${printable(Buffer.from(key).toString())}\n`).join('');
+    const json = { ...result, uncertainKeys: result.uncertainKeys?.map((key) => bytesToJson('key', key)) };
+    return printResult(given, terminal, json, list === '' ? text : text + heading + list);
   },
 };
