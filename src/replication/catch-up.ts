@@ -55,7 +55,7 @@ interface TransferProgress extends Omit<Snapshot, 'type'> {
   readonly recheckFrom?: string;
 }
 
-const OFFER = 'snapshot';
+export const OFFER = 'snapshot';
 /** Sentinel key above all rows. A `fetchRows` request whose range ends at this key asks for the snapshot's metadata. */
 const END = MAX_KEY;
 /** Key of the row that marks the storage as an incomplete snapshot. Its value is the snapshot's slot. */

@@ -18,9 +18,9 @@ import { isReplica, REPLICA_MANAGER, ROUTER } from '../../sharding/map.ts';
 import type { TransferEvent } from '../../sharding/placement/transfer-events.ts';
 import type { QuarantineChange } from '../../sharding/quarantine.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
-import type { RouterOutput } from '../../sharding/router/router.ts';
+import { Router, type RouterOutput } from '../../sharding/router/router.ts';
 import type { CallOptions, ClientConnection, ClientListener, HeldReads, Member, PinnedState } from '../api.ts';
-import type { Environment } from '../environment.ts';
+import { type Environment, pollUntil } from '../environment.ts';
 import { acceptsNativeClients } from '../keyspace/cluster-format.ts';
 import { Dispatcher, TIMEOUT_DEFAULT_MS } from '../keyspace/dispatcher.ts';
 import type { KeyspaceWatches, MemberContext } from '../keyspace/keyspace.ts';
@@ -46,6 +46,8 @@ import { ThriftyQuorum } from './thrifty-quorum.ts';
 import { upgradeClusterWhenReady } from './upgrade.ts';
 
 const CATCH_UP_TIMEOUT_DEFAULT_MS = 1_000;
+/** How long a stop waits for the router's transactions, whose keys would otherwise stay locked until they are recovered. */
+const TRANSACTIONS_TIMEOUT_MS = 1_000;
 const ADMIN_STEP_TIMEOUT_MS = 15_000;
 /** How long a large response waits for memory, while no other response is completed, before its request fails as overloaded. */
 const RESPONSE_MEMORY_TIMEOUT_MS = 10_000;
@@ -325,6 +327,9 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     for (const observer of this.#observers) observer.onClose?.();
     // Transfer leadership before stopping, so that the peers need not wait for the leader lease to expire.
     await this.transferLeadership();
+    const router = this.lifecycle.failure === null ? this.node.inspect(ROUTER) : null;
+    const isIdle = (): boolean => !(router instanceof Router && router.isCoordinating);
+    await pollUntil(this.environment, isIdle, TRANSACTIONS_TIMEOUT_MS, () => this.lifecycle.failure !== null);
     await this.#replicas.flush();
     await this.node.close();
     this.#dispatcher.failAll(`member ${this.name} was closed`);
