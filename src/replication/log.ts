@@ -1,5 +1,6 @@
 import { assert } from '../kernel/assert.ts';
 import { renewed } from '../kernel/data/renewed.ts';
+import { unpooled } from '../kernel/data/unpooled.ts';
 import type { Ballot } from './ballot.ts';
 import type { Command, Value } from './messages.ts';
 
@@ -41,7 +42,7 @@ export class Log {
   put(vote: Vote): void {
     if (vote.slot <= this.base) return;
     this.forget(vote.slot);
-    this.votes.set(vote.slot, vote);
+    this.votes.set(vote.slot, { ...vote, value: unpooledValue(vote.value) });
     this.bytes += sizeOf(vote.value);
     if (vote.slot > this.last) this.last = vote.slot;
   }
@@ -91,6 +92,21 @@ export class Log {
     }
     return { votes, complete: true };
   }
+}
+
+/** Returns an equal value that keeps little more memory alive than `sizeOf` says. */
+function unpooledValue(value: Value): Value {
+  if (value.type === 'packed') return { ...value, bytes: unpooled(value.bytes) };
+  if (value.type === 'due') return { ...value, commands: value.commands.map((command) => unpooled(command)) };
+  if (value.type !== 'commands') return value;
+  // At a follower, the commands together fill the frame in which they arrived.
+  const buffer = value.commands.find((command) => command.type === 'execute')?.body.buffer;
+  const isOneBuffer = value.commands.every((command) => command.type !== 'execute' || command.body.buffer === buffer);
+  const keptBytes = isOneBuffer ? sizeOf(value) : undefined;
+  const commands = value.commands.map((command) =>
+    command.type === 'execute' ? { ...command, body: unpooled(command.body, keptBytes) } : command,
+  );
+  return { ...value, commands };
 }
 
 /** Returns one page of the values of the executed slots from `first` through `chosen`, for sending to a peer. */

@@ -6,6 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { type Address, address } from '../../kernel/address.ts';
 import { encodeParts } from '../../kernel/data/encode.ts';
+import { Slab } from '../../kernel/data/unpooled.ts';
 import type { Nursery, Resident, Runtime, Writing } from '../../kernel/node.ts';
 import { HeldStorage } from '../../kernel/own-storage.ts';
 import { type Message, step } from '../../kernel/process.ts';
@@ -73,12 +74,21 @@ export function createRuntime(parts: RuntimeParts): Runtime<PendingTimer> {
   };
 }
 
+/** Rows stay in memory until the next flush, so they share buffers only with other rows of the same storage. */
+class UnpooledStorage extends HeldStorage {
+  readonly #slab = new Slab();
+
+  override set(key: string, value: Uint8Array): void {
+    super.set(key, this.#slab.keep(value));
+  }
+}
+
 export function createSpawner({ options, storage, recorder }: RuntimeParts): Nursery<PendingTimer> {
   return {
     definition: options.definition,
     storage: (process, name) => {
       const durable = storage.storage(name);
-      return new HeldStorage(address(options.node, process), recorder?.observe(process, name, durable) ?? durable);
+      return new UnpooledStorage(address(options.node, process), recorder?.observe(process, name, durable) ?? durable);
     },
     storages: () => storage.storages(),
     erase: (name) => void storage.erase(name).catch(() => undefined), // a failed deletion is retried when the node next starts

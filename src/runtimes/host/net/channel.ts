@@ -3,6 +3,7 @@ import { decode } from '../../../kernel/data/decode.ts';
 import { encodeParts } from '../../../kernel/data/encode.ts';
 import { asError, isBytes } from '../../../kernel/realms.ts';
 import { FRAME_HEAD_BYTES, FrameReader, sealFrame } from './frame.ts';
+import { writeParts } from './write.ts';
 
 /**
  * The first bytes that each side sends. It is longer than the HTTP/2 preface and ends like an HTTP/1 header, so that
@@ -96,9 +97,7 @@ export class Channel<Sent extends readonly unknown[]> {
 
   #write(messages: readonly Sent[]): void {
     if (this.#isClosed) return;
-    this.#socket.cork();
-    for (const part of sealFrame(encodeParts(messages, FRAME_HEAD_BYTES)).parts) this.#socket.write(part);
-    this.#socket.uncork();
+    writeParts(this.#socket, sealFrame(encodeParts(messages, FRAME_HEAD_BYTES)).parts);
     this.#reportMemory();
   }
 

@@ -24,6 +24,7 @@ import {
   type Rejection,
   redactRefusal,
 } from './handshake.ts';
+import { writeParts } from './write.ts';
 
 /** A peer's permanent refusal of this node, because this node was removed from the cluster or has lost data. */
 export interface Refusal {
@@ -164,7 +165,7 @@ export class Connection {
   flush(): void {
     if (this.#closed !== null) return;
     if (this.#queue.length > 0) {
-      this.#socket.write(this.#queue.length === 1 ? (this.#queue[0] as Uint8Array) : Buffer.concat(this.#queue));
+      writeParts(this.#socket, this.#queue.length === 1 ? this.#queue : [Buffer.concat(this.#queue)]);
       this.#queue = [];
       this.#queuedBytes = 0;
       this.#lastSent = performance.now();
@@ -177,9 +178,7 @@ export class Connection {
       const frame = this.#large.shift();
       if (frame === undefined) return;
       this.#largeBytes -= frame.length;
-      this.#socket.cork();
-      for (const part of frame.parts) this.#socket.write(part);
-      this.#socket.uncork();
+      writeParts(this.#socket, frame.parts);
       this.#lastSent = performance.now();
     }
   }

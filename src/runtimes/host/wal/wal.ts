@@ -19,6 +19,7 @@
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
+import { unpooled } from '../../../kernel/data/unpooled.ts';
 import { type Disk, FULL_RETRY_MS, isFullDisk, localDisk } from '../disk.ts';
 import { type UnreadableTail, WalCorruptError, WalMissingError, WalWriteError } from './errors.ts';
 import {
@@ -170,7 +171,7 @@ export class Wal {
     this.#firstSegment = segments[0] ?? start.segment.header.number;
     for (const [process, { firstSegment, ordinal, records }] of live) {
       const bytes = records.reduce((sum, record) => sum + record.length, 0);
-      const carried = bytes <= this.#carriedBytesMax ? records.map((record) => record.slice()) : null;
+      const carried = bytes <= this.#carriedBytesMax ? records.map((record) => unpooled(record)) : null;
       this.#live.set(process, { firstSegment, ordinal, bytes, carried });
       this.#countFirst(firstSegment, 1);
     }
@@ -189,7 +190,7 @@ export class Wal {
     live.ordinal += 1;
     live.bytes += lengthOf(parts);
     if (live.bytes > this.#carriedBytesMax) live.carried = null;
-    live.carried?.push(Buffer.concat(parts));
+    live.carried?.push(unpooled(Buffer.concat(parts)));
     return this.#push({ kind: 'persist', process, ordinal: live.ordinal, parts });
   }
 
@@ -220,7 +221,7 @@ export class Wal {
     const live = this.#liveState(process);
     live.ordinal = 0;
     live.bytes = records.reduce((sum, parts) => sum + lengthOf(parts), 0);
-    live.carried = live.bytes <= this.#carriedBytesMax ? records.map((parts) => Buffer.concat(parts)) : null;
+    live.carried = live.bytes <= this.#carriedBytesMax ? records.map((parts) => unpooled(Buffer.concat(parts))) : null;
     return this.#push({ kind: 'checkpoint', process, ordinal: 0, parts: joinRecords(records) });
   }
 

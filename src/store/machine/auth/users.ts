@@ -1,4 +1,5 @@
 import { bytes, count, flag, list, map, oneOf, record, type Schema, text } from '../../../kernel/data/schema.ts';
+import { unpooled } from '../../../kernel/data/unpooled.ts';
 import { type Permission, PermissionType } from '../../api/auth_pb.ts';
 import { compareBytes } from '../../api/byte-string.ts';
 import type { AuthRequest, StoreErrorCode } from '../../api/command_pb.ts';
@@ -130,7 +131,8 @@ function changePermissions({ roles }: Users, { action, role, permission }: AuthR
   if (before === undefined) return 'roleNotFound';
   const others = before.filter((other) => compareRanges(other, permission) !== 0);
   if (!isGrant && others.length === before.length) return 'permissionNotGranted';
-  roles.set(role, isGrant ? [...others, permission].sort(compareRanges) : others);
+  const granted = { ...permission, key: unpooled(permission.key), end: unpooled(permission.end) };
+  roles.set(role, isGrant ? [...others, granted].sort(compareRanges) : others);
   return null;
 }
 

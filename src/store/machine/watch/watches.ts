@@ -11,6 +11,7 @@
  * `nextRevision < compaction.revision`, it ends with `compacted`.
  */
 
+import { unpooled } from '../../../kernel/data/unpooled.ts';
 import { toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { includes, type Span, spanOf } from '../../api/span.ts';
@@ -109,10 +110,13 @@ export class Watches {
     if (this.all.size === 0) return;
     for (const change of changes) {
       const key = toByteString(change.kv.key);
+      let kept: Change | undefined;
       const note = (watch: Watch): void => {
         if (watch.buffer === null || !isWanted(watch, change)) return;
         this.touched.add(watch);
-        if (watch.pending?.push(change) === limits.watchEventsMax) watch.pending = null;
+        if (watch.pending === null) return;
+        kept ??= { type: change.type, kv: unpooledKeyValue(change.kv) };
+        if (watch.pending.push(kept) === limits.watchEventsMax) watch.pending = null;
       };
       this.bySpan.visit(key, note);
     }
@@ -182,6 +186,12 @@ export class Watches {
   }
 }
 
+/** A buffered event must not keep alive the whole batch in which it arrived. */
+export function unpooledKeyValue(kv: KeyValue): KeyValue {
+  const bytes = kv.key.length + kv.value.length;
+  return { ...kv, key: unpooled(kv.key, bytes), value: unpooled(kv.value, bytes) };
+}
+
 function deliverPending(watch: Watch, { watchEventsMax, watchBytesMax }: StoreLimits): void {
   const { buffer, pending } = watch;
   watch.pending = [];
@@ -189,7 +199,7 @@ function deliverPending(watch: Watch, { watchEventsMax, watchBytesMax }: StoreLi
   const wasCaughtUp = buffer.length === 0;
   for (const change of pending ?? []) {
     buffer.push(change);
-    watch.bufferBytes += change.kv.value.length;
+    watch.bufferBytes += change.kv.key.length + change.kv.value.length;
   }
   // On overflow, drop the buffer. The watch will read the same changes from history.
   if (pending === null || buffer.length > watchEventsMax || watch.bufferBytes > watchBytesMax) {

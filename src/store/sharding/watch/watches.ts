@@ -2,7 +2,7 @@ import { toByteString } from '../../api/byte-string.ts';
 import type { GroupId, Shard } from '../../api/shard.ts';
 import type { WatchCreate } from '../../api/watch_pb.ts';
 import { Intervals } from '../../machine/watch/intervals.ts';
-import type { Watch, WatchPart } from '../../machine/watch/watches.ts';
+import { unpooledKeyValue, type Watch, type WatchPart } from '../../machine/watch/watches.ts';
 import type { CoreMachine } from '../core/machine.ts';
 import { NO_MAP, type StoreMap, shardsForSpan } from '../map.ts';
 import type { SequencerReply } from '../messages.ts';
@@ -198,12 +198,14 @@ export class ShardedWatches {
       watcher.raiseBase(through);
       touched.add(watcher);
     }
-    for (const event of events)
+    for (const { sub, kv, previous } of events) {
+      const event = { sub, kv: unpooledKeyValue(kv), previous: previous && unpooledKeyValue(previous) };
       this.bySpan.visit(toByteString(event.kv.key), (watcher) => {
         if (!watcher.offer(event)) return;
         if (watcher.isFull) watcher.raiseBase(this.knownRevision);
         touched.add(watcher);
       });
+    }
     [feed.through, feed.stuck] = [through, stuck];
     for (const watcher of touched) {
       if (!this.isReadable(watcher)) continue;

@@ -1,9 +1,9 @@
 /** Converts a JSON request to protobuf, by the rules of https://protobuf.dev/programming-guides/json/. */
 import { isUtf8 } from 'node:buffer';
 import { errorMessage } from '../../../../kernel/realms.ts';
-import { WRAP_BYTES } from '../../../api/codec.ts';
 import * as wire from '../../../api/wire.ts';
 import * as write from '../../../api/write.ts';
+import { allocateMessage } from '../allocate-message.ts';
 import { RequestError } from './errors.ts';
 import type { Field, MessageType } from './schema.ts';
 
@@ -40,7 +40,7 @@ export function fromJson(json: Buffer, type: MessageType): Uint8Array {
   wire.beginWriting();
   if (value !== null) writeMessage(asObject(value, 'a request'), type);
   const encoded = wire.written();
-  const message = Buffer.allocUnsafe(WRAP_BYTES + encoded.length).subarray(WRAP_BYTES);
+  const message = allocateMessage(encoded.length);
   message.set(encoded);
   return message;
 }

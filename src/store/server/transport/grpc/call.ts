@@ -1,9 +1,9 @@
 import { gunzipSync, inflateSync } from 'node:zlib';
 import { countRefusal, type RefusalReason } from '../../../../runtimes/host/net/refusals.ts';
 import { toTrailers } from '../../../api/calls/outcome-trailers.ts';
-import { WRAP_BYTES } from '../../../api/codec.ts';
 import { status } from '../../../api/status-codes.ts';
 import { UNAUTHENTICATED } from '../../../machine/auth/principal.ts';
+import { allocateMessage } from '../allocate-message.ts';
 import { type Call, type CallMeter, Failure, type HeaderList, type Origin, tooManyRequests } from '../call.ts';
 import {
   CALL_BYTES,
@@ -82,7 +82,7 @@ export class GrpcCall implements Call, StreamListener {
   #isCompressed = false;
   #length = 0;
   /** The partly received message, or null between messages. */
-  #message: Buffer | null = null;
+  #message: Uint8Array | null = null;
   #missingBytes = 0;
   #meter: CallMeter | null = null;
   #startMs = 0;
@@ -251,14 +251,13 @@ export class GrpcCall implements Call, StreamListener {
     return true;
   }
 
-  /** Gives each message its own buffer, so that keeping a key or value does not retain a whole socket buffer. */
-  #allocate(length: number): Buffer {
+  #allocate(length: number): Uint8Array {
     this.#lastMessageBytes = length;
     this.#updateMemory();
-    return Buffer.allocUnsafe(WRAP_BYTES + length).subarray(WRAP_BYTES);
+    return allocateMessage(length);
   }
 
-  #decompress(message: Buffer): Buffer | Failure {
+  #decompress(message: Uint8Array): Uint8Array | Failure {
     const encoding = this.headers.get('grpc-encoding') ?? 'identity';
     const decompress = DECOMPRESSORS.get(encoding);
     if (decompress === undefined) {

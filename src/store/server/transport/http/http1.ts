@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { assert } from '../../../../kernel/assert.ts';
 import { countRefusal, type RefusalReason } from '../../../../runtimes/host/net/refusals.ts';
+import { writeParts } from '../../../../runtimes/host/net/write.ts';
 import type { HeaderList, Origin } from '../call.ts';
 import { FRAMES_PER_TURN } from '../grpc/http2/connection.ts';
 import type { ProtocolError } from '../grpc/http2/frames.ts';
@@ -210,7 +211,7 @@ class Http1Exchange implements Exchange {
   }
 
   write(bytes: Uint8Array): void {
-    if (this.#isOpen) this.#response.write(bytes);
+    if (this.#isOpen) writeParts(this.#response, [bytes]);
   }
 
   end(): void {

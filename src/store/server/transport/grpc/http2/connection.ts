@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { renewedOften } from '../../../../../kernel/data/renewed.ts';
 import { countRefusal } from '../../../../../runtimes/host/net/refusals.ts';
+import { writeParts } from '../../../../../runtimes/host/net/write.ts';
 import { FrameQueue } from './frame-queue.ts';
 import {
   ACK,
@@ -595,13 +596,7 @@ export class Connection implements StreamConnection {
   #flush(): void {
     if (this.#out.bytes === 0) return;
     const parts = this.#out.take();
-    if (!this.#socket.writable) return;
-    if (parts.length === 1) this.#socket.write(parts[0]);
-    else {
-      this.#socket.cork();
-      for (const part of parts) this.#socket.write(part);
-      this.#socket.uncork();
-    }
+    if (this.#socket.writable) writeParts(this.#socket, parts);
   }
 }
 

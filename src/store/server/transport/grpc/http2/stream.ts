@@ -1,3 +1,4 @@
+import { unpooled } from '../../../../../kernel/data/unpooled.ts';
 import { Fifo } from '../../fifo.ts';
 import { EMPTY } from './frames.ts';
 
@@ -83,7 +84,7 @@ export class Stream {
   /** Queues response data. The bytes must not be modified afterwards. */
   write(bytes: Uint8Array): void {
     if (!this.isOpen || bytes.length === 0) return;
-    this.#queue.push(bytes);
+    this.#queue.push(this.hasData ? unpooled(bytes) : bytes);
     this.#queuedBytes += bytes.length;
     this.#connection.send(this);
   }
