@@ -5,6 +5,7 @@ import { type Call, Replica } from '../../src/protocols/index.ts';
 import { StoreRequest } from '../../src/store/api/command_pb.ts';
 import { WatchCreate } from '../../src/store/api/watch_pb.ts';
 import { StoreMachine } from '../../src/store/machine/machine.ts';
+import { finish } from '../../src/store/machine/mvcc/history-reader.ts';
 import { storeNode } from '../../src/store/machine/node.ts';
 import { GATEWAY, REPLICA } from '../../src/store/machine/process-names.ts';
 import { compact } from '../../src/store/machine/requests.ts';
@@ -108,10 +109,11 @@ class Door extends Process<Call, 'read'> {
       this.watches.set(client, watch);
     }
     observer.flaw(watch, client);
-    const slices = machine.readWatch(watch);
-    let step = slices.next();
-    while (!step.done) step = slices.next();
-    const part = step.value;
+    let part = finish(machine.readWatch(watch));
+    while (part.type === 'events' && part.isPartial) {
+      const rest = finish(machine.readWatch(watch));
+      part = rest.type === 'events' ? { ...rest, events: [...part.events, ...rest.events] } : rest;
+    }
     client.heardAt = observer.readings;
     if (part.type === 'compacted') {
       client.next = part.compactRevision;

@@ -68,6 +68,8 @@ export interface Member {
   readonly requestLimits?: RequestLimits | undefined;
   /** The memory from which caches and buffers are sized, or undefined for the default. */
   readonly memoryBytes?: number | undefined;
+  /** See `MemberOptions`. */
+  readonly memoryLimitBytes?: number | undefined;
   /** Interval of the progress notifications for idle watches, or undefined for the default. */
   readonly watchProgressIntervalMs?: number | undefined;
   /**

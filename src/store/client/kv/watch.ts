@@ -65,6 +65,8 @@ async function* streamChanges(
 ): AsyncGenerator<Change, void> {
   const known: LastChanges = new Map();
   let next = revision;
+  /** Number of changes of revision `next` that have been delivered. A large revision comes in several fragments. */
+  let delivered = 0;
   let needsSnapshot = initial;
   let backoffMs = BACKOFF_MS_MIN;
   while (!signal.aborted) {
@@ -72,7 +74,8 @@ async function* streamChanges(
       if (next === 0) next = (await currentRevision(backend, range, signal)) + 1;
       if (needsSnapshot) yield* readSnapshot(store, range, next - 1, known);
       needsSnapshot = false;
-      const request = WatchCreate.of({ ...range, startRevision: next, previous, progressNotify: true });
+      const request = WatchCreate.of({ ...range, startRevision: next, previous, progressNotify: true, fragment: true });
+      let repeats = delivered;
       for await (const response of backend.watch(request, signal)) {
         backoffMs = BACKOFF_MS_MIN;
         if (response.compactRevision > 0) throw new WatchCompactedError(next, response.compactRevision);
@@ -80,19 +83,26 @@ async function* streamChanges(
           throw new InvalidArgumentError(`the server cancelled the watch: ${response.cancelReason}`);
         for (const event of response.events) {
           const change = toChange(event);
+          if (change.revision > next) [next, delivered, repeats] = [change.revision, 0, 0];
+          if (repeats > 0) {
+            repeats -= 1;
+            continue;
+          }
+          delivered += 1;
           if (initial) remember(known, change);
           yield change;
         }
-        // Find the last revision that this response covers. A revision's events are never split across responses. A
-        // response without events is a progress notification up to its own revision, unless it only confirms that the
-        // watch was created.
+        if (response.fragment) continue;
+        // Find the last revision that this response completes. A response without events is a progress notification up
+        // to its own revision, unless it only confirms that the watch was created.
         const last = response.events.at(-1)?.kv?.modRevision ?? (response.created ? 0 : response.revision);
-        next = Math.max(next, last + 1);
+        if (last >= next) [next, delivered, repeats] = [last + 1, 0, 0];
       }
     } catch (error) {
       if (signal.aborted) return;
       if (error instanceof StoppedError) throw watchStopped(error.cause);
-      if (error instanceof RefusedError && error.code === 'compacted' && initial) [next, needsSnapshot] = [0, true];
+      if (error instanceof RefusedError && error.code === 'compacted' && initial)
+        [next, delivered, needsSnapshot] = [0, 0, true];
       else if (!(error instanceof UnavailableError)) throw error;
     }
     await store.clock.wait(backoffMs, signal).catch(() => {});

@@ -1,6 +1,7 @@
 /**
- * Watches on one member's copy of the store. A watch delivers every matching event exactly once, in revision order, and
- * never splits a revision across responses. As in etcd, a watch is in one of two states:
+ * Watches on one member's copy of the store. A watch delivers every matching event exactly once, in revision order.
+ * Each read returns a bounded part: whole revisions, or a piece of one that is too large.
+ * As in etcd, a watch is in one of two states:
  * - Synced: it has caught up with the store. Each finished revision appends its matching changes to the watch's buffer.
  * - Unsynced: it reads history from the storage, where rows are sorted by revision. It becomes synced at the end of the
  *   history.
@@ -26,14 +27,23 @@ import { Intervals } from './intervals.ts';
 
 /** The result of one read of a watch. */
 export type WatchPart =
-  /** All matching events up to and including revision `through`. The list may be empty. */
-  | { readonly type: 'events'; readonly events: readonly Event[]; readonly through: number }
+  /**
+   * The remaining matching events up to and including revision `through`. The list may be empty. With `isPartial`, they
+   * are instead some events of revision `through + 1`, which the following parts complete. Those hold no other revision.
+   */
+  | {
+      readonly type: 'events';
+      readonly events: readonly Event[];
+      readonly through: number;
+      readonly isPartial: boolean;
+    }
   /** History that the watch needs is compacted. `compactRevision` is the oldest revision that can be watched. */
   | { readonly type: 'compacted'; readonly compactRevision: number };
 
 export function toWatchResponse(part: WatchPart): WatchResponse {
   if (part.type === 'compacted') return WatchResponse.of({ canceled: true, compactRevision: part.compactRevision });
-  return WatchResponse.of({ revision: part.through, events: part.events });
+  const { through, events, isPartial } = part;
+  return WatchResponse.of({ revision: isPartial ? through + 1 : through, events, fragment: isPartial });
 }
 
 export class Watch {
@@ -43,6 +53,8 @@ export class Watch {
   readonly wake: () => void;
   /** First revision not yet delivered. Invariant: it never decreases. */
   nextRevision: number;
+  /** First sub-revision of `nextRevision` not yet read. Invariant: it is 0 while the watch is synced. */
+  nextSub = 0;
   /**
    * Undelivered changes, all with `nextRevision <= modRevision <= store revision`. Null while the watch is unsynced.
    */
@@ -144,27 +156,21 @@ export class Watches {
 
   /** Returns the next events, from the buffer or from history. Other commands may be executed between the steps. */
   *read(watch: Watch, versions: Versions, compaction: Compaction): Slices<WatchPart> {
-    if (watch.buffer !== null) {
-      const { buffer } = watch;
-      if (buffer.length > 0) watch.buffer = [];
-      watch.bufferBytes = 0;
-      return advance(watch, versions.revision, toEvents(buffer, watch, versions, compaction));
-    }
+    if (watch.buffer !== null) return readBuffer(watch, watch.buffer, versions, compaction);
     const { watchEventsMax, watchBytesMax, readRowsPerStep, readBytesPerStep } = versions.limits;
-    const found: Change[] = [];
-    let from = rowKey(watch.nextRevision, 0);
+    const found: (Event & Change)[] = [];
+    let from = rowKey(watch.nextRevision, watch.nextSub);
     let bytes = 0;
     for (let slice = 1; ; slice += 1) {
       if (watch.nextRevision < compaction.revision) return { type: 'compacted', compactRevision: compaction.revision };
       let rows = 0;
       let sliceBytes = 0;
       let hasMore = false;
+      const bytesBefore = bytes;
       for (const [at, row] of versions.storage.entries(from, rowKey(versions.revision + 1, 0))) {
         const { revision, sub } = rowPosition(at);
-        // End the response only at a revision boundary, so that a revision's events are never split across responses.
-        if (sub === 0 && (bytes > watchBytesMax || found.length > watchEventsMax || slice > STEPS_PER_RESPONSE_MAX)) {
-          return advance(watch, revision - 1, toEvents(found, watch, versions, compaction));
-        }
+        const isFull = bytes > watchBytesMax || found.length > watchEventsMax || slice > STEPS_PER_RESPONSE_MAX;
+        if (sub === 0 && (isFull || watch.nextSub > 0)) return advance(watch, revision - 1, found);
         if (rows === readRowsPerStep || sliceBytes > readBytesPerStep) {
           hasMore = true;
           break;
@@ -175,15 +181,51 @@ export class Watches {
         const kv = KeyValue.decode(row);
         const change: Change = { type: kv.version === 0 ? 'delete' : 'put', kv };
         if (!includes(watch.span, toByteString(kv.key)) || !isWanted(watch, change)) continue;
-        found.push(change);
-        bytes += row.length;
+        if (bytes > watchBytesMax) {
+          if (revision === watch.nextRevision) return advance(watch, revision - 1, found, sub);
+          return advance(watch, revision - 1, eventsBefore(revision, found));
+        }
+        const event = toEvent(change, watch, versions, compaction);
+        found.push(event);
+        bytes += eventBytes(event);
+        sliceBytes += event.previous?.value.length ?? 0;
       }
       if (!hasMore) break;
-      yield 0;
+      yield bytes - bytesBefore;
     }
     this.markSynced(watch);
-    return advance(watch, versions.revision, toEvents(found, watch, versions, compaction));
+    return advance(watch, versions.revision, found);
   }
+}
+
+/** The buffer's limit does not cover previous values. If they make a revision too large, the watch becomes unsynced. */
+function readBuffer(watch: Watch, buffer: readonly Change[], versions: Versions, compaction: Compaction): WatchPart {
+  const found: (Event & Change)[] = [];
+  let bytes = 0;
+  for (const change of buffer) {
+    if (bytes > versions.limits.watchBytesMax) break;
+    const event = toEvent(change, watch, versions, compaction);
+    found.push(event);
+    bytes += event.previous?.value.length ?? 0;
+  }
+  const unread = buffer[found.length]?.kv.modRevision;
+  const events = unread === undefined ? found : eventsBefore(unread, found);
+  watch.buffer = unread !== undefined && events.length === 0 ? null : buffer.slice(events.length);
+  watch.bufferBytes = watch.buffer?.reduce((sum, { kv }) => sum + kv.key.length + kv.value.length, 0) ?? 0;
+  return advance(watch, unread === undefined ? versions.revision : unread - 1, events);
+}
+
+function eventsBefore(revision: number, events: readonly (Event & Change)[]): Event[] {
+  return events.filter(({ kv }) => kv.modRevision < revision);
+}
+
+/** Returns an upper bound of an event's encoded size. */
+export function eventBytes({ kv, previous }: Pick<Event, 'kv' | 'previous'>): number {
+  return keyValueBytes(kv) + keyValueBytes(previous);
+}
+
+function keyValueBytes(kv: KeyValue | null): number {
+  return kv === null ? 0 : kv.key.length + kv.value.length + KEY_VALUE_OVERHEAD_BYTES;
 }
 
 /** A buffered event must not keep alive the whole batch in which it arrived. */
@@ -213,17 +255,18 @@ export function isWanted({ request: { filters }, nextRevision }: Watch, { type, 
   return kv.modRevision >= nextRevision && !filters.includes(type === 'put' ? 'noPut' : 'noDelete');
 }
 
-export function advance(watch: Watch, through: number, events: Event[]): WatchPart {
-  watch.nextRevision = Math.max(watch.nextRevision, through + 1); // never go back: the watch may have resumed from a member that is ahead
-  return { type: 'events', events, through: watch.nextRevision - 1 };
+/** Moves a watch to sub-revision `nextSub` of revision `through + 1`, and returns the part that takes it there. */
+export function advance(watch: Watch, through: number, events: Event[], nextSub = 0): WatchPart {
+  // Never go back: the watch may have resumed from a member that is ahead.
+  if (through >= watch.nextRevision || nextSub > 0) {
+    watch.nextRevision = through + 1;
+    watch.nextSub = nextSub;
+  }
+  return { type: 'events', events, through: watch.nextRevision - 1, isPartial: watch.nextSub > 0 };
 }
 
-function toEvents(changes: readonly Change[], { request }: Watch, versions: Versions, compaction: Compaction): Event[] {
-  return changes.map(({ type, kv }) => ({
-    type,
-    kv,
-    previous: request.previous ? readPrevious(kv, versions, compaction) : null,
-  }));
+function toEvent({ type, kv }: Change, { request }: Watch, versions: Versions, compaction: Compaction): Event & Change {
+  return { type, kv, previous: request.previous ? readPrevious(kv, versions, compaction) : null };
 }
 
 /** Returns the version of a key that `kv` replaced, or null if there was none or it is compacted. */
@@ -239,3 +282,5 @@ export function readPrevious(
 
 /** A response from history ends after this many steps, even if it has found few events. */
 const STEPS_PER_RESPONSE_MAX = 100;
+/** Upper bound of the tags, lengths and numbers of an encoded `KeyValue`. */
+export const KEY_VALUE_OVERHEAD_BYTES = 56;

@@ -28,6 +28,7 @@ import type { CallOptions, PinnedState } from '../api.ts';
 import type { Environment } from '../environment.ts';
 import type { Lifecycle } from '../lifecycle.ts';
 import type { MemberNode } from '../node.ts';
+import type { TimeSlicer } from './time-slicer.ts';
 import type { WatchEngine, WatchStreamState } from './watch-engine.ts';
 
 export interface Keyspace extends KeyspaceRequests, KeyspaceWatches, KeyspaceStats, KeyspaceMaintenance {}
@@ -96,6 +97,8 @@ export interface KeyspaceRequests {
 export type JobRunner = Pick<KeyspaceRequests, 'runJob'>;
 
 export interface KeyspaceWatches {
+  /** Holds the memory budget that large watch responses share with large reads. */
+  readonly responseSlicer: TimeSlicer;
   /**
    * Fetches a sharded store's current revision, to pass to `openWatch`. An unsharded store needs no fetch and returns
    * null instead of a promise. After null, call `openWatch` without an `await` in between, because the store could

@@ -69,7 +69,7 @@ export class ShardedKeyspace implements Keyspace {
   readonly statsCache: StatsCache;
   readonly #context: MemberContext;
   readonly #dispatcher: Dispatcher;
-  readonly #responseSlicer: TimeSlicer;
+  readonly responseSlicer: TimeSlicer;
   readonly #watches: ShardedWatches;
   readonly #budget: RequestBudget;
   /**
@@ -82,7 +82,7 @@ export class ShardedKeyspace implements Keyspace {
     this.#budget = new RequestBudget(budgetBytes);
     this.#context = context;
     this.#dispatcher = dispatcher;
-    this.#responseSlicer = responseSlicer;
+    this.responseSlicer = responseSlicer;
     this.#watches = new ShardedWatches(context.core.machine, this.#runWithCallback.bind(this));
     this.statsCache = new StatsCache(context, this);
   }
@@ -103,7 +103,7 @@ export class ShardedKeyspace implements Keyspace {
     if ((await this.#fetchPosition(options)).position < revision) return { type: 'answerGone', revision };
     const fetchOptions = { ...options, timeoutMs: Math.max(LARGE_RESPONSE_TIMEOUT_MS, options.timeoutMs ?? 0) };
     for (const bytesMax of RESPONSE_SIZE_LIMITS) {
-      const release = await this.#responseSlicer.reserve(bytesMax, options.signal);
+      const release = await this.responseSlicer.reserve(bytesMax, options.signal);
       let delivered = Promise.resolve();
       try {
         const result = await this.runJob<Execution>({ type: 'tell', request, outcome, bytesMax }, fetchOptions);

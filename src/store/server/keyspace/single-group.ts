@@ -36,6 +36,8 @@ import type { WatchStreamState } from './watch-engine.ts';
 
 /** How long a write over the quota waits for a running compaction to free space. */
 const FREED_SPACE_TIMEOUT_MS = 1_000;
+/** Limits the parts that are being read from history, when many watches become unsynced at once. */
+const WATCH_READS = { bytesMax: 8 * 2 ** 20, memoryTimeoutMs: 60_000 };
 
 /** The keyspace of a store that is not sharded. Writes go through the core's log, and all else reads the local replica. */
 export class SingleGroupKeyspace implements Keyspace {
@@ -44,15 +46,15 @@ export class SingleGroupKeyspace implements Keyspace {
   readonly #context: MemberContext;
   readonly #machine: CoreMachine;
   readonly #dispatcher: Dispatcher;
-  readonly #responseSlicer: TimeSlicer;
+  readonly responseSlicer: TimeSlicer;
   readonly #watchSlicer: TimeSlicer;
 
   constructor(context: MemberContext, dispatcher: Dispatcher, responseSlicer: TimeSlicer) {
     this.#context = context;
     this.#machine = context.core.machine;
     this.#dispatcher = dispatcher;
-    this.#responseSlicer = responseSlicer;
-    this.#watchSlicer = new TimeSlicer({ environment: context.environment });
+    this.responseSlicer = responseSlicer;
+    this.#watchSlicer = new TimeSlicer({ ...WATCH_READS, environment: context.environment });
   }
 
   execute(_request: StoreRequest, message: GatewayMessage, options: CallOptions): Promise<Execution> {
@@ -67,7 +69,7 @@ export class SingleGroupKeyspace implements Keyspace {
     const hasTooManyRows = rows > machine.versions.rows && !(isUnevaluated(outcome) && isReadOnly(request));
     if (machine.versions.revision < revision || hasTooManyRows) return { type: 'answerGone', revision };
     const build = (): Promise<StoreResult> =>
-      this.#responseSlicer.run(
+      this.responseSlicer.run(
         this.#whileReadable(machine.buildResponse(request, outcome)),
         options.signal,
         options.ended,
@@ -88,7 +90,7 @@ export class SingleGroupKeyspace implements Keyspace {
       if (this.#machine.isSharded) throw notExecuted('the keys have moved to shards');
       const reads = new PinnedReads(view, this.#machine.limits);
       return {
-        read: (request, { signal, ended }) => this.#responseSlicer.run(reads.read(request), signal, ended),
+        read: (request, { signal, ended }) => this.responseSlicer.run(reads.read(request), signal, ended),
         [Symbol.dispose]: release,
       };
     } catch (error) {

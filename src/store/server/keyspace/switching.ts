@@ -17,7 +17,7 @@ import type { Blocker, GroupId } from '../../api/shard.ts';
 import type { WatchCreate, WatchRequest } from '../../api/watch_pb.ts';
 import type { GatewayMessage } from '../../machine/node.ts';
 import type { StoreResult } from '../../machine/outcome.ts';
-import type { Watch, WatchPart } from '../../machine/watch/watches.ts';
+import { advance, type Watch, type WatchPart } from '../../machine/watch/watches.ts';
 import type { SequencerReply } from '../../sharding/messages.ts';
 import type { Overview } from '../../sharding/placement/messages.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
@@ -43,11 +43,13 @@ import type { WatchEngine, WatchStreamState } from './watch-engine.ts';
 
 export class SwitchingKeyspace implements Keyspace {
   readonly sharded: ShardedKeyspace;
+  readonly responseSlicer: TimeSlicer;
   readonly #singleGroup: SingleGroupKeyspace;
   readonly #context: MemberContext;
 
   constructor(context: MemberContext, dispatcher: Dispatcher, responseSlicer: TimeSlicer, routerBytes: number) {
     this.#context = context;
+    this.responseSlicer = responseSlicer;
     this.#singleGroup = new SingleGroupKeyspace(context, dispatcher, responseSlicer);
     this.sharded = new ShardedKeyspace(context, dispatcher, responseSlicer, routerBytes);
   }
@@ -101,7 +103,7 @@ export class SwitchingKeyspace implements Keyspace {
     watch.buffer = null;
     // The store became sharded during the read, and the core then deletes its rows. A `compacted` result may be due
     // only to that, so return no events; the next read goes to the shards.
-    return part.type === 'compacted' ? { type: 'events', events: [], through: watch.nextRevision - 1 } : part;
+    return part.type === 'compacted' ? advance(watch, 0, []) : part;
   }
 
   createWatchEngine(stream: WatchStreamState): WatchEngine {

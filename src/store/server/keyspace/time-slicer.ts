@@ -33,7 +33,23 @@ export class ResponseTooLargeError extends Error {
 
 /** The memory that one task holds, from its first slice until its result has been delivered. */
 interface Reservation {
+  readonly use: keyof typeof SHARES;
   bytes: number;
+  /** Whether a watch response is complete, and only waits for its client. */
+  isBuilt?: true;
+}
+
+/** The part of the budget that each use may take whatever the others hold, so that a slow watcher blocks no reads. */
+const SHARES = { read: 1, fragment: 1 / 2, revision: 1 / 4 };
+
+/** The memory of one watch response. Its owner never blocks, because the other watches of its stream must go on. */
+export interface WatchMemory {
+  /** Whether `mayGrow` has returned false, and `wake` has not been called since. */
+  isWaiting(): boolean;
+  mayGrow(): boolean;
+  resize(bytes: number): void;
+  markBuilt(): void;
+  release(): void;
 }
 
 /** Runs long tasks, such as building large responses, without blocking the event loop and within a memory budget. */
@@ -46,7 +62,7 @@ export class TimeSlicer {
   readonly #reservations = new Set<Reservation>();
   /** Called whenever a reservation is released. */
   readonly #waiters = new Set<() => void>();
-  #bytes = 0;
+  readonly #bytes = { read: 0, fragment: 0, revision: 0 };
   #lastTurn: Promise<unknown> = Promise.resolve();
 
   constructor(options: TimeSlicerOptions) {
@@ -58,7 +74,37 @@ export class TimeSlicer {
 
   /** Memory that all tasks currently hold. */
   get bytes(): number {
-    return this.#bytes;
+    return this.#bytes.read + this.#bytes.fragment + this.#bytes.revision;
+  }
+
+  get hasWaiters(): boolean {
+    return this.#waiters.size > 0;
+  }
+
+  /** @param wake  called when the response may grow again */
+  reserveForWatch(use: 'fragment' | 'revision', wake: () => void): WatchMemory {
+    const reservation: Reservation = { use, bytes: 0 };
+    this.#reservations.add(reservation);
+    const waiter = (): void => {
+      if (this.#mayAllocate(reservation) && this.#waiters.delete(waiter)) wake();
+    };
+    return {
+      isWaiting: () => this.#waiters.has(waiter),
+      mayGrow: () => {
+        if (this.#mayAllocate(reservation)) this.#waiters.delete(waiter);
+        else this.#waiters.add(waiter);
+        return !this.#waiters.has(waiter);
+      },
+      resize: (bytes) => this.#resize(reservation, bytes),
+      markBuilt: () => {
+        reservation.isBuilt = true;
+        for (const other of this.#waiters) other();
+      },
+      release: () => {
+        this.#waiters.delete(waiter);
+        this.#release(reservation);
+      },
+    };
   }
 
   /**
@@ -68,7 +114,7 @@ export class TimeSlicer {
    * @throws ResponseTooLargeError
    */
   async run<T>(slices: Slices<T>, signal?: AbortSignalLike, delivered?: Promise<void>): Promise<T> {
-    const reservation: Reservation = { bytes: 0 };
+    const reservation: Reservation = { use: 'read', bytes: 0 };
     this.#reservations.add(reservation);
     const release = (): void => this.#release(reservation);
     try {
@@ -87,7 +133,7 @@ export class TimeSlicer {
    * @throws OverloadedError  if no memory becomes available in time
    */
   async reserve(bytes: number, signal?: AbortSignalLike): Promise<() => void> {
-    const reservation: Reservation = { bytes: 0 };
+    const reservation: Reservation = { use: 'read', bytes: 0 };
     this.#reservations.add(reservation);
     try {
       // Another waiter may take the memory between the wake-up and this check.
@@ -96,8 +142,7 @@ export class TimeSlicer {
       this.#release(reservation);
       throw error;
     }
-    reservation.bytes = Math.min(bytes, this.#bytesMax);
-    this.#bytes += reservation.bytes;
+    this.#resize(reservation, Math.min(bytes, this.#bytesMax));
     return () => this.#release(reservation);
   }
 
@@ -112,18 +157,27 @@ export class TimeSlicer {
       do {
         const { done, value } = slices.next();
         if (done) return value;
-        reservation.bytes += value;
-        this.#bytes += value;
+        this.#resize(reservation, reservation.bytes + value);
         if (reservation.bytes > this.#taskBytesMax) throw new ResponseTooLargeError(this.#taskBytesMax);
       } while (environment.realNow() < endMs && this.#mayAllocate(reservation));
       if (!this.#mayAllocate(reservation)) await this.#waitForMemory(reservation, signal);
     }
   }
 
-  /** The oldest task may always proceed, which prevents deadlock. */
+  #resize(reservation: Reservation, bytes: number): void {
+    this.#bytes[reservation.use] += bytes - reservation.bytes;
+    reservation.bytes = bytes;
+  }
+
+  /**
+   * The oldest task may always proceed, which prevents deadlock. While watch responses only wait for their clients, the
+   * next task may use what they leave of the memory for one task.
+   */
   #mayAllocate(reservation: Reservation): boolean {
+    if (this.#bytes[reservation.use] < SHARES[reservation.use] * this.#bytesMax) return true;
     const [oldest] = this.#reservations;
-    return this.#bytes < this.#bytesMax || reservation === oldest;
+    if (reservation === oldest) return true;
+    return this.bytes < this.#taskBytesMax && reservation === this.#reservations.values().find((one) => !one.isBuilt);
   }
 
   async #waitForMemory(reservation: Reservation, signal: AbortSignalLike | undefined): Promise<void> {
@@ -165,7 +219,7 @@ export class TimeSlicer {
 
   #release(reservation: Reservation): void {
     if (!this.#reservations.delete(reservation)) return;
-    this.#bytes -= reservation.bytes;
+    this.#resize(reservation, 0);
     for (const wake of this.#waiters) wake();
   }
 }

@@ -3,7 +3,10 @@ import type { WatchCreate } from '../../api/watch_pb.ts';
 import type { WatchPart } from '../../machine/watch/watches.ts';
 import type { KeyspaceWatches } from './keyspace.ts';
 
-/** Opens a watch and yields its events as they happen, until the signal aborts or the revisions it needs are compacted. */
+/**
+ * Opens a watch and yields its events as they happen, until the signal aborts or the revisions it needs are compacted. A
+ * large revision comes in several parts.
+ */
 export async function* watchParts(
   keyspace: KeyspaceWatches,
   request: WatchCreate,

@@ -32,6 +32,7 @@ export class FakeMember implements Member {
   diskSpace: Member['diskSpace'] = null;
   readonly environment = realEnvironment;
   readonly watches: Member['watches'] = {
+    responseSlicer: new TimeSlicer({ environment: realEnvironment }),
     fetchWatchPosition: () => null,
     openWatch: (request, wake) => this.#machine.openWatch(request, wake),
     readWatch: (watch) => new TimeSlicer({ environment: realEnvironment }).run(this.#machine.readWatch(watch)),

@@ -67,6 +67,21 @@ export class BidiStream<Request, Response> implements InFlightCall {
     if (!this.signal.aborted) this.#call.write(this.#method.response.encode(response));
   }
 
+  /** Sends one response, given as consecutive chunks. */
+  writeEncoded(chunks: readonly Uint8Array[]): void {
+    if (!this.signal.aborted) this.#call.write(...chunks);
+  }
+
+  get sendProgress(): number {
+    return this.#call.sendProgress;
+  }
+
+  /** See `Call.reset`. */
+  reset(): void {
+    this.#finish();
+    this.#call.reset();
+  }
+
   /** Ends the stream with OK or with a failure. Only the first call has an effect. */
   end(failure?: Failure): void {
     if (this.signal.aborted) return;

@@ -14,12 +14,10 @@ import {
 } from '../../api/kv_pb.ts';
 import { withExpectedSize } from '../../api/wire.ts';
 import type { Slices } from '../../machine/mvcc/history-reader.ts';
+import { KEY_VALUE_OVERHEAD_BYTES } from '../../machine/watch/watches.ts';
 
 /** Protobuf field number of `TxnResponse.responses`. */
 const RESPONSES = 3;
-
-/** Upper bound of the tags, lengths and numbers of an encoded `KeyValue`. */
-const KEY_VALUE_OVERHEAD_BYTES = 56;
 
 const SLICE_KEYS = 250;
 const SLICE_BYTES = 1024 * 1024;

@@ -15,17 +15,19 @@ import { toByteString } from '../../api/byte-string.ts';
 import type { StoreRefusal } from '../../api/command_pb.ts';
 import { MESSAGES } from '../../api/refusal.ts';
 import { isUnbounded } from '../../api/span.ts';
+import { status } from '../../api/status-codes.ts';
 import { type Event, type WatchCreate, type WatchRequest, WatchResponse } from '../../api/watch_pb.ts';
 import { UNAUTHENTICATED } from '../../machine/auth/principal.ts';
 import { range } from '../../machine/requests.ts';
-import type { Watch } from '../../machine/watch/watches.ts';
+import { eventBytes, type Watch } from '../../machine/watch/watches.ts';
 import type { SequencerReply } from '../../sharding/messages.ts';
 import type { Member } from '../api.ts';
 import { NO_WATCH, type WatchEngine, type WatchStreamState } from '../keyspace/watch-engine.ts';
 import { type Authenticator, countAuthRefusal } from './auth/authenticator.ts';
 import type { BidiStream } from './bidi-stream.ts';
-import { errorFailure, type Failure } from './failure.ts';
+import { errorFailure, Failure } from './failure.ts';
 import type { HeaderCache } from './header.ts';
+import { LargeRevisions } from './large-revisions.ts';
 
 /** Maximum size of a response for a watch that allows fragments, unless a single event is larger. */
 const FRAGMENT_BYTES = 1024 * 1024;
@@ -60,6 +62,9 @@ export class WatchStream implements WatchStreamState {
   readonly #authenticator: Authenticator;
   readonly #budget: WatchBudget;
   readonly #engine: WatchEngine;
+  readonly #large: LargeRevisions;
+  /** Responses without events, which wait for the last fragment of a large revision. */
+  readonly #postponed: WatchResponse[] = [];
   /** Ids of the watches that have something to read, in the order in which they are read. */
   readonly #ready = new Set<bigint>();
   /** Ids of the watches with `progressNotify` that have had no events since the last interval. */
@@ -76,9 +81,13 @@ export class WatchStream implements WatchStreamState {
     this.#authenticator = authenticator;
     this.#budget = budget;
     this.#engine = member.watches.createWatchEngine(this);
+    this.#large = new LargeRevisions(call, member, headers);
     call.sendHeaders();
     call.onRequest = (request) => this.dispatch(request, false);
-    call.onDrain = () => this.scheduleWrites();
+    call.onDrain = () => {
+      if (!call.needsDrain) this.#large.onDrain();
+      this.scheduleWrites();
+    };
   }
 
   fail(failure: Failure): void {
@@ -99,6 +108,7 @@ export class WatchStream implements WatchStreamState {
   close(): void {
     this.isClosed = true;
     for (const id of this.watches.keys()) this.#remove(id);
+    this.#large.close();
   }
 
   get hasReadyWatches(): boolean {
@@ -142,7 +152,7 @@ export class WatchStream implements WatchStreamState {
     if (cancelReason !== null) {
       const response = { watchId: NO_WATCH, created: true, canceled: true, cancelReason };
       // Anonymous callers must not learn the header's ids or revision.
-      return this.#isUser() ? this.#write({ ...response, revision }) : this.#call.write(WatchResponse.of(response));
+      return this.#isUser() ? this.#write({ ...response, revision }) : this.#send(WatchResponse.of(response));
     }
     this.#principal = principal;
     const id = request.watchId === 0n ? this.#allocateId() : request.watchId;
@@ -207,6 +217,8 @@ export class WatchStream implements WatchStreamState {
     this.watches.delete(id);
     this.#ready.delete(id);
     this.#idle.delete(id);
+    if (this.#large.fragmenting === id) this.scheduleWrites();
+    this.#large.drop(id);
     this.#engine.onClosed(id);
     this.#budget.remaining += 1;
     this.#call.hold(-watchBytes(watch.request));
@@ -250,10 +262,10 @@ export class WatchStream implements WatchStreamState {
     try {
       for (let reads = 1; !this.isClosed; reads += 1) {
         if (this.#call.needsDrain) return; // `onDrain` restarts the loop
-        this.#engine.beforeRead();
-        const [id] = this.#ready;
-        if (id === undefined) return;
-        this.#ready.delete(id);
+        const { fragmenting } = this.#large;
+        if (fragmenting === null) this.#engine.beforeRead();
+        const [id] = fragmenting === null ? this.#ready : [fragmenting];
+        if (id === undefined || !this.#ready.delete(id)) return;
         await this.#readAndSend(id);
         if (reads % READS_PER_TURN === 0) await this.#member.environment.yieldToEventLoop();
       }
@@ -264,8 +276,10 @@ export class WatchStream implements WatchStreamState {
 
   async #readAndSend(id: bigint): Promise<void> {
     const watch = this.watches.get(id);
-    if (watch === undefined) return;
-    const part = await this.#member.watches.readWatch(watch, this.#engine.goal);
+    if (watch === undefined || !this.#large.reserve(id, watch)) return;
+    const { goal } = this.#engine;
+    const mustGoOn = goal !== null && this.#large.fragmenting === id;
+    const part = await this.#member.watches.readWatch(watch, mustGoOn ? { ...goal, isLimit: false } : goal);
     if (this.watches.get(id) !== watch) return; // the watch was cancelled during the read
     // The permission may have been revoked since the watch was created.
     const refusal = this.#authorize(this.#principal, watch.request);
@@ -280,18 +294,49 @@ export class WatchStream implements WatchStreamState {
     }
     if (!watch.isCaughtUp) this.#ready.add(id);
     const isProgressDue = this.#engine.onRead(id, watch, part.through);
-    if (part.events.length === 0 && !isProgressDue) return;
+    const outcome = this.#large.onPart(id, watch, part);
+    if (outcome === 'tooLarge') return this.#cancelAsTooLarge(id, part.events[0]?.kv?.modRevision);
+    if (outcome === 'unfinished') return;
+    const hasEvents = outcome === 'sent' || part.events.length > 0;
+    if (!hasEvents && !isProgressDue) return;
     this.highestSentRevision = Math.max(this.highestSentRevision, part.through);
-    if (part.events.length === 0) return this.sendProgress(id, part.through);
+    if (!hasEvents) return this.sendProgress(id, part.through);
     this.#idle.delete(id);
+    if (outcome === 'sent') return this.#sendPostponed();
     const fragments = watch.request.fragment ? splitIntoFragments(part.events) : [part.events];
     for (const [index, events] of fragments.entries()) {
       this.#write({ watchId: id, revision: part.through, events, fragment: index < fragments.length - 1 });
     }
   }
 
+  #cancelAsTooLarge(id: bigint, revision: number | undefined): void {
+    const cancelReason =
+      `coterie: the events of revision ${revision} are larger than ${Math.round(this.#large.bytesMax / 2 ** 20)} MiB, the most that this member's ` +
+      'memory limit allows in one response: watch with fragments or without previous values, start after that revision, or raise --memory';
+    // etcd's Go client discards the reason of a cancellation, but reports this status, and does not retry it.
+    if (this.watches.size === 1 && this.#call.headers.get('user-agent')?.includes('grpc-go'))
+      return this.#end(new Failure(status.FAILED_PRECONDITION, cancelReason));
+    this.#remove(id);
+    this.#write({ watchId: id, revision: this.revision(), canceled: true, cancelReason });
+  }
+
   #write(response: Partial<WatchResponse>): void {
-    this.#call.write(this.#headers.withHeader(WatchResponse.of(response)));
+    this.#send(this.#headers.withHeader(WatchResponse.of(response)));
+  }
+
+  #send(response: WatchResponse): void {
+    if (this.#large.fragmenting !== null) {
+      this.#postponed.push(response);
+      return this.#call.hold(WATCH_OVERHEAD_BYTES);
+    }
+    this.#sendPostponed();
+    this.#call.write(response);
+  }
+
+  #sendPostponed(): void {
+    if (this.#postponed.length === 0) return;
+    this.#call.hold(-WATCH_OVERHEAD_BYTES * this.#postponed.length);
+    for (const response of this.#postponed.splice(0)) this.#call.write(response);
   }
 }
 
@@ -331,8 +376,4 @@ function splitIntoFragments(events: readonly Event[]): Event[][] {
     bytes += size;
   }
   return fragments;
-}
-
-function eventBytes({ kv, previous }: Event): number {
-  return (kv?.key.length ?? 0) + (kv?.value.length ?? 0) + (previous?.value.length ?? 0);
 }

@@ -64,6 +64,8 @@ export interface Call {
   readonly timeoutMs: number | undefined;
   /** True while too many response bytes are unsent. The handler should stop writing until `onDrain`. */
   readonly needsDrain: boolean;
+  /** A counter that grows as long as the client takes responses. */
+  readonly sendProgress: number;
   /** The authenticated caller, set by the auth interceptor. Anonymous until then. */
   principal: string;
   /** Runs before each response message. A failure that it returns ends the call, and the message is not sent. */
@@ -86,6 +88,8 @@ export interface Call {
   write(...chunks: readonly Uint8Array[]): void;
   /** Ends the call with OK or with a failure. Later writes are ignored. */
   end(failure?: Failure): void;
+  /** Ends the call at once, and drops its unsent responses. The client sees an error that it may retry. */
+  reset(): void;
   /**
    * Buffers incoming messages instead of delivering them. Returns a resume function, which runs its callback `first`
    * and then delivers the buffered messages in order, unless the call has ended by then.

@@ -1,7 +1,7 @@
 import { WRAP_BYTES } from '../../api/codec.ts';
 import { status } from '../../api/status-codes.ts';
 import { UNAUTHENTICATED } from '../../machine/auth/principal.ts';
-import type { Call, CallMeter, Failure, Origin } from './call.ts';
+import { type Call, type CallMeter, Failure, type Origin } from './call.ts';
 import { PostponedRequests } from './postpone.ts';
 
 /** The origin of a client without a socket: no IP address and no certificate. */
@@ -22,6 +22,7 @@ export class MemoryCall implements Call {
   readonly connection: object;
   readonly origin: Origin = MEMORY_ORIGIN;
   readonly timeoutMs: undefined = undefined;
+  readonly sendProgress = 0;
   principal: string = UNAUTHENTICATED;
   beforeWrite: Call['beforeWrite'] = null;
   onMessage: Call['onMessage'] = () => undefined;
@@ -69,6 +70,10 @@ export class MemoryCall implements Call {
     this.#meter?.end(failure?.code ?? status.OK, this.#startMs);
     this.#sink.end(failure ?? null);
     this.onClose();
+  }
+
+  reset(): void {
+    this.end(new Failure(status.UNAVAILABLE, 'coterie: the stream was reset'));
   }
 
   postpone(): (first: () => void) => void {

@@ -1,6 +1,8 @@
-import { clip, type Shard } from '../../api/shard.ts';
+import { toByteString } from '../../api/byte-string.ts';
+import { clip, type GroupId, type Shard } from '../../api/shard.ts';
 import type { Span } from '../../api/span.ts';
 import { rowKey, rowPosition } from '../../machine/mvcc/row.ts';
+import { eventBytes } from '../../machine/watch/watches.ts';
 import { shardsForSpan } from '../map.ts';
 import type { ChangesQuery, OrderedEvent, QueryReplies } from '../messages.ts';
 import { type Continuation, done, PAUSE, sendQuery, subtask, Task, type TaskContext } from './task.ts';
@@ -17,6 +19,10 @@ export interface EventBatch {
   readonly events: readonly OrderedEvent[];
   readonly through: number;
   readonly stuck: readonly Span[];
+  /** Above 0 if a history read ends within a large revision. The events are then those of `through + 1` below this sub-revision. */
+  readonly nextSub: number;
+  /** The keys whose events a feed has left out, because their revision is too large. */
+  readonly skipped: Span | null;
 }
 
 export type Compacted = { readonly type: 'compacted'; readonly compactRevision: number };
@@ -28,13 +34,19 @@ export function compareEvents(a: OrderedEvent, b: OrderedEvent): number {
   return a.kv.modRevision - b.kv.modRevision || a.sub - b.sub;
 }
 
-/** Reads one page of a shard's changes, or as many pages as it takes to complete the first revision. */
+/**
+ * Reads one page of a shard's changes, or as many pages as it takes to complete the first revision. If that revision is
+ * too large, a history read stops within it, and a feed only notes which keys it has changed.
+ */
 export class ChangesTask extends Task<FeedResult> {
   readonly shard: Shard;
   query: ChangesQuery;
   readonly events: OrderedEvent[] = [];
   readonly stuck: Span[] = [];
   through = 0;
+  nextSub = 0;
+  bytes = 0;
+  skipped: Span | null = null;
   authRevision = 0;
 
   constructor(shard: Shard, query: ChangesQuery) {
@@ -56,9 +68,29 @@ export class ChangesTask extends Task<FeedResult> {
     this.events.push(...page.events);
     this.stuck.push(...page.stuck);
     [this.through, this.authRevision] = [rowPosition(page.to).revision - 1, page.edition];
+    for (const event of page.events) this.bytes += eventBytes(event);
+    if (this.skipped !== null) this.skip(revision);
     if (page.isLast || this.through >= revision) return this.awaitUsers(context);
-    this.query = { ...this.query, from: page.to, revision, poll: null };
+    if (this.bytes >= Math.min(this.query.bytesMax, context.limits.historyPageBytesMax)) {
+      if (this.query.until !== null) {
+        this.nextSub = rowPosition(page.to).sub;
+        return this.awaitUsers(context);
+      }
+      this.skip(revision);
+    }
+    const previous = this.query.previous && this.skipped === null;
+    this.query = { ...this.query, from: page.to, revision, previous, poll: null };
     return this.begin(context);
+  }
+
+  private skip(revision: number): void {
+    this.through = Math.min(this.through, revision);
+    for (const { kv } of this.events.splice(0)) {
+      if (kv.modRevision > revision) return;
+      const key = toByteString(kv.key);
+      const { from, to } = this.skipped?.single === false ? this.skipped : { from: key, to: key };
+      this.skipped = { single: false, from: key < from ? key : from, to: key < to ? to : `${key}\0` };
+    }
   }
 
   awaitMap({ map: { shards } }: TaskContext): Continuation<FeedResult> {
@@ -71,9 +103,9 @@ export class ChangesTask extends Task<FeedResult> {
    * permission before a write must not see that write.
    */
   awaitUsers({ authRevision }: TaskContext): Continuation<FeedResult> {
-    const { events, through, stuck } = this;
+    const { events, through, nextSub, stuck, skipped } = this;
     if (authRevision < this.authRevision) return this.after(PAUSE, 'awaitUsers');
-    return done({ type: 'stretch', events: events.filter(({ kv }) => kv.modRevision <= through), through, stuck });
+    return done({ type: 'stretch', events: eventsUpTo(this, events), through, nextSub, stuck, skipped });
   }
 }
 
@@ -84,11 +116,21 @@ export interface HistoryJob {
   /** Revisions to read, inclusive at both ends. The sequencer has already assigned them. */
   readonly from: number;
   readonly until: number;
+  /** Sub-revision of `from` at which to start. */
+  readonly fromSub?: number;
 }
 
-/** Reads the next batch of a span's history from all its shards. The batch ends where the shortest page ends. */
+/**
+ * Reads the next batch of a span's history from all its shards. The batch ends where the shortest page ends.
+ *
+ * Within a large revision, a shard's events are mostly consecutive, so the other shards' pages would be discarded. Empty
+ * pages therefore first find the shard that comes next, and only that one is read.
+ */
 export class HistoryTask extends Task<EventBatch | Compacted> {
   readonly history: HistoryJob;
+  groups: GroupId[] = [];
+  /** The groups whose events are read, or null until they are known. */
+  nextGroups: GroupId[] | null = null;
 
   constructor(history: HistoryJob) {
     super();
@@ -97,13 +139,18 @@ export class HistoryTask extends Task<EventBatch | Compacted> {
 
   begin({ map }: TaskContext): Continuation<EventBatch | Compacted> {
     if (map.shards.length === 0) return this.after(PAUSE, 'begin');
-    const { span, previous, from, until } = this.history;
+    const { span, previous, from, fromSub = 0, until } = this.history;
     const shards = shardsForSpan(map, span);
-    const common = { from: rowKey(from, 0), revision: until, until, previous, bytesMax: BATCH_BYTES / shards.length };
+    const common = { from: rowKey(from, fromSub), revision: until, until, previous };
+    this.groups = shards.map(({ group }) => group);
+    if (fromSub === 0 || shards.length === 1) this.nextGroups = this.groups;
     const tasks = shards.map((shard) => {
+      const bytesMax = this.nextGroups?.includes(shard.group) ? BATCH_BYTES / this.nextGroups.length : 0;
       // `clip` returns null for an empty key range, which is then sent unchanged.
       const spans = [clip(span, shard) ?? span];
-      return subtask(new ChangesTask(shard, { type: 'changes', epoch: shard.epoch, spans, poll: null, ...common }));
+      return subtask(
+        new ChangesTask(shard, { type: 'changes', epoch: shard.epoch, spans, poll: null, bytesMax, ...common }),
+      );
     });
     return this.afterAll(tasks, 'onResults');
   }
@@ -113,7 +160,19 @@ export class HistoryTask extends Task<EventBatch | Compacted> {
     if (compacted !== undefined) return done(compacted);
     if (!results.every((one) => one.type === 'stretch')) return this.begin(context);
     const through = Math.min(...results.map((one) => one.through));
-    const events = results.flatMap((one) => one.events).filter(({ kv }) => kv.modRevision <= through);
-    return done({ type: 'stretch', events: events.sort(compareEvents), through, stuck: [] });
+    const nextSub = Math.min(...results.filter((one) => one.through === through).map((one) => one.nextSub));
+    if (this.nextGroups === null) {
+      this.nextGroups = this.groups.filter((_, at) => results[at]?.nextSub === nextSub);
+      return this.begin(context);
+    }
+    const events = results.flatMap((one) => eventsUpTo({ through, nextSub }, one.events));
+    return done({ type: 'stretch', events: events.sort(compareEvents), through, nextSub, stuck: [], skipped: null });
   }
+}
+
+function eventsUpTo(
+  { through, nextSub }: Pick<EventBatch, 'through' | 'nextSub'>,
+  events: readonly OrderedEvent[],
+): OrderedEvent[] {
+  return events.filter(({ kv, sub }) => kv.modRevision <= through || (kv.modRevision === through + 1 && sub < nextSub));
 }

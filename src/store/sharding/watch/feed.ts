@@ -2,6 +2,7 @@ import { clip, type Shard } from '../../api/shard.ts';
 import { overlap, type Span } from '../../api/span.ts';
 import { rowKey } from '../../machine/mvcc/row.ts';
 import type { ChangesQuery } from '../messages.ts';
+import type { EventBatch } from '../router/changes.ts';
 import { BATCH_BYTES } from '../router/changes.ts';
 import { type Cover, extendCover } from './cover.ts';
 import type { Watcher } from './watcher.ts';
@@ -90,10 +91,10 @@ export class Feed {
 
   /**
    * Returns the watchers whose events may be missing from a reply: those that the query did not include, and those that
-   * watch keys locked by a stalled transaction (`stuck`).
+   * watch keys locked by a stalled transaction (`stuck`) or changed by a large revision (`skipped`).
    */
-  incompleteWatchers(stuck: readonly Span[]): Iterable<Watcher> {
-    const spans = [...this.stuck, ...stuck];
+  incompleteWatchers({ stuck, skipped }: EventBatch): Iterable<Watcher> {
+    const spans = [...this.stuck, ...stuck, ...(skipped === null ? [] : [skipped])];
     if (spans.length === 0) return this.uncovered;
     return [...this.watchers].filter(
       (one) => this.uncovered.has(one) || spans.some((span) => overlap(span, one.watch.span)),

@@ -83,13 +83,14 @@ export class Watcher {
     return buffer.filter(({ kv }) => kv.modRevision <= through).sort(compareEvents);
   }
 
-  buildPart(ordered: readonly OrderedEvent[], through: number): WatchPart {
+  buildPart(ordered: readonly OrderedEvent[], through: number, nextSub = 0): WatchPart {
     const { watch } = this;
     const events = ordered.map((one) => ({ ...toChange(one), previous: watch.request.previous ? one.previous : null }));
     return advance(
       watch,
       through,
       events.filter((event) => isWanted(watch, event)),
+      nextSub,
     );
   }
 }

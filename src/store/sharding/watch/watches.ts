@@ -30,9 +30,11 @@ export interface ProgressGoal {
 const NEVER = Number.POSITIVE_INFINITY;
 /**
  * Initial timeout of a history read. It is short because the other watches of the same consumer wait during the read.
- * It doubles after each timeout, because a single revision may be very large.
+ * It doubles after each timeout, because a shard may be slow.
  */
 const HISTORY_TIMEOUT_MS = 1_000;
+/** Limits the memory of the batches in flight, when many watchers become unsynced at once. */
+const HISTORY_READS_MAX = 16;
 
 /**
  * Serves the watches of one node in a sharded store, merging the events of all shards in revision order.
@@ -66,6 +68,9 @@ export class ShardedWatches {
   private map: StoreMap = NO_MAP;
   /** A revision that the sequencer is known to have reached. No feed is beyond it. */
   private knownRevision = 0;
+  private historyReads = 0;
+  /** Reads that wait for a history read to end. */
+  private readonly queued: Set<() => void> = new Set();
 
   constructor(core: CoreMachine, run: RunJob) {
     this.core = core;
@@ -130,21 +135,31 @@ export class ShardedWatches {
       watch.buffer = watch.nextRevision <= limit && this.isReadable(watcher) ? null : [];
       then(part);
     };
-    if (watcher.isUnsynced && watch.nextRevision <= limit && this.isReadable(watcher))
-      return this.readHistory(watcher, limit, deliver);
+    if (watcher.isUnsynced && watch.nextRevision <= limit && this.isReadable(watcher)) {
+      if (this.historyReads < HISTORY_READS_MAX) return this.readHistory(watcher, limit, deliver);
+      this.queued.add(() => (this.watchers.has(watch) ? this.read(watch, goal, then) : then(watcher.buildPart([], 0))));
+      return;
+    }
     const through = watcher.isUnsynced ? 0 : Math.min(watcher.completeThrough, limit);
     deliver(watcher.buildPart(watcher.take(through), through));
   }
 
   private readHistory(watcher: Watcher, limit: number, deliver: (part: WatchPart) => void): void {
-    const { span, request, nextRevision: from } = watcher.watch;
-    const job: Job = { type: 'history', span, previous: request.previous, from, until: Math.min(watcher.base, limit) };
+    const { span, request, nextRevision: from, nextSub: fromSub } = watcher.watch;
+    const until = fromSub > 0 ? from : Math.min(watcher.base, limit);
+    const job: Job = { type: 'history', span, previous: request.previous, from, fromSub, until };
+    this.historyReads += 1;
     this.run<EventBatch | Compacted>(job, HISTORY_TIMEOUT_MS * 2 ** watcher.failures, (found) => {
       watcher.failures = found === null ? watcher.failures + 1 : 0;
-      if (found !== null)
-        return deliver(found.type === 'compacted' ? found : watcher.buildPart(found.events, found.through));
-      for (const feed of watcher.feeds) feed.isUnconfirmed = true;
-      deliver(watcher.buildPart([], 0));
+      if (found === null) for (const feed of watcher.feeds) feed.isUnconfirmed = true;
+      this.historyReads -= 1;
+      for (const read of this.queued) {
+        if (this.historyReads === HISTORY_READS_MAX) break;
+        this.queued.delete(read);
+        read();
+      }
+      if (found === null) return deliver(watcher.buildPart([], 0));
+      deliver(found.type === 'compacted' ? found : watcher.buildPart(found.events, found.through, found.nextSub));
     });
   }
 
@@ -194,7 +209,7 @@ export class ShardedWatches {
     const { events, through, stuck } =
       result.type === 'stretch' ? result : { events: [], through: result.compactRevision - 1, stuck: [] };
     this.knownRevision = Math.max(this.knownRevision, through);
-    for (const watcher of result.type === 'stretch' ? feed.incompleteWatchers(stuck) : feed.watchers) {
+    for (const watcher of result.type === 'stretch' ? feed.incompleteWatchers(result) : feed.watchers) {
       watcher.raiseBase(through);
       touched.add(watcher);
     }

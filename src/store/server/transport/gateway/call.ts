@@ -89,6 +89,15 @@ export class JsonCall implements Call {
     return this.#writer.needsDrain;
   }
 
+  get sendProgress(): number {
+    return this.#writer.progress;
+  }
+
+  reset(): void {
+    countRefusal('http', 'tooSlow');
+    this.#exchange.cancel();
+  }
+
   get isOpen(): boolean {
     return this.#status === null && !this.#exchange.isClosed;
   }
@@ -126,10 +135,7 @@ export class JsonCall implements Call {
   end(failure: Failure | undefined = this.#lateFailure): void {
     if (!this.isOpen) return;
     this.#status = failure?.code ?? status.OK;
-    this.#startStallTimer(() => {
-      countRefusal('http', 'tooSlow');
-      this.#exchange.cancel();
-    });
+    this.#startStallTimer(() => this.reset());
     this.#writer.end(failure);
     this.#updateMemory();
   }

@@ -9,8 +9,11 @@ import { toJson } from './to-json.ts';
 const QUEUED_OVERHEAD_BYTES = 512;
 /** A backlog of responses yields to the event loop after this many lines. */
 const LINES_PER_TURN = 512;
+/** A longer line of a stream is converted twice, first only to measure it, so that it is never in memory as a whole. */
+const LINE_BYTES_MAX = 2 * 1024 * 1024;
 
 interface QueuedResponse {
+  readonly chunks: readonly Uint8Array[];
   readonly pieces: Generator<string, string>;
   /** The memory that counts against the budget. */
   readonly heldBytes: number;
@@ -28,6 +31,8 @@ interface QueuedResponse {
 export class ResponseWriter {
   /** Extra response headers. They have no effect after the first response. */
   headers: HeaderList = [];
+  /** Number of pieces of a stream's lines that have been converted. */
+  progress = 0;
   readonly #exchange: Exchange;
   readonly #route: Route;
   readonly #onProgress: () => void;
@@ -35,10 +40,8 @@ export class ResponseWriter {
   #first: QueuedResponse | null = null;
   #last: QueuedResponse | null = null;
   #queuedBytes = 0;
-  /** The converted part of a stream's next line. */
-  #line: Buffer[] = [];
-  /** Size of the last line that was too large to count against the memory budget. */
-  #uncountedBytes = 0;
+  /** The steps that remain of a stream's current line. */
+  #line: Generator<void, void> | null = null;
   /** How the call ended, or null until it has. */
   #outcome: Failure | 'ok' | null = null;
   #hasSentHeaders = false;
@@ -58,12 +61,12 @@ export class ResponseWriter {
   }
 
   get heldBytes(): number {
-    return this.#queuedBytes + Math.max(0, this.#exchange.unsentBytes - this.#uncountedBytes);
+    return this.#queuedBytes + this.#exchange.unsentBytes;
   }
 
   write(chunks: readonly Uint8Array[], length: number): void {
     const heldBytes = QUEUED_OVERHEAD_BYTES + (length > COUNTED_BYTES_MAX ? 0 : length);
-    const response = { pieces: toJson(chunks, this.#route.response), heldBytes, next: null };
+    const response = { chunks, pieces: toJson(chunks, this.#route.response), heldBytes, next: null };
     if (this.#last === null) this.#first = response;
     else this.#last.next = response;
     this.#last = response;
@@ -106,21 +109,35 @@ export class ResponseWriter {
   #flushStream(): void {
     for (let response = this.#first; response !== null; response = this.#first) {
       if (this.#exchange.needsDrain) return;
-      const { value, done } = response.pieces.next();
-      this.#line.push(Buffer.from(`${this.#line.length === 0 ? '{"result":' : ''}${value}${done ? '}\n' : ''}`));
-      if (!done) return this.#yield();
+      this.#line ??= this.#sendLine(response);
+      this.progress += 1;
+      if (!this.#line.next().done) return this.#yield();
+      this.#line = null;
       this.#dequeue(response);
-      // A line must be one HTTP/1.1 chunk, because some clients, such as etcd3gw, parse each chunk by itself.
-      const line = Buffer.concat(this.#line);
-      this.#line = [];
-      if (line.length > COUNTED_BYTES_MAX) this.#uncountedBytes = line.length;
-      this.#send(200, line);
       if (this.#first !== null) this.#turnLines += 1;
       if (this.#turnLines === LINES_PER_TURN) return this.#yield();
     }
     if (this.#outcome === null) return;
     if (this.#outcome !== 'ok') this.#send(httpStatus(this.#outcome), streamErrorLine(this.#outcome));
     this.#finish();
+  }
+
+  /** A line must be one HTTP/1.1 chunk, because some clients, such as etcd3gw, parse each chunk by itself. */
+  *#sendLine({ chunks, pieces }: QueuedResponse): Generator<void, void> {
+    let line = '';
+    let length = 0;
+    for (const piece of toLine(pieces)) {
+      if (length > 0) yield;
+      length += Buffer.byteLength(piece);
+      line = length > LINE_BYTES_MAX ? '' : line + piece;
+    }
+    if (length <= LINE_BYTES_MAX) return this.#send(200, Buffer.from(line));
+    this.#sendHeaders(200);
+    this.#exchange.beginChunk?.(length);
+    for (const piece of toLine(toJson(chunks, this.#route.response))) {
+      this.#exchange.write(Buffer.from(piece));
+      yield;
+    }
   }
 
   #dequeue({ heldBytes, next }: QueuedResponse): void {
@@ -153,5 +170,13 @@ export class ResponseWriter {
     this.#isFinished = true;
     this.#sendHeaders(200);
     this.#exchange.end();
+  }
+}
+
+function* toLine(pieces: Generator<string, string>): Generator<string, void> {
+  for (let start = '{"result":'; ; start = '') {
+    const { value, done } = pieces.next();
+    if (done) return yield `${start}${value}}\n`;
+    yield start + value;
   }
 }

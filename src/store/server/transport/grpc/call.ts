@@ -16,6 +16,7 @@ import {
 import type { MemoryAccount } from '../memory-budget.ts';
 import { PostponedRequests } from '../postpone.ts';
 import type { Connection } from './http2/connection.ts';
+import { INTERNAL_ERROR } from './http2/frames.ts';
 import { encodeHeaders, type Headers } from './http2/headers.ts';
 import type { Stream, StreamListener } from './http2/stream.ts';
 
@@ -123,6 +124,15 @@ export class GrpcCall implements Call, StreamListener {
 
   get needsDrain(): boolean {
     return this.#stream.needsDrain;
+  }
+
+  get sendProgress(): number {
+    return this.#stream.sentBytes;
+  }
+
+  reset(): void {
+    countRefusal('grpc', 'tooSlow');
+    this.#stream.cancel(INTERNAL_ERROR); // etcd's Go client does not resume its watches after CANCEL
   }
 
   postpone(): (first: () => void) => void {

@@ -27,6 +27,8 @@ export interface Exchange {
   sendHeaders(status: number, headers: HeaderList): void;
   /** Sends part of the body. In HTTP/1.1 without `content-length`, each call sends one chunk. */
   write(bytes: Uint8Array): void;
+  /** Makes one HTTP/1.1 chunk of the next `length` bytes, however many writes they take. */
+  beginChunk?(length: number): void;
   end(): void;
   /** Drops a response that the client does not read. The client sees that it is incomplete. */
   cancel(): void;

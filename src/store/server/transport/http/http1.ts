@@ -161,6 +161,8 @@ class Http1Exchange implements Exchange {
   isClosed = false;
   readonly #response: ServerResponse;
   #listener: StreamListener | null = null;
+  /** Bytes that the chunk of `beginChunk` still lacks. */
+  #chunkBytesLeft = 0;
 
   constructor(
     request: IncomingMessage,
@@ -211,7 +213,20 @@ class Http1Exchange implements Exchange {
   }
 
   write(bytes: Uint8Array): void {
-    if (this.#isOpen) writeParts(this.#response, [bytes]);
+    if (!this.#isOpen) return;
+    writeParts(this.#response, [bytes]);
+    if (this.#chunkBytesLeft === 0) return;
+    this.#chunkBytesLeft -= bytes.length;
+    if (this.#chunkBytesLeft > 0) return;
+    this.#response.write('\r\n');
+    this.#response.chunkedEncoding = true;
+  }
+
+  beginChunk(length: number): void {
+    if (!this.#isOpen || !this.#response.chunkedEncoding) return;
+    this.#response.chunkedEncoding = false;
+    this.#response.write(`${length.toString(16)}\r\n`);
+    this.#chunkBytesLeft = length;
   }
 
   end(): void {

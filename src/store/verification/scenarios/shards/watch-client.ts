@@ -65,6 +65,8 @@ export class WatchClient {
   /** Delay before each read, to model a slow consumer. */
   delayMs = 0;
   readonly #servers: WatchServers;
+  /** The events so far of a revision that comes in several parts. */
+  #partial: Event[] = [];
   #goal: ProgressGoal | null = null;
   #open: (WatchServer & { readonly node: NodeId; readonly watch: Watch; isReading: boolean }) | null = null;
 
@@ -108,6 +110,7 @@ export class WatchClient {
   close(): void {
     this.#open?.watches.close(this.#open.watch);
     this.#open = null;
+    this.#partial = [];
   }
 
   #begin(node: NodeId, server: WatchServer, now: SequencerReply | null): void {
@@ -149,7 +152,9 @@ export class WatchClient {
       this.cancellations += 1;
       return this.close();
     }
-    this.responses.push({ ...part, from: this.next, compacted });
+    this.#partial.push(...part.events);
+    if (part.isPartial) return;
+    this.responses.push({ through: part.through, events: this.#partial.splice(0), from: this.next, compacted });
     this.next = part.through + 1;
   }
 }

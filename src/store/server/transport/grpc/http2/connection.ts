@@ -519,8 +519,8 @@ export class Connection implements StreamConnection {
     this.#sendPending();
   }
 
-  cancel(stream: Stream): void {
-    this.#reset(stream.id, CANCEL);
+  cancel(stream: Stream, code: number = CANCEL): void {
+    this.#reset(stream.id, code);
   }
 
   get #canSend(): boolean {

@@ -34,6 +34,7 @@ export const MAX_FRAME_SIZE = 0x5;
 
 export const NO_ERROR = 0x0;
 export const PROTOCOL_ERROR = 0x1;
+export const INTERNAL_ERROR = 2;
 export const FLOW_CONTROL_ERROR = 0x3;
 export const STREAM_CLOSED = 0x5;
 export const FRAME_SIZE_ERROR = 0x6;

@@ -30,7 +30,7 @@ export interface StreamConnection {
   writeHeaders(id: number, block: Buffer, isLast: boolean): void;
   /** Sends as much of the stream's queued data as flow control allows. */
   send(stream: Stream): void;
-  cancel(stream: Stream): void;
+  cancel(stream: Stream, code?: number): void;
 }
 
 /** An HTTP/2 stream: one request and its response. */
@@ -41,6 +41,7 @@ export class Stream {
   /** Bytes that flow control still allows this stream to send. */
   window: number;
   unacknowledgedBytes = 0;
+  sentBytes = 0;
   stalledSeconds = 0;
   /** The encoded trailers, set when the response is complete. Null until then. */
   trailers: Buffer | null = null;
@@ -97,8 +98,8 @@ export class Stream {
   }
 
   /** Resets the stream, and drops its queued data. */
-  cancel(): void {
-    if (!this.#isClosed) this.#connection.cancel(this);
+  cancel(code?: number): void {
+    if (!this.#isClosed) this.#connection.cancel(this, code);
   }
 
   // ------------------------------------------------------------------------------------------- for the connection
@@ -114,6 +115,7 @@ export class Stream {
     if (data !== first) this.#queue.unshift(first.subarray(bytesMax));
     const didNeedDrain = this.needsDrain;
     this.#queuedBytes -= data.length;
+    this.sentBytes += data.length;
     this.window -= data.length;
     if (didNeedDrain && !this.needsDrain) process.nextTick(() => this.listener?.onWritable());
     return data;
