@@ -1,3 +1,4 @@
+import { unpooled } from '../kernel/data/unpooled.ts';
 import * as protocol from '../protocols/request-reply/protocol.ts';
 import type { Endpoint } from '../runtimes/host/net/endpoint.ts';
 import { chain, type ServerInterceptor, type ServiceDefinition } from './call.ts';
@@ -138,7 +139,7 @@ export async function openServerParts(
     let result: protocol.Result;
     try {
       const reply = await run({ id, from, method, body, metadata, patienceMs, session: filter, signal });
-      result = { type: 'done', body: reply };
+      result = { type: 'done', body: unpooled(reply) }; // the reply cache keeps it
     } catch (error) {
       result = errorToResult(error, signal);
     }

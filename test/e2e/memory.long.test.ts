@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
-import { connect } from '../../src/store/client/index.ts';
+import { type TestContext, test } from 'node:test';
+import { WatchCreate, watchService } from '../../src/store/api/watch_pb.ts';
+import { connect, op } from '../../src/store/client/index.ts';
 import { loadGlibc } from '../../src/store/server/memory/glibc.ts';
+import { TestClient } from '../../src/store/server/transport/grpc/test-client.fixture.ts';
 import { MAIN } from './cluster.ts';
 import { freePorts } from './ports.ts';
 import { until } from './until.ts';
@@ -16,10 +18,10 @@ const MIB = 2 ** 20;
 const KEYS = 200;
 const skip = loadGlibc() === null && 'needs glibc and the optional package koffi';
 
-test('a server returns its memory after a load, and still has all data', { skip }, async (t) => {
+async function serve(t: TestContext, ...flags: string[]) {
   const directory = await mkdtemp(join(tmpdir(), 'coterie-memory-'));
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const words = [MAIN, 'serve', '--data', directory, '--client', address];
+  const words = [MAIN, 'serve', '--data', directory, '--client', address, ...flags];
   const server = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'ignore'] });
   const exited = once(server, 'exit');
   t.after(async () => {
@@ -28,8 +30,15 @@ test('a server returns its memory after a load, and still has all data', { skip 
     await rm(directory, { recursive: true, force: true });
   });
   await Promise.race([once(server.stdout, 'data'), exited.then(() => assert.fail('the server did not start'))]);
-  const residentMib = (): number =>
-    Number(/^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${server.pid}/status`, 'latin1'))?.[1]) / 1024;
+  const statusMib = (field: string): number =>
+    Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(readFileSync(`/proc/${server.pid}/status`, 'latin1'))?.[1]) /
+    1024;
+  return { address, statusMib };
+}
+
+test('a server returns its memory after a load, and still has all data', { skip }, async (t) => {
+  const { address, statusMib } = await serve(t);
+  const residentMib = (): number => statusMib('VmRSS');
   const startMib = residentMib();
 
   await using store = await connect(address, { timeoutMs: 120_000 });
@@ -46,3 +55,37 @@ test('a server returns its memory after a load, and still has all data', { skip 
   );
   await readAll();
 });
+
+for (const layout of ['single-group', 'sharded'])
+  test(`${layout}: watchers of a large prefix delete keep a server within the chart's limit`, { skip }, async (t) => {
+    const { address, statusMib } = await serve(t, '--memory', '256MiB');
+    await using store = await connect(address, { timeoutMs: 120_000 });
+    await store.put('first', '');
+    if (layout === 'sharded')
+      execFileSync(process.execPath, [MAIN, 'shards', 'grow', '--at', 'p/3,p/6', '--endpoints', address]);
+    const [batches, keys, value] = [100, 50, Buffer.alloc(20_000)];
+    for (let batch = 0; batch < batches; batch += 1)
+      await store.commit({ success: Array.from({ length: keys }, (_, key) => op.put(`p/${batch}/${key}`, value)) });
+    const revision = (await store.put('mark', '')).revision;
+    let peakMib = 0;
+    using _ = setInterval(() => {
+      peakMib = Math.max(peakMib, statusMib('RssAnon'));
+    }, 10);
+
+    const inFragments = async () => {
+      let count = 0;
+      for await (const _ of store.watch({ prefix: 'p/' }, { revision, previous: true }))
+        if (++count === batches * keys) return;
+    };
+    const whole = async () => {
+      using client = new TestClient(address, { 'grpc.max_receive_message_length': -1 });
+      const { path, request, response } = watchService.watch;
+      const stream = client.grpc.makeBidiStreamRequest(path, Buffer.from, response.decode);
+      const range = { key: Buffer.from('p/'), end: Buffer.from('p0') };
+      stream.write(request.encode(WatchCreate.of({ ...range, startRevision: revision, previous: true })));
+      for await (const { created, events } of stream) if (!created) return assert.equal(events.length, batches * keys);
+    };
+    await Promise.all([inFragments(), whole(), whole(), store.delete({ prefix: 'p/' })]);
+    t.diagnostic(`peak: ${Math.round(peakMib)} MiB`);
+    assert(peakMib < (256 * 4) / 3);
+  });

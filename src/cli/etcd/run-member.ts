@@ -22,6 +22,7 @@ import { notifyReady } from './systemd.ts';
 export async function runMember(values: FlagValues, terminal: Terminal): Promise<void> {
   const config = parseConfig(values, readModeFromEnvironment(terminal.env));
   const console = memberConsole(consoleModeFromEnvironment(terminal.env));
+  const hasDefaultMemory = !terminal.env['COTERIE_MEMORY'];
   const memoryBytes = parseMemory(terminal.env['COTERIE_MEMORY'] || undefined, 'COTERIE_MEMORY', terminal);
   const migration = await findEtcdData(values, config);
   if (migration !== null) refuseEtcdData(migration, terminal);
@@ -31,9 +32,12 @@ export async function runMember(values: FlagValues, terminal: Terminal): Promise
   tuneGarbageCollector();
   const interrupted = terminal.interrupted();
   const failed = Promise.withResolvers<Error>();
-  const server = await startEtcdMember(prepared, { memoryBytes, console, onFailed: failed.resolve }).catch(
-    onStartError(onLog, (error) => withRemedy(error, config)),
-  );
+  const server = await startEtcdMember(prepared, {
+    memoryBytes,
+    hasDefaultMemory,
+    console,
+    onFailed: failed.resolve,
+  }).catch(onStartError(onLog, (error) => withRemedy(error, config)));
   if (server === null) return;
 
   const stopped = Promise.race([interrupted, failed.promise]);

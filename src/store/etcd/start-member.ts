@@ -58,6 +58,7 @@ type Listen = (server: ConnectionServer, url: Url) => Promise<Listener>;
 /** The options that etcd has no flag for. */
 interface StartOptions {
   readonly memoryBytes: number;
+  readonly hasDefaultMemory?: boolean;
   readonly console: MemberConsole | undefined;
   readonly onFailed: (error: Error) => void;
 }
@@ -98,7 +99,7 @@ export async function prepareMember(
 /** Starts the member and its listeners. It is ready for clients once the caller has published `advertised`. */
 export async function startEtcdMember(
   { values, config, advertised, initial, clientTls, peerTls, dialTls, dualStack, onLog }: PreparedMember,
-  { memoryBytes, console, onFailed }: StartOptions,
+  { memoryBytes, hasDefaultMemory, console, onFailed }: StartOptions,
 ): Promise<EtcdServer> {
   const { name, directory, peerListeners, metricsListeners } = config;
   const boundPorts = new Map<Url, number>();
@@ -112,6 +113,7 @@ export async function startEtcdMember(
     ...config.member,
     directory,
     memoryBytes,
+    hasDefaultMemory,
     announces: false,
     tls: dialTls ?? undefined,
     clientTls,

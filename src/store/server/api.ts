@@ -69,7 +69,7 @@ export interface Member {
   /** The memory from which caches and buffers are sized, or undefined for the default. */
   readonly memoryBytes?: number | undefined;
   /** See `MemberOptions`. */
-  readonly memoryLimitBytes?: number | undefined;
+  readonly hasDefaultMemory?: boolean | undefined;
   /** Interval of the progress notifications for idle watches, or undefined for the default. */
   readonly watchProgressIntervalMs?: number | undefined;
   /**

@@ -159,6 +159,7 @@ Example:
       ...timing,
       ...security,
       memoryBytes,
+      hasDefaultMemory: given.text('memory') === undefined,
       tokenTtlMs,
       watchProgressIntervalMs,
       domain: given.text('domain'),

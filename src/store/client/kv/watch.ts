@@ -1,7 +1,7 @@
 import { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import { refuse } from '../../api/refusal.ts';
 import { isUnbounded, type KeyRange } from '../../api/span.ts';
-import { type Event, WatchCreate } from '../../api/watch_pb.ts';
+import { type Event, WatchCreate, type WatchResponse } from '../../api/watch_pb.ts';
 import type { Backend } from '../backends/backend.ts';
 import { bytesToJson, toText } from './bytes.ts';
 import type { Change, WatchOptions } from './change.ts';
@@ -43,6 +43,8 @@ export class WatchCompactedError extends RefusedError {
 /** Initial delay before reconnecting. It doubles after each attempt that gets no response. */
 const BACKOFF_MS_MIN = 20;
 const BACKOFF_MS_MAX = 1_000;
+/** Fragments are held back up to this size, so that a compaction can end a watch only within a very large revision. */
+const HELD_BYTES_MAX = 8 * 2 ** 20;
 
 /**
  * Streams changes across reconnects. Each new backend watch starts at the first revision not yet delivered, so no
@@ -76,7 +78,7 @@ async function* streamChanges(
       needsSnapshot = false;
       const request = WatchCreate.of({ ...range, startRevision: next, previous, progressNotify: true, fragment: true });
       let repeats = delivered;
-      for await (const response of backend.watch(request, signal)) {
+      for await (const response of joinFragments(backend.watch(request, signal))) {
         backoffMs = BACKOFF_MS_MIN;
         if (response.compactRevision > 0) throw new WatchCompactedError(next, response.compactRevision);
         if (response.canceled)
@@ -107,6 +109,19 @@ async function* streamChanges(
     }
     await store.clock.wait(backoffMs, signal).catch(() => {});
     backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX);
+  }
+}
+
+async function* joinFragments(responses: AsyncIterable<WatchResponse>): AsyncGenerator<WatchResponse, void> {
+  const held: (readonly Event[])[] = [];
+  let bytes = 0;
+  for await (const response of responses) {
+    if (!response.fragment) bytes = 0;
+    else
+      for (const { kv, previous } of response.events)
+        bytes += (kv?.key.length ?? 0) + (kv?.value.length ?? 0) + (previous?.value.length ?? 0);
+    if (response.fragment && bytes <= HELD_BYTES_MAX) held.push(response.events);
+    else yield held.length === 0 ? response : { ...response, events: [...held.splice(0), response.events].flat() };
   }
 }
 

@@ -170,7 +170,8 @@ export class Watches {
       for (const [at, row] of versions.storage.entries(from, rowKey(versions.revision + 1, 0))) {
         const { revision, sub } = rowPosition(at);
         const isFull = bytes > watchBytesMax || found.length > watchEventsMax || slice > STEPS_PER_RESPONSE_MAX;
-        if (sub === 0 && (isFull || watch.nextSub > 0)) return advance(watch, revision - 1, found);
+        if (watch.nextSub > 0 ? revision > watch.nextRevision : sub === 0 && isFull)
+          return advance(watch, revision - 1, found);
         if (rows === readRowsPerStep || sliceBytes > readBytesPerStep) {
           hasMore = true;
           break;

@@ -56,6 +56,8 @@ export interface MemberOptions extends Security, MaintenanceOptions {
   readonly requestLimits?: RequestLimits;
   /** The memory from which caches and buffers are sized; see `memory/plan.ts`. Default: 2 GiB. */
   readonly memoryBytes?: number | undefined;
+  /** Whether nobody chose `memoryBytes`. Only a container's limit then bounds a watch response. */
+  readonly hasDefaultMemory?: boolean | undefined;
   /** Records this member's inputs for replay, keeping the newest `bytesMax` bytes. Default: no recording. */
   readonly recording?: { readonly directory: string; readonly bytesMax: number };
   /** Whether the member keeps the process alive until it stops. An open peer port always does. Default: true. */

@@ -1,4 +1,5 @@
 import { DEFAULT_LIMITS, type Limits } from '../../../replication/options.ts';
+import { containerMemoryBytes } from '../../../runtimes/host/machine-memory.ts';
 import { MEMORY_BYTES_DEFAULT } from '../../api/memory-setting.ts';
 import { DEFAULT_STORE_LIMITS, type StoreLimits } from '../../machine/limits.ts';
 
@@ -66,4 +67,15 @@ export function planMemory(bytes: number = MEMORY_BYTES_DEFAULT): MemoryPlan {
     routerBytes: share(1 / 8),
     peerQueueBytes: Math.max(share(1 / 32), PEER_QUEUE_BYTES_MIN),
   };
+}
+
+/** gRPC's length prefix has 32 bits. */
+const MESSAGE_BYTES_MAX = 2 ** 32 - 2 ** 20;
+
+/**
+ * Returns the limit on a watch response that may not be split. Unlike a reader, its client cannot ask for pages, so a
+ * setting that is only the default does not bound it.
+ */
+export function watchResponseBytesMax(bytes: number | undefined, isDefault: boolean = bytes === undefined): number {
+  return Math.min(planMemory(isDefault ? 0.75 * containerMemoryBytes() : bytes).responseBytesMax, MESSAGE_BYTES_MAX);
 }

@@ -9,14 +9,12 @@ import { withExpectedSize } from '../../api/wire.ts';
 import { eventBytes, toWatchResponse, type Watch, type WatchPart } from '../../machine/watch/watches.ts';
 import type { Member } from '../api.ts';
 import type { WatchMemory } from '../keyspace/time-slicer.ts';
-import { planMemory } from '../memory/plan.ts';
+import { watchResponseBytesMax } from '../memory/plan.ts';
 import type { BidiStream } from './bidi-stream.ts';
 import type { HeaderCache } from './header.ts';
 
 /** Memory reserved for a part until it has been read. */
 const PART_BYTES = 2 ** 20;
-/** gRPC's length prefix has 32 bits. */
-const MESSAGE_BYTES_MAX = 2 ** 32 - PART_BYTES;
 /** A stall is found within twice this time, which is before a read that waits for memory fails. */
 const STALL_CHECK_MS = 4_000;
 const FILLED_SHARE_MIN = 0.95;
@@ -34,7 +32,6 @@ type Stream = Pick<BidiStream<never, WatchResponse>, 'needsDrain' | 'sendProgres
 export class LargeRevisions {
   /** The watch whose last fragment is still to come. etcd's clients lose events if another response comes in between. */
   fragmenting: bigint | null = null;
-  readonly bytesMax: number;
   readonly #call: Stream;
   readonly #member: Member;
   readonly #headers: HeaderCache;
@@ -48,10 +45,10 @@ export class LargeRevisions {
     this.#call = call;
     this.#member = member;
     this.#headers = headers;
-    this.bytesMax = Math.min(
-      planMemory(member.memoryLimitBytes ?? member.memoryBytes).responseBytesMax,
-      MESSAGE_BYTES_MAX,
-    );
+  }
+
+  get bytesMax(): number {
+    return watchResponseBytesMax(this.#member.memoryBytes, this.#member.hasDefaultMemory);
   }
 
   /** Returns false if the watch must wait for memory before its next read. It is then woken. */

@@ -89,7 +89,8 @@ export class ChangesTask extends Task<FeedResult> {
       if (kv.modRevision > revision) return;
       const key = toByteString(kv.key);
       const { from, to } = this.skipped?.single === false ? this.skipped : { from: key, to: key };
-      this.skipped = { single: false, from: key < from ? key : from, to: key < to ? to : `${key}\0` };
+      const isLowest = key < from;
+      this.skipped = { single: false, from: isLowest ? key : from, to: key < to ? to : `${key}\0` };
     }
   }
 

@@ -56,16 +56,22 @@ export class Subscription {
     // As at the start of a watch, the read never runs, so the revision is available even while the topic's shard is down.
     const start = after ?? (await this.#store.commit({ failure: [op.count(this.#keys)] }, { signal })).revision;
     this.#next = Math.floor(start) + 1;
-    const isWanted = (kv: KeyValue): boolean => !isWaiter(kv) && isAfter(kv, start);
+    // The messages delivered of the latest revision. A compaction can end the watch within a very large one.
+    const delivered = new Set<string>();
+    const isWanted = (kv: KeyValue): boolean => !isWaiter(kv) && isAfter(kv, start) && !delivered.has(kv.keyText);
     for (;;) {
       try {
         for await (const { revision, kv } of this.#store.watch(this.#keys, { revision: this.#next, signal })) {
+          if (revision >= this.#next) delivered.clear();
           this.#next = revision + 1;
-          if (kv !== null && isWanted(kv)) yield kv;
+          if (kv === null || !isWanted(kv)) continue;
+          delivered.add(kv.keyText);
+          yield kv;
         }
       } catch (error) {
         if (!(error instanceof WatchCompactedError)) throw error;
-        this.#next = Math.max(this.#next, error.nextRevision);
+        if (error.nextRevision >= this.#next) delivered.clear();
+        this.#next = error.nextRevision;
         for await (const kv of this.#catchUp(error.oldestRevision, start)) if (isWanted(kv)) yield kv;
       }
     }

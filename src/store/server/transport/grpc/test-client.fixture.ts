@@ -5,8 +5,8 @@ import type { Method } from '../../../api/codec.ts';
 export class TestClient implements Disposable {
   readonly grpc: Client;
 
-  constructor(address: string) {
-    this.grpc = new Client(address, credentials.createInsecure(), { 'grpc.max_send_message_length': -1 });
+  constructor(address: string, options: Readonly<Record<string, number>> = {}) {
+    this.grpc = new Client(address, credentials.createInsecure(), { 'grpc.max_send_message_length': -1, ...options });
   }
 
   async call<Q, S>({ path, request: codec, response }: Method<Q, S>, request: Q, options?: CallOptions): Promise<S> {
