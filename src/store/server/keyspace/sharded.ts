@@ -218,7 +218,10 @@ export class ShardedKeyspace implements Keyspace {
 
   async readWatch(watch: Watch, goal: ProgressGoal | null = null): Promise<WatchPart> {
     this.#context.lifecycle.throwIfStopped();
-    return new Promise((resolve) => this.#watches.read(watch, goal, resolve));
+    const part = await new Promise<WatchPart>((resolve) => this.#watches.read(watch, goal, resolve));
+    // A local shard answers without I/O, so a large revision would otherwise be read in one turn of the event loop.
+    if (watch.nextSub > 0) await this.#context.environment.yieldToEventLoop();
+    return part;
   }
 
   closeWatch(watch: Watch): void {

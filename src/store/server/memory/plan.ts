@@ -1,5 +1,5 @@
 import { DEFAULT_LIMITS, type Limits } from '../../../replication/options.ts';
-import { containerMemoryBytes } from '../../../runtimes/host/machine-memory.ts';
+import { containerMemoryBytes } from '../../../runtimes/host/container-memory.ts';
 import { MEMORY_BYTES_DEFAULT } from '../../api/memory-setting.ts';
 import { DEFAULT_STORE_LIMITS, type StoreLimits } from '../../machine/limits.ts';
 

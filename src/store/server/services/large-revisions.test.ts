@@ -98,6 +98,14 @@ for (const layout of LAYOUTS) {
     assert.equal(budget.bytes, 0);
   });
 
+  test(`${layout}: the event loop turns between the parts of a revision`, async (t) => {
+    const { member, watch, deleteAll } = await start(t, layout);
+    const startRevision = await deleteAll();
+    const turns = t.mock.method(member.environment, 'yieldToEventLoop').mock;
+    assert.deepEqual(keysOf(await (await watch({ startRevision })).read()), KEYS);
+    assert(turns.callCount() >= 5);
+  });
+
   test(`${layout}: a revision above the memory limit ends only its own watch, with a reason`, async (t) => {
     const { member, watch, deleteAll, budget } = await start(t, layout, 8 * MIB);
     const stream = await watch();
