@@ -1,6 +1,6 @@
 import { DamagedRowError } from '../../../kernel/storage.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
-import { AnswerGoneError, notExecuted, UnavailableError } from '../../api/calls/errors.ts';
+import { AnswerGoneError, UnavailableError } from '../../api/calls/errors.ts';
 import type { StoreRefusal, StoreRequest } from '../../api/command_pb.ts';
 import type { RangeRequest, TxnRequest } from '../../api/kv_pb.ts';
 import { HISTORY_COMPACTED, refuse, refuseDamaged } from '../../api/refusal.ts';
@@ -8,9 +8,9 @@ import type { ResponseTo } from '../../api/response.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { toGatewayMessage } from '../../machine/node.ts';
 import type { StoreResult } from '../../machine/outcome.ts';
-import { REPLICA } from '../../machine/process-names.ts';
 import { isReadOnly, isUnsupportedIncrement, type RequestLimits } from '../../machine/validate.ts';
 import type { CallOptions, HeldReads } from '../api.ts';
+import { repairIfDamaged } from '../damaged-rows.ts';
 import { clusterFormat, requireRequestSupport } from './cluster-format.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { CorePin, Execution, KeyspaceRequests, MemberContext } from './keyspace.ts';
@@ -135,18 +135,12 @@ export class Requests {
           if (isRead) return { ...refuse('requestTooLarge'), message: `coterie: ${thrown.message}` };
           throw new AnswerGoneError(result.outcome[0] ?? 0, thrown.message);
         }
-        const error = thrown instanceof DamagedRowError ? this.#startRepair(thrown) : thrown;
+        const error = repairIfDamaged(thrown, this.#context);
         if (isRead || options.signal?.aborted || !(error instanceof UnavailableError)) throw error;
         reason = error.why;
       }
     }
     if (isRead) return OVERTAKEN;
     throw new AnswerGoneError(result.type === 'answerGone' ? result.revision : (result.outcome[0] ?? 0), reason);
-  }
-
-  /** Makes the replica fetch a damaged row from its peers. Returns the retryable error for the request that found the damage. */
-  #startRepair({ row, message }: DamagedRowError): UnavailableError {
-    this.#context.node.deliver(REPLICA, { type: 'damaged', row });
-    return notExecuted(message);
   }
 }

@@ -18,6 +18,7 @@ import type { Overview } from '../../sharding/placement/messages.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
 import { type ProgressGoal, ShardedWatches } from '../../sharding/watch/watches.ts';
 import type { CallOptions, PinnedState } from '../api.ts';
+import { repairIfDamaged } from '../damaged-rows.ts';
 import { backgroundDelay, pollUntil } from '../environment.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type {
@@ -256,6 +257,8 @@ export class ShardedKeyspace implements Keyspace {
     try {
       this.#throwIfRestoring();
       return await snapshotGroups(this, this.#context.environment, corePages(view()), timeMs);
+    } catch (error) {
+      throw repairIfDamaged(error, this.#context);
     } finally {
       release();
     }

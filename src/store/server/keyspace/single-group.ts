@@ -17,6 +17,7 @@ import type { Watch, WatchPart } from '../../machine/watch/watches.ts';
 import type { CoreMachine } from '../../sharding/core/machine.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
 import type { CallOptions, PinnedState } from '../api.ts';
+import { repairIfDamaged } from '../damaged-rows.ts';
 import { pollUntil } from '../environment.ts';
 import { requireClusterSupport } from './cluster-format.ts';
 import type { Dispatcher } from './dispatcher.ts';
@@ -133,10 +134,14 @@ export class SingleGroupKeyspace implements Keyspace {
 
   async readWatch(watch: Watch): Promise<WatchPart> {
     const slices = this.#whileReadable(this.#machine.readWatch(watch));
-    if (watch.buffer === null) return this.#watchSlicer.run(slices);
-    const { done, value } = slices.next();
-    assert(done === true, 'buffered watch events must be read in one slice');
-    return value;
+    try {
+      if (watch.buffer === null) return await this.#watchSlicer.run(slices);
+      const { done, value } = slices.next();
+      assert(done === true, 'buffered watch events must be read in one slice');
+      return value;
+    } catch (error) {
+      throw repairIfDamaged(error, this.#context);
+    }
   }
 
   closeWatch(watch: Watch): void {
@@ -197,9 +202,13 @@ export class SingleGroupKeyspace implements Keyspace {
   }
 
   async *#yieldBetween(pages: Iterable<Page>): AsyncGenerator<Page> {
-    for (const page of pages) {
-      await this.#context.environment.yieldToEventLoop();
-      yield page;
+    try {
+      for (const page of pages) {
+        await this.#context.environment.yieldToEventLoop();
+        yield page;
+      }
+    } catch (error) {
+      throw repairIfDamaged(error, this.#context);
     }
   }
 }

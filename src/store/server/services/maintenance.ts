@@ -215,6 +215,7 @@ function statusResponse(status: MemberStatus, diskSpace: Member['diskSpace']): S
     isRestoring,
     isRecovering,
     corruptReplicas: status.corruptReplicas ?? [],
+    damagedReplicas: status.damagedReplicas ?? [],
     unwritableGroups: status.unwritableGroups ?? [],
     blockedTransfers: status.blockedTransfers ?? [],
     reachableMembers: namesOf('reachable'),
