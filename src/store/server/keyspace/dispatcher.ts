@@ -26,6 +26,8 @@ export class Dispatcher {
   readonly #calls = new PendingCalls<Execution>();
   /** The `onBlocked` callbacks of the calls in flight, by call id. */
   #blockedListeners = new Map<number, (blocker: Blocker) => void>();
+  /** The `onReleased` callbacks of the jobs that the router still has, by call id. */
+  #releaseListeners = new Map<number, () => void>();
   readonly #node: MemberNode;
   readonly #lifecycle: Lifecycle;
 
@@ -53,11 +55,13 @@ export class Dispatcher {
   /**
    * Throws synchronously if the member has stopped or the signal has already aborted.
    * @param onBlocked  called if the job goes on waiting for a group that is down; see `RouterOutput`
+   * @param onReleased  called when a request with `bytes` has left the router, which may be after its caller has gone
    */
   sendToRouter<Reply>(
     job: Job,
     { signal, timeoutMs = TIMEOUT_DEFAULT_MS }: CallOptions,
     onBlocked?: (blocker: Blocker) => void,
+    onReleased?: () => void,
   ): Promise<Reply> {
     this.#lifecycle.throwIfStopped();
     signal?.throwIfAborted();
@@ -66,6 +70,7 @@ export class Dispatcher {
       signal,
       (id) => {
         if (onBlocked !== undefined) this.#blockedListeners = renewed(this.#blockedListeners, id).set(id, onBlocked);
+        if (onReleased !== undefined) this.#releaseListeners = renewed(this.#releaseListeners, id).set(id, onReleased);
         this.#node.deliver(ROUTER, { type: 'route', id, job, timeoutMs });
       },
       (id) => {
@@ -80,11 +85,16 @@ export class Dispatcher {
     if (outcome.type === 'blocked') return this.#blockedListeners.get(outcome.id)?.(outcome.blocker);
     this.#blockedListeners.delete(outcome.id);
     this.#calls.settle(outcome);
+    if (outcome.isDetached) return;
+    this.#releaseListeners.get(outcome.id)?.();
+    this.#releaseListeners.delete(outcome.id);
   }
 
   /** Rejects all calls in flight: reads as not executed, writes with an unknown outcome. */
   failAll(reason: string): void {
     this.#blockedListeners.clear();
+    for (const onReleased of this.#releaseListeners.values()) onReleased();
+    this.#releaseListeners.clear();
     this.#calls.failAll(reason);
   }
 }

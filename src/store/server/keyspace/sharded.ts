@@ -165,25 +165,26 @@ export class ShardedKeyspace implements Keyspace {
     onBlocked?: (blocker: Blocker) => void,
   ): Promise<Execution> {
     this.#throwIfRestoring();
+    // After these two, `sendToRouter` cannot throw and leave the memory reserved.
+    this.#context.lifecycle.throwIfStopped();
+    options.signal?.throwIfAborted();
     const bytes = JOB_OVERHEAD_BYTES + encoded.length;
     const release = this.#budget.reserve(request, bytes, this.#context.core.machine.state.map);
     // Keep Node from exiting while the request is in flight. The request may be waiting only on the router's timers,
     // and in an embedded member timers do not keep the process alive.
     this.#releaseProcess ??= this.#context.environment.keepProcess();
-    try {
-      // Cap the timeout, so that retries stop before the shards drop the request's deduplication record. A later retry
-      // could execute the request twice.
-      const limited = (options.timeoutMs ?? 0) > RETRY_MS_MAX ? { ...options, timeoutMs: RETRY_MS_MAX } : options;
-      const retriesWhenBlocked = onBlocked !== undefined;
-      const job = { type: 'request', request, encoded, principal, requestId, bytes, retriesWhenBlocked } as const;
-      return await this.#dispatcher.sendToRouter(job, limited, onBlocked);
-    } finally {
+    // Cap the timeout, so that retries stop before the shards drop the request's deduplication record. A later retry
+    // could execute the request twice.
+    const limited = (options.timeoutMs ?? 0) > RETRY_MS_MAX ? { ...options, timeoutMs: RETRY_MS_MAX } : options;
+    const retriesWhenBlocked = onBlocked !== undefined;
+    const job = { type: 'request', request, encoded, principal, requestId, bytes, retriesWhenBlocked } as const;
+    return this.#dispatcher.sendToRouter(job, limited, onBlocked, () => {
       release();
       if (this.#budget.isEmpty) {
         this.#releaseProcess?.();
         this.#releaseProcess = null;
       }
-    }
+    });
   }
 
   #throwIfRestoring(): void {
