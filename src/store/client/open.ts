@@ -199,7 +199,14 @@ export async function open(directory: string, options: OpenOptions = {}): Promis
   const config = { directory, name, access, cluster: members, listen: listen === undefined ? own : toEndpoint(listen) };
   const { ThreadedBackend } = await import('./backends/threaded.ts');
   const backend = await ThreadedBackend.start(
-    { ...config, keepHistory, memoryBytes, consensus, console: consoleSettings },
+    {
+      ...config,
+      keepHistory,
+      memoryBytes,
+      hasDefaultMemory: memory === undefined,
+      consensus,
+      console: consoleSettings,
+    },
     signal,
     onConsole,
   );

@@ -53,6 +53,7 @@ export interface InstanceOptions {
   readonly access: ConnectOptions & SecurityOptions;
   readonly keepHistory?: MemberOptions['keepHistory'];
   readonly memoryBytes?: MemberOptions['memoryBytes'];
+  readonly hasDefaultMemory?: boolean;
   readonly consensus?: Pick<MemberOptions, 'reads' | 'timing' | 'hashCheckIntervalMs'>;
   readonly console?: ConsoleSettings;
   /** Receives the URL of the console's own port, if it has one. */
@@ -108,6 +109,7 @@ export async function startInstance(options: InstanceOptions): Promise<Server> {
     clientAddress: formatEndpoint(advertised),
     keepHistory: options.keepHistory,
     memoryBytes: options.memoryBytes,
+    hasDefaultMemory: options.hasDefaultMemory,
     onFailed: (cause) => {
       const error = withInstanceAdvice(cause, directory);
       failed.reject(error);

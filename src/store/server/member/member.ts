@@ -75,6 +75,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   readonly watchProgressIntervalMs: number | undefined;
   readonly requestLimits: Member['requestLimits'];
   readonly memoryBytes: number;
+  readonly hasDefaultMemory: boolean;
   readonly node: Node;
   /**
    * This member's replica of the core, the Paxos group that every member belongs to. Only the replica's own handlers
@@ -120,6 +121,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.watchProgressIntervalMs = options.watchProgressIntervalMs;
     this.requestLimits = options.requestLimits;
     this.memoryBytes = options.memoryBytes ?? MEMORY_BYTES_DEFAULT;
+    this.hasDefaultMemory = options.hasDefaultMemory ?? options.memoryBytes === undefined;
     this.node = node;
     this.core = core;
     this.environment = environment;
