@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFileSync, writeSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { until } from '../../../test/e2e/until.ts';
@@ -9,9 +10,12 @@ import { enableSharding, LONG_TIMEOUT, type Served } from './served.fixture.ts';
 
 export const NAMES: readonly string[] = ['a', 'b', 'c'];
 
+const clustersByDirectory = new Map<string, DurableCluster>();
+
 /** Starts three members. For each name, the key NAME has had the value `old-of-NAME`, and now has `value-of-NAME`. */
 export async function startWithKeys(isSharded: boolean, hashCheckIntervalMs = 0): Promise<DurableCluster> {
   const cluster = await DurableCluster.start(new Map(NAMES.map((name) => [name, name])), { hashCheckIntervalMs });
+  for (const name of NAMES) clustersByDirectory.set(cluster.directoryOf(name), cluster);
   if (isSharded) await enableSharding(cluster.running, ['m']);
   await using store = connect(cluster.first.address, LONG_TIMEOUT);
   for (const age of ['old', 'value']) for (const name of NAMES) await store.put(name, `${age}-of-${name}`);
@@ -40,11 +44,14 @@ export async function flush({ running }: DurableCluster): Promise<void> {
 /** Flips a bit in `length` bytes from `offset` on, wherever `text` occurs in the database file. The member may be running. */
 export async function damage(directory: string, text: string, offset = 0, length = 1): Promise<void> {
   await using file = await open(join(directory, 'storage', 'data.mdb'), 'r+');
-  const bytes = await file.readFile();
+  // A running flush could copy the intact page, so the file is changed between flushes, without yielding.
+  const running = clustersByDirectory.get(directory)?.running.filter(({ member }) => !member.lifecycle.isClosing) ?? [];
+  await eventually(() => running.flatMap(replicasOf).every(([, { learner }]) => !learner.flushing));
+  const bytes = readFileSync(file.fd);
   assert(bytes.includes(text), `${directory} does not hold ${text}`);
   for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1)) {
     const flipped = bytes.subarray(at + offset, at + offset + length).map((byte) => byte ^ 1);
-    await file.write(flipped, 0, length, at + offset);
+    writeSync(file.fd, flipped, 0, length, at + offset);
   }
 }
 
