@@ -22,6 +22,8 @@ const ID_DIGITS = 15;
  * A proposal's retransmission timeout doubles with each resend, in case the link is just slow, up to this many times.
  */
 const DOUBLINGS_MAX = 4;
+/** A member that has missed all heartbeats for this long was cut off. */
+const OUTAGE_MS_MIN = 1_000;
 /** A pipeline up to this size costs little to resend, so it is resent without backoff if it seems lost. */
 const SMALL_PIPELINE_BYTES = 16 * 1024;
 /**
@@ -532,6 +534,9 @@ export class Leader extends Role {
     const known = term.progress.get(nodeOf(from));
     if (known === undefined || known.beat < beat)
       term.progress.set(nodeOf(from), { beat, sentAtMs, leaseMs, chosen, isLowOnSpace });
+    // A slow link delays heartbeats, but loses none. After an outage, the backoff would stall the log for as long again.
+    if (known !== undefined && beat > known.beat + 1 && sentAtMs - known.sentAtMs > OUTAGE_MS_MIN)
+      for (const proposal of term.proposals.values()) proposal.copies = 1;
   }
 
   /**
