@@ -37,6 +37,9 @@ export async function trialOf(name: string, loader: Loader): Promise<Trial> {
   return protocolTrial(protocol, protocol.scenario === null ? null : settingOf(protocol.scenario, name));
 }
 
+/** The cluster format of the simulations of 0.3 and 0.4 whose traces name none. */
+const UNRECORDED_FORMAT = 7;
+
 /**
  * Returns a factory for the protocol that produced a trace. Some of a protocol's properties keep state between
  * evaluations, so callers need a way to get a fresh instance.
@@ -49,7 +52,8 @@ export async function tracedProtocol(
   if (subject === STORE && origin === 'host') {
     return () => protocolOf({ nodes: { [node]: shardableNode({ initial: null }) } }, STORE);
   }
-  if (subject === STORE && plan !== undefined) return () => storeProtocol(plan.system);
+  if (subject === STORE && plan !== undefined)
+    return () => storeProtocol({ format: UNRECORDED_FORMAT, ...plan.system });
   const protocol =
     origin === 'check' ? protocolOf(await loader.module(subject), subject) : await simulatedProtocol(subject, loader);
   return () => protocol;

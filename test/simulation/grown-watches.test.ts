@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { encode, nodeOf, Random } from '../../src/kernel/index.ts';
+import { FORMAT } from '../../src/kernel/version.ts';
 import { membershipOf } from '../../src/protocols/index.ts';
 import { type Fault, linksBetween } from '../../src/runtimes/sim/index.ts';
 import { fromByteString as bytes } from '../../src/store/api/byte-string.ts';
@@ -40,7 +41,7 @@ const job = (request: StoreRequest) => ({ type: 'request', request, principal: T
 const change = (command: MapChange) => ({ type: 'order', group: CORE, command }) as const;
 
 function fiveNodes(options: ConstructorParameters<typeof WatchedCluster>[0] = {}): WatchedCluster {
-  const definition = shardableNode({ initial: membershipOf(NODES) });
+  const definition = shardableNode({ initial: { ...membershipOf(NODES), format: FORMAT } });
   return new WatchedCluster({ nodes: new Map(NODES.map((node) => [node, definition])), paranoid: false, ...options });
 }
 

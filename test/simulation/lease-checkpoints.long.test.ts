@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { FORMAT } from '../../src/kernel/version.ts';
 import { membershipOf, Replica } from '../../src/protocols/index.ts';
 import { NODES, SimulatedCluster } from '../../src/store/sharding/cluster.fixture.ts';
 import { shardableNode } from '../../src/store/sharding/node.ts';
@@ -10,7 +11,7 @@ const DAY_SECONDS = 24 * 60 * 60;
 const RECOVERY_MS = 2_500;
 
 class Store extends SimulatedCluster {
-  constructor(isSharded: boolean, format = 7) {
+  constructor(isSharded: boolean, format = FORMAT) {
     const definition = shardableNode({ initial: { ...membershipOf(NODES), format } });
     super({ nodes: new Map(NODES.map((node) => [node, definition])) });
     if (!isSharded) return;

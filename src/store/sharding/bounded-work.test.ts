@@ -1,7 +1,9 @@
 /** Expiry, long compares and compaction in a sharded store must not crowd out other requests, nor each other. */
+
 import assert from 'node:assert/strict';
 import { describe, mock, test } from 'node:test';
 import { processOf } from '../../kernel/index.ts';
+import { FORMAT } from '../../kernel/version.ts';
 import { membershipOf } from '../../protocols/index.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import { Compare } from '../api/kv_pb.ts';
@@ -17,7 +19,7 @@ import { GroupReplica } from './shard/replica.ts';
 const RIGHT = 3;
 const ALL = { end: bytes('z') };
 
-function storeOf(options = {}, format = 7) {
+function storeOf(options = {}, format = FORMAT) {
   return new ByHand({ initial: { ...membershipOf(NODES), format }, ...options });
 }
 
@@ -205,7 +207,7 @@ describe('a large delete', () => {
   const removeAll = (prefix, options = {}) => remove(bytes(prefix), { end: bytes(`${prefix}~`), ...options });
   const countOf = (store, revision = 0) => store.call(range(bytes('a'), { ...ALL, countOnly: true, revision })).count;
 
-  function filled(format = 7) {
+  function filled(format = FORMAT) {
     const store = storeOf({ limits: { deleteKeysMax: 7 } }, format);
     for (const prefix of 'abn') store.call(txn([], keys(prefix)));
     store.wait(100);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type Address, type NodeId, nodeOf, processOf } from '../../kernel/index.ts';
+import { FORMAT } from '../../kernel/version.ts';
 import { membershipOf, type PaxosMessage, Replica } from '../../protocols/index.ts';
 import { fromByteString, toByteString } from '../api/byte-string.ts';
 import type { StoreRequest, StoreResponse } from '../api/command_pb.ts';
@@ -49,7 +50,11 @@ export class ByHand extends SimulatedCluster {
 
   constructor(options: Partial<ShardableNodeOptions>, { isGrown = true }: { readonly isGrown?: boolean } = {}) {
     const holds: Hold[] = [];
-    const node = shardableNode({ initial: membershipOf(NODES), ...options, ...withHolds(holds, options) });
+    const node = shardableNode({
+      initial: { ...membershipOf(NODES), format: FORMAT },
+      ...options,
+      ...withHolds(holds, options),
+    });
     super({ nodes: new Map(NODES.map((name) => [name, node])), paranoid: false });
     this.#holds = holds;
     if (!isGrown) return;

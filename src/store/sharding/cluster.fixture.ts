@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { address, type NodeId, processOf } from '../../kernel/index.ts';
+import { FORMAT } from '../../kernel/version.ts';
 import { type CallOutcome, membershipOf } from '../../protocols/index.ts';
 import { Simulation, type SimulationOptions } from '../../runtimes/sim/index.ts';
 import type { StoreRequest, StoreResponse } from '../api/command_pb.ts';
@@ -26,7 +27,7 @@ export class SimulatedCluster {
   #lastId = 0;
 
   constructor(options: Partial<SimulationOptions> = {}) {
-    const definition = shardableNode({ initial: membershipOf(NODES) });
+    const definition = shardableNode({ initial: { ...membershipOf(NODES), format: FORMAT } });
     this.simulation = new Simulation({
       seed: 1,
       nodes: new Map(NODES.map((node) => [node, definition])),

@@ -1,7 +1,9 @@
 /** A lease needs no shard that holds none of its keys, and a keep-alive needs no shard at all. */
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { nodeOf, processOf } from '../../kernel/index.ts';
+import { FORMAT } from '../../kernel/version.ts';
 import { membershipOf } from '../../protocols/index.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import { AuthRequest, type StoreRequest } from '../api/command_pb.ts';
@@ -22,7 +24,7 @@ const revoke = (id: bigint) => ({ type: 'leaseRevoke', id, grantedAt: 0 }) as co
 const renew = (id: bigint) => ({ type: 'leaseKeepAlive', id }) as const;
 const timeToLive = (id: bigint) => ({ type: 'leaseTimeToLive', id, keys: true, keysLimit: 0 }) as const;
 
-function storeOf({ isGrown = true, format = 8 } = {}): ByHand {
+function storeOf({ isGrown = true, format = FORMAT } = {}): ByHand {
   return new ByHand({ initial: { ...membershipOf(NODES), format }, limits: { pageRowsMax: 2 } }, { isGrown });
 }
 

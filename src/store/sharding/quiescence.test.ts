@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address, nodeOf } from '../../kernel/index.ts';
+import { FORMAT } from '../../kernel/version.ts';
 import { membershipOf } from '../../protocols/index.ts';
 import { PutRequest } from '../api/kv_pb.ts';
 import { NO_BYTES } from '../api/wire.ts';
@@ -10,7 +11,7 @@ import { shardableNode } from './node.ts';
 import { GroupReplica } from './shard/replica.ts';
 
 test('the groups of a store become quiescent, fail over and serve again, while the learners of its core only listen', () => {
-  const initial = { ...membershipOf([...'abc']), learners: [...'defghijk'] };
+  const initial = { ...membershipOf([...'abc']), learners: [...'defghijk'], format: FORMAT };
   const cluster = new SimulatedCluster({
     nodes: new Map([...'abcdefghijk'].map((node) => [node, shardableNode({ initial })])),
     paranoid: false,

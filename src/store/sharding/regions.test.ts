@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address, type NodeId } from '../../kernel/index.ts';
+import { FORMAT } from '../../kernel/version.ts';
 import { membershipOf } from '../../protocols/index.ts';
 import { Replica } from '../../replication/replica.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
@@ -18,7 +19,7 @@ const [GET, PUT] = [range(bytes('a')), put(bytes('a'), bytes(''))];
 /** Three members in three regions. */
 class Regions extends SimulatedCluster {
   constructor(options: Partial<ShardableNodeOptions>) {
-    const node = shardableNode({ initial: membershipOf(NODES), ...options });
+    const node = shardableNode({ initial: { ...membershipOf(NODES), format: FORMAT }, ...options });
     const ms = ROUND_TRIP_MS / 2;
     const network = { latency: { minMs: ms, meanMs: ms + 0.5, maxMs: ms + 2 }, fifo: true };
     super({ nodes: new Map(NODES.map((name) => [name, node])), network, paranoid: false });

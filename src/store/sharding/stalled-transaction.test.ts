@@ -1,7 +1,9 @@
 /** A transaction in doubt holds up only the keys that it has locked. */
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { address, processOf } from '../../kernel/index.ts';
+import { FORMAT } from '../../kernel/version.ts';
 import { membershipOf } from '../../protocols/index.ts';
 import { fromByteString as bytes, toByteString } from '../api/byte-string.ts';
 import { Compare } from '../api/kv_pb.ts';
@@ -23,7 +25,7 @@ const set = (key: string) => put(bytes(key), bytes(''));
 const WRITES = txn([], [set('a'), remove(bytes('b')), set('x')]);
 
 /** Both shards vote on a transaction. Then the high shard is cut off. */
-function inDoubt(format = 8, request = WRITES): { readonly store: ByHand; readonly heal: () => void } {
+function inDoubt(format = FORMAT, request = WRITES): { readonly store: ByHand; readonly heal: () => void } {
   const store = new ByHand({ initial: { ...membershipOf(NODES), format } });
   for (const key of 'ab') store.call(set(key));
   const outage = store.holdAll(({ from }) => processOf(from) === replicaName(HIGH) && hasVoted(store));

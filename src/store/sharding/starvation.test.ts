@@ -1,7 +1,9 @@
 /** A transaction over all shards must commit while small ones keep locking its keys, however slow the network is. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeId } from '../../kernel/index.ts';
+import { FORMAT } from '../../kernel/version.ts';
 import { membershipOf } from '../../protocols/index.ts';
 import { fromByteString as bytes } from '../api/byte-string.ts';
 import { TRUSTED } from '../machine/auth/principal.ts';
@@ -11,7 +13,7 @@ import { shardableNode } from './node.ts';
 
 const KEYS = [...'abcdefghijklmnopqrst'];
 const LINKS = NODES.flatMap((from) => NODES.filter((to) => to !== from).map((to) => [from, to] as const));
-const NODE = shardableNode({ initial: { ...membershipOf(NODES), format: 7 } });
+const NODE = shardableNode({ initial: { ...membershipOf(NODES), format: FORMAT } });
 const TIMEOUT_MS = 60_000;
 
 function startSmallTransactions(cluster: SimulatedCluster, node: NodeId, client: number, round = 0): void {

@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { type Address, address, type NodeId } from '../../kernel/index.ts';
+import { FORMAT } from '../../kernel/version.ts';
 import { membershipOf, type PaxosMessage } from '../../protocols/index.ts';
 import type { ReadMode } from '../../replication/options.ts';
 import { Replica } from '../../replication/replica.ts';
@@ -61,7 +62,8 @@ class Store extends SimulatedCluster {
   #nextId = 1_000_000;
 
   constructor(optionsOf: (node: NodeId) => Partial<ShardableNodeOptions>, isSharded: boolean) {
-    const define = (node: NodeId) => shardableNode({ initial: membershipOf(NODES), ...optionsOf(node) });
+    const define = (node: NodeId) =>
+      shardableNode({ initial: { ...membershipOf(NODES), format: FORMAT }, ...optionsOf(node) });
     super({ nodes: new Map(NODES.map((node) => [node, define(node)])), paranoid: false });
     if (isSharded) this.grow(['m']);
     if (isSharded) this.settle();

@@ -4,8 +4,9 @@
  * and their releases.
  */
 
-/** The format of this version. It adds the repair of damaged rows from peers to format 8. */
-export const FORMAT = 9;
+import { FORMAT } from '../../../kernel/version.ts';
+
+export { FORMAT };
 /** The format of 0.4. It adds the comparison of replicas' hashes to format 7. */
 export const FORMAT_0_4 = 8;
 /** The format of 0.3. It adds lease checkpoints and advertised URLs to format 6. */

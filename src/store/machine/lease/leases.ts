@@ -7,7 +7,7 @@ import type { StoreLimits } from '../limits.ts';
 import { LeaseTimers } from './lease-timers.ts';
 
 /** First cluster data format version with lease checkpoints. Members of earlier versions cannot execute them. */
-export const LEASE_CHECKPOINT_FORMAT = 7;
+const LEASE_CHECKPOINT_FORMAT = 7;
 
 /**
  * The lease table. Grants and checkpoints are replicated state. Exact deadlines exist only in the leader's memory:

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type Address, address, equal, type NodeId, Process } from '../../../kernel/index.ts';
+import { FORMAT } from '../../../kernel/version.ts';
 import {
   type Limits,
   type Membership,
@@ -14,7 +15,7 @@ import { REPLICA } from '../../machine/process-names.ts';
 import { put, range } from '../../machine/requests.ts';
 import { SimulatedCluster } from '../cluster.fixture.ts';
 import { CoreReplica } from '../core/replica.ts';
-import { MERGE_FORMAT, replicaName } from '../map.ts';
+import { replicaName } from '../map.ts';
 import { shardableNode } from '../node.ts';
 import { GroupReplica } from '../shard/replica.ts';
 import type { AdminRequest, Overview } from './messages.ts';
@@ -43,7 +44,7 @@ export class PlacedCluster extends SimulatedCluster {
     learners: readonly NodeId[] = [],
     options: Partial<SimulationOptions> = {},
     limits: Partial<Limits> = {},
-    format: number = MERGE_FORMAT,
+    format: number = FORMAT,
   ) {
     const initial = { ...membershipOf(voters), learners, format };
     super({

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { processOf } from '../../../kernel/index.ts';
+import { FORMAT } from '../../../kernel/version.ts';
 import { membershipOf } from '../../../protocols/index.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
@@ -14,7 +15,7 @@ const set = (key, value = '') => put(bytes(key), bytes(value));
 const many = (count, make) => Array.from({ length: count }, (_, index) => make(index));
 
 /** `messages` has the commands of each message that has reached a group. */
-function storeOf({ format = 7, ...options } = {}) {
+function storeOf({ format = FORMAT, ...options } = {}) {
   const store = new ByHand({ initial: { ...membershipOf(NODES), format }, ...options });
   store.call(txn([], [set('b'), set('y')]));
   store.wait(20);

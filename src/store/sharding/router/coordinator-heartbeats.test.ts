@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeOf, processOf } from '../../../kernel/index.ts';
+import { FORMAT } from '../../../kernel/version.ts';
 import { membershipOf } from '../../../protocols/index.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { put, txn } from '../../machine/requests.ts';
@@ -11,7 +12,7 @@ import { isMemberMessage } from '../formats/peer-messages.ts';
 const RIGHT = 3;
 
 /** Starts transactions on a node that leads neither shard, and delays their commands of one type to one shard. */
-function delay(type, format = 7) {
+function delay(type, format = FORMAT) {
   const store = new ByHand({ initial: { ...membershipOf(NODES), format } });
   const node = NODES.find((name) => name !== store.leaderOf(2) && name !== store.leaderOf(RIGHT));
   const sent = [];

@@ -5,7 +5,6 @@ import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { LEASES } from '../../api/shard.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { put } from '../../machine/requests.ts';
-import { THROTTLE_FORMAT } from '../map.ts';
 import { PlacedCluster } from '../placement/placed.fixture.ts';
 
 const PAGE = 16 * 1024;
@@ -24,7 +23,7 @@ function allowMoves(store: PlacedCluster, movesMax: number): void {
 /** Returns a store whose groups are all on a, b and c. */
 function filled(pages: number): PlacedCluster {
   const network = { fifo: true, links: [{ to: 'd', bytesPerSecond: LINK_PAGES_PER_SECOND * PAGE }] };
-  const store = new PlacedCluster([...'abc'], ['d'], { network, paranoid: false }, LIMITS, THROTTLE_FORMAT);
+  const store = new PlacedCluster([...'abc'], ['d'], { network, paranoid: false }, LIMITS);
   allowMoves(store, 0);
   for (const group of store.map.groups.keys()) store.move(group, [...'abc']);
   for (let page = 0; page < pages; page += 1) store.call(put(bytes(`old${page}`), new Uint8Array(PAGE)));

@@ -7,7 +7,6 @@ import { test } from 'node:test';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { put, range } from '../../machine/requests.ts';
-import { THROTTLE_FORMAT } from '../map.ts';
 import { PlacedCluster } from '../placement/placed.fixture.ts';
 
 const KIB = 1024;
@@ -32,7 +31,7 @@ class Load {
     const links = [{ to: slowNode, bytesPerSecond: 400 * KIB }];
     const network = { fifo: true, bytesPerSecond: 1024 * KIB, links: slowNode === '' ? [] : links };
     const options = { network, disk: { bytesPerSecond: 2048 * KIB }, paranoid: false };
-    this.store = new PlacedCluster(['a', 'b', 'c'], ['d'], options, LIMITS, THROTTLE_FORMAT);
+    this.store = new PlacedCluster(['a', 'b', 'c'], ['d'], options, LIMITS);
     this.store.growBy({ bounds, movesMax: 0 });
     for (const group of this.store.map.groups.keys()) this.store.move(group, ['a', 'b', 'c']);
   }

@@ -2,6 +2,7 @@ import { address, type NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { type AnyProcess, type Boot, type NodeDefinition, processesOf } from '../../../kernel/process.ts';
 import type { Random } from '../../../kernel/random.ts';
+import { FORMAT } from '../../../kernel/version.ts';
 import {
   checkLinearizability,
   describeLinearizability,
@@ -25,7 +26,6 @@ import { ChosenValues, multiPaxosSpec, oneLeaseholder } from '../../../replicati
 import type { Fault } from '../../../runtimes/sim/faults.ts';
 import type { FaultKind } from '../../../runtimes/sim/swarm.ts';
 import type { SimulatedWorld } from '../../../runtimes/sim/world.ts';
-import { LEASE_CHECKPOINT_FORMAT } from '../../machine/lease/leases.ts';
 import { type StoreNodeOptions, simulatedDiskSpace, storeNode } from '../../machine/node.ts';
 import { GATEWAY, REPLICA } from '../../machine/process-names.ts';
 import { replicaName } from '../../sharding/map.ts';
@@ -69,7 +69,7 @@ export interface StoreGroup {
   readonly holds: readonly Property[];
   /** Whether the store may become sharded. */
   readonly grows?: boolean;
-  /** The cluster format. Default: the first with all that the store's kind can use. */
+  /** The cluster format. Default: the newest. */
   readonly format?: number;
   /** Whether the clients send every kind of request. This is implied by `grows`. */
   readonly hasRequests?: boolean;
@@ -78,8 +78,6 @@ export interface StoreGroup {
 }
 
 const NATIVE_CHANCE = 0.3;
-/** First cluster format in which a dead shard blocks no more than its own keys and its transactions in doubt. */
-const FAILURE_ISOLATION_FORMAT = 8;
 /** A sharded store runs in the previous format during a rolling upgrade, and then takes other paths. */
 const PREVIOUS_FORMAT_CHANCE = 0.25;
 
@@ -105,7 +103,7 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
       const limits = { ...(randomize && drawLimits(random.fork('limits'), shards !== null)), ...scenario.limits };
       const order = random.fork('liveness').shuffle([...nodes, ...spares]);
       const group = {
-        ...{ nodes, spares, timing, limits, clients, holds, hasRequests: requests !== null },
+        ...{ nodes, spares, timing, limits, clients, holds, hasRequests: requests !== null, format: FORMAT },
         ...(liveness !== null && { liveness: { ...liveness, order } }),
       };
       if (shards === null) return group;
@@ -116,7 +114,7 @@ export function storeTrial(scenario: StoreScenario, { node, without = [] }: Stor
         ...(liveness?.deadShard && { hasDeadShard: true }),
       };
       const isUpgraded = liveness?.deadShard || !random.fork('format').chance(PREVIOUS_FORMAT_CHANCE);
-      const format = isUpgraded ? FAILURE_ISOLATION_FORMAT : FAILURE_ISOLATION_FORMAT - 1;
+      const format = isUpgraded ? FORMAT : FORMAT - 1;
       return { ...group, clients: { ...clients, backlogMax: 2 }, grows: true, outsideClients, format };
     },
     protocol: (group) => ({
@@ -177,8 +175,7 @@ function withAllProperties(group: StoreGroup, node?: StoreNodeFactory): Protocol
 }
 
 function oneGroup(group: StoreGroup, node: StoreNodeFactory): Protocol {
-  const { nodes, spares, timing, limits, clients, holds, liveness } = group;
-  const { format = group.grows ? FAILURE_ISOLATION_FORMAT : LEASE_CHECKPOINT_FORMAT } = group;
+  const { nodes, spares, timing, limits, clients, holds, liveness, format = FORMAT } = group;
   const initial = { ...membershipOf([...nodes]), format };
   const member = (options: StoreNodeOptions) => Object.assign(node(options), { relays: true });
   const voters = nodes.map((name): [NodeId, NodeDefinition] => [name, member({ initial, timing, limits })]);
