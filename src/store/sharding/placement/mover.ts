@@ -54,7 +54,9 @@ export class Mover extends Reconfiguration {
     const isReady = (node: NodeId) => this.isReady(node, replica);
     const step = stepTowards(plan, membership, replica.node, isReady);
     if (step === null || 2 * step.voters.filter(isReady).length <= step.voters.length) return;
-    const transferee = step.voters.findLast((node) => membership.voters.includes(node) && isReady(node));
+    // Prefer the oldest voter that stays: other copies may still fill the link to a new one.
+    const ready = step.voters.filter((node) => membership.voters.includes(node) && isReady(node));
+    const transferee = ready.find((node) => plan.voters.includes(node)) ?? ready.at(-1);
     if (!step.voters.includes(replica.node)) return leader.transferLeadership(replica, transferee);
     this.step = step;
     leader.propose(replica);

@@ -16,7 +16,7 @@ import {
 } from '../formats/command-batch.ts';
 import { isReply, type Replies } from '../formats/replies.ts';
 import { commandV6, queryV6 } from '../formats/requests.ts';
-import { CORE, replicaName } from '../map.ts';
+import { CORE, isRetired, replicaName } from '../map.ts';
 import { replyOfRetiredGroup } from '../merge/retired.ts';
 import { encodeEnvelope } from '../messages.ts';
 import type { Router } from './router.ts';
@@ -210,6 +210,17 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
     call.sentTo = null;
     const link = this.linkTo(call.group);
     if (link.leader === leaderless) link.leader = null;
+  }
+
+  /** Forgets the groups and replicas that the map no longer has. A deleted replica does not even refuse a call. */
+  onMap(router: Router): void {
+    const isGone = (group: GroupId, node: NodeId | null): boolean =>
+      node !== null && router.map.groups.get(group)?.replicas.includes(node) === false;
+    for (const [group, link] of this.links) {
+      if (isRetired(router.map, group)) this.links.delete(group);
+      else if (isGone(group, link.leader)) link.leader = null;
+    }
+    for (const [id, call] of this.calls) if (isGone(call.group, call.sentTo)) this.transmit(id, call, router);
   }
 
   onTick(router: Router): void {

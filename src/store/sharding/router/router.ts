@@ -310,7 +310,7 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     for (const name of before.keys()) if (!driven.has(name)) this.stop(name);
     for (const [name, task] of driven) this.start(name, task, Number.POSITIVE_INFINITY);
     this.settleRetiredCalls();
-    for (const group of this.links.links.keys()) if (isRetired(map, group)) this.links.links.delete(group);
+    this.links.onMap(this);
     for (const group of this.credits.keys()) if (!isBeingCopied(map, group)) this.credits.delete(group);
     this.resume([...this.paused.keys()]);
     this.leaseNarrowing.advance(this);

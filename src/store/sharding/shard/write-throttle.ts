@@ -1,5 +1,6 @@
 import type { Address } from '../../../kernel/address.ts';
 import { Part } from '../../../kernel/process.ts';
+import { OFFER } from '../../../replication/catch-up.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { EARLY } from '../../../replication/role.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
@@ -20,7 +21,6 @@ const REVIEW_MS = 10;
 const QUERY_TIMEOUT_MS = 1_500;
 /** A move does not gain if its copy has been behind, or has not advanced at all, for this long. */
 const LOSING_MS = { behind: 3_000, stalled: 60_000 };
-const OFFER = 'snapshot';
 
 interface WaitingWrite {
   readonly client: Address;
