@@ -50,6 +50,7 @@ class Holders extends Process<Hold | Stop | Call | Question | CallOutcome, 'ask'
   isStopped = false;
   wrong: string | null = null;
   nextId = 1;
+  askEveryMs = ASK_EVERY_MS;
 
   override onMessage(_from: Address, message: Hold | Stop | Call | Question | CallOutcome): void {
     if (message.type === 'stop') this.isStopped = true;
@@ -58,7 +59,7 @@ class Holders extends Process<Hold | Stop | Call | Question | CallOutcome, 'ask'
     const { lease, untilMs } = message;
     this.held.set(lease, { safeUntilMs: 0, untilMs, revision: null });
     this.ask(lease, LeaseGrantRequest.of({ id: BigInt(lease), ttlSeconds: TTL_SECONDS }));
-    this.setTimer('ask', ASK_EVERY_MS);
+    this.setTimer('ask', this.askEveryMs);
   }
 
   override onTimer(): void {
@@ -66,7 +67,7 @@ class Holders extends Process<Hold | Stop | Call | Question | CallOutcome, 'ask'
       if (revision === null || this.isStopped || this.now() > untilMs) continue;
       this.ask(lease, LeaseKeepAliveRequest.of({ id: BigInt(lease) }));
     }
-    this.setTimer('ask', ASK_EVERY_MS);
+    this.setTimer('ask', this.askEveryMs);
   }
 
   private ask(lease: number, request: StoreRequest): void {
@@ -164,7 +165,7 @@ function endsWhenLeft(world: SimulatedWorld): boolean {
   );
 }
 
-function leaseTrial(world: StoreScenario, node: StoreNodeFactory = storeNode): Trial<null> {
+function leaseTrial(world: StoreScenario, node: StoreNodeFactory = storeNode, askEveryMs = ASK_EVERY_MS): Trial<null> {
   const { timing, limits } = world;
   const clients = { nodes: NODES, accounts: 2, timeoutMs: TIMEOUT_MS, valueBytes: 0, backlogMax: 0 };
   const store = storeProtocol({ nodes: NODES, spares: [], timing, limits, clients, holds: [] }, node);
@@ -173,7 +174,7 @@ function leaseTrial(world: StoreScenario, node: StoreNodeFactory = storeNode): T
     draw: () => null,
     protocol: () => ({
       ...store,
-      clients: () => new Holders(),
+      clients: () => Object.assign(new Holders(), { askEveryMs }),
       spec: { invariants: { notEarly, atOnce }, eventually: { endsWhenLeft } },
       workload: (random, durationMs) =>
         Array.from({ length: LEASES }, (_, index) => {
@@ -260,10 +261,14 @@ test('simulation catches a renewal that is acknowledged before its checkpoint is
       return true;
     }
   }
-  const trial = leaseTrial(CHECKPOINTS[0], (options) => storeNode({ ...options, machine: Hasty }));
+  // With renewals this rare, a lease does not survive the loss of one.
+  const [sound, trial] = [StoreMachine, Hasty].map((machine) =>
+    leaseTrial(CHECKPOINTS[1], (options) => storeNode({ ...options, machine }), 1_400),
+  );
   let seed = 1;
   while (seed <= SEEDS_MAX && trial.run(trial.plan(seed)).failure?.property !== 'notEarly') seed += 1;
   assert.ok(seed <= SEEDS_MAX, `${SEEDS_MAX} seeds did not catch it`);
+  assert.equal(sound.run(sound.plan(seed)).failure, null);
 });
 
 for (const [name, roles] of Object.entries(MUTANTS)) {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { FORMAT } from '../../src/kernel/version.ts';
 import { assertHolds } from './holds.ts';
 import { everything } from './shipped.ts';
 
@@ -9,6 +10,10 @@ const SEEDS = 5;
 test(`the store is linearizable and loses nothing under every fault at once, in ${SEEDS} seeds`, () => {
   assert.ok(everything().reaches.length >= 8);
   assertHolds('everything', SEEDS);
+});
+
+test('a single group is simulated in the newest format, which its trace records', () => {
+  assert.equal(everything().plan(1).system.format, FORMAT);
 });
 
 for (const name of ['bit-rot', 'slow-disk', 'native-clients', 'rolling-restart'])

@@ -66,10 +66,14 @@ class EagerRouter extends Router {
   }
 }
 
-function rule(name: string, run: Run, mutant: Mutant): void {
+function rule(name: string, run: Run, mutant: Mutant, options: Mutant = {}): void {
   test(name, () => {
-    assert.equal(run(new ByHand({ timing, router: EagerRouter })), true, 'the store breaks the rule');
-    assert.equal(run(new ByHand({ timing, router: EagerRouter, ...mutant })), false, 'the run does not need the rule');
+    assert.equal(run(new ByHand({ timing, router: EagerRouter, ...options })), true, 'the store breaks the rule');
+    assert.equal(
+      run(new ByHand({ timing, router: EagerRouter, ...options, ...mutant })),
+      false,
+      'the run does not need the rule',
+    );
   });
 }
 
@@ -486,6 +490,7 @@ describe('reads', () => {
         }
       },
     },
+    { limits: { recoveryTimeoutMs: 10_000 } }, // a group compacts past a transaction that is overdue
   );
 });
 

@@ -64,6 +64,7 @@ for (const [type, group, left] of [
 test('a lease from before sharding is revoked only where it has keys', () => {
   const store = grown();
   store.call(put(bytes('g'), bytes(''), { lease: 1n }));
+  store.wait(500); // a narrowing of the lease's references would make the revocation start again
   const prepares = sizesOf(store, 'prepare');
   store.call({ type: 'leaseRevoke', id: 1n, grantedAt: 0 });
   assert.equal(store.keys(), '');

@@ -12,7 +12,7 @@ const SEAL_BYTES = 4;
 export async function capture(root: string): Promise<string[]> {
   const load = (path: string) => import(pathToFileURL(join(root, 'src', path)).href);
   const { encode, decode, address, nodeOf } = await load('kernel/index.ts');
-  const { isPeerMessage } = await load('protocols/index.ts');
+  const { isPeerMessage, membershipOf } = await load('protocols/index.ts');
   const { ByHand } = await load('store/sharding/by-hand.fixture.ts');
   const { ReplicaManager } = await load('store/sharding/replica-manager.ts');
   const { GroupReplica } = await load('store/sharding/shard/replica.ts');
@@ -38,7 +38,7 @@ export async function capture(root: string): Promise<string[]> {
     return checkpoint.call(this, records);
   };
 
-  const store = new ByHand({}, { isGrown: false });
+  const store = new ByHand({ initial: membershipOf(['a', 'b', 'c']) }, { isGrown: false }); // without later formats
   const asked = new Map<string, string>();
   // biome-ignore lint/suspicious/noExplicitAny: the types are those of another source tree
   store.holdAll(({ from, to, message }: any) => {

@@ -47,6 +47,7 @@ test("the operator's boundaries stay until the operator removes them", () => {
   store.until(() => store.map.groups.size === 5);
   store.wait(4_000);
   assert.deepEqual(boundaries(store), ['c', 'f', pinned]);
+  store.growBy({ reportMs: 1_000 }); // a new group that needs longer than this to elect a leader counts as down
   assert.equal(store.wish({ type: 'merge', at: 'f' }), null);
   // A split at the key of a running merge waits for the merge, and is not lost.
   assert.equal(store.wish({ type: 'merge', at: 'c' }), null);
