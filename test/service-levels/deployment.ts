@@ -1,0 +1,249 @@
+/**
+ * Real members and clients on the simulated machines of `simulate`, with what an operator can do to them. Sizes and
+ * bandwidths are scaled down, and times are not.
+ */
+import assert from 'node:assert/strict';
+import { setImmediate } from 'node:timers/promises';
+import { type Address, address, type NodeId, nodeOf } from '../../src/kernel/address.ts';
+import type { Message } from '../../src/kernel/process.ts';
+import { Simulation } from '../../src/runtimes/sim/simulation.ts';
+import { BackedStore } from '../../src/store/client/backed-store.ts';
+import { RemoteBackend } from '../../src/store/client/backends/remote.ts';
+import type { Store } from '../../src/store/client/store.ts';
+import { ConsistencyCheck } from '../../src/store/server/consistency/check.ts';
+import type { RunningMember } from '../../src/store/server/member/member.ts';
+import { defineMemberNode } from '../../src/store/server/member/node-definition.ts';
+import type { StoreMap } from '../../src/store/sharding/map.ts';
+import type { AdminRequest } from '../../src/store/sharding/placement/messages.ts';
+import { connectFrom } from '../../src/store/simulated/client.ts';
+import { SimulatedEndpoint } from '../../src/store/simulated/grpc-transport.ts';
+import { Incarnation } from '../../src/store/simulated/incarnation.ts';
+import { HostingMachine, hostingNode, IO } from '../../src/store/simulated/machine.ts';
+import { clientAddress, simulatedMember } from '../../src/store/simulated/member.ts';
+import { Meter } from './meter.ts';
+
+export const TOPOLOGIES = ['single group', 'sharded'] as const;
+export type Topology = (typeof TOPOLOGIES)[number];
+
+/** Stands for a mebibyte. */
+export const MIB = 2 ** 20 / 16;
+const LIMITS = {
+  historyPageBytesMax: MIB,
+  rangePageBytesMax: MIB / 2,
+  pageBytesMax: MIB,
+  batchBytesMax: MIB,
+  pipelineBytesMax: 4 * MIB,
+  flushBytes: 8 * MIB,
+  retainedBytes: 16 * MIB,
+};
+const GIGABIT = { fifo: true, bytesPerSecond: 120 * MIB, queueBytesMax: 64 * MIB };
+const FOUNDERS = ['a', 'b', 'c'];
+/** The names of all members that may ever exist. */
+const NAMES = [...'abcdefghij'];
+const CHECK_CHANNEL = 'check';
+const POLL_MS = 50;
+const WAIT_MS_MAX = 60_000;
+
+/** One instance of a service, on a machine of its own. */
+export interface Instance {
+  readonly name: string;
+  /** The client that `connect()` returns. */
+  readonly store: Store;
+  /** Returns a new gRPC client, like etcd's. Unlike `store`, it tells the member when it gives a request up. */
+  connectOverGrpc(timeoutMs: number): Store;
+}
+
+export class Deployment {
+  readonly topology: Topology;
+  readonly simulation: Simulation;
+  readonly meter = new Meter(NAMES, (at) => this.simulation.process(at));
+  readonly #running = new Map<NodeId, { member: RunningMember; incarnation: Incarnation }>();
+  readonly #unusedNames = NAMES.slice(FOUNDERS.length);
+  /** Null until `startHashChecks`. */
+  #checks: ConsistencyCheck[] | null = null;
+  #instanceCount = 0;
+  #isWoken = false;
+
+  /** Starts a store of three members, and advances virtual time until `body` has ended. */
+  static async run<R>(topology: Topology, seed: number, body: (deployment: Deployment) => Promise<R>): Promise<R> {
+    const deployment = new Deployment(topology, seed);
+    const result = deployment.#start().then(() => body(deployment));
+    let isOver = false;
+    void Promise.allSettled([result]).then(() => {
+      isOver = true;
+    });
+    while (!isOver) {
+      deployment.#isWoken = false;
+      const end = deployment.simulation.run({ until: () => deployment.#isWoken, untilMs: 10 * WAIT_MS_MAX });
+      assert.equal(end, 'condition', 'the run must end');
+      await setImmediate();
+    }
+    return result;
+  }
+
+  private constructor(topology: Topology, seed: number) {
+    this.topology = topology;
+    this.simulation = new Simulation({
+      seed,
+      machine: HostingMachine,
+      nodes: new Map(FOUNDERS.map((name) => [name, this.#defineMember(name)])),
+      network: GIGABIT,
+      observer: this.meter,
+      paranoid: false,
+      checkDeterminism: false, // members and clients run outside the handlers
+    });
+  }
+
+  async #start(): Promise<void> {
+    await this.until('a leader is elected', () => this.members.some(({ core }) => core.isLeader));
+    if (this.topology === 'single group') return;
+    await this.request({ type: 'grow', settings: { bounds: ['h', 'p'] } });
+    await this.until('the store is sharded', () => this.map.shards.length > 0 && this.map.splits.length === 0);
+  }
+
+  get members(): RunningMember[] {
+    return [...this.#running.values()].map(({ member }) => member);
+  }
+
+  /** The core's leader, or any member during an election. */
+  get leader(): RunningMember {
+    return this.members.find(({ core }) => core.isLeader) ?? this.members[0];
+  }
+
+  get map(): StoreMap {
+    return this.leader.core.machine.state.map;
+  }
+
+  get completedHashChecks(): number {
+    return (this.#checks ?? []).reduce((sum, { completed }) => sum + completed, 0);
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.simulation.after(ms, () => resolve(this.#wake())));
+  }
+
+  async until(what: string, holds: () => boolean): Promise<void> {
+    for (let waitedMs = 0; !holds(); waitedMs += POLL_MS) {
+      assert(waitedMs < WAIT_MS_MAX, `waited ${waitedMs} ms until ${what}`);
+      await this.sleep(POLL_MS);
+    }
+  }
+
+  async request(wish: AdminRequest): Promise<void> {
+    assert.equal(await this.leader.run({ type: 'wish', wish }, { timeoutMs: WAIT_MS_MAX }), null);
+  }
+
+  addInstance(): Instance {
+    const index = this.#instanceCount++;
+    const name = `instance-${index}`;
+    const incarnation = new Incarnation(name, 1, this.simulation, this.#wake);
+    this.simulation.add(
+      name,
+      hostingNode(() => incarnation),
+    );
+    // Each instance lists another member first.
+    const members = () => this.members.map((_, at, all) => all[(index + at) % all.length].name);
+    const addresses = () => members().map(clientAddress);
+    const dial = (at: string) => new SimulatedEndpoint(at, at.split(':')[0], incarnation);
+    return {
+      name,
+      store: connectFrom(incarnation, NAMES, { addresses: addresses(), discover: true, timeoutMs: 5_000, user: null }),
+      connectOverGrpc: (timeoutMs) =>
+        new BackedStore(new RemoteBackend(addresses(), dial, timeoutMs, incarnation.clock, null)),
+    };
+  }
+
+  /** Like `serve --join`. Returns the new member's name. Clients discover the member if it is advertised. */
+  async join({ replaces = null as NodeId | null, isAdvertised = true }): Promise<NodeId> {
+    const node = this.#unusedNames.shift();
+    assert(node !== undefined, 'a name must be left for the new member');
+    const to = { peer: { host: node, port: 2380 }, client: isAdvertised ? clientAddress(node) : '' };
+    assert.equal(await this.leader.changeMembers({ type: 'join', node, to, replaces }), null);
+    this.simulation.add(node, this.#defineMember(node));
+    return node;
+  }
+
+  /** Like SIGTERM; see `server/start.ts`. Connections are not drained, so clients retry the requests in flight. */
+  async stop(member: RunningMember): Promise<void> {
+    await member.transferLeadership();
+    this.#closeListeners(member);
+    await member.close();
+    await this.kill(member);
+  }
+
+  /** Like SIGKILL, after which the operating system closes the connections. */
+  async kill(member: RunningMember): Promise<void> {
+    this.#closeListeners(member);
+    await this.sleep(1);
+    this.simulation.crash(member.name);
+    this.#running.delete(member.name);
+    for (const peer of this.members) peer.onDisconnected(member.name);
+  }
+
+  /** Starts a stopped member, and waits until it has caught up. */
+  async restart(name: NodeId): Promise<void> {
+    this.simulation.restart(name);
+    assert(await this.#running.get(name)?.member.catchUp(WAIT_MS_MAX), `${name} must catch up`);
+  }
+
+  startHashChecks(): void {
+    this.#checks = [...this.#running.values()].map(({ member, incarnation }) => this.#attachCheck(member, incarnation));
+  }
+
+  #closeListeners({ name }: RunningMember): void {
+    const connections = this.#running.get(name)?.incarnation.connections;
+    for (const protocol of ['native', 'grpc'] as const)
+      connections?.listen(protocol, (connection) => connection.close());
+    connections?.closeAll();
+  }
+
+  readonly #wake = (): void => {
+    this.#isWoken = true;
+  };
+
+  #defineMember(name: NodeId) {
+    const joins = !FOUNDERS.includes(name);
+    return simulatedMember({
+      name,
+      members: joins ? [name] : FOUNDERS,
+      wake: this.#wake,
+      createIncarnation: (count) => new Incarnation(name, count, this.simulation, this.#wake),
+      define: (options) =>
+        defineMemberNode({ ...options, announces: !joins }, joins, { limits: LIMITS, groupLimits: {} }),
+      onStart: (member, incarnation) => {
+        this.#running.set(name, { member, incarnation });
+        this.#checks?.push(this.#attachCheck(member, incarnation));
+      },
+    });
+  }
+
+  /** Gives the hash check the side channel that a `Host` has. */
+  #attachCheck(member: RunningMember, incarnation: Incarnation): ConsistencyCheck {
+    const { name, core, lifecycle, environment } = member;
+    const node = Object.assign(Object.create(member.node), {
+      isConnected: (peer: NodeId) => this.#running.has(peer),
+      isRelayed: () => false,
+      sendAsGuest: (channel: string, to: Address, message: Message) => {
+        const packet = { type: 'external', to: channel, from: address(name, channel), message };
+        member.node.deliver(IO, { type: 'transmit', to: nodeOf(to), packet });
+      },
+    });
+    const check = new ConsistencyCheck({
+      node,
+      core,
+      lifecycle,
+      environment,
+      channel: CHECK_CHANNEL,
+      onLog: undefined,
+      intervalMs: 2_000,
+    });
+    const toMember = incarnation.onExternalMessage;
+    incarnation.onExternalMessage = (event) =>
+      event.to === CHECK_CHANNEL ? check.onMessage(nodeOf(event.from), event.message) : toMember(event);
+    member.subscribe({
+      onCoreEvent: () => check.onMembershipChange(),
+      onDisconnected: (peer) => check.onDisconnected(peer),
+    });
+    return check;
+  }
+}
