@@ -160,3 +160,9 @@ test('on any disks, the moves come to an end, and fill no disk', () => {
   });
   fc.assert(property, { seed: 1, numRuns: 200 });
 });
+
+test('a move off a filling disk counts as a drain, so that it is never abandoned', () => {
+  const view = viewOf([1e11, 1e11, 1e11, 1e11], [{ replicas: [...'012'], bytes: 1e9 }]);
+  view.nodes[0].disk.freeBytes = 1e9;
+  assert.deepEqual([...planMoves(view, NONE).values()], [{ to: [...'123'], why: 'drain' }]);
+});

@@ -19,7 +19,7 @@ import { StoreRequest } from '../../api/command_pb.ts';
 import type { Operation } from '../../api/kv_pb.ts';
 import { LEASES, owns, type Shard } from '../../api/shard.ts';
 import { NO_BYTES } from '../../api/wire.ts';
-import type { Attempt, CommandResult, PrepareCommand, Vote } from '../messages.ts';
+import type { Attempt, CommandResult, PrepareCommand, RequestId, Vote } from '../messages.ts';
 import type { CrossShardRequest } from '../txn/decision.ts';
 import { decideOutcome, votesPerParticipant } from '../txn/decision.ts';
 import { deleteLimit } from '../txn/large-deletes.ts';
@@ -40,8 +40,12 @@ export type ShardResult = { readonly shard: Shard; readonly result: CommandResul
 /**
  * Waits before a write is retried. After a lock conflict, it waits until the lock is released. Otherwise it pauses
  * briefly, so that a newer shard map or newer permissions can reach this node.
+ *
+ * It also pauses if the write is queued behind another router's attempt of the same request. A `released` query would
+ * then wait for the write itself.
  */
-export function waitBeforeRetry({ shard, result }: ShardResult): Effect<unknown> {
+export function waitBeforeRetry({ shard, result }: ShardResult, requestId: RequestId): Effect<unknown> {
+  if (result.type === 'waiting' && result.behind === lockHolderName({ requestId })) return PAUSE;
   return 'behind' in result && result.behind !== null
     ? sendQuery(shard.group, { type: 'released', holder: result.behind })
     : PAUSE;
@@ -128,19 +132,10 @@ export class CoordinatorTask extends Task<ShardResult> {
     this.isWaitingForLocks = decisive === undefined;
     return decisive === undefined
       ? this.afterAll(
-          withType('waiting').map((waiting) => this.waitForLock(waiting)),
+          withType('waiting').map((waiting) => waitBeforeRetry(waiting, this.prepare.requestId)),
           'sendPrepares',
         )
       : { ...done(decisive), background: new FinishTask(attempt, null) };
-  }
-
-  /**
-   * The lock may be held by another router's attempt of this same request. A `released` query would then wait for this
-   * attempt too, so the prepare is simply repeated.
-   */
-  private waitForLock(waiting: ShardResult): Effect<unknown> {
-    const isOwn = 'behind' in waiting.result && waiting.result.behind === lockHolderName(this.prepare);
-    return isOwn ? PAUSE : waitBeforeRetry(waiting);
   }
 }
 

@@ -112,3 +112,15 @@ for (const how of ['cancels', 'times out']) {
     });
   });
 }
+
+test('a retry at another node, which meets the locks of the abandoned attempt, does not wait for itself', () => {
+  const store = new ByHand({});
+  store.call(grant(1n, 60));
+  const commits = store.hold(HIGH, 'commit');
+  const requestId = { client: '7', sequence: 1, acknowledged: 0 };
+  const [first, retry] = ['a', 'b'].map((node) => store.ask(set('x', 1n), node, requestId));
+  commits.release();
+  const releasedAtMs = store.simulation.nowMs;
+  assert.deepEqual(retry(), first());
+  assert(store.simulation.nowMs - releasedAtMs < 2 * SOON_MS);
+});

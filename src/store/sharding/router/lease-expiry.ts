@@ -251,7 +251,7 @@ class BatchTask extends Task<null> {
   onResult(_context: TaskContext, shardResult: ShardResult): Continuation<null> {
     const { result } = shardResult;
     return 'behind' in result && result.behind !== null
-      ? this.after(waitBeforeRetry(shardResult), 'begin')
+      ? this.after(waitBeforeRetry(shardResult, this.requestId), 'begin')
       : done(null);
   }
 }

@@ -194,7 +194,7 @@ export class WriteTask extends Task<RouterReply> {
    * would fill the participants' queues, and hold up the very split or recovery that the request waits for.
    */
   private retry(context: TaskContext, shardResult: ShardResult): Continuation<RouterReply> {
-    const wait = waitBeforeRetry(shardResult);
+    const wait = waitBeforeRetry(shardResult, this.requestId);
     return this.after(wait === PAUSE ? this.backOff(context) : wait, 'begin');
   }
 
