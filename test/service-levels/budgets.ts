@@ -17,6 +17,9 @@ const HANDOFF = 500;
 /** The same section: the clients of a node whose link a copy fills are slow, but within their timeout. */
 const TIMEOUT = 5_000;
 
+/** operations/sharding.md, "When a group is down": a transaction that was sent just then may end with `unknownOutcome`. */
+const IN_DOUBT = ['held lease', 'transaction'];
+
 export interface Budget {
   /** The operations that may fail. */
   readonly mayFail: readonly string[];
@@ -44,9 +47,10 @@ export const BUDGETS: readonly (readonly [EventName, Topology | 'both', Budget])
   ['split',                   'sharded',      { mayFail: [],             extraMs: HANDOFF,                  settlesMs: HANDOFF,  mayFire: [] }],
   // guide/coordination.md: a holder is told when its lease may have expired. Requests wait within their timeout.
   ['outage',                  'single group', { mayFail: ['held lease'], extraMs: OUTAGE_MS + FAILOVER,     settlesMs: 0,        mayFire: [] }],
-  ['outage',                  'sharded',      { mayFail: ['held lease'], extraMs: OUTAGE_MS + RECOVERY,     settlesMs: FAILOVER, mayFire: ['transaction recovery'] }],
-  // operations/timing.md: a clock that stops delays timeouts and expiry, and a silent leader is replaced.
-  ['clock set back',          'both',         { mayFail: [],             extraMs: CLOCK_STEP_MS + FAILOVER, settlesMs: FAILOVER, mayFire: [] }],
+  ['outage',                  'sharded',      { mayFail: IN_DOUBT,       extraMs: OUTAGE_MS + RECOVERY,     settlesMs: FAILOVER, mayFire: ['transaction recovery'] }],
+  // operations/timing.md: a clock that stops delays timeouts and expiry, and a silent leader or coordinator is replaced.
+  ['clock set back',          'single group', { mayFail: [],             extraMs: CLOCK_STEP_MS + FAILOVER, settlesMs: FAILOVER, mayFire: [] }],
+  ['clock set back',          'sharded',      { mayFail: [],             extraMs: CLOCK_STEP_MS + FAILOVER, settlesMs: FAILOVER, mayFire: ['transaction recovery'] }],
   // ARCHITECTURE.md: "Long work is split into short steps", and the load stays well within capacity.
   ['compaction',              'both',         NO_EFFECT],
   ['hash check',              'both',         NO_EFFECT],
@@ -63,7 +67,7 @@ export const COST_FACTOR_MAX = 1.5;
 /**
  * Requests of the client, and rounds of a group's log, each of which is one write on each of three replicas. A
  * transaction across groups takes three rounds in each (operations/sharding.md, "Transactions"). A leased put is a grant,
- * and a put and a revocation that both include the lease group.
+ * a put that its shard answers with `unlent` (internals/sharding.md), and two transactions with the lease group.
  */
 // biome-ignore format: a table
 export const COSTS: Record<keyof typeof OPERATIONS, { requests: number; rounds: Record<Topology, number> }> = {
@@ -72,7 +76,7 @@ export const COSTS: Record<keyof typeof OPERATIONS, { requests: number; rounds: 
   get:          { requests: 1, rounds: { 'single group': 0, sharded: 0 } },
   range:        { requests: 1, rounds: { 'single group': 0, sharded: 0 } },
   transaction:  { requests: 1, rounds: { 'single group': 1, sharded: 6 } },
-  'leased put': { requests: 3, rounds: { 'single group': 3, sharded: 1 + 6 + 6 } },
+  'leased put': { requests: 3, rounds: { 'single group': 3, sharded: 1 + 1 + 6 + 6 } },
 };
 /** A value travels to a member, to the leader, and to two followers (ARCHITECTURE.md, "The path of a put"). */
 export const VALUE_COPIES = 4;

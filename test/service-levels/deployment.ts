@@ -180,6 +180,18 @@ export class Deployment {
     for (const peer of this.members) peer.onDisconnected(member.name);
   }
 
+  /** Kills a member for good. Its machine refuses connections from now on. */
+  async erase(member: RunningMember): Promise<void> {
+    await this.kill(member);
+    this.simulation.destroy(member.name);
+    const incarnation = new Incarnation(member.name, 0, this.simulation, this.#wake);
+    refuseConnections(incarnation);
+    this.simulation.add(
+      member.name,
+      hostingNode(() => incarnation),
+    );
+  }
+
   /** Starts a stopped member, and waits until it has caught up. */
   async restart(name: NodeId): Promise<void> {
     this.simulation.restart(name);
@@ -191,10 +203,7 @@ export class Deployment {
   }
 
   #closeListeners({ name }: RunningMember): void {
-    const connections = this.#running.get(name)?.incarnation.connections;
-    for (const protocol of ['native', 'grpc'] as const)
-      connections?.listen(protocol, (connection) => connection.close());
-    connections?.closeAll();
+    refuseConnections(this.#running.get(name).incarnation);
   }
 
   readonly #wake = (): void => {
@@ -246,4 +255,9 @@ export class Deployment {
     });
     return check;
   }
+}
+
+function refuseConnections({ connections }: Incarnation): void {
+  for (const protocol of ['native', 'grpc'] as const) connections.listen(protocol, (connection) => connection.close());
+  connections.closeAll();
 }

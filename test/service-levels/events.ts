@@ -50,9 +50,10 @@ export const EVENTS = {
     }
   },
 
+  /** The leader loses its disk. Its machine stays up: a watch would wait 2 s for each machine that is silent. */
   'replaced member': async (deployment) => {
     const lost = deployment.leader;
-    await deployment.kill(lost);
+    await deployment.erase(lost);
     await deployment.sleep(1_000);
     await deployment.join({ replaces: lost.name });
     await deployment.until(
