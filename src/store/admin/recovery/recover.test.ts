@@ -72,7 +72,7 @@ test('a backup fails within ten seconds while a group is down, and names the gro
   lose(store, 'de');
   const jobs = [
     [3, { type: 'reprieve', reprieve: { name: 'backup', revision: 1, forMs: 1_000 } }],
-    [1, { type: 'question', group: 1, query: { type: 'allLeases', revision: 1 }, isStale: false }],
+    [1, { type: 'question', group: 1, query: { type: 'allLeases', revision: 1e9 }, isStale: false }],
     [3, { type: 'unsaved', shard: store.map.shards[1], revision: 1, from: rowKey(0, 0) }],
   ];
   const startMs = store.simulation.nowMs;
