@@ -127,7 +127,7 @@ export const op: {
   },
   delete(keys, shape) {
     const { key, end } = toDeletedRange(keys);
-    checkWriteOptions('op.delete', shape, DELETE_OPTIONS, end.length > 0);
+    checkWriteOptions('op.delete', shape, DELETE_OPTIONS, end.length > 0 && typeof shape !== 'number'); // `map` passes an index
     return { type: 'delete', key, end, previous: shape?.previous ?? false };
   },
   txn(txn) {

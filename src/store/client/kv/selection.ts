@@ -4,8 +4,7 @@ import { isUnbounded, type KeyRange } from '../../api/span.ts';
 import { NO_BYTES } from '../../api/wire.ts';
 import { type Bytes, describe, NO_BOUND, prefixEnd, toBytes, toKey, toText } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
-import { unknownNames } from './unknown-options.ts';
-import { BOUNDS_ADVICE, refuseRestrictions, unsupported } from './unsafe-options.ts';
+import { BOUNDS_ADVICE, givenUnknownNames, refuseRestrictions, unsupported } from './unsafe-options.ts';
 import { warnOnce } from './warnings.ts';
 
 /**
@@ -54,12 +53,15 @@ export function toKeyRange(selection: Selection | Bytes): KeyRange {
 
 /** Like `toKeyRange`, but refuses a selection that may hold more keys than the caller meant to delete. */
 export function toDeletedRange(selection: Selection | Bytes): KeyRange {
-  if (typeof selection !== 'object' || selection === null || 'key' in selection) return toKeyRange(selection);
+  if (typeof selection !== 'object' || selection === null) return toKeyRange(selection);
+  if (Reflect.get(selection, 'if') !== undefined)
+    throw unsupported('delete', '"if" among its keys', 'options go in the next argument');
+  if ('key' in selection) return toKeyRange(selection);
   if ('prefix' in selection) requireBoundsInPrefix(selection);
   if ('from' in selection && selection.to !== undefined) refuseRestrictions('delete', selection, DELETE_FIELDS, true);
   else if ('prefix' in selection || 'from' in selection) {
     // Any unknown field may be the bound that is missing.
-    const [name] = unknownNames(selection, DELETE_FIELDS);
+    const [name] = givenUnknownNames(selection, DELETE_FIELDS);
     if (name !== undefined) throw unsupported('delete', `"${name}"`, `leave it out, ${BOUNDS_ADVICE}`);
   }
   return toKeyRange(selection);
@@ -74,7 +76,7 @@ function requireBoundsInPrefix(selection: BoundedPrefix): void {
       throw new InvalidArgumentError(
         `"${name}" is undefined: give a key, or leave "${name}" out to delete without that bound`,
       );
-    const bound = toBytes(given, `"${name}"`);
+    const bound = (name === 'to' ? toKey : toBytes)(given, `"${name}"`);
     if (compareBytes(bound.subarray(0, prefix.length), prefix) === 0) continue;
     throw new InvalidArgumentError(
       `in a delete, "${name}" must be a whole key that starts with the prefix "${toText(prefix)}": got "${toText(bound)}"`,
@@ -100,8 +102,11 @@ function prefixRange(prefix: Uint8Array): KeyRange {
 
 function narrowedPrefix({ prefix, from, to }: BoundedPrefix): KeyRange {
   const whole = prefixRange(toBytes(prefix, 'a prefix'));
-  const bounds = boundedRange(from ?? NO_BYTES, to ?? undefined);
-  const endsEarlier = !isUnbounded(bounds.end) && (isUnbounded(whole.end) || compareBytes(bounds.end, whole.end) < 0);
+  const bounds = boundedRange(from ?? NO_BYTES, to || undefined);
+  const isBefore = (end: Uint8Array, key: Uint8Array): boolean => !isUnbounded(end) && compareBytes(end, key) < 0;
+  if (isBefore(bounds.end, whole.key) || isBefore(whole.end, bounds.key))
+    warnOnce('unknownOption', 'bound', 'a bound outside its prefix selects no key: "from" and "to" are whole keys');
+  const endsEarlier = isUnbounded(whole.end) || isBefore(bounds.end, whole.end);
   return {
     key: compareBytes(bounds.key, whole.key) > 0 ? bounds.key : whole.key,
     end: endsEarlier ? bounds.end : whole.end,

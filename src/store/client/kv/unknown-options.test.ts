@@ -14,6 +14,7 @@ const MISTAKES = [
   [(store) => store.get('k', { consistency: 'serializable' }), /got 'serializable'/],
   [(store) => store.range({ prefix: '' }, { reverse: true }), /did you mean "order"/],
   [(store) => store.range({ prefix: '', limit: 1 }), /selection \{ prefix, from, to \} ignores "limit"/],
+  [(store) => store.range({ prefix: 'a/', to: '2' }), /selects no key.*whole keys/],
   [(store) => store.watch('k', { prefix: true }), /\{ prefix: '…' \} in place of the key/],
   [(store) => store.commit({ compare: [] }), /did you mean "compares"/],
   [(store) => store.transact((tx) => tx.get('k'), { retries: 3 }), /^transact\(\).*"retries": it takes signal/],
@@ -77,6 +78,13 @@ const HARMFUL_MISTAKES = [
   [(store) => store.commit({ success: [op.delete({ prefix, to: 'x' })] }), /whole key.*got "x"/],
   [(store) => store.delete({ prefix }, { to: 'c/0' }), /^delete\(\).*"to"/],
   [(store) => store.delete({ prefix }, { maxModRevision: 1 }), /"maxModRevision"/],
+  [(store) => store.delete({ from: 'a' }, { prefix: 'a' }), /"prefix"/],
+  [(store) => store.delete({ prefix }, { upperBound: 'c/0' }), /"upperBound"/],
+  [(store) => store.delete({ prefix }, { to: undefined }), /take "to"/],
+  [(store) => store.delete({ prefix }, Buffer.from('c/0')), /name the bounds/],
+  [(store) => store.delete({ key: 'c/1', if: null }), /"if".*next argument/],
+  [(store) => store.topic('t', { retentionMs: 86_400_000 }), /"retentionMs".*keepSeconds/],
+  [(store) => store.topic('t', { keepSecs: 86_400 }), /"keepSecs".*keepSeconds/],
   [(store) => store.delete({ prefix }, 10), /number 10/],
   [(store) => store.delete('c/1', { dryRun: true }), /"dryRun"/],
   [(store) => store.put('c/1', '2', { NX: true }), /"NX".*ifAbsent: true/],
@@ -118,6 +126,8 @@ test('a write whose unknown options ask for no less than it does is executed', a
   await store.put('c/1', '1', { NX: false, overwrite: true, XX: undefined, prevKv: true, timeout: 5, checksum: 1 });
   await store.put('c/1', '2', await store.get('c/1'));
   assert.equal((await store.commit({ compare: absent, success: [op.get('c/1')] })).results.length, 1);
+  await store.commit({ success: [{ prefix: 'x' }, { prefix: 'y', limit: undefined }].map(op.delete) });
+  assert.equal(await store.count({ prefix, from: '', to: '' }), 1);
   assert.equal((await store.delete({ prefix, previous: true }, { maxRetries: 3, token: '' })).deleted, 1);
 });
 

@@ -2,6 +2,7 @@
  * Refuses an unknown option if ignoring it would delete or overwrite more than the caller asked for. Other unknown options
  * only cause a warning, because working programs pass them. The patterns match names as `plainName` returns them.
  */
+import { isBytes } from '../../../kernel/realms.ts';
 import { describe } from './bytes.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { intendedOption, plainName, unknownNames, warnOfUnknownOptions } from './unknown-options.ts';
@@ -21,8 +22,8 @@ const RESTRICTIONS: readonly RegExp[] = [
 const PERMISSIONS = /^(overwrite|replace|upsert|create)$/;
 /** Bounds and filters, which restrict only the delete of a range. */
 const BOUNDS: readonly RegExp[] = [
-  /^(from|to|upto|gte|lte|min|max|count|take|first|last|skip|offset|cursor|pattern|suffix)(keys?)?$/,
-  /^(start|end(?!point)|range|limit|before|after|until|since|older|newer|filter|except|exclude|keep(?!alive))/,
+  /^(from|to|upto|gte|lte|min|max|count|take|first|last|skip|offset|cursor|pattern|prefix|suffix)(keys?)?$/,
+  /^(start|stop|lower|upper|end(?!point)|range|limit|before|after|until|since|older|newer|filter|except|exclude|keep(?!alive))/,
   /^(min|max)(age|mod|create|rev|count)/,
 ];
 
@@ -36,9 +37,9 @@ export const BOUNDS_ADVICE = 'name the bounds "from" and "to" in the first argum
  * @throws InvalidArgumentError  if an unknown option would restrict the write
  */
 export function checkWriteOptions(call: string, options: unknown, known: KnownNames, isRange = false): void {
-  if (typeof options === 'object' && options !== null) refuseRestrictions(call, options, known, isRange);
-  else if (isRange && ['string', 'number', 'function'].includes(typeof options))
+  if (isRange && (isBytes(options) || ['string', 'number', 'function'].includes(typeof options)))
     throw unsupported(call, describe(options), BOUNDS_ADVICE);
+  if (typeof options === 'object' && options !== null) refuseRestrictions(call, options, known, isRange);
   else if (typeof options === 'string' && isRestriction(plainName(options), true))
     throw unsupported(call, describe(options), CONDITION_ADVICE);
   warnOfUnknownOptions(call, options, known);
@@ -47,14 +48,31 @@ export function checkWriteOptions(call: string, options: unknown, known: KnownNa
 export function refuseRestrictions(call: string, options: object, known: KnownNames, isRange: boolean): void {
   // A `KeyValue` may be passed for its `lease`. Its version and revisions are no conditions.
   if ('keyText' in options) return;
-  for (const name of unknownNames(options, known)) {
+  for (const name of givenUnknownNames(options, known)) {
     const value: unknown = Reflect.get(options, name);
-    if (value === undefined) continue;
     const [plain, intended] = [plainName(name), intendedOption(name, known)];
     if (isRange && BOUNDS.some((bound) => bound.test(plain))) throw unsupported(call, `"${name}"`, BOUNDS_ADVICE);
     if (intended !== null && isRestriction(plainName(intended), value))
       throw unsupported(call, `"${name}"`, `did you mean "${intended}"?`);
     if (isRestriction(plain, value)) throw unsupported(call, `"${name}"`, `leave it out, or, ${CONDITION_ADVICE}`);
+  }
+}
+
+/** An undefined option asks for nothing, but an undefined bound is usually a bug. */
+export function givenUnknownNames(options: object, known: KnownNames): string[] {
+  const isGiven = (name: string): boolean =>
+    Reflect.get(options, name) !== undefined || /^(from|to|start|end)$/.test(name);
+  return unknownNames(options, known).filter(isGiven);
+}
+
+/** Refuses a misnamed retention period that may be longer than the one that applies, `keptSeconds`. */
+export function refuseLongerRetention(call: string, options: object, known: KnownNames, keptSeconds: number): void {
+  for (const name of givenUnknownNames(options, known)) {
+    const plain = plainName(name);
+    if (!/^(keep|retention|retain|maxage|ttl)/.test(plain)) continue;
+    const unitSeconds = plain.endsWith('ms') ? 0.001 : /(minute|hour|day)s$/.test(plain) ? Number.POSITIVE_INFINITY : 1;
+    if (Number(Reflect.get(options, name)) * unitSeconds <= keptSeconds) continue;
+    throw unsupported(call, `"${name}"`, `data is deleted after ${keptSeconds} seconds unless you pass "keepSeconds"`);
   }
 }
 

@@ -10,6 +10,7 @@ import { joinTransaction, type OpenTransaction } from '../../kv/transact.ts';
 import type { Transaction } from '../../kv/transaction.ts';
 import { TTL_MS_MAX } from '../../kv/ttl.ts';
 import { type OptionNames, warnOfUnknownOptions } from '../../kv/unknown-options.ts';
+import { refuseLongerRetention } from '../../kv/unsafe-options.ts';
 import { warn } from '../../kv/warnings.ts';
 import { distinctMicros, keyPrefix, sortableTimestamp } from '../names.ts';
 import { keySuffix, MESSAGES_PER_TRANSACTION_MAX, positionOf } from './positions.ts';
@@ -81,6 +82,7 @@ export class StoredTopic<T> implements Topic<T> {
   constructor(store: KeyValueStore, name: string, options: TopicOptions) {
     warnOfUnknownOptions('topic', options, TOPIC_OPTIONS);
     const { keepSeconds = 3_600 } = options;
+    if (options.keepSeconds === undefined) refuseLongerRetention('topic', options, TOPIC_OPTIONS, keepSeconds);
     this.#store = store;
     this.#name = name;
     this.#prefix = keyPrefix('topic', name);
