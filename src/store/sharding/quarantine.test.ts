@@ -71,6 +71,49 @@ test('without a spare node, a quarantined replica is shown, and is copied anew o
   cluster.assertWhole();
 });
 
+test('a discarded replica does not rejoin its group while an abandoned recovery keeps it', async () => {
+  const cluster = new AdministeredCluster(['a', 'b', 'c'], []).growBy();
+  quarantine(cluster, 'c', GROUP);
+  await survivorsOf(cluster).send('c', { type: 'prepare', nodes: [], mapVersion: 1_000 });
+  const discarded = cluster.replica('c', GROUP);
+  assert.equal(cluster.wish({ type: 'discard', group: GROUP, node: 'c' }), null);
+  cluster.assertNever(() => cluster.isAt(GROUP, ['a', 'b', 'c']) && cluster.replica('c', GROUP) === discarded, 5_000);
+});
+
+test('a quarantine lasts until a recovery has removed the lost nodes', async () => {
+  const cluster = fiveNodes(['abc', 'cde', 'abc'], { voters: 'abc' });
+  quarantine(cluster, 'c', GROUP);
+  lose(cluster, 'de');
+  await assert.rejects(
+    recover(survivorsOf(cluster, 'remove'), await plan(cluster), NOW_MS, () => {}),
+    /interrupted/,
+  );
+  assert(cluster.replica('c', GROUP).quarantine.isActive);
+  assert.match(describeLosses(await plan(cluster)).join(), /quarantined replica on c/);
+});
+
+test('a recovery keeps an alarm that only the quarantined node has heard of', async () => {
+  const cluster = fiveNodes(['abc', 'bcd', 'abc'], { voters: 'bde' });
+  cluster.put('key');
+  cluster.wait(500);
+  const cut = cluster.cut(['a', 'c'], ['b', 'd', 'e']);
+  const alarm = { cluster: cluster.members.cluster, group: CORE, suspects: ['b'], majority: ['d', 'e'] };
+  cluster.begin({ type: 'order', group: CORE, command: { type: 'raiseCorrupt', ...alarm } }, 'd');
+  cluster.until(() => cluster.replica('b', GROUP).quarantine.isActive);
+  lose(cluster, 'de');
+  cluster.simulation.heal(cut);
+  await recover(survivorsOf(cluster), await plan(cluster), NOW_MS, () => {});
+  cluster.put('after');
+  cluster.assertWhole();
+});
+
+test('a recovery warns that it ends every quarantine while a member may still run 0.4', async () => {
+  const cluster = fiveNodes(['abc', 'cde', 'abc'], { voters: 'abc', format: 8 });
+  quarantine(cluster, 'c', GROUP);
+  lose(cluster, 'de');
+  assert.match(describeLosses(await plan(cluster)).join(), /Every quarantine/);
+});
+
 test('a replica is not discarded before every member is upgraded', () => {
   const cluster = new AdministeredCluster(['a', 'b', 'c'], [], 1, 8).growBy();
   quarantine(cluster, 'c', GROUP);

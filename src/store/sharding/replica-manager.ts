@@ -62,6 +62,8 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
   leader: NodeId | null = null;
   format = 0;
   quarantined: CoreUpdate['quarantined'] = [];
+  /** Running replicas that have been quarantined. One that has left its group must be deleted before the group returns. */
+  readonly diverged: Set<GroupId> = new Set();
   /** Latest status of every running replica on this node. */
   readonly statuses: Map<GroupId, ReplicaStatus> = new Map();
   readonly unpolled: Set<GroupId> = new Set();
@@ -203,6 +205,7 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
 
   /** Must precede `reconcile`, which could otherwise delete the replica's data. */
   private sendQuarantine(group: GroupId): void {
+    if (this.quarantined.includes(group)) this.diverged.add(group);
     this.sendToReplicas([group], { type: 'quarantine', isActive: isQuarantined(this.quarantined, group) });
   }
 
@@ -213,6 +216,7 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
     this.retire(replicaName(group));
     this.statuses.delete(group);
     this.unpolled.delete(group);
+    this.diverged.delete(group);
     this.reconcile(group);
   }
 
@@ -256,7 +260,8 @@ export class ReplicaManager extends Process<ManagerMessage, 'period' | 'report',
       ({ group, lead }) => lead !== null || map.groups.get(group)?.move,
     );
     const isLowOnSpace = this.capacity?.isShort === true;
-    const isClosed = this.isStopping || this.quarantined.length > 0 || isLowOnSpace;
+    const isDiscarding = this.diverged.values().some((group) => !map.groups.get(group)?.replicas.includes(node));
+    const isClosed = this.isStopping || isDiscarding || this.quarantined.length > 0 || isLowOnSpace;
     const state = { node, domain, isClosed, isLowOnSpace, ...(this.disk !== null && { disk: this.disk }) };
     const query = encodeEnvelope(queryV6, { type: 'report', ...state, version: map.version, statuses });
     this.send(address(leader, replicaName(CORE)), { type: 'consult', client: this.self, id: 0, question: query });

@@ -130,7 +130,12 @@ function describePlan(plan: RecoveryPlan): string {
     return [group, contents, voters.toSorted().join(' '), node + note];
   });
   for (const { group, contents, nodes } of plan.missing)
-    rows.push([group, contents, nodes.toSorted().join(' '), 'nothing: no replica survives']);
+    rows.push([
+      group,
+      contents,
+      nodes.toSorted().join(' '),
+      `nothing: no ${plan.stopped.length > 0 ? 'usable ' : ''}replica survives`,
+    ]);
   const lost = confirmationOf(plan).lost.join(', ') || 'none';
   return [
     ...(plan.isResumed ? ['An earlier recovery did not finish.\n'] : []),

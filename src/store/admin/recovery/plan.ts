@@ -5,7 +5,13 @@ import { assert } from '../../../kernel/assert.ts';
 import { describeKeys } from '../../api/calls/blocker.ts';
 import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import type { NodeState, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
-import { isQuarantined, type ReplicaId } from '../../sharding/core/corrupt-alarms.ts';
+import {
+  type CorruptAlarm,
+  isQuarantined,
+  QUARANTINE_END_FORMAT,
+  type ReplicaId,
+  withoutAlarmsOf,
+} from '../../sharding/core/corrupt-alarms.ts';
 import { isReshaping, transfersOf } from '../../sharding/disaster-recovery/commands.ts';
 import { CORE, type StoreMap } from '../../sharding/map.ts';
 import { AdminError } from '../errors.ts';
@@ -37,8 +43,10 @@ export interface RecoveryPlan {
   readonly survivors: readonly NodeId[];
   /** Survivors that stay stopped, because their replica of the core is quarantined. None of their replicas is used. */
   readonly stopped: readonly NodeId[];
-  /** The quarantines that the recovery ends, or null if a survivor is older than 0.5, and ends them all. */
-  readonly lifted: readonly ReplicaId[] | null;
+  /** The quarantines that outlast the recovery of the core, or null if a member may be older than 0.5, and end them all. */
+  readonly quarantines: readonly CorruptAlarm[] | null;
+  /** The quarantined replicas that the recovery continues from, or deletes because they are incomplete. */
+  readonly lifted: readonly ReplicaId[];
   readonly lost: NodeState['members'];
   /** Former members, including the lost nodes that an interrupted recovery has removed. */
   readonly removed: readonly NodeId[];
@@ -65,7 +73,8 @@ export interface RecoveryPlan {
 export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
   const removed = new Set(responses.flatMap((state) => state.removed));
   const nodes = responses.filter(({ node }) => !removed.has(node));
-  const replicas = markQuarantined(nodes);
+  const alarms = latestQuarantines(nodes);
+  const replicas = nodes.flatMap((state) => state.replicas.map((replica) => markQuarantined(replica, alarms)));
   const cores = replicas.filter(({ group }) => group === CORE);
   const newest = mostUpToDate(cores);
   const stopped = cores.filter((core) => core.isQuarantined && core !== newest).map(({ node }) => node);
@@ -105,10 +114,15 @@ export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
   const groups = [...map.groups.keys()].filter((group) => sourceOf(group) !== undefined).map(planGroup);
   const used = [...[core, ...groups].map(({ source }) => source), ...missing.flatMap(({ incomplete }) => incomplete)];
   const lifted = used.filter((replica) => replica.isQuarantined).map(({ group, node }) => ({ group, node }));
+  // A core without a quorum removes the lost nodes as it begins, so only the survivors' versions matter then.
+  const isUpgraded = nodes.every(
+    ({ format }) => format !== undefined && (format >= QUARANTINE_END_FORMAT || !core.hasQuorum),
+  );
   return {
     survivors,
     stopped,
-    lifted: nodes.every(({ quarantined }) => quarantined !== undefined) ? lifted : null,
+    quarantines: isUpgraded ? withoutAlarmsOf(alarms, [core.source]) : null,
+    lifted,
     lost: members.filter(({ node }) => !survivors.includes(node)),
     removed: [...removed],
     map,
@@ -126,16 +140,16 @@ export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
   };
 }
 
-/** Returns all replicas, marked according to the latest alarms that a survivor has. */
-function markQuarantined(nodes: readonly NodeState[]): ReplicaState[] {
-  const replicas = nodes.flatMap((state) => state.replicas);
+/** Returns the quarantines that the most up-to-date replica of the core knows. */
+function latestQuarantines(nodes: readonly NodeState[]): readonly CorruptAlarm[] {
   const informed = nodes.flatMap((state) => (state.quarantined === undefined ? [] : state.replicas));
   const newest = mostUpToDate(informed.filter(({ group }) => group === CORE));
-  const { quarantined = [] } = nodes.find(({ node }) => node === newest?.node) ?? {};
-  return replicas.map((replica) => {
-    const groups = quarantined.filter(({ node }) => node === replica.node).map(({ group }) => group);
-    return { ...replica, isQuarantined: isQuarantined(groups, replica.group) };
-  });
+  return nodes.find(({ node }) => node === newest?.node)?.quarantined ?? [];
+}
+
+function markQuarantined(replica: ReplicaState, alarms: readonly CorruptAlarm[]): ReplicaState {
+  const groups = alarms.filter(({ node }) => node === replica.node).map(({ group }) => group);
+  return { ...replica, isQuarantined: isQuarantined(groups, replica.group) };
 }
 
 /** No other replica that takes part may have executed a slot that the chosen replica lacks. */
@@ -259,12 +273,10 @@ function describeQuarantines(plan: RecoveryPlan): string[] {
     ),
     ...plan.stopped.map(
       (node) =>
-        `Whatever only ${node} has. It is quarantined with all its replicas, and keeps them for 'member salvage'.`,
+        `Whatever only ${node} has, even the last replica of a group. Its core replica is quarantined, so it cannot serve: read its keys with 'member salvage'.`,
     ),
-    ...(plan.lifted === null
-      ? [
-          'Every quarantine, because a survivor is older than 0.5. Upgrade it first, or stop the nodes whose data differs.',
-        ]
+    ...(plan.quarantines === null
+      ? ['Every quarantine, because not all members run 0.5. First stop the nodes whose data you do not trust.']
       : []),
   ];
 }

@@ -6,8 +6,8 @@
  *   2. The core logs the recovery, which freezes the shard map, and moves the revision and the compaction revision
  *      above any that was assigned. A core without a quorum does so in the same step as it shrinks to one voter.
  *      In that step it also repeats any cancellation of a split or merge that it has lost.
- *      It ends the quarantine of each replica that is the last of its group.
  *   3. The lost nodes leave the shard map and the membership. If they return, the survivors make them stop.
+ *      Only then does the quarantine end of each replica that is the last of its group.
  *   4. Each group without a quorum shrinks to one voter, fails its watches, and refuses older transaction attempts.
  *      A group without a surviving replica does the same from a new, empty replica, which owns no keys yet.
  *   5. Splits and merges finish. A group whose shard then differs from the map's, because it is new or one of them has
@@ -23,6 +23,7 @@ import { assert } from '../../../kernel/assert.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import { type GroupId, LEASES, type Shard } from '../../api/shard.ts';
 import type { LeasePage, NodeState, RecoveryStep, ReplicaState } from '../../server/maintenance/recovery-steps.ts';
+import type { ReplicaId } from '../../sharding/core/corrupt-alarms.ts';
 import { isReshaping, type PlaceSurvivors, transfersOf } from '../../sharding/disaster-recovery/commands.ts';
 import { CORE } from '../../sharding/map.ts';
 import { AdminError } from '../errors.ts';
@@ -75,7 +76,7 @@ class Recovery {
   }
 
   async run(): Promise<void> {
-    const { survivors, core, lifted } = this.#plan;
+    const { survivors, core, quarantines } = this.#plan;
     const revision = this.#revision;
     const lost = this.#plan.lost.map(({ node }) => node);
     const prepare = {
@@ -86,13 +87,19 @@ class Recovery {
     await Promise.all(survivors.map((node) => this.#survivors.send(node, prepare)));
     this.#onProgress('recovering the core');
     if (!core.hasQuorum) await this.#forceQuorum(core, 0);
-    await this.#send({ type: 'core', command: { type: 'beginRecovery', revision, ...(lifted && { lifted }) } });
+    await this.#send({
+      type: 'core',
+      command: { type: 'beginRecovery', revision, ...(quarantines && { quarantines }) },
+    });
 
     // Plan again, because the core may just have executed changes of the map that it had only voted for.
     await this.#survivors.sleep(POLL_INTERVAL_MS);
     const plan = await this.#waitFor('inspecting the groups', hasStartedReplicas);
-    // A quarantine that only now shows was not lifted.
-    if (plan.lifted?.length || findDifferences({ ...plan, isResumed: true }, confirmationOf(this.#plan)).length > 0)
+    const isConfirmed = (replica: ReplicaId): boolean => this.#plan.lifted.some((other) => equal(other, replica));
+    if (
+      !plan.lifted.every(isConfirmed) ||
+      findDifferences({ ...plan, isResumed: true }, confirmationOf(this.#plan)).length > 0
+    )
       throw new AdminError(
         "the recovery has stopped, because it found more lost nodes, groups or quarantines than its plan showed: run 'coterie recover' to see the new plan",
       );
@@ -103,6 +110,8 @@ class Recovery {
     await this.#send({ type: 'core', command: { type: 'placeSurvivors', revision, version, survivors, moves } });
     this.#onProgress('removing the lost nodes');
     for (const { node } of plan.lost) await this.#send({ type: 'remove', node });
+    if (quarantines !== null && plan.lifted.length > 0)
+      await this.#send({ type: 'core', command: { type: 'liftQuarantines', revision, replicas: plan.lifted } });
     await this.#failWatchesOfCopies(plan);
     for (const group of plan.groups.filter(({ hasQuorum }) => !hasQuorum)) {
       this.#onProgress(`recovering group ${group.group}`);
@@ -173,7 +182,7 @@ class Recovery {
     mapVersion: number,
   ): Promise<null> {
     const highest = (field: (replica: ReplicaState) => number): number => Math.max(...replicas.map(field));
-    const { canceled, lifted } = this.#plan;
+    const { canceled, quarantines } = this.#plan;
     return this.#survivors.send(source.node, {
       type: 'forceQuorum',
       group,
@@ -183,7 +192,7 @@ class Recovery {
       mapVersion,
       survivors: this.#plan.survivors,
       ...(group === CORE && canceled.length > 0 && { canceled }),
-      ...(group === CORE && lifted && { lifted }),
+      ...(group === CORE && quarantines && { quarantines }),
     });
   }
 

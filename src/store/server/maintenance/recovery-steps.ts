@@ -8,7 +8,7 @@ import type { Replica } from '../../../replication/replica.ts';
 import { formatEndpoint } from '../../../runtimes/host/net/endpoint.ts';
 import { UnavailableError } from '../../api/calls/errors.ts';
 import type { GroupId, Shard } from '../../api/shard.ts';
-import { activeCorruptAlarms, type ReplicaId, replicaIdV9 } from '../../sharding/core/corrupt-alarms.ts';
+import { activeCorruptAlarms, alarmsRowV8, type CorruptAlarm } from '../../sharding/core/corrupt-alarms.ts';
 import type { CoreRecoveryCommand, GroupRecoveryCommand } from '../../sharding/disaster-recovery/commands.ts';
 import type { ForceQuorum } from '../../sharding/disaster-recovery/force-quorum.ts';
 import { nodesV6 } from '../../sharding/formats/map.ts';
@@ -55,7 +55,7 @@ export const recoveryStepV7: Schema<RecoveryStep> = union<RecoveryStep>({
     mapVersion: ['mapVersion', count],
     survivors: ['survivors', nodesV6],
     canceled: ['canceled', optional(list(count))],
-    lifted: ['lifted', optional(list(replicaIdV9))],
+    quarantines: ['quarantines', optional(alarmsRowV8)],
   },
   core: { command: ['command', union<CoreRecoveryCommand>(CORE_RECOVERY_COMMANDS_V7)] },
   group: { ...GROUP, command: ['command', union<GroupRecoveryCommand>(GROUP_RECOVERY_COMMANDS_V7)] },
@@ -77,7 +77,9 @@ export interface NodeState {
   /** Whether a restore has not finished. Absent in the reply of version 0.3. */
   readonly isRestoring?: boolean;
   /** The quarantined replicas of all nodes. Absent before version 0.5. */
-  readonly quarantined?: readonly ReplicaId[];
+  readonly quarantined?: readonly CorruptAlarm[];
+  /** The cluster's format. Absent before version 0.5. */
+  readonly format?: number;
   /** This node's replicas, including that of the core. */
   readonly replicas: readonly ReplicaState[];
 }
@@ -180,6 +182,7 @@ function inspectNode(host: AdminHost): NodeState {
     mapVersion: Math.max(map.version, manager instanceof ReplicaManager ? manager.mapVersionFloor : 0),
     isRecovering: recovery !== undefined,
     isRestoring: restore !== undefined,
+    format: membership.format ?? 0,
     quarantined: activeCorruptAlarms(core.machine.corruptAlarms, membership).filter((alarm) => alarm.isQuarantined),
     replicas: [
       inspectReplica(core, core.machine.splitState, revision, []),

@@ -8,6 +8,9 @@ import { isMember, type Membership } from '../../../replication/membership.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { CORE } from '../map.ts';
 
+/** The first format in which a discard or a disaster recovery can end the quarantine of a single replica. */
+export const QUARANTINE_END_FORMAT = 9;
+
 export interface ReplicaId {
   readonly group: GroupId;
   readonly node: NodeId;
@@ -47,7 +50,7 @@ export const CORRUPT_ALARM_COMMANDS_V8: Variants<CorruptAlarmCommand> = {
 
 /** Key of the alarms' row. It is outside the prefixes that backups copy. */
 const ALARMS_ROW = 'corrupt';
-const alarmsRowV8 = list(
+export const alarmsRowV8: Schema<readonly CorruptAlarm[]> = list(
   record<CorruptAlarm>({
     cluster: ['cluster', text],
     node: ['node', text],

@@ -131,6 +131,7 @@ export class CoreMachine extends StoreMachine<CommandResult | QueryReplies[keyof
       case 'disarmCorrupt':
         return this.setCorruptAlarms(applyCorruptAlarmCommand(this.corruptAlarms, command));
       case 'beginRecovery':
+      case 'liftQuarantines':
       case 'placeSurvivors':
       case 'endRecovery':
         return executeCoreRecovery(this, command);

@@ -4,10 +4,10 @@ import type { NodeId } from '../../../kernel/address.ts';
 import { equal } from '../../../kernel/data/equal.ts';
 import type { GroupId, Shard } from '../../api/shard.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
-import { type ReplicaId, withoutAlarmsOf } from '../core/corrupt-alarms.ts';
+import { type CorruptAlarm, type ReplicaId, withoutAlarmsOf } from '../core/corrupt-alarms.ts';
 import type { CoreMachine } from '../core/machine.ts';
 import { applyMapChange } from '../core/map-changes.ts';
-import type { Move, StoreMap } from '../map.ts';
+import { CORE, type Move, type StoreMap } from '../map.ts';
 import type { InheritedState } from '../messages.ts';
 import { ANY_SHARD, addLeaseReferences } from '../shard/lease-references.ts';
 import type { GroupMachine } from '../shard/machine.ts';
@@ -29,9 +29,11 @@ export type CoreRecoveryCommand =
       readonly revision: number;
       /** The new groups of the splits and merges whose cancellation the core has lost. Since format 8. */
       readonly canceled?: readonly GroupId[];
-      /** The replicas whose quarantine ends. Absent, which ends all, unless every survivor runs 0.5 or later. */
-      readonly lifted?: readonly ReplicaId[];
+      /** The quarantines that the survivors know of, and that stay. Without it, all end. Since format 9. */
+      readonly quarantines?: readonly CorruptAlarm[];
     }
+  /** Ends the quarantine of replicas that are the last of their group. Since format 9. */
+  | { readonly type: 'liftQuarantines'; readonly revision: number; readonly replicas: readonly ReplicaId[] }
   | { readonly type: 'endRecovery'; readonly revision: number }
   | PlaceSurvivors;
 
@@ -63,8 +65,10 @@ export function executeCoreRecovery(core: CoreMachine, command: CoreRecoveryComm
     state.recovery = revision;
     for (const group of command.canceled ?? [])
       state.map = applyMapChange(state.map, { type: 'cancelTransfer', group });
-    const quarantines = core.corruptAlarms.filter(({ isQuarantined }) => isQuarantined);
-    core.setCorruptAlarms(command.lifted === undefined ? [] : withoutAlarmsOf(quarantines, command.lifted));
+    const { quarantines } = command;
+    // The plan may have missed an alarm that the core has only just executed.
+    const known = core.corruptAlarms.filter(({ isQuarantined, group }) => isQuarantined && group !== CORE);
+    core.setCorruptAlarms(quarantines === undefined ? [] : [...withoutAlarmsOf(known, quarantines), ...quarantines]);
     state.compacted = revision; // the sequencer continues above the compaction revision
     if (core.isSharded) return;
     // The core has not handed off its keys yet, so it still numbers its own writes.
@@ -73,7 +77,8 @@ export function executeCoreRecovery(core: CoreMachine, command: CoreRecoveryComm
     return;
   }
   if (state.recovery !== revision) return;
-  if (command.type !== 'placeSurvivors') delete state.recovery;
+  if (command.type === 'liftQuarantines') core.setCorruptAlarms(withoutAlarmsOf(core.corruptAlarms, command.replicas));
+  else if (command.type !== 'placeSurvivors') delete state.recovery;
   else if (command.version > state.map.version) state.map = placeSurvivors(state.map, command);
 }
 

@@ -6,7 +6,7 @@ import { everyone, type Membership } from '../../../replication/membership.ts';
 import type { Command, Value } from '../../../replication/messages.ts';
 import type { Replica } from '../../../replication/replica.ts';
 import type { GroupId } from '../../api/shard.ts';
-import type { ReplicaId } from '../core/corrupt-alarms.ts';
+import type { CorruptAlarm } from '../core/corrupt-alarms.ts';
 import { applyMapChange } from '../core/map-changes.ts';
 import { coreCommandV6, groupCommandV6, stampedV6 } from '../formats/requests.ts';
 import { CORE, type StoreMap } from '../map.ts';
@@ -28,19 +28,19 @@ export interface ForceQuorum {
   readonly survivors: readonly NodeId[];
   /** For the core: the splits and merges to cancel before a router can finish them; see `RecoveryPlan.canceled`. */
   readonly canceled?: readonly GroupId[];
-  /** For the core; see `RecoveryPlan.lifted`. */
-  readonly lifted?: readonly ReplicaId[];
+  /** For the core; see `RecoveryPlan.quarantines`. */
+  readonly quarantines?: readonly CorruptAlarm[];
 }
 
 /** The core keeps the other survivors as learners, and records the lost nodes as removed so that they are refused. */
 export function forceCoreQuorum(replica: Replica, map: StoreMap, message: ForceQuorum): void {
-  const { revision, survivors, canceled, lifted } = message;
+  const { revision, survivors, canceled, quarantines } = message;
   const command = () =>
     encodeEnvelope(coreCommandV6, {
       type: 'beginRecovery',
       revision,
       ...(canceled && { canceled }),
-      ...(lifted && { lifted }),
+      ...(quarantines && { quarantines }),
     });
   const shrink = (before: Membership): Membership => ({
     ...before,

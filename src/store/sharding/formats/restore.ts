@@ -14,7 +14,7 @@ import {
   tuple,
   type Variants,
 } from '../../../kernel/data/schema.ts';
-import { replicaIdV9 } from '../core/corrupt-alarms.ts';
+import { alarmsRowV8, replicaIdV9 } from '../core/corrupt-alarms.ts';
 import type { CoreRecoveryCommand, GroupRecoveryCommand } from '../disaster-recovery/commands.ts';
 import type { Move } from '../map.ts';
 import type {
@@ -46,8 +46,9 @@ export const CORE_RECOVERY_COMMANDS_V7: Variants<CoreRecoveryCommand> = {
   beginRecovery: {
     ...REVISION,
     canceled: ['canceled', optional(list(count))],
-    lifted: ['lifted', optional(list(replicaIdV9))],
+    quarantines: ['quarantines', optional(alarmsRowV8)],
   },
+  liftQuarantines: { ...REVISION, replicas: ['replicas', list(replicaIdV9)] },
   endRecovery: REVISION,
   placeSurvivors: {
     ...REVISION,

@@ -1,11 +1,9 @@
 /** What an operator is told about quarantined replicas, and how one is discarded. See `../quarantine.ts`. */
-import type { ReplicaId } from '../core/corrupt-alarms.ts';
+import { QUARANTINE_END_FORMAT, type ReplicaId } from '../core/corrupt-alarms.ts';
 import { CORE, type StoreMap } from '../map.ts';
 import type { MapChange } from '../messages.ts';
 import { type ClusterView, Layout, without } from './layout.ts';
 import { AUTOMATIC_MOVES_OFF } from './under-replication.ts';
-
-const DISCARD_FORMAT = 9;
 
 export function describeQuarantined({ nodes, groups, settings }: ClusterView, layout: Layout): string[] {
   return nodes.flatMap(({ node, quarantined = [] }) => {
@@ -36,7 +34,7 @@ export function planDiscard(
   view: ClusterView,
   { format, nodeMapVersion }: { readonly format: number; readonly nodeMapVersion: number },
 ): MapChange | string | null {
-  if (format < DISCARD_FORMAT)
+  if (format < QUARANTINE_END_FORMAT)
     return 'discarding a replica requires version 0.5 or later on every member: upgrade the rest';
   const layout = new Layout(view);
   if (layout.isQuarantined(node, CORE))
