@@ -35,7 +35,15 @@ export * from './replay.ts';
 export { restoreState, saveState } from './saved-state.ts';
 export * from './spec.ts';
 export type { StagingArea } from './staging.ts';
-export * from './storage.ts';
+export {
+  afterPrefix,
+  DamagedRowError,
+  lostRowError,
+  MAX_KEY,
+  type Staging,
+  type Storage,
+  type View,
+} from './storage.ts';
 export * from './thrown.ts';
 export * from './timers.ts';
 export * from './trace.ts';
