@@ -5,7 +5,7 @@ import type { Safeguard } from './meter.ts';
 import type { OPERATIONS } from './operations.ts';
 
 /** operations/timing.md: one heartbeat interval. It stands for "not slowed", since any retry or election takes longer. */
-const UNNOTICED = 50;
+export const UNNOTICED = 50;
 /** reference/performance.md, "Failover": a leader is replaced within 375 ms, and its lease lasts at most a second. */
 const FAILOVER = 1_375;
 /** operations/timing.md: placement "transfers leadership at once". A router looks for the successor at its next heartbeat. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address } from '../../src/kernel/index.ts';
-import { FORMAT } from '../../src/kernel/version.ts';
 import { membershipOf, type Replica } from '../../src/protocols/index.ts';
 import { Simulation } from '../../src/runtimes/sim/index.ts';
 import { fromByteString } from '../../src/store/api/byte-string.ts';
@@ -19,7 +18,7 @@ function storeWithLease(ttlSeconds: number) {
   const replies = new Map<number, StoreResponse>();
   const simulation = new Simulation({
     seed: 1,
-    nodes: new Map([['a', storeNode({ initial: { ...membershipOf(['a']), format: FORMAT } })]]),
+    nodes: new Map([['a', storeNode({ initial: membershipOf(['a']) })]]),
     onOutput: (output) => {
       const { type, id, reply } = output as { type: string; id: number; reply: StoreResponse };
       if (type === 'answered') replies.set(id, reply);

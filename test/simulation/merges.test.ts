@@ -40,8 +40,8 @@ const BUGS: Readonly<Record<string, (mock: TestContext['mock']) => unknown>> = {
 /** These seeds caught a bug when last looked at, so its search begins there. */
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'copies the rows of one source only': 2,
-  'opens the new group without the writes that followed the last copy pass': 4,
-  'loses the deduplication records': 17,
+  'opens the new group without the writes that followed the last copy pass': 21,
+  'loses the deduplication records': 76,
 };
 
 for (const [name, inject] of Object.entries(BUGS)) {

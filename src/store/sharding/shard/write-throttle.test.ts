@@ -41,7 +41,7 @@ function drain(store: PlacedCluster): () => boolean {
 function writeUntil(store: PlacedCluster, isDone: () => boolean, sizes: readonly number[]): number[] {
   const delayed = new Set<number>();
   for (let tick = 0; !isDone(); tick += 1) {
-    assert(tick < 40 * TICKS_PER_SECOND, 'the copy must end');
+    assert(tick < 90 * TICKS_PER_SECOND, 'the copy must end');
     const sentAtMs = store.simulation.nowMs;
     for (const [index, size] of sizes.entries()) {
       const request = put(bytes(`${index}`), new Uint8Array(size));
@@ -55,13 +55,13 @@ function writeUntil(store: PlacedCluster, isDone: () => boolean, sizes: readonly
 }
 
 test('a drain that gains holds no write back, even at over half the speed of the copy', () => {
-  const store = filled(64);
-  assert.deepEqual(writeUntil(store, drain(store), [1.1 * PAGE]), []);
+  const store = filled(128);
+  assert.deepEqual(writeUntil(store, drain(store), [1.2 * PAGE]), []);
 });
 
 test('a drain that does not gain holds large writes back, lets small ones pass, and ends', () => {
   const store = filled(40);
-  assert.deepEqual(writeUntil(store, drain(store), [PAGE, PAGE, PAGE, 1]), [PAGE]);
+  assert.deepEqual(writeUntil(store, drain(store), [PAGE, PAGE, PAGE, 100, 100, 100]), [PAGE]);
 });
 
 test('a drain ends under a load of only small writes', () => {

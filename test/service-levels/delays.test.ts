@@ -1,0 +1,52 @@
+/** Delays that the events cause only with unlucky timing. Each test here arranges that timing. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { put, txn } from '../../src/store/machine/requests.ts';
+import { ByHand } from '../../src/store/sharding/by-hand.fixture.ts';
+import { PlacedCluster } from '../../src/store/sharding/placement/placed.fixture.ts';
+import { UNNOTICED } from './budgets.ts';
+import { Deployment } from './deployment.ts';
+import { LARGE_VALUE } from './operations.ts';
+
+const GROUP = 2;
+const set = (key) => put(Buffer.from(key), LARGE_VALUE);
+
+function assertTakesUnder(ms, { simulation }, run) {
+  const startMs = simulation.nowMs;
+  run();
+  assert(simulation.nowMs - startMs < ms, `it took ${simulation.nowMs - startMs} ms`);
+}
+
+test('a leader that outlasts an outage resends its large proposals without backoff', () => {
+  const store = new ByHand({ timing: { toleratedStallMs: 10_000 } });
+  const leader = store.leaderOf(GROUP);
+  store.call(set('b'), leader);
+  const outage = store.isolate(GROUP, leader);
+  const response = store.ask(set('b'), leader);
+  store.wait(4_500);
+  outage.lose();
+  assertTakesUnder(500, store, response);
+});
+
+test('a member that stops just after it has answered a transaction leaves no locks', () =>
+  Deployment.run('sharded', 1, async (deployment) => {
+    const { leader: member, simulation } = deployment;
+    await member.transferLeadership();
+    const links = deployment.members.map(({ name }) => [member.name, name] as const);
+    simulation.degrade(links, { loss: 0, extraMs: 20 });
+    assert.equal((await member.call(txn([], [set('a'), set('z')]))).type, 'txn');
+    await deployment.stop(member);
+    await deployment.sleep(3_000);
+    assert.deepEqual([...deployment.meter.fired], []);
+  }));
+
+test('after its leader has moved away, a group is led by an old voter, and answers without a retry', () => {
+  const store = new PlacedCluster([...'abc'], ['d']).growBy({ movesMax: 0 });
+  store.move(GROUP, [...'abc']);
+  store.put('b');
+  const staying = [...'abc'].filter((node) => !store.replica(node, GROUP)?.isLeader);
+  store.move(GROUP, [...staying, 'd']);
+  store.wait(500);
+  assertTakesUnder(UNNOTICED, store, () => store.put('b'));
+  assert.equal(store.replica('d', GROUP)?.isLeader, false);
+});
