@@ -45,6 +45,11 @@ test('after its leader has moved away, a group is led by an old voter, and answe
   store.move(GROUP, [...'abc']);
   store.put('b');
   const staying = [...'abc'].filter((node) => !store.replica(node, GROUP)?.isLeader);
+  // The new voter is the first to acknowledge each step of the move.
+  store.simulation.degrade(
+    staying.flatMap((from) => [...'abc'].map((to) => [from, to])),
+    { loss: 0, extraMs: 3 },
+  );
   store.move(GROUP, [...staying, 'd']);
   store.wait(500);
   assertTakesUnder(UNNOTICED, store, () => store.put('b'));

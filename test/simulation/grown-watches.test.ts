@@ -193,7 +193,7 @@ const FLAWS: Readonly<Record<string, (mock: TestContext['mock']) => unknown>> = 
 
 /** These seeds caught a flaw when last looked at, so its search begins there. */
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
-  'a feed that passes over a stuck transaction, and tells nobody': 4,
+  'a feed that passes over a stuck transaction, and tells nobody': 16,
 };
 
 for (const [name, inject] of Object.entries(FLAWS)) {

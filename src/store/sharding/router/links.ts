@@ -23,6 +23,8 @@ import type { Router } from './router.ts';
 import type { GroupCall } from './task.ts';
 
 const BACKOFF_DOUBLINGS_MAX = 2;
+/** Credit queries that are resent per tick. Those of many small writes would otherwise crowd out the copy that they wait for. */
+const CREDIT_RETRIES_MAX = 16;
 /** A batch is full once the client requests in it have this size. */
 const BATCH_BYTES = 128 << 10;
 
@@ -194,7 +196,10 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
     if (link.leader === leader) return;
     link.leader = leader;
     for (const [id, call] of this.calls)
-      if (call.group === group && (call.sentTo !== leader || this.isOverdue(call, router)))
+      if (
+        call.group === group &&
+        (call.sentTo !== leader || (call.replyType !== 'credit' && this.isOverdue(call, router)))
+      )
         this.transmit(id, call, router);
   }
 
@@ -227,12 +232,15 @@ export class GroupLinks extends Part<PaxosMessage, 'batch'> {
     for (const [id, { calls }] of this.batches)
       if (!calls.some((call) => this.calls.has(call))) this.batches.delete(id);
     const nowMs = this.now();
+    let creditRetries = 0;
     for (const [id, call] of this.calls) {
       const link = this.linkTo(call.group);
       const isSilent = nowMs - Math.max(link.heardAtMs, call.sentAtMs) >= router.timing.retryMs;
       if (isSilent && call.sentTo !== null && !call.isStale) link.leader = null;
       const isUnsent = call.sentTo === null || (link.leader === null && !call.isStale);
-      if (isUnsent || this.isOverdue(call, router)) this.transmit(id, call, router);
+      if (!isUnsent && !this.isOverdue(call, router)) continue;
+      if (call.replyType === 'credit') creditRetries += 1;
+      if (call.replyType !== 'credit' || creditRetries <= CREDIT_RETRIES_MAX) this.transmit(id, call, router);
     }
   }
 

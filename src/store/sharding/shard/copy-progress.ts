@@ -1,4 +1,5 @@
 import type { View } from '../../../kernel/storage.ts';
+import type { Progress } from '../../../replication/leader.ts';
 import { type Log, type Slot, sizeOf, slotAfter } from '../../../replication/log.ts';
 
 /** A copy gains while writes add less than this share of what it transfers. One that is behind must gain faster. */
@@ -31,6 +32,8 @@ export class CopyProgress {
   advancedAtMs: number;
   heardAtMs: number;
   updatedAtMs: number;
+  /** Number of the last heartbeat that the receiver has acknowledged. */
+  beat = 0;
   /** Twice the receiver's longest silence so far, because a round on a slow link takes long. */
   silenceMsMax: number = STALLED_MS.min;
 
@@ -59,6 +62,12 @@ export class CopyProgress {
       this.earn(sizeOf(vote.value));
     }
     if (from > (this.creditedSlot ?? 0)) this.creditedSlot = from;
+  }
+
+  /** A heartbeat that took long was queued on the link, so the copy is not stalled: it waits behind the writes. */
+  onHeartbeatAck({ beat, sentAtMs }: Progress, nowMs: number): void {
+    if (beat > this.beat && nowMs - sentAtMs > STALLED_MS.min / 2) this.onRequest(true, nowMs);
+    this.beat = Math.max(this.beat, beat);
   }
 
   private onRequest(isNew: boolean, nowMs: number): void {

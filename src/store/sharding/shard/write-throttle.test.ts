@@ -5,6 +5,9 @@ import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { LEASES } from '../../api/shard.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
 import { put } from '../../machine/requests.ts';
+import { ByHand } from '../by-hand.fixture.ts';
+import { creditQueryV8 } from '../formats/requests.ts';
+import { decodeEnvelope } from '../messages.ts';
 import { PlacedCluster } from '../placement/placed.fixture.ts';
 
 const PAGE = 16 * 1024;
@@ -41,7 +44,7 @@ function drain(store: PlacedCluster): () => boolean {
 function writeUntil(store: PlacedCluster, isDone: () => boolean, sizes: readonly number[]): number[] {
   const delayed = new Set<number>();
   for (let tick = 0; !isDone(); tick += 1) {
-    assert(tick < 90 * TICKS_PER_SECOND, 'the copy must end');
+    assert(tick < 200 * TICKS_PER_SECOND, 'the copy must end');
     const sentAtMs = store.simulation.nowMs;
     for (const [index, size] of sizes.entries()) {
       const request = put(bytes(`${index}`), new Uint8Array(size));
@@ -67,6 +70,29 @@ test('a drain that does not gain holds large writes back, lets small ones pass, 
 test('a drain ends under a load of only small writes', () => {
   const store = filled(24);
   assert.deepEqual(writeUntil(store, drain(store), Array(150).fill(200)), [200]);
+});
+
+test('a drain ends although the writes have flooded its link for many seconds', () => {
+  const store = filled(24);
+  store.simulation.degrade(
+    [...'abc'].map((node) => [node, 'd']),
+    { loss: 0, extraMs: 0, bytesPerSecond: 1.5 * PAGE },
+  );
+  assert.deepEqual(writeUntil(store, drain(store), Array(8).fill(PAGE)), [PAGE]);
+});
+
+test('many writes that wait for credit do not multiply their queries', () => {
+  const writes = 1_000;
+  const store = new ByHand({});
+  store.hold(GROUP, 'hold');
+  store.split('f');
+  const { held } = store.holdAll(
+    ({ message }) => message.type === 'consult' && decodeEnvelope(creditQueryV8, message.question) !== null,
+  );
+  for (let count = 0; count < writes; count += 1)
+    store.begin({ type: 'request', request: put(bytes('b'), bytes('')), principal: TRUSTED });
+  store.wait(2_000);
+  assert(held.length > writes && held.length < 2 * writes, `${held.length} queries`);
 });
 
 /** Lets the placer start one move, and returns its group. It prefers the largest. */

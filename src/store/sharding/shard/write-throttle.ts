@@ -87,6 +87,10 @@ export class WriteThrottle extends Part<PaxosMessage> {
     if (moveName !== this.moveName)
       this.move = moveName === '' ? null : new CopyProgress(machine.shardingLimits.historyPageBytesMax, 0, this.now());
     this.moveName = moveName;
+    for (const node of learners) {
+      const progress = replica.leader.term?.progress.get(node);
+      if (progress !== undefined) this.move?.onHeartbeatAck(progress, this.now());
+    }
     this.transfer?.update(written, learner.storage, this.now());
     this.move?.update(written, learner.storage.pinned(OFFER) ?? learner.storage, this.now());
     this.reservedBytes -= Math.max(0, written.bytes + written.rows * rowCostBytes(machine.shardingLimits));
