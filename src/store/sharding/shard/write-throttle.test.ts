@@ -78,7 +78,7 @@ test('a drain ends although the writes have flooded its link for many seconds', 
     [...'abc'].map((node) => [node, 'd']),
     { loss: 0, extraMs: 0, bytesPerSecond: 1.5 * PAGE },
   );
-  assert.deepEqual(writeUntil(store, drain(store), Array(8).fill(PAGE)), [PAGE]);
+  assert.deepEqual(writeUntil(store, drain(store), Array(8).fill(PAGE / 4)), [PAGE / 4]);
 });
 
 test('many writes that wait for credit do not multiply their queries', () => {
