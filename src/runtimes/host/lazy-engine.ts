@@ -1,3 +1,4 @@
+import { unpooled } from '../../kernel/data/unpooled.ts';
 import { MemoryStorage } from '../../kernel/memory-storage.ts';
 import type { DurableStorage, StorageEngine } from './durable-storage.ts';
 
@@ -65,6 +66,11 @@ export function inMemoryEngine(): LazyEngine {
 }
 
 class VolatileStorage extends MemoryStorage implements DurableStorage {
+  /** A row may outlive all that were written beside it. */
+  override set(key: string, value: Uint8Array): void {
+    super.set(key, unpooled(value));
+  }
+
   async flush(): Promise<void> {
     this.beginFlush();
     this.completeFlush();

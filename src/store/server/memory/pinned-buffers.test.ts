@@ -12,6 +12,7 @@ import { writeParts } from '../../../runtimes/host/net/write.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { PutRequest } from '../../api/kv_pb.ts';
 import { WatchCreate, WatchRequest, watchService } from '../../api/watch_pb.ts';
+import { rowKey } from '../../machine/mvcc/row.ts';
 import { EVERYTHING, put } from '../../machine/requests.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
 
@@ -59,6 +60,13 @@ for (const kind of ['in memory', 'on disk', 'sharded'])
     t.diagnostic(`${bytesPerPut} bytes per put`);
     assert(bytesPerPut < 3_000);
   });
+
+test('a row of an in-memory store does not keep alive the rows that were written beside it', async () => {
+  await using served = await serveMember();
+  await served.member.call(put(bytes('k'), bytes('v')), LONG_TIMEOUT);
+  const [entry] = served.member.core.machine.versions.storage.entries(rowKey(2, 0), rowKey(3, 0));
+  assert(entry !== undefined && entry[1].buffer.byteLength < 1_000);
+});
 
 test('small frames behind the backlog of a socket keep no pool buffers alive', () => {
   const stalled = new Writable({ write() {} });
