@@ -53,6 +53,7 @@ const NATIVE: { readonly [Type in ToMember[0]]: ToMember & { 0: Type } } = {
   open: ['open', 'nonce'],
   execute: ['execute', 2 ** 52, 1, 0, StoreRequest.encode(put(SECRET, SECRET))],
   read: ['read', 1, StoreRequest.encode(range(SECRET))],
+  cancel: ['cancel', 0, 1],
 };
 
 async function asRoot({ address }: { address: string }, ...lines: string[]): Promise<string> {

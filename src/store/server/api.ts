@@ -2,6 +2,7 @@ import type { Address } from '../../kernel/address.ts';
 import type { MembershipChange } from '../../replication/membership.ts';
 import type { Execute, PaxosMessage } from '../../replication/messages.ts';
 import type { Outcome } from '../../replication/state-machine.ts';
+import type { Log } from '../../runtimes/host/log.ts';
 import type { AbortSignalLike } from '../api/calls/abort.ts';
 import type { StoreRefusal, StoreRequest } from '../api/command_pb.ts';
 import type { Operation, OperationResponse, RangeRequest, TxnRequest } from '../api/kv_pb.ts';
@@ -70,6 +71,7 @@ export interface Member {
   readonly memoryBytes?: number | undefined;
   /** See `MemberOptions`. */
   readonly hasDefaultMemory?: boolean | undefined;
+  readonly onLog?: Log | undefined;
   /** Interval of the progress notifications for idle watches, or undefined for the default. */
   readonly watchProgressIntervalMs?: number | undefined;
   /**
@@ -182,6 +184,8 @@ export interface ClientConnection {
    * the reply as the same message that a replica would send.
    */
   route(request: RoutedRequest): void;
+  /** Drops a routed request, if it is in flight. A write may still be executed. */
+  cancel(session: number, sequence: number): void;
   /** Passes a validated message to the core replica. */
   send(message: PaxosMessage): void;
   /** Number of events queued in the member from all sources, for backpressure. */

@@ -17,7 +17,12 @@ export type ToMember =
   | readonly [type: 'logIn', token: string]
   | readonly [type: 'open', nonce: string]
   | readonly [type: 'execute', session: number, sequence: number, acknowledged: number, request: Uint8Array]
-  | readonly [type: 'read', id: number, request: Uint8Array];
+  | readonly [type: 'read', id: number, request: Uint8Array]
+  /**
+   * The client has given up a request to a sharded store. A read has the session `NO_SESSION`, and its id as `sequence`.
+   * A member before format 9 would close the connection.
+   */
+  | readonly [type: 'cancel', session: number, sequence: number];
 
 /**
  * The body of a reply, in one of three forms:
@@ -99,6 +104,8 @@ export function isToMember(message: unknown): message is ToMember {
       return isCount(message[1]) && isCount(message[2]) && isCount(message[3]) && isBytes(message[4]);
     case 'read':
       return isCount(message[1]) && isBytes(message[2]);
+    case 'cancel':
+      return isCount(message[1]) && isCount(message[2]);
     default:
       return false;
   }

@@ -1,4 +1,5 @@
 import { type Address, address } from '../../../kernel/address.ts';
+import { renewed } from '../../../kernel/data/renewed.ts';
 import { type ArmedTimer, Node, type Resident } from '../../../kernel/node.ts';
 import { step } from '../../../kernel/process.ts';
 import { isBytes } from '../../../kernel/realms.ts';
@@ -6,8 +7,14 @@ import type { PaxosMessage } from '../../../replication/messages.ts';
 import { DEFAULT_TIMING } from '../../../replication/options.ts';
 import { type CallOutcome, SessionClient, type SessionClientMessage } from '../../../replication/session-client.ts';
 import { NO_SESSION } from '../../../replication/sessions.ts';
-import { FORMAT_0_3 } from '../../../runtimes/host/directory/format.ts';
-import { type NativeReply, RANDOM_SESSION_MIN, type ToSession, type View } from '../../api/calls/native-messages.ts';
+import { FORMAT_0_3, FORMAT_0_4 } from '../../../runtimes/host/directory/format.ts';
+import {
+  type NativeReply,
+  RANDOM_SESSION_MIN,
+  type ToMember,
+  type ToSession,
+  type View,
+} from '../../api/calls/native-messages.ts';
 import type { RandomSource } from '../../api/calls/pending-calls.ts';
 import { type StoreErrorCode, StoreResponse } from '../../api/command_pb.ts';
 import type { Blocker } from '../../api/shard.ts';
@@ -41,6 +48,10 @@ export class NativeSession {
   readonly #onBlocked: (callId: number, blocker: Blocker) => void;
   readonly #node: Node<ClockTimer>;
   readonly #resident: Resident<ClockTimer>;
+  /** The members that understand `cancel`. */
+  readonly #cancelling = new Set<Address>();
+  /** For each call that was sent to a router and has not ended, the message that cancels it, by call id. */
+  #cancels = new Map<number, ToMember>();
 
   /**
    * @param kind  how the session gets its id. `opened`: the cluster assigns it through its Paxos log. `random`: the
@@ -70,8 +81,16 @@ export class NativeSession {
         return armed;
       },
       disarm: ({ stop }) => stop(),
-      send: (_, to, message) => transmit(links, to, message as PaxosMessage),
-      output: (_, outcome) => onOutcome(outcome as CallOutcome),
+      send: (_, to, message) => {
+        if (this.#hasRandomId) this.#noteSent(message as PaxosMessage);
+        transmit(links, to, message as PaxosMessage);
+      },
+      output: (_, output) => {
+        const outcome = output as CallOutcome;
+        if (outcome.type === 'answered') this.#cancels.delete(outcome.id);
+        else this.#cancelAtMembers(outcome.id);
+        onOutcome(outcome);
+      },
     });
     const { retryMs } = DEFAULT_TIMING;
     const secret = random.randomBytes(SECRET_BYTES).toString('hex');
@@ -86,6 +105,25 @@ export class NativeSession {
 
   give(message: SessionClientMessage, from: Address = SELF): void {
     this.#node.give(this.#resident, { type: 'message', from, message });
+    if (message.type === 'cancel') this.#cancelAtMembers(message.id);
+  }
+
+  #noteSent(message: PaxosMessage): void {
+    if (message.type === 'read') {
+      const id = this.#client.queries.get(message.id)?.query.id;
+      if (id !== undefined) this.#cancels = renewed(this.#cancels, id).set(id, ['cancel', NO_SESSION, message.id]);
+    } else if (message.type === 'request' && message.command.type === 'execute') {
+      const { session, sequence } = message.command;
+      const id = this.#client.calls.get(sequence)?.call.id;
+      if (id !== undefined) this.#cancels = renewed(this.#cancels, id).set(id, ['cancel', session, sequence]);
+    }
+  }
+
+  /** Retries may have left a copy of the request with any member. The call's outcome is decided before this. */
+  #cancelAtMembers(id: number): void {
+    const cancel = this.#cancels.get(id);
+    this.#cancels.delete(id);
+    if (cancel !== undefined) for (const member of this.#cancelling) this.#links.send(member, cancel);
   }
 
   /** @param format  the highest format that a member has reported for the cluster */
@@ -127,7 +165,8 @@ export class NativeSession {
    * Tells the session client which member is the leader. In a sharded store any member can route requests, so each
    * client is told that its own preferred member is the leader, which spreads the load.
    */
-  #onView(from: Address, { leader, round }: View): void {
+  #onView(from: Address, { leader, round, format = 0 }: View): void {
+    if (format > FORMAT_0_4) this.#cancelling.add(from);
     if (leader === null) return;
     if (!this.#hasRandomId) this.give({ type: 'leaderFound', leader: address(leader), round }, from);
     else if (from === this.#links.preferred) this.give({ type: 'leaderFound', leader: from, round }, from);

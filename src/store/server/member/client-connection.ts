@@ -27,6 +27,12 @@ interface Parts extends MemberContext {
   readonly listeners: Map<string, ClientListener>;
 }
 
+interface RoutedCall {
+  /** How often the request has arrived. A retransmission shares the result of the first transmission. */
+  transmissions: number;
+  readonly signal: CallSignal;
+}
+
 /** Connects one native client to the core replica or, in a sharded store, to the router. */
 export class LocalClientConnection implements ClientConnection {
   readonly address: Address;
@@ -36,13 +42,8 @@ export class LocalClientConnection implements ClientConnection {
    */
   readonly #name: string;
   readonly #parts: Parts;
-  /** Cancels the connection's requests in the router. A client that still wants them resends them. */
-  readonly #closed = new CallSignal();
-  /**
-   * How often each request in flight in the router has arrived, by sequence number. A retransmission shares the result
-   * of the first transmission.
-   */
-  readonly #inFlight = { writes: new Map<number, number>(), reads: new Map<number, number>() };
+  /** The requests in flight in the router, by sequence number. */
+  readonly #inFlight = { writes: new Map<number, RoutedCall>(), reads: new Map<number, RoutedCall>() };
 
   constructor(parts: Parts, listener: ClientListener) {
     this.#parts = parts;
@@ -72,31 +73,38 @@ export class LocalClientConnection implements ClientConnection {
     const { core, keyspace, quota } = this.#parts;
     const isRead = session === NO_SESSION;
     const inFlight = isRead ? this.#inFlight.reads : this.#inFlight.writes;
-    const earlier = inFlight.get(sequence) ?? 0;
-    inFlight.set(sequence, earlier + 1);
-    if (earlier > 0) return;
+    const call = inFlight.get(sequence) ?? { transmissions: 0, signal: new CallSignal() };
+    call.transmissions += 1;
+    if (call.transmissions > 1) return;
+    inFlight.set(sequence, call);
     const refusal = { type: 'refused', of: sequence, session, reason: 'noLeader', definite: false } as const;
     try {
       // Refusing before anything is sent lets the client know that the write was not executed, and try another member.
       if (!isRead && core.election.leader === null) throw new UnavailableError('no leader');
       if (quota.needsAlarm && needsSpace(request)) await quota.raiseAlarm();
       const requestId = { client: String(session), sequence, acknowledged };
-      const reply = await keyspace.route({ request, encoded, principal, requestId }, this.#closed, (blocker) =>
+      const reply = await keyspace.route({ request, encoded, principal, requestId }, call.signal, (blocker) =>
         this.#reportBlocked(refusal, blocker),
       );
       this.#reply(isRead ? { type: 'readReply', id: sequence, reply } : { type: 'reply', session, sequence, reply });
     } catch (error) {
+      // Only a reply frees the request's place in the connection's limits. `noLeader` would divert the client's other calls.
+      if (call.signal.aborted) return this.#reply({ ...refusal, reason: 'overloaded' });
       const reason = error instanceof OverloadedError ? 'overloaded' : 'noLeader';
       const definite = error instanceof UnavailableError;
       const isBlocked = error instanceof ShardUnavailableError || error instanceof ShardUnknownOutcomeError;
       // The client knows that a write was not executed only once each of its transmissions has been refused.
-      for (let left = definite && !isRead ? (inFlight.get(sequence) ?? 1) : 1; left > 0; left -= 1) {
+      for (let left = definite && !isRead ? call.transmissions : 1; left > 0; left -= 1) {
         if (isBlocked) this.#reportBlocked({ ...refusal, definite }, error.blocker);
         else this.#reply({ ...refusal, reason, definite });
       }
     } finally {
       inFlight.delete(sequence);
     }
+  }
+
+  cancel(session: number, sequence: number): void {
+    this.#inFlight[session === NO_SESSION ? 'reads' : 'writes'].get(sequence)?.signal.abort();
   }
 
   #reportBlocked(refusal: Extract<PaxosMessage, { type: 'refused' }>, blocker: Blocker): void {
@@ -113,6 +121,7 @@ export class LocalClientConnection implements ClientConnection {
 
   close(): void {
     this.#parts.listeners.delete(this.#name);
-    this.#closed.abort();
+    // A client that still wants these requests resends them.
+    for (const calls of Object.values(this.#inFlight)) for (const { signal } of calls.values()) signal.abort();
   }
 }

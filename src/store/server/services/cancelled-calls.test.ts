@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { freePorts } from '../../../../test/e2e/ports.ts';
 import { until } from '../../../../test/e2e/until.ts';
 import { authService } from '../../api/auth_pb.ts';
+import { Links } from '../../client/backends/links.ts';
 import { connect, open } from '../../client/index.ts';
 import { CallSignal } from '../call-signal.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
@@ -69,25 +70,43 @@ for (const [transport, logIn] of Object.entries(LOGINS))
     );
   });
 
-test('the routed requests of a native client are cancelled when its connection closes', async (t) => {
-  await using served = await serveMember();
-  await enableSharding([served], ['m']);
-  const { node } = served.member;
-  const deliver = node.deliver.bind(node);
-  const waiting = new Set<number>();
-  t.mock.method(node, 'deliver', (to, message, from) => {
-    if (message.job?.requestId !== undefined) waiting.add(message.id);
-    else if (message.type !== 'cancel' || !waiting.delete(message.id)) deliver(to, message, from);
-  });
-  {
+for (const ending of ['is aborted', 'times out', 'loses its connection'])
+  test(`a routed native call is cancelled when it ${ending}`, async (t) => {
+    await using served = await serveMember();
+    await enableSharding([served], ['m']);
     await using store = connect(served.address, LONG_TIMEOUT);
+    await store.put('first', '');
+    const { node } = served.member;
+    const deliver = node.deliver.bind(node);
+    const waiting = new Map<number, () => void>();
+    t.mock.method(node, 'deliver', (to, message, from) => {
+      if (message.job?.requestId !== undefined) waiting.set(message.id, () => deliver(to, message, from));
+      else if (message.type !== 'cancel' || !waiting.delete(message.id)) deliver(to, message, from);
+    });
     const caller = new AbortController();
-    store.get('k', { signal: caller.signal }).catch(() => {});
-    await eventually(() => waiting.size > 0);
-    caller.abort();
-  }
-  await eventually(() => waiting.size === 0);
-});
+    const options = { signal: caller.signal };
+    const write = store.put('k', '', options);
+    void Promise.allSettled([store.get('k', options), write]);
+    await eventually(() => waiting.size === 2);
+    if (ending === 'is aborted') {
+      const other = store.put('other', '');
+      await eventually(() => waiting.size === 3);
+      caller.abort();
+      await eventually(() => waiting.size === 1);
+      for (const resume of waiting.values()) resume();
+      return void (await other);
+    }
+    if (ending === 'times out') {
+      const now = store.clock.now.bind(store.clock);
+      t.mock.method(store.clock, 'now', () => now() + LONG_TIMEOUT.timeoutMs);
+      await assert.rejects(write, { name: 'UnknownOutcomeError' });
+    } else {
+      t.mock.method(Links.prototype, 'send', () => {});
+      caller.abort();
+      await store.close();
+    }
+    await eventually(() => waiting.size === 0);
+  });
 
 test('an embedded member drops a cancelled write that was waiting for a quorum', async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'coterie-cancel-'));

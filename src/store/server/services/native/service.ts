@@ -160,6 +160,9 @@ class NativeClient {
         return this.#onExecute(message[1], message[2], message[3], message[4]);
       case 'read':
         return this.#onRead(message[1], message[2]);
+      case 'cancel':
+        (message[1] === NO_SESSION ? this.reads : this.writes).fail(message[2], status.CANCELLED);
+        return this.#replicaLink.cancel(message[1], message[2]);
       default:
         return message satisfies never;
     }

@@ -180,6 +180,7 @@ export class NativeConnection implements NativeLink {
 
   /** Counts a message against the limits. Returns false if it must be dropped. */
   #admit(message: ToMember): boolean {
+    if (message[0] === 'cancel') return true; // gets no reply
     this.#inFlight += 1;
     if (message[0] === 'read') {
       this.#inFlight += Math.floor(message[2].length / READ_BYTES);
