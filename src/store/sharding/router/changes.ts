@@ -1,5 +1,5 @@
 import { toByteString } from '../../api/byte-string.ts';
-import { clip, type GroupId, type Shard } from '../../api/shard.ts';
+import { clip, type Shard } from '../../api/shard.ts';
 import type { Span } from '../../api/span.ts';
 import { rowKey, rowPosition } from '../../machine/mvcc/row.ts';
 import { eventBytes } from '../../machine/watch/watches.ts';
@@ -123,15 +123,9 @@ export interface HistoryJob {
 
 /**
  * Reads the next batch of a span's history from all its shards. The batch ends where the shortest page ends.
- *
- * Within a large revision, a shard's events are mostly consecutive, so the other shards' pages would be discarded. Empty
- * pages therefore first find the shard that comes next, and only that one is read.
  */
 export class HistoryTask extends Task<EventBatch | Compacted> {
   readonly history: HistoryJob;
-  groups: GroupId[] = [];
-  /** The groups whose events are read, or null until they are known. */
-  nextGroups: GroupId[] | null = null;
 
   constructor(history: HistoryJob) {
     super();
@@ -143,10 +137,8 @@ export class HistoryTask extends Task<EventBatch | Compacted> {
     const { span, previous, from, fromSub = 0, until } = this.history;
     const shards = shardsForSpan(map, span);
     const common = { from: rowKey(from, fromSub), revision: until, until, previous };
-    this.groups = shards.map(({ group }) => group);
-    if (fromSub === 0 || shards.length === 1) this.nextGroups = this.groups;
+    const bytesMax = BATCH_BYTES / shards.length;
     const tasks = shards.map((shard) => {
-      const bytesMax = this.nextGroups?.includes(shard.group) ? BATCH_BYTES / this.nextGroups.length : 0;
       // `clip` returns null for an empty key range, which is then sent unchanged.
       const spans = [clip(span, shard) ?? span];
       return subtask(
@@ -162,10 +154,6 @@ export class HistoryTask extends Task<EventBatch | Compacted> {
     if (!results.every((one) => one.type === 'stretch')) return this.begin(context);
     const through = Math.min(...results.map((one) => one.through));
     const nextSub = Math.min(...results.filter((one) => one.through === through).map((one) => one.nextSub));
-    if (this.nextGroups === null) {
-      this.nextGroups = this.groups.filter((_, at) => results[at]?.nextSub === nextSub);
-      return this.begin(context);
-    }
     const events = results.flatMap((one) => eventsUpTo({ through, nextSub }, one.events));
     return done({ type: 'stretch', events: events.sort(compareEvents), through, nextSub, stuck: [], skipped: null });
   }
