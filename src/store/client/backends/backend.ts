@@ -20,6 +20,8 @@ export type ClientRequest = EtcdRequest | IncrementRequest;
 /** Executes a `Store`'s requests, either on a member in this process or on a cluster over the network. */
 export interface Backend {
   readonly clock: Clock;
+  /** Whether the member runs in this process, so that what the client holds counts against the member's memory. */
+  readonly isEmbedded?: boolean;
   call<Request extends ClientRequest>(
     request: Request,
     signal: AbortSignal | undefined,

@@ -29,6 +29,7 @@ interface Failure {
 
 /** Executes requests on a member that runs in this thread. */
 export class EmbeddedBackend implements Backend {
+  readonly isEmbedded = true;
   readonly clock: Clock = localClock;
   readonly #member: Member;
   readonly #failure: Failure;

@@ -86,6 +86,7 @@ Reflect.set(globalThis, STARTING, starting);
 
 /** Runs a cluster member in a worker thread of this process. */
 export class ThreadedBackend implements Backend {
+  readonly isEmbedded = true;
   readonly clock: Clock = localClock;
   readonly #worker: Worker;
   readonly #pending = new Map<number, PendingRequest>();

@@ -43,8 +43,8 @@ export class WatchCompactedError extends RefusedError {
 /** Initial delay before reconnecting. It doubles after each attempt that gets no response. */
 const BACKOFF_MS_MIN = 20;
 const BACKOFF_MS_MAX = 1_000;
-/** Fragments are held back up to this size, so that a compaction can end a watch only within a very large revision. */
-const HELD_BYTES_MAX = 8 * 2 ** 20;
+/** An embedded store joins a revision's fragments only up to this size, to stay within its memory setting. */
+const EMBEDDED_JOIN_BYTES_MAX = 8 * 2 ** 20;
 
 /**
  * Streams changes across reconnects. Each new backend watch starts at the first revision not yet delivered, so no
@@ -69,6 +69,7 @@ async function* streamChanges(
   let next = revision;
   /** Number of changes of revision `next` that have been delivered. A large revision comes in several fragments. */
   let delivered = 0;
+  const joinBytesMax = backend.isEmbedded ? EMBEDDED_JOIN_BYTES_MAX : Number.POSITIVE_INFINITY;
   let needsSnapshot = initial;
   let backoffMs = BACKOFF_MS_MIN;
   while (!signal.aborted) {
@@ -78,7 +79,7 @@ async function* streamChanges(
       needsSnapshot = false;
       const request = WatchCreate.of({ ...range, startRevision: next, previous, progressNotify: true, fragment: true });
       let repeats = delivered;
-      for await (const response of joinFragments(backend.watch(request, signal))) {
+      for await (const response of joinFragments(backend.watch(request, signal), joinBytesMax)) {
         backoffMs = BACKOFF_MS_MIN;
         if (response.compactRevision > 0) throw new WatchCompactedError(next, response.compactRevision);
         if (response.canceled)
@@ -112,7 +113,10 @@ async function* streamChanges(
   }
 }
 
-async function* joinFragments(responses: AsyncIterable<WatchResponse>): AsyncGenerator<WatchResponse, void> {
+async function* joinFragments(
+  responses: AsyncIterable<WatchResponse>,
+  bytesMax: number,
+): AsyncGenerator<WatchResponse, void> {
   const held: (readonly Event[])[] = [];
   let bytes = 0;
   for await (const response of responses) {
@@ -120,7 +124,7 @@ async function* joinFragments(responses: AsyncIterable<WatchResponse>): AsyncGen
     else
       for (const { kv, previous } of response.events)
         bytes += (kv?.key.length ?? 0) + (kv?.value.length ?? 0) + (previous?.value.length ?? 0);
-    if (response.fragment && bytes <= HELD_BYTES_MAX) held.push(response.events);
+    if (response.fragment && bytes <= bytesMax) held.push(response.events);
     else yield held.length === 0 ? response : { ...response, events: [...held.splice(0), response.events].flat() };
   }
 }
