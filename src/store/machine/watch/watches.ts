@@ -65,6 +65,8 @@ export class Watch {
    * buffer, or if the watch became synced partway through the revision and may have missed some.
    */
   pending: Change[] | null = [];
+  /** Set by the reader. Asks for the memory to return a large revision as one part, which takes `bytes` so far. */
+  mayHold: ((bytes: number) => boolean) | null = null;
 
   constructor(request: WatchCreate, nextRevision: number, wake: () => void) {
     this.request = request;
@@ -126,9 +128,11 @@ export class Watches {
       const note = (watch: Watch): void => {
         if (watch.buffer === null || !isWanted(watch, change)) return;
         this.touched.add(watch);
+        // If the buffer overflows, the watch must not need the revisions without events, which may be compacted.
+        if (watch.isCaughtUp) watch.nextRevision = change.kv.modRevision;
         if (watch.pending === null) return;
         kept ??= { type: change.type, kv: unpooledKeyValue(change.kv) };
-        if (watch.pending.push(kept) === limits.watchEventsMax) watch.pending = null;
+        if (watch.pending.push(kept) >= bufferEventsMax(watch, limits)) watch.pending = null;
       };
       this.bySpan.visit(key, note);
     }
@@ -183,8 +187,8 @@ export class Watches {
         const change: Change = { type: kv.version === 0 ? 'delete' : 'put', kv };
         if (!includes(watch.span, toByteString(kv.key)) || !isWanted(watch, change)) continue;
         if (bytes > watchBytesMax) {
-          if (revision === watch.nextRevision) return advance(watch, revision - 1, found, sub);
-          return advance(watch, revision - 1, eventsBefore(revision, found));
+          if (revision !== watch.nextRevision) return advance(watch, revision - 1, eventsBefore(revision, found));
+          if (!watch.mayHold?.(bytes)) return advance(watch, revision - 1, found, sub);
         }
         const event = toEvent(change, watch, versions, compaction);
         found.push(event);
@@ -204,7 +208,8 @@ function readBuffer(watch: Watch, buffer: readonly Change[], versions: Versions,
   const found: (Event & Change)[] = [];
   let bytes = 0;
   for (const change of buffer) {
-    if (bytes > versions.limits.watchBytesMax) break;
+    const isFirstRevision = change.kv.modRevision === buffer[0]?.kv.modRevision;
+    if (bytes > versions.limits.watchBytesMax && !(isFirstRevision && watch.mayHold?.(bytes))) break;
     const event = toEvent(change, watch, versions, compaction);
     found.push(event);
     bytes += event.previous?.value.length ?? 0;
@@ -235,7 +240,13 @@ export function unpooledKeyValue(kv: KeyValue): KeyValue {
   return { ...kv, key: unpooled(kv.key, bytes), value: unpooled(kv.value, bytes) };
 }
 
-function deliverPending(watch: Watch, { watchEventsMax, watchBytesMax }: StoreLimits): void {
+/** Previous values are slow to read from history and lost in a compaction, so one revision may exceed the usual limit. */
+function bufferEventsMax(watch: Watch, { watchEventsMax }: StoreLimits): number {
+  return watch.request.previous && watch.isCaughtUp ? SINGLE_REVISION_FACTOR * watchEventsMax : watchEventsMax;
+}
+
+function deliverPending(watch: Watch, limits: StoreLimits): void {
+  const eventsMax = bufferEventsMax(watch, limits);
   const { buffer, pending } = watch;
   watch.pending = [];
   if (buffer === null) return;
@@ -245,7 +256,7 @@ function deliverPending(watch: Watch, { watchEventsMax, watchBytesMax }: StoreLi
     watch.bufferBytes += change.kv.key.length + change.kv.value.length;
   }
   // On overflow, drop the buffer. The watch will read the same changes from history.
-  if (pending === null || buffer.length > watchEventsMax || watch.bufferBytes > watchBytesMax) {
+  if (pending === null || buffer.length > eventsMax || watch.bufferBytes > limits.watchBytesMax) {
     watch.buffer = null;
     watch.bufferBytes = 0;
   }
@@ -281,6 +292,7 @@ export function readPrevious(
   return version === undefined ? null : versions.read(version);
 }
 
+const SINGLE_REVISION_FACTOR = 10;
 /** A response from history ends after this many steps, even if it has found few events. */
 const STEPS_PER_RESPONSE_MAX = 100;
 /** Upper bound of the tags, lengths and numbers of an encoded `KeyValue`. */

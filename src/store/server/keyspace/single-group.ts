@@ -32,7 +32,7 @@ import type {
 } from './keyspace.ts';
 import { PinnedReads } from './pinned-reads.ts';
 import { SingleGroupWatchEngine } from './single-group-watch-engine.ts';
-import { TimeSlicer } from './time-slicer.ts';
+import { TimeSlicer, type WatchMemory } from './time-slicer.ts';
 import type { WatchStreamState } from './watch-engine.ts';
 
 /** How long a write over the quota waits for a running compaction to free space. */
@@ -49,6 +49,8 @@ export class SingleGroupKeyspace implements Keyspace {
   readonly #dispatcher: Dispatcher;
   readonly responseSlicer: TimeSlicer;
   readonly #watchSlicer: TimeSlicer;
+  /** For each watch, the last revision that did not fit into the free budget. */
+  readonly #splitRevisions = new WeakMap<Watch, number>();
 
   constructor(context: MemberContext, dispatcher: Dispatcher, responseSlicer: TimeSlicer) {
     this.#context = context;
@@ -132,7 +134,17 @@ export class SingleGroupKeyspace implements Keyspace {
     return this.#machine.openWatch(request, wake);
   }
 
+  /** A large revision is read whole if the free budget allows, so that no compaction can come between its parts. */
   async readWatch(watch: Watch): Promise<WatchPart> {
+    let memory: WatchMemory | undefined;
+    watch.mayHold = (bytes) => {
+      if (watch.nextSub > 0 || this.#splitRevisions.get(watch) === watch.nextRevision) return false;
+      memory ??= this.responseSlicer.reserveForWatch('revision', watch.wake);
+      memory.resize(bytes);
+      if (this.responseSlicer.hasFreeMemory) return true;
+      this.#splitRevisions.set(watch, watch.nextRevision);
+      return false;
+    };
     const slices = this.#whileReadable(this.#machine.readWatch(watch));
     try {
       if (watch.buffer === null) return await this.#watchSlicer.run(slices);
@@ -141,6 +153,9 @@ export class SingleGroupKeyspace implements Keyspace {
       return value;
     } catch (error) {
       throw repairIfDamaged(error, this.#context);
+    } finally {
+      // By the next turn, the caller has encoded the events and reserved memory for the result.
+      if (memory !== undefined) void this.#context.environment.yieldToEventLoop().then(memory.release);
     }
   }
 

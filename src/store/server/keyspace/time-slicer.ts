@@ -39,11 +39,19 @@ interface Reservation {
   isBuilt?: true;
 }
 
-/** The part of the budget that each use may take whatever the others hold, so that a slow watcher blocks no reads. */
-const SHARES = { read: 1, fragment: 1 / 2, revision: 1 / 4 };
+/**
+ * The part of the budget that each use may take whatever the others hold. Each use has its own queue, so that a slow
+ * watcher of an oversized revision blocks neither reads nor smaller revisions.
+ */
+const SHARES = { read: 1, fragment: 1 / 2, revision: 1 / 4, oversized: 0 };
+/** What a large read and an oversized revision may take side by side, in multiples of the memory for one task. */
+const LARGE_TASKS_MAX = 1.5;
+
+export type WatchUse = 'fragment' | 'revision' | 'oversized';
 
 /** The memory of one watch response. Its owner never blocks, because the other watches of its stream must go on. */
 export interface WatchMemory {
+  readonly use: WatchUse;
   /** Whether `mayGrow` has returned false, and `wake` has not been called since. */
   isWaiting(): boolean;
   mayGrow(): boolean;
@@ -62,7 +70,7 @@ export class TimeSlicer {
   readonly #reservations = new Set<Reservation>();
   /** Called whenever a reservation is released. */
   readonly #waiters = new Set<() => void>();
-  readonly #bytes = { read: 0, fragment: 0, revision: 0 };
+  readonly #bytes = { read: 0, fragment: 0, revision: 0, oversized: 0 };
   #lastTurn: Promise<unknown> = Promise.resolve();
 
   constructor(options: TimeSlicerOptions) {
@@ -74,7 +82,16 @@ export class TimeSlicer {
 
   /** Memory that all tasks currently hold. */
   get bytes(): number {
-    return this.#bytes.read + this.#bytes.fragment + this.#bytes.revision;
+    return this.#bytes.read + this.#bytes.fragment + this.#bytes.revision + this.#bytes.oversized;
+  }
+
+  get hasFreeMemory(): boolean {
+    return this.bytes < this.#bytesMax || this.#isWithinShare('revision');
+  }
+
+  /** Returns the use to which a whole revision of this size is charged. */
+  useOfRevision(bytes: number): WatchUse {
+    return bytes > SHARES.revision * this.#bytesMax ? 'oversized' : 'revision';
   }
 
   get hasWaiters(): boolean {
@@ -82,13 +99,14 @@ export class TimeSlicer {
   }
 
   /** @param wake  called when the response may grow again */
-  reserveForWatch(use: 'fragment' | 'revision', wake: () => void): WatchMemory {
+  reserveForWatch(use: WatchUse, wake: () => void): WatchMemory {
     const reservation: Reservation = { use, bytes: 0 };
     this.#reservations.add(reservation);
     const waiter = (): void => {
       if (this.#mayAllocate(reservation) && this.#waiters.delete(waiter)) wake();
     };
     return {
+      use,
       isWaiting: () => this.#waiters.has(waiter),
       mayGrow: () => {
         if (this.#mayAllocate(reservation)) this.#waiters.delete(waiter);
@@ -170,14 +188,23 @@ export class TimeSlicer {
   }
 
   /**
-   * The oldest task may always proceed, which prevents deadlock. While watch responses only wait for their clients, the
-   * next task may use what they leave of the memory for one task.
+   * The oldest task may always proceed, which prevents deadlock. So may the oldest of each use, up to `LARGE_TASKS_MAX`.
+   * While watch responses only wait for their clients, the next one may use what is left of the memory for one task.
    */
   #mayAllocate(reservation: Reservation): boolean {
-    if (this.#bytes[reservation.use] < SHARES[reservation.use] * this.#bytesMax) return true;
+    if (this.#isWithinShare(reservation.use)) return true;
     const [oldest] = this.#reservations;
-    if (reservation === oldest) return true;
-    return this.bytes < this.#taskBytesMax && reservation === this.#reservations.values().find((one) => !one.isBuilt);
+    const isLarge = reservation.use === 'read' || reservation.use === 'oversized';
+    if (isLarge && this.bytes >= LARGE_TASKS_MAX * this.#taskBytesMax) return reservation === oldest;
+    const mayPass = this.bytes < this.#taskBytesMax;
+    const first = this.#reservations
+      .values()
+      .find(({ use, isBuilt }) => use === reservation.use && !(isBuilt && mayPass));
+    return reservation === first;
+  }
+
+  #isWithinShare(use: Reservation['use']): boolean {
+    return this.#bytes[use] < SHARES[use] * this.#bytesMax;
   }
 
   async #waitForMemory(reservation: Reservation, signal: AbortSignalLike | undefined): Promise<void> {

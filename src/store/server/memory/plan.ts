@@ -71,11 +71,14 @@ export function planMemory(bytes: number = MEMORY_BYTES_DEFAULT): MemoryPlan {
 
 /** gRPC's length prefix has 32 bits. */
 const MESSAGE_BYTES_MAX = 2 ** 32 - 2 ** 20;
+/** What a member needs beside one large response, in addition to an eighth of its setting for logs and caches. */
+const PROCESS_BYTES = 80 * 2 ** 20;
 
 /**
  * Returns the limit on a watch response that may not be split. Unlike a reader, its client cannot ask for pages, so a
  * setting that is only the default does not bound it.
  */
 export function watchResponseBytesMax(bytes: number | undefined, isDefault: boolean = bytes === undefined): number {
-  return Math.min(planMemory(isDefault ? 0.75 * containerMemoryBytes() : bytes).responseBytesMax, MESSAGE_BYTES_MAX);
+  const setting = isDefault || bytes === undefined ? 0.75 * containerMemoryBytes() : bytes;
+  return Math.min(Math.max(planMemory(setting).responseBytesMax, (7 / 8) * setting - PROCESS_BYTES), MESSAGE_BYTES_MAX);
 }

@@ -3,12 +3,14 @@ import { connect as dial } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { until } from '../../../../test/e2e/until.ts';
 import { fromByteString as bytes, toByteString } from '../../api/byte-string.ts';
-import { UnavailableError } from '../../api/calls/errors.ts';
+import { OverloadedError, UnavailableError } from '../../api/calls/errors.ts';
 import { status } from '../../api/status-codes.ts';
 import { WatchCreate, type WatchResponse, watchService } from '../../api/watch_pb.ts';
-import { connect } from '../../client/index.ts';
+import { connect, op } from '../../client/index.ts';
 import { compact, put, range, remove } from '../../machine/requests.ts';
+import { TimeSlicer } from '../keyspace/time-slicer.ts';
 import { watchResponseBytesMax } from '../memory/plan.ts';
+import { realEnvironment } from '../real-environment.ts';
 import { enableSharding, LONG_TIMEOUT, serveMember } from '../served.fixture.ts';
 import { MemoryClient } from '../transport/memory.fixture.ts';
 import { LAYOUTS, methodsOf } from './services.fixture.ts';
@@ -98,6 +100,19 @@ for (const layout of LAYOUTS) {
     assert.equal(budget.bytes, 0);
   });
 
+  test(`${layout}: slow watchers of a huge revision hold up neither a large read nor a smaller revision`, async (t) => {
+    const { member, watch, deleteAll, budget } = await start(t, layout, 64 * MIB);
+    const smaller = await deleteAll();
+    for (const key of KEYS) await member.call(put(bytes(key), Buffer.alloc(300_000)), LONG_TIMEOUT);
+    for (let n = 0; n < 5; n += 1) await watch();
+    const revision = (await deleteAll()) - 1;
+    await eventually(() => budget.hasWaiters && budget.bytes >= 30 * MIB);
+    const read = await member.call(range(ALL.key, { ...ALL, revision, limit: 35 }), LONG_TIMEOUT);
+    assert.equal(read.type === 'range' && read.kvs.length, 35);
+    const healthy = await watch({ startRevision: smaller, end: bytes('l118') });
+    assert.deepEqual(keysOf(await healthy.read()), KEYS.slice(0, 18));
+  });
+
   test(`${layout}: the event loop turns between the parts of a revision`, async (t) => {
     const { member, watch, deleteAll } = await start(t, layout);
     const startRevision = await deleteAll();
@@ -123,14 +138,74 @@ for (const layout of LAYOUTS) {
   });
 }
 
+for (const fragment of [false, true])
+  test(`a compaction takes nothing from a synced watch whose revision fits the budget (fragment: ${fragment})`, async (t) => {
+    const { member, watch, deleteAll, budget } = await start(t, 'single-group', 64 * MIB);
+    const stream = await watch({ fragment });
+    const readWatch = member.watches.readWatch.bind(member.watches);
+    t.mock.method(member.watches, 'readWatch', async (watched) => {
+      const part = await readWatch(watched);
+      for (let n = 0; n < 3; n += 1) await member.call(put(OTHER.key, VALUE), LONG_TIMEOUT);
+      await member.call(compact(member.status().revision), LONG_TIMEOUT);
+      return part;
+    });
+    await deleteAll();
+    const responses = [await stream.read()];
+    while (responses.at(-1)?.fragment) responses.push(await stream.read());
+    assert.deepEqual([responses.flatMap(keysOf), responses.length > 1], [KEYS, fragment]);
+    await member.call(put(ALL.key, VALUE), LONG_TIMEOUT);
+    assert.equal((await stream.read()).events.length, 1);
+    assert.equal(budget.bytes, 0);
+  });
+
+test('a watch with previous values stays synced through a revision of over a thousand events', async (t) => {
+  const { member, deleteAll } = await start(t, 'single-group');
+  await Promise.all(
+    Array.from({ length: 1_000 }, (_, n) => member.call(put(bytes(`l/${n}`), bytes('')), LONG_TIMEOUT)),
+  );
+  const watch = member.watches.openWatch(WatchCreate.of({ ...ALL, previous: true }), () => {}, null);
+  await deleteAll();
+  assert.equal(watch.buffer?.length, 1_000 + KEYS.length);
+});
+
+test('a read passes an oversized revision only while both fit into memory', async () => {
+  const slicer = new TimeSlicer({ bytesMax: 10, taskBytesMax: 40, memoryTimeoutMs: 1, environment: realEnvironment });
+  slicer.reserveForWatch('oversized', () => {}).resize(40);
+  function* allocate(bytes: number) {
+    yield bytes;
+  }
+  await slicer.run(allocate(15));
+  await assert.rejects(slicer.run(allocate(25)), OverloadedError);
+});
+
+test('a watch that was idle during a compaction survives a revision that overflows its buffer', async (t) => {
+  const { member, watch } = await start(t, 'single-group');
+  const stream = await watch();
+  for (let n = 0; n < 3; n += 1) await member.call(put(OTHER.key, VALUE), LONG_TIMEOUT);
+  await member.call(compact(member.status().revision), LONG_TIMEOUT);
+  await member.call(put(ALL.key, Buffer.alloc(MIB + 1)), LONG_TIMEOUT);
+  assert.equal((await stream.read()).events.length, 1);
+});
+
+test('a revision whose events alternate between shards is read in full parts', async (t) => {
+  const served = await start(t, 'single-group');
+  const keys = KEYS.slice(0, 30).flatMap((key, n) => [key, `m${130 + n}`]);
+  await using store = connect(served.address, LONG_TIMEOUT);
+  const { revision } = await store.commit({ success: keys.map((key) => op.delete(key)) });
+  await enableSharding([served], ['m']);
+  const reads = t.mock.method(served.member.watches, 'readWatch').mock;
+  assert.deepEqual(keysOf(await (await served.watch({ startRevision: revision })).read()), keys);
+  assert(reads.callCount() < 20, `${reads.callCount()} reads`);
+});
+
 test('a default memory setting limits a watch response only in a container', (t) => {
   const limit = t.mock.method(process, 'constrainedMemory', () => 0).mock;
   assert.deepEqual(
     [false, true].map((isDefault) => watchResponseBytesMax(2048 * MIB, isDefault) / MIB),
-    [1024, 4095],
+    [1712, 4095],
   );
-  limit.mockImplementation(() => 8192 * MIB);
-  assert.equal(watchResponseBytesMax(2048 * MIB, true) / MIB, 3072);
+  limit.mockImplementation(() => 4096 * MIB);
+  assert.equal(watchResponseBytesMax(2048 * MIB, true) / MIB, 2608);
 });
 
 test('the Node client delivers each change once if it reconnects between two fragments', async (t) => {
@@ -164,14 +239,15 @@ test('the gateway sends a large response as one HTTP chunk, and goes on after it
   assert.equal(JSON.parse(line).result.events.length, KEYS.length);
 });
 
-test('a compaction between two fragments makes the Node client deliver nothing of an ordinary revision', async (t) => {
+test('a compaction between two fragments makes the Node client deliver nothing of the revision', async (t) => {
   const { member, address, deleteAll } = await start(t, 'single-group');
+  for (const key of KEYS) await member.call(put(bytes(key), Buffer.alloc(300_000)), LONG_TIMEOUT);
   const revision = await deleteAll();
   await member.call(put(OTHER.key, VALUE), LONG_TIMEOUT);
   t.mock.method(member.watches, 'readWatch').mock.mockImplementationOnce(async (watch) => {
     await member.call(compact(revision + 1), LONG_TIMEOUT);
     return member.watches.readWatch(watch);
-  }, 3);
+  }, 12);
   await using store = connect(address, LONG_TIMEOUT);
   await assert.rejects(
     async () => {

@@ -1,5 +1,5 @@
 /**
- * Sends the revisions of one watch stream that are too large for one read, within the budget for large responses.
+ * Sends the revisions of one watch stream that are larger than a fragment, within the budget for large responses.
  *
  * A client that accepts fragments gets each part as it is read. For any other client, the parts are encoded and collected
  * into one response. A stream that holds up others while it makes no progress is reset, and its client resumes.
@@ -13,7 +13,7 @@ import { watchResponseBytesMax } from '../memory/plan.ts';
 import type { BidiStream } from './bidi-stream.ts';
 import type { HeaderCache } from './header.ts';
 
-/** Memory reserved for a part until it has been read. */
+/** Memory reserved for a part until it has been read, and the size limit of a fragment with several events. */
 const PART_BYTES = 2 ** 20;
 /** A stall is found within twice this time, which is before a read that waits for memory fails. */
 const STALL_CHECK_MS = 4_000;
@@ -55,10 +55,15 @@ export class LargeRevisions {
   reserve(id: bigint, watch: Watch): boolean {
     const draft = this.#drafts.get(id);
     if (draft === undefined) return true;
-    const use = watch.request.fragment ? 'fragment' : 'revision';
-    draft.memory ??= this.#member.watches.responseSlicer.reserveForWatch(use, watch.wake);
-    this.#hasProgressed = true;
-    if (this.#cancelStallCheck === null) this.#scheduleStallCheck();
+    const slicer = this.#member.watches.responseSlicer;
+    draft.memory ??= slicer.reserveForWatch(watch.request.fragment ? 'fragment' : 'revision', watch.wake);
+    if (draft.memory.use === 'revision' && slicer.useOfRevision(draft.bytes) === 'oversized') {
+      draft.memory.release();
+      draft.memory = slicer.reserveForWatch('oversized', watch.wake);
+      // Any number of watches may wait in this queue, so they hold nothing, and start over when it is their turn.
+      if (!draft.memory.mayGrow()) [draft.chunks.length, draft.bytes, watch.nextSub] = [0, 0, 0];
+    }
+    this.#noteProgress();
     if (!draft.memory.mayGrow()) return false;
     draft.memory.resize(draft.bytes + PART_BYTES);
     return true;
@@ -74,7 +79,9 @@ export class LargeRevisions {
     const draft = this.#drafts.get(id);
     if (!part.isPartial && !draft?.bytes && this.fragmenting !== id) {
       this.drop(id);
-      return 'ordinary';
+      if (totalBytes(part.events) <= PART_BYTES) return 'ordinary';
+      this.#sendWhole(id, watch, part);
+      return 'sent';
     }
     if (!draft?.memory) {
       // Read the revision again once there is memory, so that any number of watches can wait without holding any.
@@ -92,12 +99,40 @@ export class LargeRevisions {
     if (part.isPartial) this.#begin(id);
     else this.#drafts.delete(id);
     this.fragmenting = part.isPartial ? id : null;
-    this.#unsent.push(draft.memory);
-    draft.memory.markBuilt();
-    const head = this.#headers.withHeader({ ...toWatchResponse(part), watchId: id, events: [] });
-    this.#call.writeEncoded([WatchResponse.encode(head), ...draft.chunks]);
-    if (!this.#call.needsDrain) this.onDrain();
+    this.#send(draft.memory, [this.#withHead(id, part, part.isPartial, draft.chunks)]);
     return part.isPartial ? 'unfinished' : 'sent';
+  }
+
+  /** Sends complete revisions that one read has returned. */
+  #sendWhole(id: bigint, watch: Watch, part: WatchPart & { type: 'events' }): void {
+    const chunks = splitIntoFragments(part.events).map(encodeEvents);
+    const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    const messages = watch.request.fragment ? chunks.map((chunk) => [chunk]) : [chunks];
+    const slicer = this.#member.watches.responseSlicer;
+    const memory = slicer.reserveForWatch(slicer.useOfRevision(bytes), watch.wake);
+    memory.resize(bytes);
+    this.#noteProgress();
+    this.#send(
+      memory,
+      messages.map((message, at) => this.#withHead(id, part, at < messages.length - 1, message)),
+    );
+  }
+
+  #withHead(watchId: bigint, part: WatchPart, fragment: boolean, chunks: readonly Uint8Array[]): Uint8Array[] {
+    const head = this.#headers.withHeader({ ...toWatchResponse(part), watchId, fragment, events: [] });
+    return [WatchResponse.encode(head), ...chunks];
+  }
+
+  #send(memory: WatchMemory, messages: readonly Uint8Array[][]): void {
+    this.#unsent.push(memory);
+    memory.markBuilt();
+    for (const message of messages) this.#call.writeEncoded(message);
+    if (!this.#call.needsDrain) this.onDrain();
+  }
+
+  #noteProgress(): void {
+    this.#hasProgressed = true;
+    if (this.#cancelStallCheck === null) this.#scheduleStallCheck();
   }
 
   #begin(id: bigint): void {
@@ -141,9 +176,27 @@ export class LargeRevisions {
   }
 }
 
+function totalBytes(events: readonly Event[]): number {
+  return events.reduce((sum, event) => sum + eventBytes(event), 0);
+}
+
 /** The estimate can be several times too high for short keys. The result is then copied to a buffer of its size. */
 function encodeEvents(events: readonly Event[]): Uint8Array {
-  const bytes = events.reduce((sum, event) => sum + eventBytes(event), 0);
-  const encoded = withExpectedSize(bytes, () => WatchResponse.encodePart({ events }));
+  const encoded = withExpectedSize(totalBytes(events), () => WatchResponse.encodePart({ events }));
   return encoded.length > FILLED_SHARE_MIN * encoded.buffer.byteLength ? encoded : encoded.slice();
+}
+
+function splitIntoFragments(events: readonly Event[]): Event[][] {
+  const fragments: Event[][] = [[]];
+  let bytes = 0;
+  for (const event of events) {
+    const size = eventBytes(event);
+    if (bytes > 0 && bytes + size > PART_BYTES) {
+      fragments.push([]);
+      bytes = 0;
+    }
+    fragments.at(-1)?.push(event);
+    bytes += size;
+  }
+  return fragments;
 }

@@ -16,10 +16,10 @@ import type { StoreRefusal } from '../../api/command_pb.ts';
 import { MESSAGES } from '../../api/refusal.ts';
 import { isUnbounded } from '../../api/span.ts';
 import { status } from '../../api/status-codes.ts';
-import { type Event, type WatchCreate, type WatchRequest, WatchResponse } from '../../api/watch_pb.ts';
+import { type WatchCreate, type WatchRequest, WatchResponse } from '../../api/watch_pb.ts';
 import { UNAUTHENTICATED } from '../../machine/auth/principal.ts';
 import { range } from '../../machine/requests.ts';
-import { eventBytes, type Watch } from '../../machine/watch/watches.ts';
+import type { Watch } from '../../machine/watch/watches.ts';
 import type { SequencerReply } from '../../sharding/messages.ts';
 import type { Member } from '../api.ts';
 import { NO_WATCH, type WatchEngine, type WatchStreamState } from '../keyspace/watch-engine.ts';
@@ -29,8 +29,6 @@ import { errorFailure, Failure } from './failure.ts';
 import type { HeaderCache } from './header.ts';
 import { LargeRevisions } from './large-revisions.ts';
 
-/** Maximum size of a response for a watch that allows fragments, unless a single event is larger. */
-const FRAGMENT_BYTES = 1024 * 1024;
 /** Approximate memory of a watch, excluding its keys. */
 const WATCH_OVERHEAD_BYTES = 1_024;
 /** The write loop yields to the event loop after reading this many watches. */
@@ -303,16 +301,15 @@ export class WatchStream implements WatchStreamState {
     if (!hasEvents) return this.sendProgress(id, part.through);
     this.#idle.delete(id);
     if (outcome === 'sent') return this.#sendPostponed();
-    const fragments = watch.request.fragment ? splitIntoFragments(part.events) : [part.events];
-    for (const [index, events] of fragments.entries()) {
-      this.#write({ watchId: id, revision: part.through, events, fragment: index < fragments.length - 1 });
-    }
+    this.#write({ watchId: id, revision: part.through, events: part.events });
   }
 
   #cancelAsTooLarge(id: bigint, revision: number | undefined): void {
     const cancelReason =
       `coterie: the events of revision ${revision} are larger than ${Math.round(this.#large.bytesMax / 2 ** 20)} MiB, the most that this member's ` +
-      'memory limit allows in one response: watch with fragments or without previous values, start after that revision, or raise --memory';
+      'memory limit allows in one response: watch with fragments (upgrade a Node client of 0.4 or older) or without previous values, ' +
+      'start after that revision, or raise --memory';
+    this.#member.onLog?.(`cancelled a watch (${cancelReason})`, { level: 'warn', event: 'watchTooLarge', revision });
     // etcd's Go client discards the reason of a cancellation, but reports this status, and does not retry it.
     if (this.watches.size === 1 && this.#call.headers.get('user-agent')?.includes('grpc-go'))
       return this.#end(new Failure(status.FAILED_PRECONDITION, cancelReason));
@@ -361,19 +358,4 @@ function withOwnKeys(request: WatchCreate): WatchCreate {
     key: new Uint8Array(request.key.length > 0 ? request.key : [0]),
     end: new Uint8Array(request.end),
   };
-}
-
-function splitIntoFragments(events: readonly Event[]): Event[][] {
-  const fragments: Event[][] = [[]];
-  let bytes = 0;
-  for (const event of events) {
-    const size = eventBytes(event);
-    if (bytes > 0 && bytes + size > FRAGMENT_BYTES) {
-      fragments.push([]);
-      bytes = 0;
-    }
-    fragments.at(-1)?.push(event);
-    bytes += size;
-  }
-  return fragments;
 }
