@@ -68,6 +68,10 @@ export class DamagedRowError extends Error {
   readonly row: string;
   /** Returns whether the row had this value before the damage, as far as its checksum can tell. @internal */
   declare isOriginal?: (value: Uint8Array) => boolean;
+  /** The stored value, any byte of which may be wrong. @internal */
+  declare bytes?: Uint8Array;
+  /** Set if the storage has no trace of a row that must exist. Only a snapshot restores it. @internal */
+  declare isLost?: true;
 
   constructor(row: string, message: string) {
     super(message);
@@ -75,6 +79,7 @@ export class DamagedRowError extends Error {
   }
 }
 
+/** @internal */
 export function catchDamage<X, Y>(work: () => X, onDamage: (error: DamagedRowError) => Y): X | Y {
   try {
     return work();

@@ -145,7 +145,8 @@ export class LmdbEngine implements StorageEngine {
     await this.#compaction;
     await this.#writer.close();
     await this.#root.close();
-    if (!this.#hasFailedWrite) await writeStamp(this.#directory, this.file);
+    const needsCheck = this.#hasFailedWrite || this.#storages.values().some((storage) => storage.hasKeysOutOfOrder);
+    if (!needsCheck) await writeStamp(this.#directory, this.file);
   }
 
   #database(storage: string): Database<Buffer, string> {

@@ -256,6 +256,38 @@ test('a value that changed on the disk is named, and never returned', async (t) 
   assert.throws(() => storage.get('rotten'), { code: 'damagedRow', message: /row "rotten"/ });
 });
 
+test('a damaged key never hides its row, and is repaired by a write or, if out of order, by a restart', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const file = join(directory, 'data.mdb');
+  let engine = LmdbEngine.open(directory);
+  t.after(() => engine.close());
+  const keys = ['row-15', 'row-25', 'row-35', 'row-45', 'row-55'];
+  const value = Buffer.alloc(5_000, 7);
+  for (const key of keys) engine.storage('kv').set(key, value);
+  await engine.storage('kv').flush();
+  for (const wrong of ['row-31', 'row-39', 'row-05', 'row-95', 'row-45', 'row-25']) {
+    const storage = engine.storage('kv');
+    await writeFile(file, (await readFile(file, 'latin1')).replaceAll('row-35', wrong), {
+      encoding: 'latin1',
+      flag: 'r+',
+    });
+    const isInOrder = wrong.startsWith('row-3');
+    const expected = isInOrder ? { row: 'row-35' } : /out of order/;
+    assert.throws(() => storage.get('row-35'), expected);
+    for (const order of ['ascending', 'descending'] as const)
+      for (const from of ['', 'row-34']) assert.throws(() => [...storage.entries(from, 'row-36', order)], expected);
+    if (isInOrder) assert.equal([...storage.entries('row-36', MAX_KEY)].length, 2);
+    storage.set('row-35', value);
+    await (isInOrder ? storage.flush() : assert.rejects(storage.flush(), expected));
+    await engine.close();
+    engine = LmdbEngine.open(directory);
+    assert.deepEqual(
+      content(engine.storage('kv')).map(([key]) => key),
+      keys,
+    );
+  }
+});
+
 test('a file that was cut short is an error, not the end of the process', async (t) => {
   const directory = await temporaryDirectory(t);
   const engine = LmdbEngine.open(directory);

@@ -2,10 +2,10 @@ import type { Database, Transaction } from 'lmdb';
 import { type KeyOrder, SortedMap } from '../../../kernel/data/sorted-map.ts';
 import { entriesThrough, getThrough, type Layer } from '../../../kernel/layers.ts';
 import { StagingArea } from '../../../kernel/staging.ts';
-import { afterPrefix, DamagedRowError, MAX_KEY, type View } from '../../../kernel/storage.ts';
+import { afterPrefix, catchDamage, DamagedRowError, MAX_KEY, type View } from '../../../kernel/storage.ts';
 import type { DurableStorage } from '../durable-storage.ts';
-import { explainDamage } from './check.ts';
-import { isOriginalValue, verifyValue, type Write } from './writes.ts';
+import { DAMAGE_REMEDY, explainDamage } from './check.ts';
+import { CHECKSUM_BYTES, findOriginalKey, isOriginalValue, verifyValue, type Write } from './writes.ts';
 
 /**
  * Maximum length of a storage key: LMDB's limit with 4,096-byte pages. For a child process, the limit is four bytes
@@ -20,6 +20,19 @@ export class StorageKeyError extends Error {
 }
 
 type Entry = readonly [string, Uint8Array];
+
+interface StoredRow {
+  readonly key: string;
+  readonly value: Buffer;
+}
+
+/** What the reads of a storage have found out about damaged keys. */
+interface KeyDamage {
+  /** The damaged key under which a row is stored, by its original key. */
+  readonly storedKeys: Map<string, string>;
+  /** Set if keys are out of order. LMDB would then write to the wrong places, so all flushes fail. */
+  disorder: Error | null;
+}
 
 interface Pin {
   readonly view: LmdbView;
@@ -37,6 +50,7 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
   #flushed: LmdbView;
   readonly #prefix: string;
   readonly #pins = new Map<string, Pin>();
+  readonly #keyDamage: KeyDamage = { storedKeys: new Map(), disorder: null };
   /** Writes not yet in LMDB, oldest first. The last layer takes new writes, and the others are being flushed. */
   #layers: Layer[] = [new SortedMap()];
   #lastFlush: Promise<void> = Promise.resolve();
@@ -56,18 +70,23 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
     this.#database = database;
     this.#file = file;
     this.#writeDurably = write;
-    this.#flushed = new LmdbView(database, file, null, prefix);
+    this.#flushed = new LmdbView(database, file, null, prefix, this.#keyDamage);
   }
 
   get isPinned(): boolean {
     return this.#pins.size > 0;
   }
 
+  /** @internal */
+  get hasKeysOutOfOrder(): boolean {
+    return this.#keyDamage.disorder !== null;
+  }
+
   /** Switches to a compacted copy of the database. */
   moveTo(database: Database<Buffer, string>, file: string): void {
     this.#file = file;
     this.#database = database;
-    this.#flushed = new LmdbView(database, file, null, this.#prefix);
+    this.#flushed = new LmdbView(database, file, null, this.#prefix, this.#keyDamage);
   }
 
   get(key: string): Uint8Array | undefined {
@@ -100,7 +119,10 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
     this.unpin(name);
     this.#database.resetReadTxn(); // otherwise lmdb-js may reuse an older read transaction from this event loop turn
     const transaction = this.#database.useReadTransaction();
-    this.#pins.set(name, { transaction, view: new LmdbView(this.#database, this.#file, transaction, this.#prefix) });
+    this.#pins.set(name, {
+      transaction,
+      view: new LmdbView(this.#database, this.#file, transaction, this.#prefix, this.#keyDamage),
+    });
   }
 
   pinned(name: string): View | undefined {
@@ -121,6 +143,7 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
   flush(): Promise<void> {
     const layer = this.#written;
     if (layer.size === 0) return this.#lastFlush;
+    this.#deleteDamagedKeys();
     this.#layers.push(new SortedMap());
     this.#lastFlush = this.#lastFlush.then(() => this.#write(layer));
     return this.#lastFlush;
@@ -136,7 +159,21 @@ export class LmdbStorage extends StagingArea implements DurableStorage {
     return this.#layers.at(-1) as Layer;
   }
 
+  /** Deletes each row with a damaged key in the same flush that replaces the original row. */
+  #deleteDamagedKeys(): void {
+    const { storedKeys } = this.#keyDamage;
+    for (const [original, stored] of storedKeys) {
+      if (!this.#written.has(original)) continue;
+      storedKeys.delete(original);
+      catchDamage(
+        () => this.get(stored),
+        () => this.delete(stored),
+      );
+    }
+  }
+
   async #write(layer: Layer): Promise<void> {
+    if (this.#keyDamage.disorder !== null) throw this.#keyDamage.disorder;
     const prefix = this.#prefix;
     const writes = Iterator.from(layer.entries());
     await this.#writeDurably(prefix === '' ? writes : writes.map(([key, value]) => [prefix + key, value]));
@@ -151,8 +188,16 @@ class LmdbView implements View {
   readonly #file: string;
   readonly #options: { readonly transaction?: Transaction };
   readonly #prefix: string;
+  readonly #keyDamage: KeyDamage;
 
-  constructor(database: Database<Buffer, string>, file: string, transaction: Transaction | null, prefix: string) {
+  constructor(
+    database: Database<Buffer, string>,
+    file: string,
+    transaction: Transaction | null,
+    prefix: string,
+    keyDamage: KeyDamage,
+  ) {
+    this.#keyDamage = keyDamage;
     this.#file = file;
     this.#prefix = prefix;
     this.#database = database;
@@ -168,15 +213,19 @@ class LmdbView implements View {
     } catch (error) {
       throw explainDamage(error, this.#file);
     }
-    if (value === undefined) return undefined;
+    if (value === undefined) {
+      const [entry] = this.entries(key, `${key}\0`); // throws if the row is there under a damaged key
+      return entry?.[1];
+    }
     const whole = verifyValue(row, value);
     if (whole !== null) return whole;
-    const error = damagedRow(key, this.#file);
+    const error = damagedRow(key, value, this.#file);
     error.isOriginal = isOriginalValue.bind(null, row, value);
     throw error;
   }
 
   /**
+   * Also verifies the row on each side of the range, whose key may have been in the range before it was damaged.
    * @param isReplaced  whether an unflushed write overrides a key. A damaged row with such a key is skipped instead of
    *   reported
    */
@@ -190,30 +239,67 @@ class LmdbView implements View {
     const prefix = this.#prefix;
     const from = prefix + low;
     const to = high < MAX_KEY ? prefix + high : afterPrefix(prefix);
-    // Always pass a lower bound: without one, lmdb-js skips keys whose first byte is below 5.
-    const range =
-      order === 'ascending'
-        ? {
-            start: truncate(from),
-            exclusiveStart: isLong(from),
-            ...(to < MAX_KEY && { end: truncate(to), inclusiveEnd: isLong(to) }),
-          }
-        : {
-            reverse: true,
-            end: truncate(from),
-            inclusiveEnd: !isLong(from),
-            ...(to < MAX_KEY && { start: truncate(to), exclusiveStart: !isLong(to) }),
-          };
+    const isAscending = order === 'ascending';
+    const report = (damaged: StoredRow, before: string | null, after: string | null): void => {
+      const [below, above] = isAscending ? [before, after] : [after, before];
+      const row = this.#originalKey(damaged, below ?? '', above ?? MAX_KEY);
+      const key = row.slice(prefix.length);
+      if (row >= from && row < to && !isReplaced(key)) throw damagedRow(key, damaged.value, this.#file);
+    };
+    let previous: string | null = null;
+    // A damaged row is reported once the keys on both of its sides are known.
+    let damaged: readonly [row: StoredRow, before: string | null] | null = null;
+    const isPastEnd = (row: string): boolean => (isAscending ? row >= to : row < from);
     try {
-      for (const { key: row, value } of this.#database.getRange({ ...this.#options, ...range })) {
-        const key = row.slice(prefix.length);
+      for (const stored of this.#rowsAround(isAscending ? from : to, isAscending)) {
+        const { key: row, value } = stored;
+        if (previous !== null && (isAscending ? row <= previous : row >= previous)) throw this.#noteDisorder();
+        if (damaged !== null) report(...damaged, row);
         const whole = verifyValue(row, value);
-        if (whole !== null) yield [key, whole];
-        else if (!isReplaced(key)) throw damagedRow(key, this.#file);
+        if (isPastEnd(row) && (whole !== null || (previous !== null && isPastEnd(previous)))) return;
+        damaged = whole === null ? [stored, previous] : null;
+        previous = row;
+        if (whole !== null && row >= from && row < to) yield [row.slice(prefix.length), whole];
       }
+      if (damaged !== null) report(...damaged, null);
     } catch (error) {
       throw explainDamage(error, this.#file);
     }
+  }
+
+  /** Like `#rowsFrom`, but starts one row earlier, or two if that row is damaged. */
+  *#rowsAround(bound: string, isAscending: boolean): Iterable<StoredRow> {
+    const earlier: StoredRow[] = [];
+    for (const row of this.#rowsFrom(bound, !isAscending))
+      if (earlier.unshift(row) === 2 || verifyValue(row.key, row.value) !== null) break;
+    yield* earlier;
+    yield* this.#rowsFrom(bound, isAscending);
+  }
+
+  /** Returns the database's rows from `bound` upwards, or those below `bound` downwards. */
+  #rowsFrom(bound: string, isAscending: boolean): Iterable<StoredRow> {
+    if (isAscending ? bound >= MAX_KEY : bound === '') return [];
+    const start = bound < MAX_KEY && { start: truncate(bound), exclusiveStart: isLong(bound) === isAscending };
+    // Always pass a lower bound: without one, lmdb-js skips keys whose first byte is below 5.
+    const downwards = !isAscending && { reverse: true, end: '', inclusiveEnd: true };
+    return this.#database.getRange({ ...this.#options, ...start, ...downwards });
+  }
+
+  /** Returns the key that a damaged row was written with, as far as its checksum can tell. */
+  #originalKey({ key, value }: StoredRow, below: string, above: string): string {
+    if (this.#database.get(key, this.#options) === undefined) throw this.#noteDisorder(); // it belongs on another page
+    const original = findOriginalKey(key, value, (candidate) => below < candidate && candidate < above);
+    const prefix = this.#prefix;
+    if (original?.startsWith(prefix) && key.startsWith(prefix))
+      this.#keyDamage.storedKeys.set(original.slice(prefix.length), key.slice(prefix.length));
+    return original ?? key;
+  }
+
+  #noteDisorder(): Error {
+    this.#keyDamage.disorder ??= new Error(
+      `"${this.#file}" is damaged: it has keys out of order. A restart repairs a single wrong byte. ${DAMAGE_REMEDY}`,
+    );
+    return this.#keyDamage.disorder;
   }
 }
 
@@ -235,13 +321,15 @@ function checkKey(key: string, prefix: string): void {
   throw new StorageKeyError(`a storage key must have 1 to ${bytesMax} bytes: got ${key.length}`);
 }
 
-function damagedRow(key: string, file: string): DamagedRowError {
+function damagedRow(key: string, sealed: Buffer, file: string): DamagedRowError {
   const name = `${JSON.stringify(key.slice(0, ROW_NAME_MAX))} (${Buffer.from(key, 'latin1').toString('hex')})`;
-  return new DamagedRowError(
+  const error = new DamagedRowError(
     key,
     `the storage is damaged: the checksum of row ${name} in "${file}" is wrong. If no other member has the row, restore ` +
       'the whole data directory from a backup',
   );
+  // Not enumerable, so that a logged error does not show the value.
+  return Object.defineProperty(error, 'bytes', { value: sealed.subarray(0, -CHECKSUM_BYTES) });
 }
 
 const ROW_NAME_MAX = 64;

@@ -3,9 +3,11 @@
  * offsets in its memory map without checking them, so a damaged page ends the process with a signal or hides rows.
  *
  * Every branch and leaf page is read once. Values are not checked here: each has a checksum that is verified on access.
+ * The check writes only to correct a key that one wrong byte has put out of order, which LMDB itself cannot delete.
  * The layout is that of mdb.c in lmdb-js (MDB_page, MDB_node, MDB_db) on a 64-bit little-endian machine.
  */
-import { readSync } from 'node:fs';
+import { fdatasyncSync, readSync, writeSync } from 'node:fs';
+import { findOriginalKey, verifyValue } from './writes.ts';
 
 export class DataFileFault extends Error {}
 
@@ -93,7 +95,10 @@ class TreeCheck {
         const nodes = this.#readNodes(visit.page, height === 1 ? 'leaf' : 'branch');
         // Check the order of the keys. Skip the first key of a branch page, which LMDB does not use, and skip the tree
         // of free pages, whose integer keys are not in byte order.
-        if (kind !== 'free') this.#checkOrder(visit, height === 1 ? nodes : nodes.slice(1));
+        if (kind !== 'free' && !this.#isInOrder(visit, height === 1 ? nodes : nodes.slice(1))) {
+          const isCorrected = kind === 'named' && height === 1 && this.#correctKey(visit, nodes);
+          if (!isCorrected) throw pageFault(visit.page, 'has keys out of order');
+        }
         if (height > 1) children.push(...this.#childrenOf(visit, nodes));
         else for (const node of nodes) this.#checkRow(visit.page, node, kind);
         if (height === 1) entries += nodes.length;
@@ -134,18 +139,42 @@ class TreeCheck {
     return nodes;
   }
 
-  #checkOrder({ page: number, low, high }: Visit, nodes: readonly number[]): void {
+  #isInOrder({ low, high }: Visit, nodes: readonly number[]): boolean {
     const page = this.#page;
     let previous: number | null = null;
     for (const node of nodes) {
       const isInOrder =
         previous === null ? low === null || low.compare(keyOf(page, node)) <= 0 : isKeyBelow(page, previous, node);
-      if (!isInOrder) throw pageFault(number, 'has keys out of order');
+      if (!isInOrder) return false;
       previous = node;
     }
-    if (previous !== null && high !== null && high.compare(keyOf(page, previous)) <= 0) {
-      throw pageFault(number, 'has keys out of order');
+    return previous === null || high === null || high.compare(keyOf(page, previous)) > 0;
+  }
+
+  /** Corrects one byte of a key, if its row then passes its checksum and the leaf is in order. Returns whether it has. */
+  #correctKey(visit: Visit, nodes: readonly number[]): boolean {
+    for (const node of nodes) {
+      const key = keyOf(this.#page, node);
+      const [stored, sealed] = [key.toString('latin1'), this.#valueOf(node)];
+      const original = verifyValue(stored, sealed) === null ? findOriginalKey(stored, sealed, () => true) : null;
+      if (original === null) continue;
+      key.write(original, 'latin1');
+      if (!this.#isInOrder(visit, nodes)) return false;
+      writeSync(this.#file, key, 0, key.length, visit.page * this.#snapshot.pageBytes + node + NODE.headerBytes);
+      fdatasyncSync(this.#file);
+      return true;
     }
+    return false;
+  }
+
+  #valueOf(node: number): Buffer {
+    const page = this.#page;
+    const [valueAt, valueBytes] = [keyEnd(page, node), page.readUInt32LE(node)];
+    if (page.readUInt16LE(node + NODE.flagsAt) !== NODE_FLAGS.overflow)
+      return Buffer.from(page.subarray(valueAt, valueAt + valueBytes));
+    const first = wordAt(page, valueAt);
+    this.#checkRange(first, Math.ceil(valueBytes / this.#snapshot.pageBytes));
+    return this.#read(first, PAGE.headerBytes, Buffer.alloc(valueBytes));
   }
 
   #childrenOf({ low, high }: Visit, nodes: readonly number[]): Visit[] {
@@ -167,11 +196,11 @@ class TreeCheck {
     const valueAt = keyEnd(page, node);
     if (kind === 'free' && keyOf(page, node).length !== WORD_BYTES) throw pageFault(number, 'has an invalid key');
     if (flags === 0) {
-      if (kind === 'free') this.#freeLists.push(Buffer.from(page.subarray(valueAt, valueAt + valueBytes)));
+      if (kind === 'free') this.#freeLists.push(this.#valueOf(node));
     } else if (flags === NODE_FLAGS.overflow) {
       const first = wordAt(page, valueAt);
       this.#checkOverflow(first, wordAt(page, valueAt + OVERFLOW_REFERENCE.countAt), valueBytes);
-      if (kind === 'free') this.#freeLists.push(this.#read(first, PAGE.headerBytes, Buffer.alloc(valueBytes)));
+      if (kind === 'free') this.#freeLists.push(this.#valueOf(node));
     } else if (flags === NODE_FLAGS.tree && kind === 'main' && valueBytes === TREE.bytes) {
       this.#namedTrees.push(Buffer.from(page.subarray(valueAt, valueAt + valueBytes)));
     } else {

@@ -20,7 +20,8 @@ export type WriterOutput = { readonly type: 'committed' } | { readonly type: 'fa
 
 const SLICE_BYTES = 256 * 1024; // packing this many bytes of writes blocks the event loop for about a millisecond
 const HEAD_BYTES = 6;
-const CHECKSUM_BYTES = 4;
+export const CHECKSUM_BYTES = 4;
+const CRC_POLYNOMIAL = 0xedb88320;
 const DELETED = 0xffffffff;
 
 export function* packWrites(writes: Iterable<Write>): Generator<Uint8Array, void, undefined> {
@@ -70,6 +71,28 @@ export function isOriginalValue(key: string, sealed: Buffer, value: Uint8Array):
   if (sealed.length !== value.length + CHECKSUM_BYTES) return false;
   const resealed = Buffer.concat([value, sealed.subarray(value.length)]);
   return resealed.equals(sealed) || verifyValue(key, resealed) !== null;
+}
+
+/**
+ * Returns the key with which a damaged row passes its checksum, if that differs from `key` in one byte, or else null.
+ * @param fits  whether a key belongs at the row's place in the B-tree
+ */
+export function findOriginalKey(key: string, sealed: Buffer, fits: (key: string) => boolean): string | null {
+  const end = sealed.length - CHECKSUM_BYTES;
+  if (end < 0) return null;
+  // Run the CRC backwards over the value. That leaves the CRC of the key, so each candidate is cheap to test.
+  let state = ~sealed.readUInt32LE(end);
+  for (let at = end - 1; at >= 0; at -= 1) {
+    for (let bit = 0; bit < 8; bit += 1) state = state < 0 ? ((state ^ CRC_POLYNOMIAL) << 1) | 1 : state << 1;
+    state ^= sealed.readUInt8(at);
+  }
+  for (let at = 0; at < key.length; at += 1) {
+    for (let byte = 0; byte <= 0xff; byte += 1) {
+      const candidate = key.slice(0, at) + String.fromCharCode(byte) + key.slice(at + 1);
+      if (fits(candidate) && crc32(Buffer.from(candidate, 'latin1')) === ~state >>> 0) return candidate;
+    }
+  }
+  return null;
 }
 
 /** Verifies a stored value's checksum. Returns the value without the checksum, or null on a mismatch. */
