@@ -156,6 +156,8 @@ export class Learner extends Role {
     // A flush can become durable before the write-ahead log record of an earlier promise does.
     if (compareBallots(this.chosenBallot, acceptor.promised) > 0) acceptor.promised = this.chosenBallot;
     if (this.chosen < log.base) {
+      if (this.chosen === NO_SLOT && replica.catchUp.damage !== null)
+        throw new Error('the row that records the last executed slot is damaged. Use the data of another member');
       throw new Error(
         `the storage ends at slot ${this.chosen}, but the write-ahead log starts after slot ${log.base}: ` +
           'the storage was lost or replaced by an older copy. Replace this member, or restore from a backup',

@@ -4,6 +4,7 @@ import { temporaryDirectory } from '../../runtimes/host/test-host.fixture.ts';
 import { connect, open } from '../client/index.ts';
 import { damage, eventually, flush, replicasOf, startWithKeys } from '../server/damaged-rows.fixture.ts';
 import { LONG_TIMEOUT } from '../server/served.fixture.ts';
+import { STATE_ROW } from '../sharding/formats/state.ts';
 import { salvage } from './salvage.ts';
 
 async function salvaged(t, directory) {
@@ -36,6 +37,22 @@ describe('a salvage of damaged rows', { concurrency: true }, () => {
     assert.deepEqual(await salvaged(t, directory), { values, uncertain: ['a', 'b', 'deleted'] });
   });
 
+  test('keeps and lists the keys of a shard whose bounds are damaged, and names a damaged log position', async (t) => {
+    await using cluster = await startWithKeys(true);
+    const [, { learner }] = replicasOf(cluster.first).find(([, { machine }]) => machine.shard?.to === 'm');
+    const applied = cluster.running[2].member.core.learner.membership.cluster;
+    const { mock: writes } = t.mock.method(learner.storage, 'set');
+    const before = learner.storage.get(STATE_ROW);
+    await stop(cluster);
+    const state = writes.calls.findLast((call) => call.arguments[0] === STATE_ROW)?.arguments[1] ?? before;
+    await damage(cluster.directoryOf('a'), Buffer.from(state), 9);
+    await damage(cluster.directoryOf('b'), STATE_ROW, 9); // also the shard map
+    const expected = { values: ['value-of-a', 'value-of-b', 'value-of-c'], uncertain: ['a', 'b', 'c'] };
+    for (const name of ['a', 'b']) assert.deepEqual(await salvaged(t, cluster.directoryOf(name)), expected);
+    await damage(cluster.directoryOf('c'), applied);
+    await assert.rejects(salvaged(t, cluster.directoryOf('c')), /last executed slot is damaged/);
+  });
+
   for (const isSharded of [false, true]) {
     test(`reads a ${isSharded ? 'shard' : 'store'} in which a command was interrupted`, async (t) => {
       await using cluster = await startWithKeys(isSharded);
@@ -46,6 +63,7 @@ describe('a salvage of damaged rows', { concurrency: true }, () => {
       await store.put('b', 'executed');
       await assert.rejects(store.increment('a'), { name: 'RefusedError' });
       await store.delete('c');
+      await store.put('c', 'only in the log');
       const [name, replica] = await eventually(() => replicasOf(first).find(([, { catchUp }]) => catchUp.damage));
       const slot = Math.max(...cluster.running.map(({ member }) => member.node.inspect(name).learner.chosen));
       assert.equal(first.member.status().damagedReplicas[0].isServing, false);
@@ -54,7 +72,7 @@ describe('a salvage of damaged rows', { concurrency: true }, () => {
         return replica.acceptor.log.last >= slot && replica.learner.bytesSinceFlush === 0;
       });
       await stop(cluster);
-      const expected = { values: ['old-of-a', 'executed', 'value-of-c'], uncertain: ['a', 'c'] };
+      const expected = { values: ['old-of-a', 'executed', 'only in the log'], uncertain: ['a', 'c'] };
       assert.deepEqual(await salvaged(t, cluster.directoryOf('a')), expected);
     });
   }

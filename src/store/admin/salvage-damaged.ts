@@ -3,30 +3,44 @@
  * every key's latest version, unless that version is lost or its command was not executed. The stored index tells which
  * key a lost row held.
  */
+
 import { afterPrefix, catchDamage, type Storage } from '../../kernel/storage.ts';
 import { commandsOf } from '../../replication/batch.ts';
 import { slotAfter } from '../../replication/log.ts';
 import { toByteString } from '../api/byte-string.ts';
 import type { StoreRequest } from '../api/command_pb.ts';
+import type { PutRequest } from '../api/kv_pb.ts';
 import { readWriteSetOf } from '../api/read-write-set.ts';
 import { ALL_KEYS } from '../api/shard.ts';
-import type { Span } from '../api/span.ts';
+import { includes, type Span } from '../api/span.ts';
 import { decodeCommand } from '../machine/decode.ts';
 import { decodeNode, INDEX, LATEST } from '../machine/mvcc/index-nodes.ts';
 import { ROWS, rowKey } from '../machine/mvcc/row.ts';
-import { LEASED, type Versions } from '../machine/mvcc/versions.ts';
+import { EMPTY_REVISION, LEASED, type Versions } from '../machine/mvcc/versions.ts';
 import type { CoreReplica } from '../sharding/core/replica.ts';
 import { decodeBatch } from '../sharding/formats/command-batch.ts';
 import { groupCommandV6, stampedV6 } from '../sharding/formats/requests.ts';
+import { reloadCore, reloadGroup, STATE_ROW } from '../sharding/formats/state.ts';
 import { decodeEnvelope } from '../sharding/messages.ts';
 import { GroupReplica } from '../sharding/shard/replica.ts';
 import { decodeRowKey } from '../sharding/split/rows.ts';
 
+/** Loads a stopped replica's sharding state. Returns false if its row is damaged, and null if there is no such row. */
+export function reloadShardingState(replica: CoreReplica | GroupReplica): boolean | null {
+  const { storage } = replica.learner;
+  const reload = (): true | null => {
+    if (replica instanceof GroupReplica) reloadGroup(storage, replica.machine);
+    else reloadCore(storage, replica.machine);
+    return storage.get(STATE_ROW) === undefined ? null : true;
+  };
+  return catchDamage(reload, () => false);
+}
+
 /**
- * Deletes the replica's damaged rows, and rebuilds its index from the others. Returns the keys that may be outdated,
- * deleted or missing, as byte strings, or null if the replica is not damaged.
+ * Deletes the replica's damaged rows, rebuilds its index from the others, and applies its unexecuted puts. Returns the
+ * keys that may be outdated, deleted or missing, as byte strings, or null if the replica is not damaged.
  */
-export function dropDamagedRows(replica: CoreReplica | GroupReplica): Set<string> | null {
+export function dropDamagedRows(replica: CoreReplica | GroupReplica, isStateKnown: boolean): Set<string> | null {
   const { versions } = replica.machine;
   const { storage } = versions;
   const damagedRows = deleteDamaged(storage, ROWS);
@@ -47,7 +61,48 @@ export function dropDamagedRows(replica: CoreReplica | GroupReplica): Set<string
     if (row > (lastLost.get(key) ?? row)) lastLost.delete(key);
   }
   versions.reindex();
-  return new Set([...lastLost.keys(), ...unexecutedKeys(replica), ...(isKeyUnknown ? keysIn(ALL_KEYS, versions) : [])]);
+  const all = isKeyUnknown || !isStateKnown ? keysIn(ALL_KEYS, versions) : [];
+  const uncertain = new Set([...lastLost.keys(), ...unexecutedKeys(replica), ...all]);
+  applyPuts(unexecutedRequests(replica), versions);
+  return uncertain;
+}
+
+/**
+ * Writes the last unconditional put of each key. Any request may have been refused, so a delete cancels earlier puts
+ * but removes no stored key.
+ */
+function applyPuts(requests: Iterable<StoreRequest>, versions: Versions): void {
+  const puts = new Map<string, PutRequest>();
+  const visit = (request: StoreRequest): void => {
+    if (request.type === 'txn' && request.compares.length === 0) request.success.forEach(visit);
+    else if (request.type === 'put' && !request.ignoreValue) puts.set(toByteString(request.key), request);
+    else {
+      for (const { span } of readWriteSetOf(request).keys.filter(({ isExclusive }) => isExclusive))
+        for (const key of span.single ? [span.from] : puts.keys()) {
+          const put = includes(span, key) ? puts.get(key) : undefined;
+          // If the put was executed after all, the storage may already hold the result of this later request.
+          if (put !== undefined && (request.type === 'delete' || isInHistory(put, versions))) puts.delete(key);
+        }
+    }
+  };
+  for (const request of requests) visit(request);
+  const modRevision = Math.max(versions.written, EMPTY_REVISION) + 1;
+  for (const [sub, [key, put]] of [...puts].entries()) {
+    if (isStoredPut(put, versions)) continue;
+    const before = versions.index.find(key, LATEST);
+    const { createRevision = modRevision, version = 0 } = before ?? {};
+    const kv = { key: put.key, value: put.value, createRevision, modRevision, version: version + 1, lease: 0n };
+    versions.append(key, kv, sub, before);
+  }
+}
+
+function isInHistory(put: PutRequest, versions: Versions): boolean {
+  const key = toByteString(put.key);
+  for (const version of versions.index.versionsFrom(key)) {
+    if (version.key !== key) break;
+    if (version.version > 0 && Buffer.compare(versions.read(version).value, put.value) === 0) return true;
+  }
+  return false;
 }
 
 function deleteDamaged(storage: Storage, prefix: string): string[] {

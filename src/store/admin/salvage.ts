@@ -8,7 +8,6 @@ import { randomUUID } from 'node:crypto';
 import { cp, mkdir, readdir, rm } from 'node:fs/promises';
 import { basename, join, relative, sep } from 'node:path';
 import { assert } from '../../kernel/assert.ts';
-import { catchDamage } from '../../kernel/storage.ts';
 import { DamagedStateError } from '../../replication/row-repair.ts';
 import { DirectoryLock } from '../../runtimes/host/directory/lock.ts';
 import { isLockFile } from '../../runtimes/host/directory/lock-claim.ts';
@@ -22,11 +21,10 @@ import { type RestoreRecord, stateOf } from '../server/maintenance/restore-sourc
 import { type HostedMember, startMember } from '../server/member/start-member.ts';
 import type { CoreReplica } from '../sharding/core/replica.ts';
 import type { ForceQuorum } from '../sharding/disaster-recovery/force-quorum.ts';
-import { reloadCore, reloadGroup } from '../sharding/formats/state.ts';
 import { replicaName } from '../sharding/map.ts';
 import { GroupReplica } from '../sharding/shard/replica.ts';
 import { AdminError } from './errors.ts';
-import { dropDamagedRows } from './salvage-damaged.ts';
+import { dropDamagedRows, reloadShardingState } from './salvage-damaged.ts';
 import { unseenRevision } from './start-revision.ts';
 
 export interface Salvaged {
@@ -37,14 +35,15 @@ export interface Salvaged {
   readonly missingShards: readonly GroupId[];
   /**
    * Present if rows are damaged: the keys that may be outdated, deleted or missing in the new store. These are all keys
-   * of a replica if it cannot tell which key a lost row held.
+   * of a replica if it cannot tell which key a lost row held, or which keys it owns.
    */
   readonly uncertainKeys?: readonly Uint8Array[];
 }
 
 /** The keys of one replica. */
 interface Part {
-  readonly shard: Shard;
+  /** Null if damage has made the bounds unknown. The replica then supplies only keys that no other one owns. */
+  readonly shard: Shard | null;
   readonly versions: Versions;
   readonly revision: number;
   /** Null if the replica is not damaged. */
@@ -95,7 +94,9 @@ async function writeKeys(member: HostedMember, target: string): Promise<Salvaged
   const { shards } = member.core.machine.state.map;
   let keys = 0;
   // A replica that has missed a split or merge still has keys that a newer one owns.
-  const ownerOf = (key: string): Part | undefined => parts.find(({ shard }) => owns(shard, key));
+  const ownerOf = (key: string): Part | undefined =>
+    parts.find(({ shard }) => shard !== null && owns(shard, key)) ??
+    parts.find(({ shard, versions }) => shard === null && versions.index.oldest(key) !== undefined);
   async function* records(): AsyncGenerator<RestoreRecord> {
     for (const part of parts) {
       const { versions, revision } = part;
@@ -113,14 +114,16 @@ async function writeKeys(member: HostedMember, target: string): Promise<Salvaged
     revision: unseenRevision({ revision, takenAt: null }, Date.now()),
     allowsOtherFiles: true,
   });
-  const missing = shards.filter(({ group }) => !parts.some(({ shard }) => shard.group === group));
-  const uncertain = parts.flatMap((part) => [...(part.uncertain ?? [])].filter((key) => ownerOf(key) === part));
+  const missing = shards.filter(({ group }) => !parts.some(({ shard }) => shard?.group === group));
+  const uncertain = parts.flatMap((part) =>
+    [...(part.uncertain ?? [])].filter((key) => part.shard === null || ownerOf(key) === part),
+  );
   const isDamaged = parts.some((part) => part.uncertain !== null);
   return {
     keys,
     revision,
     missingShards: missing.map(({ group }) => group),
-    ...(isDamaged && { uncertainKeys: uncertain.sort().map(fromByteString) }),
+    ...(isDamaged && { uncertainKeys: [...new Set(uncertain)].sort().map(fromByteString) }),
   };
 }
 
@@ -133,12 +136,9 @@ async function executeVotes({ node, core, name, environment }: HostedMember): Pr
       ({ agent, catchUp, learner }) =>
         !agent.isRemoved && (catchUp.receiving === null || catchUp.damage !== null) && learner.chosen > 0,
     );
-  if (core.catchUp.damage !== null)
-    catchDamage(
-      () => reloadCore(core.learner.storage, core.machine),
-      () => {},
-    );
-  const parts = [partOf(core)];
+  // A store that was never sharded has no sharding state.
+  const isCoreKnown = core.catchUp.damage === null || (reloadShardingState(core) ?? groups.length === 0);
+  const parts = [partOf(core, isCoreKnown, [])];
   const highest = Math.max(core.machine.state.revisionLimit, ...groups.map(({ machine }) => machine.state.revision));
   const revision = unseenRevision({ revision: highest, takenAt: null }, Date.now());
   const mapVersion = core.machine.state.map.version + 1;
@@ -150,19 +150,19 @@ async function executeVotes({ node, core, name, environment }: HostedMember): Pr
     node.deliver<ForceQuorum>(replicaName(group), { type: 'forceQuorum', ...force });
     await environment.yieldToEventLoop();
     while (node.queuedEvents > 0) await environment.sleep(POLL_INTERVAL_MS);
-    if (catchUp.damage !== null)
-      catchDamage(
-        () => reloadGroup(machine.versions.storage, machine),
-        () => {},
-      );
-    else assert(acceptor.promised.round >= round, `the replica of group ${group} has not executed its votes`);
-    if (machine.splitState.phase !== 'loading') parts.push(partOf(replica));
+    const isIntact = catchUp.damage === null;
+    assert(!isIntact || acceptor.promised.round >= round, `the replica of group ${group} has not executed its votes`);
+    const isKnown = isIntact || reloadShardingState(replica) === true;
+    if (!isKnown || machine.splitState.phase !== 'loading')
+      parts.push(partOf(replica, isKnown, core.machine.state.map.shards));
   }
   return parts.sort((one, other) => other.revision - one.revision);
 }
 
-function partOf(replica: CoreReplica | GroupReplica): Part {
+/** If the replica's own sharding state is not known, its bounds come from `shards`. */
+function partOf(replica: CoreReplica | GroupReplica, isKnown: boolean, shards: readonly Shard[]): Part {
   const { splitState, versions } = replica.machine;
-  const uncertain = dropDamagedRows(replica);
-  return { shard: splitState.shard, versions, revision: versions.written, uncertain };
+  const uncertain = dropDamagedRows(replica, isKnown);
+  const shard = isKnown ? splitState.shard : (shards.find(({ group }) => group === splitState.shard.group) ?? null);
+  return { shard, versions, revision: versions.written, uncertain };
 }

@@ -32,6 +32,12 @@ Example:
       const what = `the keys of these shards are missing, because this node has no replica: ${missingShards.join(', ')}`;
       printWarning(given, terminal, `${what}. Salvage the other nodes too`);
     }
+    if (result.uncertainKeys !== undefined)
+      printWarning(
+        given,
+        terminal,
+        'this member has damaged rows, so keys or whole shards may be missing. Salvage the other members too',
+      );
     const text = `salvaged ${counted(keys, 'key')}, written up to revision ${revision}, into ${printable(given.at(1))}\n`;
     const heading =
       "rows are damaged, so these keys may be outdated, deleted or missing. Compare them with another member's:\n";
