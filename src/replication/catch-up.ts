@@ -23,6 +23,7 @@
 
 import type { Address, NodeId } from '../kernel/address.ts';
 import { assert } from '../kernel/assert.ts';
+import { entriesWithDamage } from '../kernel/damaged-entries.ts';
 import { encode } from '../kernel/data/encode.ts';
 import { decodeRow } from '../kernel/data/stored.ts';
 import { afterPrefix, type DamagedRowError, MAX_KEY, type View } from '../kernel/storage.ts';
@@ -429,14 +430,15 @@ function missingRows(
 ): { readonly end: string; readonly entries: readonly Entry[] } {
   const entries: Entry[] = [];
   let [bytesSeen, bytesSent] = [0, 0];
-  for (const entry of view.entries(from, to)) {
+  for (const [key, value, damage] of entriesWithDamage(view, from, to)) {
+    const entry: Entry = [key, value];
     bytesSeen += sizeOfEntry(entry);
-    if (!held.delete(entry[0])) {
+    if (!held.delete(key)) {
+      if (damage !== undefined) throw damage;
       entries.push(entry);
       bytesSent += sizeOfEntry(entry);
     }
-    if (bytesSent >= bytesMax || bytesSeen >= PAGES_COMPARED_MAX * bytesMax)
-      return { end: keyAfter(entry[0]), entries };
+    if (bytesSent >= bytesMax || bytesSeen >= PAGES_COMPARED_MAX * bytesMax) return { end: keyAfter(key), entries };
   }
   return { end: to, entries };
 }

@@ -197,7 +197,7 @@ export class Replica extends Process<PaxosMessage, ReplicaTimer, ReplicaRecord, 
         this.yieldTo(message.ballot); // step down first, or a deposed leader would announce these values at its old ballot
         return this.catchUp.onLearn(message, nodeOf(from), this);
       case 'snapshot':
-        if (this.repair.pending.size > 0 && nodeOf(from) !== this.catchUp.source)
+        if (nodeOf(from) !== this.catchUp.source && this.repair.expectsOffers())
           return this.repair.onSnapshot(message, nodeOf(from));
         this.catchUp.onSnapshot(message, nodeOf(from), this);
         if (this.catchUp.receiving !== null && (this.isLeader || this.election.candidacy !== null))

@@ -19,14 +19,14 @@ import type { Replica } from './replica.ts';
 import { EARLY, Role } from './role.ts';
 
 const RETRY_MS = 500;
+/** How long after a request an offer still counts as its reply. */
+const LATE_OFFER_MS = 10_000;
 /** Further rows are repaired when they are read again. */
 const PENDING_ROWS_MAX = 16;
 
 interface PendingRow {
   /** Last flushed slot when the damage was found. An older snapshot may not have the row yet. */
   readonly slot: Slot;
-  /** A row whose key is damaged can fail a scan and yet be absent for `get`. Only a snapshot repairs that. */
-  readonly isMisplaced: boolean;
   /** When a peer first replied without a matching copy, or null if none has. */
   mismatchAtMs: number | null;
 }
@@ -42,7 +42,12 @@ export class DamagedStateError extends Error {
 
 export class RowRepair extends Role {
   readonly pending: Map<string, PendingRow> = new Map();
-  askedAtMs = 0;
+  askedAtMs: number = Number.NEGATIVE_INFINITY;
+
+  /** A slower peer's offer arrives after the repair, and must not start a snapshot transfer. */
+  expectsOffers(): boolean {
+    return this.pending.size > 0 || this.now() - this.askedAtMs < LATE_OFFER_MS;
+  }
 
   /** Runs `read`, which must not change the replicated state. Returns false if it needs a row that is being repaired. */
   tryRead(read: () => void, replica: Replica): boolean {
@@ -50,7 +55,8 @@ export class RowRepair extends Role {
       read();
       return true;
     } catch (error) {
-      if (!(error instanceof DamagedRowError) || error.row.startsWith(replica.learner.machine.derived)) throw error;
+      if (!(error instanceof DamagedRowError) || error.isLost || error.row.startsWith(replica.learner.machine.derived))
+        throw error;
       this.begin(error.row, replica);
       return false;
     }
@@ -58,13 +64,12 @@ export class RowRepair extends Role {
 
   begin(row: string, replica: Replica): void {
     const { storage, lowWater, chosen } = replica.learner;
-    // The reader used a pinned view, which has the damaged row until the repair is flushed.
-    if (isReadable(storage, row)) return this.setTimer('flush', 0);
+    // The reader used a pinned view, which has the damaged row until its repair or deletion is flushed.
+    if (damageOf(storage, row) === null) return this.setTimer('flush', 0);
     const isNew = !this.pending.has(row) && this.pending.size < PENDING_ROWS_MAX;
     if (isNew) {
       this.pending.set(row, {
         slot: lowWater === NO_SLOT ? chosen : lowWater,
-        isMisplaced: damageOf(storage, row) === null,
         mismatchAtMs: null,
       });
       this.output({ type: 'damaged', row }, EARLY);
@@ -84,8 +89,7 @@ export class RowRepair extends Role {
   }
 
   private forgetOverwritten(storage: View): void {
-    for (const [row, { isMisplaced }] of this.pending)
-      if (!isMisplaced && damageOf(storage, row) === null) this.pending.delete(row);
+    for (const row of this.pending.keys()) if (damageOf(storage, row) === null) this.pending.delete(row);
   }
 
   private requestOffer(peer: NodeId, from: Slot): void {
@@ -129,14 +133,7 @@ export class RowRepair extends Role {
   }
 }
 
-export function isReadable(storage: View, row: string): boolean {
-  return catchDamage(
-    () => storage.get(row) !== undefined,
-    () => false,
-  );
-}
-
-function damageOf(storage: View, row: string): DamagedRowError | null {
+export function damageOf(storage: View, row: string): DamagedRowError | null {
   const found = catchDamage(
     () => storage.get(row),
     (error) => error,

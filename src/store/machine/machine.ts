@@ -374,10 +374,7 @@ export class StoreMachine<More = StoreResponse> implements StateMachine, StoreSt
     this.compaction.isPaused = isPaused;
   }
 
-  /**
-   * Runs one step of the compaction, which removes compacted history. The compaction cannot get past a damaged data row
-   * that is never repaired.
-   */
+  /** Runs one step of the compaction, which removes compacted history. */
   private sweep(rows: number, at: Moment, writtenBytes = 0): void {
     if (!this.compaction.isSweeping) return;
     const budget = { rows, bytes: this.limits.sweepBytesPerRow * rows + SWEEP_BYTES_PER_BYTE * writtenBytes };

@@ -4,7 +4,9 @@ import { MAX_KEY } from '../../kernel/storage.ts';
 import { connect } from '../client/index.ts';
 import { LEASE_PREFIX, leaseDigits } from '../machine/lease/leases.ts';
 import { rowKey } from '../machine/mvcc/row.ts';
+import { lastRow } from '../machine/mvcc/versions.ts';
 import { REPLICA } from '../machine/process-names.ts';
+import { range } from '../machine/requests.ts';
 import { damage, eventually, flush, NAMES, replicasOf, startWithKeys } from './damaged-rows.fixture.ts';
 import { LONG_TIMEOUT } from './served.fixture.ts';
 
@@ -116,6 +118,79 @@ describe('damaged rows', { concurrency: 3 }, () => {
     await using store = connect(a.address, LONG_TIMEOUT);
     await store.put('d', '');
     assert.equal(invalidations(), 0);
+  });
+
+  test('a compaction passes damaged old versions, tombstones and keys alike on all members', async (t) => {
+    await using cluster = await startWithKeys(false);
+    await using store = connect(cluster.first.address, LONG_TIMEOUT);
+    await store.put('deleted', '');
+    await store.delete('deleted');
+    await store.put('last', '');
+    await flush(cluster);
+    const invalidations = countInvalidations(t, cluster);
+    for (const name of NAMES) await damage(cluster.directoryOf(name), `-of-${name}`);
+    await damage(cluster.directoryOf('a'), '\x0a\x07deleted\x18', 2);
+    await damage(cluster.directoryOf('b'), '\x0a\x07deleted\x18', 0, 2);
+    await damage(cluster.directoryOf('c'), rowKey(2, 0), 12);
+    await store.compact(10);
+    for (const { member } of cluster.running) await eventually(() => member.core.machine.versions.rows === 4);
+    for (const served of cluster.running) for (const revision of [5, 6, 7]) report(served, rowKey(revision, 0));
+    await untilRepaired(cluster);
+    for (const served of cluster.running) {
+      const rows = [...storageOf(served).entries('k', 'l')];
+      assert.deepEqual(
+        rows.map(([key]) => key),
+        [5, 6, 7, 10].map((revision) => rowKey(revision, 0)),
+      );
+      assert.equal(
+        served.member.core.machine.versions.bytes,
+        rows.flat().reduce((sum, { length }) => sum + length, 0),
+      );
+    }
+    assert.equal(invalidations(), 0);
+  });
+
+  test('reads repair a damaged storage key on each member, and a snapshot repairs a row without a trace', async (t) => {
+    await using cluster = await startWithKeys(false);
+    const invalidations = countInvalidations(t, cluster);
+    await cluster.assertServes(); // the index's summary repeats the key of the last row
+    await flush(cluster);
+    for (const [index, name] of NAMES.entries()) await damage(cluster.directoryOf(name), rowKey(5 + index, 0), 12);
+    const read = ({ member }) =>
+      eventually(async () => (await member.call(range(Buffer.from(member.name)), LONG_TIMEOUT)).count === 1);
+    await Promise.all(cluster.running.map(read));
+    await untilRepaired(cluster);
+    assert.equal(invalidations(), 0);
+    storageOf(cluster.first).delete(rowKey(5, 0));
+    await read(cluster.first);
+  });
+
+  test('a late report or offer starts no snapshot, and a damaged last row hides no newer one', async (t) => {
+    await using cluster = await startWithKeys(false);
+    const { core, node } = cluster.first.member;
+    await damage(cluster.directoryOf('a'), 'value-of-c');
+    storageOf(cluster.first).set(rowKey(8, 0), Buffer.of());
+    assert.equal(lastRow(storageOf(cluster.first)), rowKey(8, 0));
+    storageOf(cluster.first).delete(rowKey(8, 0));
+    const invalidations = countInvalidations(t, cluster);
+    for (const revision of [7, 8]) report(cluster.first, rowKey(revision, 0));
+    await untilRepaired(cluster);
+    assert.equal(core.repair.pending.size + invalidations(), 0);
+    const { mock: transfers } = t.mock.method(core.catchUp, 'onSnapshot', () => {});
+    node.deliver(REPLICA, { type: 'snapshot', slot: core.learner.chosen + 1, removedBelow: '' });
+    await cluster.assertServes();
+    assert.equal(transfers.callCount(), 0);
+  });
+
+  test('the only valid member sends snapshots despite a damaged row that the receivers hold', async (t) => {
+    await using cluster = await startWithKeys(false);
+    await damage(cluster.directoryOf('c'), 'value-of-b');
+    const invalidations = countInvalidations(t, cluster);
+    const receivers = cluster.running.slice(0, 2);
+    for (const { member } of receivers) member.node.deliver(REPLICA, { type: 'damaged', row: rowKey(2, 0) });
+    await eventually(() => invalidations() >= 2);
+    await eventually(() => receivers.every(({ member }) => !member.isReceivingState));
+    await cluster.assertServes();
   });
 
   test('members with damaged rows send a snapshot to one whose state is invalid', async () => {

@@ -1,8 +1,14 @@
 import { DamagedRowError } from '../../kernel/storage.ts';
+import type { Replica } from '../../replication/replica.ts';
+import { damageOf } from '../../replication/row-repair.ts';
 import { notExecuted } from '../api/calls/errors.ts';
 import { isIndexDamage } from '../machine/damage.ts';
 import { REPLICA } from '../machine/process-names.ts';
+import { type Environment, pollUntil } from './environment.ts';
 import type { MemberContext } from './keyspace/keyspace.ts';
+
+/** After this time, a client does better to try another member. */
+const REPAIR_TIMEOUT_MS = 1_000;
 
 /**
  * Handles an error from reading the core replica's storage, and returns the error for the reader. If a row is damaged
@@ -10,6 +16,17 @@ import type { MemberContext } from './keyspace/keyspace.ts';
  */
 export function repairIfDamaged(error: unknown, { node, core }: Pick<MemberContext, 'node' | 'core'>): unknown {
   if (!(error instanceof DamagedRowError) || (core.isAlone && !isIndexDamage(error))) return error;
-  node.deliver(REPLICA, { type: 'damaged', row: error.row, isRead: true });
+  node.deliver(REPLICA, { type: 'damaged', row: error.row, ...(!error.isLost && { isRead: true }) });
   return notExecuted(error.message);
+}
+
+/** Waits for the repair of a row that a read has just reported. Returns whether the read is worth repeating. */
+export async function waitForRepair(
+  row: string,
+  { learner }: Replica,
+  environment: Environment,
+  isCancelled: () => boolean,
+): Promise<boolean> {
+  const isRepaired = (): boolean => damageOf(learner.storage, row) === null;
+  return pollUntil(environment, isRepaired, REPAIR_TIMEOUT_MS, isCancelled);
 }

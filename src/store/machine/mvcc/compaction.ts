@@ -1,11 +1,10 @@
 import { assert } from '../../../kernel/assert.ts';
+import { entriesWithDamage, type UnverifiedEntry } from '../../../kernel/damaged-entries.ts';
 import { afterPrefix, type View } from '../../../kernel/storage.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import { CompactionProgress } from '../../api/command_pb.ts';
 import { ROWS, rowAfter, rowKey } from './row.ts';
 import type { Versions } from './versions.ts';
-
-type StoredRow = readonly [key: string, row: Uint8Array];
 
 interface SweepBudget {
   readonly rows: number;
@@ -22,7 +21,7 @@ interface SweepBudget {
  * work is proportional to the writes since the last one, and not to the size of the store.
  *
  * The sweep is deterministic and its progress is replicated state, so it continues after a crash or on a snapshot's
- * receiver.
+ * receiver. A damaged row does not change its course: the index has the row's key, and the storage has its size.
  */
 export class Compaction {
   /**
@@ -79,10 +78,11 @@ export class Compaction {
       const { rows, isAll } = this.nextRows(versions.storage, { rows: budget.rows, bytes: bytesLeft });
       const last = firstRowOf(this);
       let cursor = this.cursor;
-      for (const [key, bytes] of rows) {
+      for (const row of rows) {
+        const [key, bytes] = row;
         const before = versions.bytes;
         // A watch may start at the compaction revision, and must see that revision's deletes.
-        versions.compactAt(key, bytes, key >= last);
+        versions.compactAt(row, key >= last);
         cursor = rowAfter(key);
         bytesLeft -= bytes.length + before - versions.bytes;
         if (bytesLeft <= 0) break;
@@ -96,10 +96,10 @@ export class Compaction {
   private nextRows(
     storage: View,
     budget: SweepBudget,
-  ): { readonly rows: readonly StoredRow[]; readonly isAll: boolean } {
-    const rows: StoredRow[] = [];
+  ): { readonly rows: readonly UnverifiedEntry[]; readonly isAll: boolean } {
+    const rows: UnverifiedEntry[] = [];
     let bytes = 0;
-    for (const row of storage.entries(this.cursor, this.end)) {
+    for (const row of entriesWithDamage(storage, this.cursor, this.end)) {
       rows.push(row);
       bytes += row[1].length;
       if (rows.length === budget.rows || bytes >= budget.bytes) return { rows, isAll: false };

@@ -106,6 +106,15 @@ export class KeyIndex {
     return version?.key === key ? version : undefined;
   }
 
+  /** Yields all versions, including tombstones, of `key` and of the keys above it. */
+  *versionsFrom(key: string): Generator<Version> {
+    for (let next: Position | null = { key, modRevision: -1 }; next !== null; ) {
+      const { leaf, end } = this.leafFor(next.key, next.modRevision);
+      for (const version of leaf.items) if (version.key >= key) yield version;
+      next = end;
+    }
+  }
+
   /** Yields the versions in a span that are visible at `revision`, in ascending or descending key order. */
   within(span: Span, revision: number, backward = false): Iterable<Version> {
     if (!span.single) return this.scan(span, revision, backward);

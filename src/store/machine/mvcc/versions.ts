@@ -1,10 +1,18 @@
+import type { UnverifiedEntry } from '../../../kernel/damaged-entries.ts';
 import { number, record, text } from '../../../kernel/data/schema.ts';
 import { decodeRow, encodeStored } from '../../../kernel/data/stored.ts';
-import { afterPrefix, DamagedRowError, lostRowError, type Storage, type View } from '../../../kernel/storage.ts';
+import {
+  afterPrefix,
+  catchDamage,
+  DamagedRowError,
+  lostRowError,
+  type Storage,
+  type View,
+} from '../../../kernel/storage.ts';
 import { fromByteString, toByteString } from '../../api/byte-string.ts';
 import { KeyValue } from '../../api/kv_pb.ts';
 import { includes, type Span } from '../../api/span.ts';
-import { NO_BYTES } from '../../api/wire.ts';
+import { NO_BYTES, WireError } from '../../api/wire.ts';
 import { leaseDigits } from '../lease/leases.ts';
 import { DEFAULT_STORE_LIMITS, type StoreLimits } from '../limits.ts';
 import { sweptBelow } from './compaction.ts';
@@ -51,7 +59,8 @@ export class Versions {
     } catch (error) {
       if (!(error instanceof DamagedRowError)) throw error;
       const key = JSON.stringify(version.key);
-      throw new DamagedRowError(error.row, `key ${key}, revision ${version.modRevision}: ${error.message}`);
+      error.message = `key ${key}, revision ${version.modRevision}: ${error.message}`;
+      throw error;
     }
   }
 
@@ -192,16 +201,30 @@ export class Versions {
    * itself if it is a tombstone, since no reader at or after the row's revision can see them. With `keepsRevision`, no
    * row of that same revision is removed. Must be called for every row, in write order.
    */
-  compactAt(at: string, row: Uint8Array, keepsRevision: boolean): void {
-    const kv = KeyValue.decode(row);
-    const key = toByteString(kv.key);
+  compactAt([at, row, damage]: UnverifiedEntry, keepsRevision: boolean): void {
+    const { key, version } = damage === undefined ? decodeVersion(row) : this.findDamaged(damage, row);
     const { revision, sub } = rowPosition(at);
     const replaced = this.index.oldest(key);
     if (replaced !== undefined && (replaced.modRevision < revision || (replaced.sub < sub && !keepsRevision)))
       this.removeVersion(replaced);
-    if (keepsRevision || kv.version !== 0) return;
+    if (keepsRevision || version !== 0) return;
     const oldest = this.index.oldest(key);
     if (oldest?.version === 0) this.removeVersion(oldest);
+  }
+
+  /** Finds a damaged row's version in the index. Scans the whole index only if the damage has hit the user's key. */
+  private findDamaged(damage: DamagedRowError, row: Uint8Array): Version {
+    const { revision, sub } = rowPosition(damage.row);
+    const isMatch = (version: Version): boolean => version.modRevision === revision && version.sub === sub;
+    let likelyKey = '';
+    try {
+      likelyKey = decodeVersion(row).key;
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+    }
+    const found = this.index.versionsFrom(likelyKey).find(isMatch) ?? this.index.versionsFrom('').find(isMatch);
+    if (found === undefined) throw damage;
+    return found;
   }
 
   /**
@@ -234,7 +257,14 @@ export class Versions {
 
   private removeVersion(oldest: Version): void {
     const at = rowKey(oldest.modRevision, oldest.sub);
-    this.addToTotals(-1, -ROW_KEY_BYTES - this.rowAt(at).length);
+    const { length } = catchDamage(
+      () => this.rowAt(at),
+      (error) => {
+        if (error.bytes === undefined) throw error;
+        return error.bytes;
+      },
+    );
+    this.addToTotals(-1, -ROW_KEY_BYTES - length);
     this.storage.delete(at);
     this.index.removeOldest(oldest);
   }
@@ -256,8 +286,14 @@ export class Versions {
     const row = this.storage.get(at);
     if (row !== undefined) return row;
     const { revision, sub } = rowPosition(at);
-    throw lostRowError(`the row of revision ${revision}.${sub}, which the key index refers to`);
+    const { message } = lostRowError(`the row of revision ${revision}.${sub}, which the key index refers to`);
+    throw Object.assign(new DamagedRowError(at, message), { isLost: true });
   }
+}
+
+function decodeVersion(row: Uint8Array): Pick<Version, 'key' | 'version'> {
+  const { key, version } = KeyValue.decode(row);
+  return { key: toByteString(key), version };
 }
 
 /**
@@ -298,8 +334,9 @@ export function lastRow(storage: View): string {
   try {
     for (const [key] of storage.entries(ROWS, afterPrefix(ROWS), 'descending')) return key;
   } catch (error) {
-    if (error instanceof DamagedRowError) return error.row;
-    throw error;
+    if (!(error instanceof DamagedRowError)) throw error;
+    const [unflushed] = storage.entries(`${error.row}\0`, afterPrefix(ROWS), 'descending');
+    return unflushed?.[0] ?? error.row;
   }
   return ROWS;
 }

@@ -290,6 +290,44 @@ describe('the consistency check', { concurrency: true }, () => {
     for (const { monitor } of cluster.running) assert.equal(monitor.sources.completedChecks(), 0);
   });
 
+  test('pages shrink until a slow peer can hash them in time', async () => {
+    await using cluster = await DurableCluster.start(new Map(['a', 'b'].map((name) => [name, name])), {
+      hashCheckIntervalMs: 0,
+    });
+    const { member } = await untilLeader(cluster.running);
+    const keys = Array.from({ length: 200 }, (_, index) => `key ${index}`);
+    await Promise.all(keys.map((key) => member.call(put(Buffer.from(key), Buffer.of()), LONG_TIMEOUT)));
+    const setTimer = (_delayMs, callback) => clearImmediate.bind(null, setImmediate(callback));
+    const environment = { ...member.environment, realNow: () => 0, setTimer };
+    const lifecycle = { isClosing: false, failure: null };
+    let timeouts = 0;
+    const node = {
+      node: member.name,
+      runs: () => true,
+      inspect: () => member.core,
+      isConnected: () => true,
+      sendAsGuest(_name, to, { id, slot, page }) {
+        if (page.section === 'keys' && keys.filter((key) => key >= page.from && key < page.to).length > 50)
+          timeouts += 1;
+        else check.onMessage(nodeOf(to), { type: 'hashReply', id, slot, hash: null });
+        lifecycle.isClosing = timeouts > 2 || check.completed > 0;
+      },
+    };
+    const check = new ConsistencyCheck({
+      node,
+      core: member.core,
+      lifecycle,
+      environment,
+      channel: 'check',
+      intervalMs: 1,
+    });
+    await until(
+      () => lifecycle.isClosing || undefined,
+      () => 'no check runs',
+    );
+    assert.equal(check.completed, 1);
+  });
+
   for (const hasLease of [false, true]) {
     test(`an idle store is not checked again${hasLease ? ', although a lease makes it log the time' : ''}`, async (t) => {
       await using cluster = await start('a', 'b', 'c');

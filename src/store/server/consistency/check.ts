@@ -29,7 +29,7 @@ import { clusterFormat } from '../keyspace/cluster-format.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';
 import { changeCorruptAlarms } from '../maintenance/corrupt-alarms.ts';
 import { type CheckMessage, type HashReply, type HashRequest, isCheckMessage } from './messages.ts';
-import { type Page, pageAt, SECTIONS, type StoreReplica } from './page.ts';
+import { type Page, pageAt, ROWS_PER_STEP, SECTIONS, type StoreReplica } from './page.ts';
 import { CATCH_UP_TIMEOUT_MS, PageHasher } from './page-hasher.ts';
 import { type Verdict, verdictOn } from './verdict.ts';
 
@@ -37,6 +37,8 @@ import { type Verdict, verdictOn } from './verdict.ts';
 const CHECK_FORMAT = 8;
 const POLL_INTERVAL_MS = 1_000;
 const STEPS_PER_PAGE = 8;
+const ROWS_PER_STEP_MIN = 2;
+const PAGE_SHRINK_FACTOR = 16;
 const REPLY_TIMEOUT_MS = 2 * CATCH_UP_TIMEOUT_MS;
 const CONFIRMATIONS = 2;
 const CONFIRMATION_DELAY_MS = 250;
@@ -82,6 +84,8 @@ export class ConsistencyCheck {
   #onReply: (from: NodeId, reply: HashReply) => void = () => {};
   /** Cost of the current round so far. */
   #costMs = 0;
+  /** Sets the size of pages. It shrinks when a peer is too slow to reply, and doubles with each later round. */
+  #rowsPerStep: number = ROWS_PER_STEP;
   #nextRoundAtMs: number;
   #isRunning = false;
 
@@ -138,6 +142,7 @@ export class ConsistencyCheck {
       if (replica?.isLeader && this.#isDue(group, replica)) await this.#compareGroup(group, replica);
       else if (!replica?.isLeader) this.#compared.delete(group);
     }
+    if (this.#costMs > 0) this.#rowsPerStep = Math.min(ROWS_PER_STEP, 2 * this.#rowsPerStep);
     const pauseMs =
       this.#costMs === 0 ? 0 : (intervalMs ?? Math.max(ROUND_PAUSE_MS_MIN, ROUND_PAUSE_FACTOR * this.#costMs));
     this.#nextRoundAtMs = Math.min(this.#nextRoundAtMs, environment.now() + pauseMs);
@@ -207,7 +212,7 @@ export class ConsistencyCheck {
     const { group, replica } = pass;
     const hasher = this.#hasher;
     const [slot, busyMs] = [replica.learner.lastStartedSlot, hasher.busyMs];
-    const own = await hasher.hash(group, rest, stepsMax);
+    const own = await hasher.hash(group, rest, stepsMax, this.#rowsPerStep);
     const ownMs = Math.max(PAGE_COST_MS_MIN, hasher.busyMs - busyMs);
     this.#costMs += ownMs;
     if (own === null) return null;
@@ -233,7 +238,7 @@ export class ConsistencyCheck {
   }
 
   /** Collects the peers' hashes. A peer that does not reply in time is left out of the rest of the comparison. */
-  async #ask({ group, peers, missed }: Pass, slot: number, page: Page): Promise<Map<NodeId, HashReply>> {
+  async #ask({ group, replica, peers, missed }: Pass, slot: number, page: Page): Promise<Map<NodeId, HashReply>> {
     const { environment } = this.#sources;
     const id = environment.randomBytes(8).toString('hex');
     const replies = new Map<NodeId, HashReply>();
@@ -245,6 +250,8 @@ export class ConsistencyCheck {
     for (const peer of peers) this.#send(peer, { type: 'hashRequest', id, group, slot, page });
     await done.promise;
     cancelTimeout();
+    if (this.#reachablePeers(group, replica).some((peer) => peers.has(peer) && !replies.has(peer)))
+      this.#rowsPerStep = Math.max(ROWS_PER_STEP_MIN, this.#rowsPerStep / PAGE_SHRINK_FACTOR);
     this.#onReply = () => {};
     for (const peer of peers) {
       if ((replies.get(peer)?.slot ?? -1) >= slot) continue;

@@ -1,11 +1,11 @@
 import { errorMessage } from '../../../kernel/realms.ts';
 import { DamagedRowError } from '../../../kernel/storage.ts';
-import { isReadable } from '../../../replication/row-repair.ts';
 import type { Log } from '../../../runtimes/host/log.ts';
 import type { GroupId } from '../../api/shard.ts';
 import { CoreReplica } from '../../sharding/core/replica.ts';
 import { replicaName } from '../../sharding/map.ts';
 import { GroupReplica } from '../../sharding/shard/replica.ts';
+import { waitForRepair } from '../damaged-rows.ts';
 import { backgroundDelay, pollUntil } from '../environment.ts';
 import type { MemberContext } from '../keyspace/keyspace.ts';
 import { hashPage, type Page, type PageHash, SECTIONS, type StoreReplica } from './page.ts';
@@ -14,7 +14,6 @@ import { hashPage, type Page, type PageHash, SECTIONS, type StoreReplica } from 
 export const CATCH_UP_TIMEOUT_MS = 2_000;
 /** A step ends after this time, because on a cold store each row may wait for the disk. */
 const STEP_MS = 1;
-const REPAIR_TIMEOUT_MS = 1_000;
 /** A step that takes longer was probably preempted, and must not postpone the next check for minutes. */
 const STEP_COST_MS_MAX = 10;
 
@@ -47,17 +46,25 @@ export class PageHasher {
   }
 
   /** Resolves with null if the page cannot be read. After the repair of a damaged row, it starts over. */
-  async hash(group: GroupId, page: Page, stepsMax?: number): Promise<PageHash | null> {
+  async hash(
+    group: GroupId,
+    page: Page,
+    stepsMax?: number,
+    rowsPerStep: number = Number.POSITIVE_INFINITY,
+  ): Promise<PageHash | null> {
     const { environment } = this.#context;
     const replica = this.replicaOf(group);
     if (replica === null) return null;
     // Nothing else would drop the index nodes that the check has loaded into an idle replica.
     if (page.section === SECTIONS.at(-1) && replica.learner.chosen === replica.learner.lowWater) replica.machine.trim();
-    let startMs = 0;
-    const steps = hashPage(replica, page, stepsMax, () => environment.realNow() - startMs >= STEP_MS);
+    let [startMs, rows] = [0, 0];
+    const steps = hashPage(replica, page, stepsMax, () => {
+      rows += 1;
+      return rows >= rowsPerStep || environment.realNow() - startMs >= STEP_MS;
+    });
     try {
       while (this.replicaOf(group) === replica) {
-        startMs = environment.realNow();
+        [startMs, rows] = [environment.realNow(), 0];
         const step = steps.next();
         const costMs = Math.min(environment.realNow() - startMs, STEP_COST_MS_MAX);
         this.busyMs += costMs;
@@ -66,7 +73,7 @@ export class PageHasher {
       }
     } catch (error) {
       if (error instanceof DamagedRowError)
-        return (await this.#repair(group, replica, error.row)) ? this.hash(group, page, stepsMax) : null;
+        return (await this.#repair(group, replica, error.row)) ? this.hash(group, page, stepsMax, rowsPerStep) : null;
       this.#onLog?.(`cannot compare its replica of group ${group}: ${errorMessage(error)}`, {
         level: 'error',
         event: 'damaged',
@@ -79,8 +86,7 @@ export class PageHasher {
   async #repair(group: GroupId, replica: StoreReplica, row: string): Promise<boolean> {
     const { node, environment } = this.#context;
     node.deliver(replicaName(group), { type: 'damaged', row, isRead: true });
-    const isRepaired = (): boolean => isReadable(replica.learner.storage, row);
-    if (isRepaired()) return false; // a damaged key equals that of an intact row, so the scan would fail again
-    return pollUntil(environment, isRepaired, REPAIR_TIMEOUT_MS, () => this.replicaOf(group) !== replica);
+    await environment.yieldToEventLoop();
+    return waitForRepair(row, replica, environment, () => this.replicaOf(group) !== replica);
   }
 }

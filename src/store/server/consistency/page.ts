@@ -50,7 +50,7 @@ export interface PageHash {
 /** One step's hash so far, and the key at which the next step starts. */
 type Step = readonly [hash: number, next: string];
 
-const ROWS_PER_STEP = 256;
+export const ROWS_PER_STEP = 256;
 const BYTES_PER_STEP = 512 * 1024;
 /** Visiting an index leaf without visible keys counts as reading this many rows. */
 const LEAF_ROWS = 4;

@@ -17,7 +17,7 @@ import type { Watch, WatchPart } from '../../machine/watch/watches.ts';
 import type { CoreMachine } from '../../sharding/core/machine.ts';
 import type { Job } from '../../sharding/router/jobs.ts';
 import type { CallOptions, PinnedState } from '../api.ts';
-import { repairIfDamaged } from '../damaged-rows.ts';
+import { repairIfDamaged, waitForRepair } from '../damaged-rows.ts';
 import { pollUntil } from '../environment.ts';
 import { requireClusterSupport } from './cluster-format.ts';
 import type { Dispatcher } from './dispatcher.ts';
@@ -37,6 +37,8 @@ import type { WatchStreamState } from './watch-engine.ts';
 
 /** How long a write over the quota waits for a running compaction to free space. */
 const FREED_SPACE_TIMEOUT_MS = 1_000;
+/** How long a response may wait for repairs of damaged rows, if its call has no timeout. */
+const REPAIRS_TIMEOUT_MS = 5_000;
 /** Limits the parts that are being read from history, when many watches become unsynced at once. */
 const WATCH_READS = { bytesMax: 8 * 2 ** 20, memoryTimeoutMs: 60_000 };
 
@@ -77,13 +79,23 @@ export class SingleGroupKeyspace implements Keyspace {
         options.signal,
         options.ended,
       );
-    try {
-      return await build();
-    } catch (error) {
-      if (!(error instanceof DamagedRowError) || !isIndexDamage(error)) throw error;
-      this.#context.node.deliver(REPLICA, { type: 'damaged', row: error.row });
-      await this.catchUp(options); // returns once the replica has rebuilt the index
-      return build();
+    const { core, environment, lifecycle, node } = this.#context;
+    const deadlineMs = environment.now() + (options.timeoutMs ?? REPAIRS_TIMEOUT_MS);
+    const isCancelled = (): boolean =>
+      lifecycle.isClosing ||
+      lifecycle.failure !== null ||
+      options.signal?.aborted === true ||
+      environment.now() >= deadlineMs;
+    for (;;) {
+      try {
+        return await build();
+      } catch (error) {
+        if (!(error instanceof DamagedRowError) || error.isLost || isCancelled()) throw error;
+        node.deliver(REPLICA, { type: 'damaged', row: error.row, isRead: true });
+        // A catch-up returns once the replica has rebuilt the index.
+        if (isIndexDamage(error)) await this.catchUp(options);
+        else if (core.isAlone || !(await waitForRepair(error.row, core, environment, isCancelled))) throw error;
+      }
     }
   }
 
