@@ -1,4 +1,4 @@
-import type { Database, Transaction } from 'lmdb';
+import type { Database, RangeOptions, Transaction } from 'lmdb';
 import { type KeyOrder, SortedMap } from '../../../kernel/data/sorted-map.ts';
 import { entriesThrough, getThrough, type Layer } from '../../../kernel/layers.ts';
 import { StagingArea } from '../../../kernel/staging.ts';
@@ -210,6 +210,7 @@ class LmdbView implements View {
     let value: Buffer | undefined;
     try {
       value = this.#database.get(row, this.#options);
+      if (value === undefined && !this.#hasSimilarNeighbor(row)) return undefined;
     } catch (error) {
       throw explainDamage(error, this.#file);
     }
@@ -279,16 +280,28 @@ class LmdbView implements View {
   /** Returns the database's rows from `bound` upwards, or those below `bound` downwards. */
   #rowsFrom(bound: string, isAscending: boolean): Iterable<StoredRow> {
     if (isAscending ? bound >= MAX_KEY : bound === '') return [];
+    return this.#database.getRange(this.#rangeFrom(bound, isAscending));
+  }
+
+  #rangeFrom(bound: string, isAscending: boolean): RangeOptions {
     const start = bound < MAX_KEY && { start: truncate(bound), exclusiveStart: isLong(bound) === isAscending };
     // Always pass a lower bound: without one, lmdb-js skips keys whose first byte is below 5.
     const downwards = !isAscending && { reverse: true, end: '', inclusiveEnd: true };
-    return this.#database.getRange({ ...this.#options, ...start, ...downwards });
+    return { ...this.#options, ...start, ...downwards };
+  }
+
+  /** Returns whether an adjacent key has the same length. Reads no values, because unrelated ones may be large. */
+  #hasSimilarNeighbor(row: string): boolean {
+    return [true, false].some((isAscending) => {
+      const [neighbor] = this.#database.getKeys(this.#rangeFrom(row, isAscending));
+      return neighbor?.length === row.length;
+    });
   }
 
   /** Returns the key that a damaged row was written with, as far as its checksum can tell. */
   #originalKey({ key, value }: StoredRow, below: string, above: string): string {
     if (this.#database.get(key, this.#options) === undefined) throw this.#noteDisorder(); // it belongs on another page
-    const original = findOriginalKey(key, value, (candidate) => below < candidate && candidate < above);
+    const original = findOriginalKey(key, value, below, above);
     const prefix = this.#prefix;
     if (original?.startsWith(prefix) && key.startsWith(prefix))
       this.#keyDamage.storedKeys.set(original.slice(prefix.length), key.slice(prefix.length));

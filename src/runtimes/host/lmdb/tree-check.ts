@@ -156,7 +156,7 @@ class TreeCheck {
     for (const node of nodes) {
       const key = keyOf(this.#page, node);
       const [stored, sealed] = [key.toString('latin1'), this.#valueOf(node)];
-      const original = verifyValue(stored, sealed) === null ? findOriginalKey(stored, sealed, () => true) : null;
+      const original = verifyValue(stored, sealed) === null ? findOriginalKey(stored, sealed) : null;
       if (original === null) continue;
       key.write(original, 'latin1');
       if (!this.#isInOrder(visit, nodes)) return false;

@@ -6,7 +6,9 @@
  *
  * Each value is followed by space for a checksum, which the thread computes and stores in LMDB with the value.
  */
+
 import { crc32 } from 'node:zlib';
+import { MAX_KEY } from '../../../kernel/storage.ts';
 
 export type Write = readonly [string, Uint8Array | null];
 
@@ -75,9 +77,9 @@ export function isOriginalValue(key: string, sealed: Buffer, value: Uint8Array):
 
 /**
  * Returns the key with which a damaged row passes its checksum, if that differs from `key` in one byte, or else null.
- * @param fits  whether a key belongs at the row's place in the B-tree
+ * The result lies between `below` and `above`, and so shares their common prefix.
  */
-export function findOriginalKey(key: string, sealed: Buffer, fits: (key: string) => boolean): string | null {
+export function findOriginalKey(key: string, sealed: Buffer, below = '', above: string = MAX_KEY): string | null {
   const end = sealed.length - CHECKSUM_BYTES;
   if (end < 0) return null;
   // Run the CRC backwards over the value. That leaves the CRC of the key, so each candidate is cheap to test.
@@ -86,10 +88,13 @@ export function findOriginalKey(key: string, sealed: Buffer, fits: (key: string)
     for (let bit = 0; bit < 8; bit += 1) state = state < 0 ? ((state ^ CRC_POLYNOMIAL) << 1) | 1 : state << 1;
     state ^= sealed.readUInt8(at);
   }
-  for (let at = 0; at < key.length; at += 1) {
+  let at = 0;
+  while (at < key.length && key[at] === below[at] && key[at] === above[at]) at += 1;
+  for (; at < key.length; at += 1) {
     for (let byte = 0; byte <= 0xff; byte += 1) {
       const candidate = key.slice(0, at) + String.fromCharCode(byte) + key.slice(at + 1);
-      if (fits(candidate) && crc32(Buffer.from(candidate, 'latin1')) === ~state >>> 0) return candidate;
+      if (below < candidate && candidate < above && crc32(Buffer.from(candidate, 'latin1')) === ~state >>> 0)
+        return candidate;
     }
   }
   return null;
