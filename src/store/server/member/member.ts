@@ -76,6 +76,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
   readonly requestLimits: Member['requestLimits'];
   readonly memoryBytes: number;
   readonly hasDefaultMemory: boolean;
+  readonly onLog: MemberOptions['onLog'];
   readonly node: Node;
   /**
    * This member's replica of the core, the Paxos group that every member belongs to. Only the replica's own handlers
@@ -122,6 +123,7 @@ export class RunningMember<Node extends MemberNode = MemberNode> implements Memb
     this.requestLimits = options.requestLimits;
     this.memoryBytes = options.memoryBytes ?? MEMORY_BYTES_DEFAULT;
     this.hasDefaultMemory = options.hasDefaultMemory ?? options.memoryBytes === undefined;
+    this.onLog = options.onLog;
     this.node = node;
     this.core = core;
     this.environment = environment;

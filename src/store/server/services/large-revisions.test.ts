@@ -31,7 +31,8 @@ const eventually = (isTrue: () => boolean) =>
   );
 
 async function start(t: TestContext, layout: (typeof LAYOUTS)[number], memoryBytes = 16 * MIB) {
-  const served = await serveMember({ memoryBytes });
+  const logged: unknown[] = [];
+  const served = await serveMember({ memoryBytes, onLog: (_, fields) => logged.push(fields?.event) });
   const { member } = served;
   const methods = methodsOf(t, member);
   t.after(() => served[Symbol.asyncDispose]());
@@ -59,7 +60,7 @@ async function start(t: TestContext, layout: (typeof LAYOUTS)[number], memoryByt
     const response = await member.call(remove(ALL.key, ALL), LONG_TIMEOUT);
     return response.type === 'delete' ? response.revision : assert.fail(response.message);
   };
-  return { ...served, watch, deleteAll, checkStalls, budget: member.watches.responseSlicer };
+  return { ...served, logged, watch, deleteAll, checkStalls, budget: member.watches.responseSlicer };
 }
 
 for (const layout of LAYOUTS) {
@@ -122,7 +123,7 @@ for (const layout of LAYOUTS) {
   });
 
   test(`${layout}: a revision above the memory limit ends only its own watch, with a reason`, async (t) => {
-    const { member, watch, deleteAll, budget } = await start(t, layout, 8 * MIB);
+    const { member, watch, deleteAll, budget, logged } = await start(t, layout, 8 * MIB);
     const stream = await watch();
     stream.send(WatchCreate.of(OTHER));
     await stream.read();
@@ -130,6 +131,7 @@ for (const layout of LAYOUTS) {
     const reason = new RegExp(`revision ${startRevision} are larger than 4 MiB`);
     const { canceled, cancelReason, events } = await stream.read();
     assert.match(cancelReason, reason);
+    assert(logged.includes('watchTooLarge'));
     assert.deepEqual([canceled, events, budget.bytes], [true, [], 0]);
     await member.call(put(OTHER.key, VALUE), LONG_TIMEOUT);
     assert.equal((await stream.read()).watchId, OTHER.watchId);
