@@ -125,9 +125,9 @@ export const op: {
     };
     return ttlMs === undefined ? put : expiring(put, ttlMs);
   },
-  delete(keys, shape) {
+  delete(keys, shape, mapped?: unknown) {
     const { key, end } = toDeletedRange(keys);
-    checkWriteOptions('op.delete', shape, DELETE_OPTIONS, end.length > 0 && typeof shape !== 'number'); // `map` passes an index
+    checkWriteOptions('op.delete', shape, DELETE_OPTIONS, end.length > 0 && !Array.isArray(mapped)); // `map` passes an index and its array
     return { type: 'delete', key, end, previous: shape?.previous ?? false };
   },
   txn(txn) {

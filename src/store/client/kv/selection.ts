@@ -54,8 +54,9 @@ export function toKeyRange(selection: Selection | Bytes): KeyRange {
 /** Like `toKeyRange`, but refuses a selection that may hold more keys than the caller meant to delete. */
 export function toDeletedRange(selection: Selection | Bytes): KeyRange {
   if (typeof selection !== 'object' || selection === null) return toKeyRange(selection);
-  if (Reflect.get(selection, 'if') !== undefined)
-    throw unsupported('delete', '"if" among its keys', 'options go in the next argument');
+  const condition = givenUnknownNames(selection, DELETE_FIELDS).find((name) => /^if([A-Z_]|$)/.test(name));
+  if (condition !== undefined)
+    throw unsupported('delete', `"${condition}" among its keys`, 'pass { if: kv } as the next argument');
   if ('key' in selection) return toKeyRange(selection);
   if ('prefix' in selection) requireBoundsInPrefix(selection);
   if ('from' in selection && selection.to !== undefined) refuseRestrictions('delete', selection, DELETE_FIELDS, true);

@@ -85,6 +85,11 @@ const HARMFUL_MISTAKES = [
   [(store) => store.delete({ key: 'c/1', if: null }), /"if".*next argument/],
   [(store) => store.topic('t', { retentionMs: 86_400_000 }), /"retentionMs".*keepSeconds/],
   [(store) => store.topic('t', { keepSecs: 86_400 }), /"keepSecs".*keepSeconds/],
+  [(store) => store.delete({ prefix, before: undefined }), /"before"/],
+  [(store) => store.delete({ key: 'c/1', ifRevision: 3 }), /"ifRevision"/],
+  [() => op.delete({ prefix }, 5), /number 5/],
+  [(store) => store.topic('t', { retention: -1 }), /"retention"/],
+  [(store) => store.topic('t', { keepForever: true }), /"keepForever"/],
   [(store) => store.delete({ prefix }, 10), /number 10/],
   [(store) => store.delete('c/1', { dryRun: true }), /"dryRun"/],
   [(store) => store.put('c/1', '2', { NX: true }), /"NX".*ifAbsent: true/],
@@ -124,11 +129,12 @@ test('a write whose unknown options ask for no less than it does is executed', a
   collectWarnings(t);
   await using store = await open(':memory:');
   await store.put('c/1', '1', { NX: false, overwrite: true, XX: undefined, prevKv: true, timeout: 5, checksum: 1 });
+  store.topic('t', { retentionMinutes: 5, keepHours: 1 });
   await store.put('c/1', '2', await store.get('c/1'));
   assert.equal((await store.commit({ compare: absent, success: [op.get('c/1')] })).results.length, 1);
   await store.commit({ success: [{ prefix: 'x' }, { prefix: 'y', limit: undefined }].map(op.delete) });
   assert.equal(await store.count({ prefix, from: '', to: '' }), 1);
-  assert.equal((await store.delete({ prefix, previous: true }, { maxRetries: 3, token: '' })).deleted, 1);
+  assert.equal((await store.delete({ prefix, previous: true }, { prefix: true, maxRetries: 3, token: '' })).deleted, 1);
 });
 
 test('a collection honours ifAbsent, also in a transaction', async () => {

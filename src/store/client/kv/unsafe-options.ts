@@ -20,12 +20,17 @@ const RESTRICTIONS: readonly RegExp[] = [
 ];
 /** Restrictions if their value is `false`. */
 const PERMISSIONS = /^(overwrite|replace|upsert|create)$/;
+const KEY_BOUNDS =
+  /^(from|to|upto|gte?|lte?)(key)?$|^(start|stop|lower|upper|end(?!point)|range|before|after|until|since|older|newer)/;
 /** Bounds and filters, which restrict only the delete of a range. */
 const BOUNDS: readonly RegExp[] = [
-  /^(from|to|upto|gte|lte|min|max|count|take|first|last|skip|offset|cursor|pattern|prefix|suffix)(keys?)?$/,
-  /^(start|stop|lower|upper|end(?!point)|range|limit|before|after|until|since|older|newer|filter|except|exclude|keep(?!alive))/,
+  KEY_BOUNDS,
+  /^(min|max|count|take|first|last|skip|offset|cursor|pattern|prefix|suffix)(keys?)?$/,
+  /^(limit|filter|except|exclude|keep(?!alive))/,
   /^(min|max)(age|mod|create|rev|count)/,
 ];
+
+const UNIT_SECONDS = { ms: 0.001, minutes: 60, hours: 3_600, days: 86_400 };
 
 const CONDITION_ADVICE =
   'for a conditional write, use store.put(key, value, { ifAbsent: true }) or { if: kv }, or store.txn().if(…)';
@@ -50,6 +55,7 @@ export function refuseRestrictions(call: string, options: object, known: KnownNa
   if ('keyText' in options) return;
   for (const name of givenUnknownNames(options, known)) {
     const value: unknown = Reflect.get(options, name);
+    if (name === 'prefix' && value === true) continue; // as in etcdctl, which restricts nothing
     const [plain, intended] = [plainName(name), intendedOption(name, known)];
     if (isRange && BOUNDS.some((bound) => bound.test(plain))) throw unsupported(call, `"${name}"`, BOUNDS_ADVICE);
     if (intended !== null && isRestriction(plainName(intended), value))
@@ -61,7 +67,7 @@ export function refuseRestrictions(call: string, options: object, known: KnownNa
 /** An undefined option asks for nothing, but an undefined bound is usually a bug. */
 export function givenUnknownNames(options: object, known: KnownNames): string[] {
   const isGiven = (name: string): boolean =>
-    Reflect.get(options, name) !== undefined || /^(from|to|start|end)$/.test(name);
+    Reflect.get(options, name) !== undefined || KEY_BOUNDS.test(plainName(name));
   return unknownNames(options, known).filter(isGiven);
 }
 
@@ -70,8 +76,9 @@ export function refuseLongerRetention(call: string, options: object, known: Know
   for (const name of givenUnknownNames(options, known)) {
     const plain = plainName(name);
     if (!/^(keep|retention|retain|maxage|ttl)/.test(plain)) continue;
-    const unitSeconds = plain.endsWith('ms') ? 0.001 : /(minute|hour|day)s$/.test(plain) ? Number.POSITIVE_INFINITY : 1;
-    if (Number(Reflect.get(options, name)) * unitSeconds <= keptSeconds) continue;
+    const value: unknown = Reflect.get(options, name);
+    const [, unitSeconds = 1] = Object.entries(UNIT_SECONDS).find(([unit]) => plain.endsWith(unit)) ?? [];
+    if (typeof value === 'number' && value > 0 && value * unitSeconds <= keptSeconds) continue;
     throw unsupported(call, `"${name}"`, `data is deleted after ${keptSeconds} seconds unless you pass "keepSeconds"`);
   }
 }
