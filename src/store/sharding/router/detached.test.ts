@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { address, processOf } from '../../../kernel/address.ts';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
-import { put, txn } from '../../machine/requests.ts';
+import { put, range, txn } from '../../machine/requests.ts';
 import { ByHand, typeOf } from '../by-hand.fixture.ts';
 import { ROUTER, replicaName } from '../map.ts';
 import { GroupReplica } from '../shard/replica.ts';
@@ -67,13 +67,14 @@ for (const how of ['cancels', 'times out']) {
       });
     }
 
-    test('a put that waits for a lock does not stay in its queue', () => {
+    test('a put that waits for a lock leaves its queue, and is not executed', () => {
       const store = new ByHand({});
       const commits = store.hold(LOW, 'commit');
       store.call(BOTH);
       const call = giveUp(store, set('b'));
       commits.release();
       assertEndsSoon(store, call);
+      assert.equal(store.call(range(bytes('b'))).kvs[0].version, 1);
     });
 
     test('a transaction that is refused is not attempted again', () => {

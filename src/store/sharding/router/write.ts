@@ -1,3 +1,4 @@
+import { assert } from '../../../kernel/assert.ts';
 import type { Outcome } from '../../../replication/state-machine.ts';
 import { type StoreErrorCode, StoreRequest } from '../../api/command_pb.ts';
 import { readWriteSetOf } from '../../api/read-write-set.ts';
@@ -104,7 +105,7 @@ export class WriteTask extends Task<RouterReply> {
     context: TaskContext,
     { references, holders }: LeaseHolders = { references: [], holders: [] },
   ): Continuation<RouterReply> {
-    if (this.isDetached && !this.isQueued) return done(UNREAD);
+    if (this.isDetached) return this.isQueued ? this.leaveQueue() : done(UNREAD);
     const { map, knownRevision } = context;
     const { request, requestId, authRevision, rejection, conditions } = this;
     const shards = shardsForRequest(map, request);
@@ -159,6 +160,22 @@ export class WriteTask extends Task<RouterReply> {
     const write = { type: 'write', requestId, age, authRevision, epoch, rejection, body: this.encoded } as const;
     const command = hasRangeDelete(request) ? { ...write, ...deleteLimit(context) } : write;
     return this.after(sendCommand(group, command), 'onResult');
+  }
+
+  /** Sends the write with an outdated epoch, so that its shard takes it out of the lock's queue and does not execute it. */
+  private leaveQueue(): Continuation<RouterReply> {
+    const { requestId, age, authRevision, encoded: body, target } = this;
+    assert(age !== null && body !== null, 'a write that a shard has queued must have been sent');
+    const write = {
+      type: 'write',
+      requestId,
+      age,
+      authRevision,
+      epoch: target.epoch - 1,
+      rejection: null,
+      body,
+    } as const;
+    return this.after(sendCommand(target.group, write), 'onResult');
   }
 
   onCredit(context: TaskContext, isAdmitted: boolean): Continuation<RouterReply> {
