@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { address } from '../../src/kernel/index.ts';
+import { FORMAT } from '../../src/kernel/version.ts';
 import { membershipOf, type Replica } from '../../src/protocols/index.ts';
 import { Simulation } from '../../src/runtimes/sim/index.ts';
 import { fromByteString } from '../../src/store/api/byte-string.ts';
@@ -18,7 +19,7 @@ function storeWithLease(ttlSeconds: number) {
   const replies = new Map<number, StoreResponse>();
   const simulation = new Simulation({
     seed: 1,
-    nodes: new Map([['a', storeNode({ initial: membershipOf(['a']) })]]),
+    nodes: new Map([['a', storeNode({ initial: { ...membershipOf(['a']), format: FORMAT } })]]),
     onOutput: (output) => {
       const { type, id, reply } = output as { type: string; id: number; reply: StoreResponse };
       if (type === 'answered') replies.set(id, reply);
@@ -74,7 +75,9 @@ test('a keep-alive that comes too late is answered when the keys are gone', () =
   while (store.call({ type: 'leaseTimeToLive', id: LEASE, keys: false }).ttlSeconds > 0);
   const { simulation } = store;
   const { term } = (simulation.process(address('a', REPLICA)) as Replica).leader;
-  simulation.run({ untilMs: simulation.nowMs + 2_000, until: () => term?.proposals.size === 1 });
+  const { timers } = simulation.process(address('a', REPLICA)).learner.machine.leases.timers;
+  const isRevoking = () => timers.get(LEASE)?.inFlight === 'revoke';
+  simulation.run({ untilMs: simulation.nowMs + 2_000, until: () => term?.proposals.size === 1 && isRevoking() });
   assert.equal(store.call({ type: 'leaseKeepAlive', id: LEASE }).ttlSeconds, 0);
   assert.equal(store.countKeys(), 0);
 });
