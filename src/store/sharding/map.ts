@@ -48,6 +48,14 @@ export const CANCEL_FORMAT = 8;
 /** First cluster format in which writes wait for a copy that falls behind; see `shard/write-throttle.ts`. */
 export const THROTTLE_FORMAT = 8;
 
+/** The first format in which every placer and leader can abandon a move. */
+const OPTIONAL_MOVE_FORMAT = 9;
+
+/** Returns whether a move that does not gain on the writers is abandoned. Any other slows the writers. */
+export function isOptionalMove(move: Move | null | undefined, format: number): boolean {
+  return move?.why === 'balance' && format >= OPTIONAL_MOVE_FORMAT;
+}
+
 /** A change of a group's voters that is in progress. */
 export interface Move {
   readonly from: readonly NodeId[];

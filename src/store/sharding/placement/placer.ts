@@ -7,6 +7,7 @@ import { type CorruptAlarm, quarantinedGroups } from '../core/corrupt-alarms.ts'
 import {
   CANCEL_FORMAT,
   effectiveSettings,
+  isOptionalMove,
   isRetired,
   isSplittingOrMerging,
   MERGE_FORMAT,
@@ -160,7 +161,8 @@ export class Placer {
       }
       const plan = placement === undefined ? null : this.planForMove(placement);
       if (plan !== null && this.isPlanDurable(group, plan)) this.dueAtMs = atMs;
-      if (plan !== null) return [[group, placement?.move?.why === 'balance' ? { ...plan, isOptional: true } : plan]];
+      if (plan !== null)
+        return [[group, isOptionalMove(placement?.move, this.format) ? { ...plan, isOptional: true } : plan]];
       if (lead === null || transferee === undefined) return [];
       this.leaderTransfers.delete(group);
       this.changedAtMs.set(group, atMs);
@@ -287,7 +289,8 @@ export class Placer {
   private abandonLosingMoves(map: StoreMap, nowMs: number): Moves {
     const moves: Moves = new Map();
     for (const [group, { move, version }] of map.groups) {
-      if (move?.why !== 'balance' || this.leaderReports.get(group)?.losingPlan !== version) continue;
+      if (move === null || !isOptionalMove(move, this.format) || this.leaderReports.get(group)?.losingPlan !== version)
+        continue;
       if (equal(move.from, move.to)) continue;
       moves.set(group, { to: move.from, why: 'balance' });
       const last = this.backoffs.get(group);

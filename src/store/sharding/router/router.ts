@@ -311,7 +311,8 @@ export class Router extends Process<RouterMessage, RouterTimer, never, RouterOut
     for (const [name, task] of driven) this.start(name, task, Number.POSITIVE_INFINITY);
     this.settleRetiredCalls();
     this.links.onMap(this);
-    for (const group of this.credits.keys()) if (!isBeingCopied(map, group)) this.credits.delete(group);
+    for (const group of this.credits.keys())
+      if (!isBeingCopied(map, group, this.clusterFormat)) this.credits.delete(group);
     this.resume([...this.paused.keys()]);
     this.leaseNarrowing.advance(this);
   }

@@ -1,19 +1,19 @@
 /** A router's side of the backpressure on groups that are being copied; see `shard/write-throttle.ts`. */
 import type { GroupId, Shard } from '../../api/shard.ts';
 import { rowCostBytes } from '../limits.ts';
-import { type StoreMap, THROTTLE_FORMAT } from '../map.ts';
+import { isOptionalMove, type StoreMap, THROTTLE_FORMAT } from '../map.ts';
 import type { QueryReplies } from '../messages.ts';
 import { type Continuation, done, sendQuery, Task, type TaskContext } from './task.ts';
 
 /** Returns the shards whose leaders must admit each write, because they are splitting, merging or must move. */
 export function findThrottled({ map, clusterFormat }: TaskContext, shards: readonly Shard[]): readonly Shard[] {
-  return clusterFormat < THROTTLE_FORMAT ? [] : shards.filter(({ group }) => isBeingCopied(map, group));
+  return clusterFormat < THROTTLE_FORMAT ? [] : shards.filter(({ group }) => isBeingCopied(map, group, clusterFormat));
 }
 
-export function isBeingCopied({ splits, merges, groups }: StoreMap, group: GroupId): boolean {
-  const why = groups.get(group)?.move?.why;
+export function isBeingCopied({ splits, merges, groups }: StoreMap, group: GroupId, format: number): boolean {
+  const move = groups.get(group)?.move ?? null;
   return (
-    (why !== undefined && why !== 'balance') ||
+    (move !== null && !isOptionalMove(move, format)) ||
     splits.some(({ kept }) => kept.group === group) ||
     merges?.some(({ left, right }) => left.group === group || right.group === group) === true
   );

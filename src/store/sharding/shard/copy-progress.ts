@@ -13,8 +13,10 @@ export const CREDIT_PAGES = { max: 16, gaining: 8, behind: 2, min: -2 };
 const TRICKLE_MS_PER_PAGE = 16_000;
 /** Limit on the rows that are measured in one step. A receiver asks for fewer at a time. */
 const MEASURED_PAGES_MAX = 8;
-/** Bounds on the silence after which a copy evidently waits for something other than the writers. */
-const STALLED_MS = { min: 2_000, max: 10_000 };
+/** A copy that has not advanced for this long evidently waits for something other than the writers. */
+const STALLED_MS = 10_000;
+/** A heartbeat that takes longer than this was queued on a congested link. */
+const CONGESTED_MS = 1_000;
 
 /** Measures whether one copy of a group gains on the writers: a token bucket that the copy fills and writes drain. */
 export class CopyProgress {
@@ -30,32 +32,29 @@ export class CopyProgress {
   creditedRow: string | null = null;
   creditedSlot: Slot | null = null;
   advancedAtMs: number;
-  heardAtMs: number;
   updatedAtMs: number;
   /** Number of the last heartbeat that the receiver has acknowledged. */
   beat = 0;
-  /** Twice the receiver's longest silence so far, because a round on a slow link takes long. */
-  silenceMsMax: number = STALLED_MS.min;
 
   constructor(pageBytes: number, rowBytesMin: number, nowMs: number) {
     this.pageBytes = pageBytes;
     this.rowBytesMin = rowBytesMin;
     this.creditBytes = CREDIT_PAGES.gaining * pageBytes;
-    [this.advancedAtMs, this.heardAtMs, this.updatedAtMs] = [nowMs, nowMs, nowMs];
+    [this.advancedAtMs, this.updatedAtMs] = [nowMs, nowMs];
   }
 
   isStalled(nowMs: number): boolean {
-    return nowMs - this.heardAtMs > this.silenceMsMax || nowMs - this.advancedAtMs > STALLED_MS.max;
+    return nowMs - this.advancedAtMs > STALLED_MS;
   }
 
   onRowsRequest(from: string, nowMs: number): void {
-    this.onRequest(from !== this.requestedRow, nowMs);
+    if (from !== this.requestedRow) this.advancedAtMs = nowMs;
     this.requestedRow = from;
     this.creditedRow ??= from;
   }
 
   onLogRequest(from: Slot, log: Log, nowMs: number): void {
-    this.onRequest(from > (this.creditedSlot ?? 0), nowMs);
+    if (from > (this.creditedSlot ?? 0)) this.advancedAtMs = nowMs;
     for (let slot = this.creditedSlot ?? from; slot < from; slot = slotAfter(slot)) {
       const vote = log.get(slot);
       if (vote === undefined) break; // the receiver got these slots from a snapshot
@@ -64,16 +63,10 @@ export class CopyProgress {
     if (from > (this.creditedSlot ?? 0)) this.creditedSlot = from;
   }
 
-  /** A heartbeat that took long was queued on the link, so the copy is not stalled: it waits behind the writes. */
+  /** On a congested link the copy is not stalled: it waits behind the writes. */
   onHeartbeatAck({ beat, sentAtMs }: Progress, nowMs: number): void {
-    if (beat > this.beat && nowMs - sentAtMs > STALLED_MS.min / 2) this.onRequest(true, nowMs);
+    if (beat > this.beat && nowMs - sentAtMs > CONGESTED_MS) this.advancedAtMs = nowMs;
     this.beat = Math.max(this.beat, beat);
-  }
-
-  private onRequest(isNew: boolean, nowMs: number): void {
-    this.silenceMsMax = Math.max(this.silenceMsMax, 2 * (nowMs - this.heardAtMs));
-    this.heardAtMs = nowMs;
-    if (isNew) this.advancedAtMs = nowMs;
   }
 
   /** Charges the rows that were written since the last call, and credits those of `source` that the receiver has passed. */

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { fromByteString as bytes } from '../../api/byte-string.ts';
 import { LEASES } from '../../api/shard.ts';
 import { TRUSTED } from '../../machine/auth/principal.ts';
-import { put } from '../../machine/requests.ts';
+import { put, txn } from '../../machine/requests.ts';
 import { ByHand } from '../by-hand.fixture.ts';
 import { creditQueryV8 } from '../formats/requests.ts';
 import { decodeEnvelope } from '../messages.ts';
@@ -24,9 +24,9 @@ function allowMoves(store: PlacedCluster, movesMax: number): void {
 }
 
 /** Returns a store whose groups are all on a, b and c. */
-function filled(pages: number): PlacedCluster {
+function filled(pages: number, format?: number): PlacedCluster {
   const network = { fifo: true, links: [{ to: 'd', bytesPerSecond: LINK_PAGES_PER_SECOND * PAGE }] };
-  const store = new PlacedCluster([...'abc'], ['d'], { network, paranoid: false }, LIMITS);
+  const store = new PlacedCluster([...'abc'], ['d'], { network, paranoid: false }, LIMITS, format);
   allowMoves(store, 0);
   for (const group of store.map.groups.keys()) store.move(group, [...'abc']);
   for (let page = 0; page < pages; page += 1) store.call(put(bytes(`old${page}`), new Uint8Array(PAGE)));
@@ -41,13 +41,18 @@ function drain(store: PlacedCluster): () => boolean {
 }
 
 /** Sends puts of the given sizes at every tick, and returns the sizes of those that were held back. */
-function writeUntil(store: PlacedCluster, isDone: () => boolean, sizes: readonly number[]): number[] {
+function writeUntil(
+  store: PlacedCluster,
+  isDone: () => boolean,
+  sizes: readonly number[],
+  wrap = (request) => request,
+): number[] {
   const delayed = new Set<number>();
   for (let tick = 0; !isDone(); tick += 1) {
     assert(tick < 200 * TICKS_PER_SECOND, 'the copy must end');
     const sentAtMs = store.simulation.nowMs;
     for (const [index, size] of sizes.entries()) {
-      const request = put(bytes(`${index}`), new Uint8Array(size));
+      const request = wrap(put(bytes(`${index}`), new Uint8Array(size)));
       store.onOutcome(store.begin({ type: 'request', request, principal: TRUSTED }, 'a', 5_000), ({ type }) => {
         if (type !== 'answered' || store.simulation.nowMs - sentAtMs > 200) delayed.add(size);
       });
@@ -76,9 +81,25 @@ test('a drain ends although the writes have flooded its link for many seconds', 
   const store = filled(24);
   store.simulation.degrade(
     [...'abc'].map((node) => [node, 'd']),
-    { loss: 0, extraMs: 0, bytesPerSecond: 1.5 * PAGE },
+    { loss: 0, extraMs: 0, bytesPerSecond: PAGE },
   );
-  assert.deepEqual(writeUntil(store, drain(store), Array(8).fill(PAGE / 4)), [PAGE / 4]);
+  assert.deepEqual(writeUntil(store, drain(store), Array(4).fill(PAGE)), [PAGE]);
+});
+
+test('a drain ends under writes that add no rows', () => {
+  const store = filled(40);
+  const neverTaken = (request) => txn([], [], [request]);
+  assert.deepEqual(writeUntil(store, drain(store), Array(6).fill(PAGE), neverTaken), [PAGE]);
+});
+
+test('a balancing move holds writes back while a member may be too old to abandon it', () => {
+  const store = filled(40, 8);
+  assert.equal(balance(store), GROUP);
+  assert.deepEqual(
+    writeUntil(store, () => store.map.groups.get(GROUP)?.move === null, [PAGE, PAGE, PAGE]),
+    [PAGE],
+  );
+  assert.equal(store.held('d'), 1);
 });
 
 test('many writes that wait for credit do not multiply their queries', () => {

@@ -1,6 +1,7 @@
 import type { Address } from '../../../kernel/address.ts';
 import { Part } from '../../../kernel/process.ts';
 import { OFFER } from '../../../replication/catch-up.ts';
+import { NO_SLOT, type Slot } from '../../../replication/log.ts';
 import type { PaxosMessage } from '../../../replication/messages.ts';
 import { EARLY } from '../../../replication/role.ts';
 import { ROWS } from '../../machine/mvcc/row.ts';
@@ -49,6 +50,7 @@ export class WriteThrottle extends Part<PaxosMessage> {
   /** The group's size at the last update. */
   bytes = 0;
   rows = 0;
+  chosen: Slot = NO_SLOT;
   /** Size of the admitted writes that have yet to be executed. */
   reservedBytes = 0;
   reservedSinceMs = 0;
@@ -80,7 +82,11 @@ export class WriteThrottle extends Part<PaxosMessage> {
     const { isLeader, learner, machine } = replica;
     const { bytes, rows } = machine.versions;
     const written = { bytes: bytes - this.bytes, rows: rows - this.rows };
-    [this.bytes, this.rows] = [bytes, rows];
+    // A learner also receives the commands that add no rows, such as a failed compare-and-swap.
+    const { log } = replica.acceptor;
+    const hasLogged = this.move !== null && learner.chosen > this.chosen;
+    const loggedBytes = hasLogged ? log.bytesAbove(this.chosen) - log.bytesAbove(learner.chosen) : 0;
+    [this.bytes, this.rows, this.chosen] = [bytes, rows, learner.chosen];
     if (!isLeader || machine.splitState.phase !== 'held') this.transfer = null;
     const { learners, plan } = learner.membership;
     const moveName = isLeader && learners.length > 0 ? `${plan} ${learners}` : '';
@@ -92,7 +98,11 @@ export class WriteThrottle extends Part<PaxosMessage> {
       if (progress !== undefined) this.move?.onHeartbeatAck(progress, this.now());
     }
     this.transfer?.update(written, learner.storage, this.now());
-    this.move?.update(written, learner.storage.pinned(OFFER) ?? learner.storage, this.now());
+    this.move?.update(
+      { ...written, bytes: Math.max(written.bytes, loggedBytes) },
+      learner.storage.pinned(OFFER) ?? learner.storage,
+      this.now(),
+    );
     this.reservedBytes -= Math.max(0, written.bytes + written.rows * rowCostBytes(machine.shardingLimits));
     if (this.reservedBytes <= 0 || this.now() - this.reservedSinceMs > RESERVATION_MS)
       [this.reservedBytes, this.reservedSinceMs] = [0, this.now()];
