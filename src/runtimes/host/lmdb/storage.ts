@@ -19,6 +19,9 @@ export class StorageKeyError extends Error {
   readonly code = 'storageKey';
 }
 
+const LARGE_ROW_BYTES = 16 * 1024;
+const INTACT_KEYS_MAX = 64;
+
 type Entry = readonly [string, Uint8Array];
 
 interface StoredRow {
@@ -189,6 +192,8 @@ class LmdbView implements View {
   readonly #options: { readonly transaction?: Transaction };
   readonly #prefix: string;
   readonly #keyDamage: KeyDamage;
+  /** Keys of large rows that were verified beside a range, so that the next scan need not read their values. */
+  readonly #intactKeys = new Set<string>();
 
   constructor(
     database: Database<Buffer, string>,
@@ -252,11 +257,12 @@ class LmdbView implements View {
     let damaged: readonly [row: StoredRow, before: string | null] | null = null;
     const isPastEnd = (row: string): boolean => (isAscending ? row >= to : row < from);
     try {
-      for (const stored of this.#rowsAround(isAscending ? from : to, isAscending)) {
+      for (const stored of this.#rowsAround(isAscending ? from : to, isAscending, isPastEnd)) {
         const { key: row, value } = stored;
         if (previous !== null && (isAscending ? row <= previous : row >= previous)) throw this.#noteDisorder();
         if (damaged !== null) report(...damaged, row);
         const whole = verifyValue(row, value);
+        if (whole !== null && (row < from || row >= to)) this.#noteIntact(stored);
         if (isPastEnd(row) && (whole !== null || (previous !== null && isPastEnd(previous)))) return;
         damaged = whole === null ? [stored, previous] : null;
         previous = row;
@@ -269,12 +275,29 @@ class LmdbView implements View {
   }
 
   /** Like `#rowsFrom`, but starts one row earlier, or two if that row is damaged. */
-  *#rowsAround(bound: string, isAscending: boolean): Iterable<StoredRow> {
+  *#rowsAround(bound: string, isAscending: boolean, isPastEnd: (row: string) => boolean): Iterable<StoredRow> {
     const earlier: StoredRow[] = [];
-    for (const row of this.#rowsFrom(bound, !isAscending))
+    let isIntact = true;
+    for (const row of this.#intactKeyAt(bound, !isAscending) === null ? this.#rowsFrom(bound, !isAscending) : []) {
       if (earlier.unshift(row) === 2 || verifyValue(row.key, row.value) !== null) break;
+      isIntact = false;
+    }
     yield* earlier;
-    yield* this.#rowsFrom(bound, isAscending);
+    const first = isIntact ? this.#intactKeyAt(bound, isAscending) : null;
+    if (first === null || !isPastEnd(first)) yield* this.#rowsFrom(bound, isAscending);
+  }
+
+  /** Returns the first key of `#rowsFrom` if it is known to be intact, or else null. */
+  #intactKeyAt(bound: string, isAscending: boolean): string | null {
+    if (this.#intactKeys.size === 0 || (isAscending ? bound >= MAX_KEY : bound === '')) return null;
+    const [key] = this.#database.getKeys(this.#rangeFrom(bound, isAscending));
+    return key !== undefined && this.#intactKeys.has(key) ? key : null;
+  }
+
+  #noteIntact({ key, value }: StoredRow): void {
+    if (value.length < LARGE_ROW_BYTES) return;
+    if (this.#intactKeys.size === INTACT_KEYS_MAX) this.#intactKeys.clear();
+    this.#intactKeys.add(key);
   }
 
   /** Returns the database's rows from `bound` upwards, or those below `bound` downwards. */
