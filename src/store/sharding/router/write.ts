@@ -162,7 +162,7 @@ export class WriteTask extends Task<RouterReply> {
     return this.after(sendCommand(group, command), 'onResult');
   }
 
-  /** Sends the write with an outdated epoch, so that its shard takes it out of the lock's queue and does not execute it. */
+  /** Sends the write with an impossible epoch, so that its shard takes it out of the lock's queue and does not execute it. */
   private leaveQueue(): Continuation<RouterReply> {
     const { requestId, age, authRevision, encoded: body, target } = this;
     assert(age !== null && body !== null, 'a write that a shard has queued must have been sent');
@@ -171,7 +171,7 @@ export class WriteTask extends Task<RouterReply> {
       requestId,
       age,
       authRevision,
-      epoch: target.epoch - 1,
+      epoch: -1,
       rejection: null,
       body,
     } as const;
