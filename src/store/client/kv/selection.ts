@@ -63,7 +63,8 @@ export function toDeletedRange(selection: Selection | Bytes): KeyRange {
   else if ('prefix' in selection || 'from' in selection) {
     // Any unknown field may be the bound that is missing.
     const [name] = givenUnknownNames(selection, DELETE_FIELDS);
-    if (name !== undefined) throw unsupported('delete', `"${name}"`, `leave it out, ${BOUNDS_ADVICE}`);
+    if (name !== undefined)
+      throw unsupported('delete', `"${name}"`, `${BOUNDS_ADVICE}. Remove it only if it is no restriction`);
   }
   return toKeyRange(selection);
 }

@@ -129,7 +129,7 @@ test('a write whose unknown options ask for no less than it does is executed', a
   collectWarnings(t);
   await using store = await open(':memory:');
   await store.put('c/1', '1', { NX: false, overwrite: true, XX: undefined, prevKv: true, timeout: 5, checksum: 1 });
-  store.topic('t', { retentionMinutes: 5, keepHours: 1 });
+  store.topic('t', { retentionMinutes: 5, keepHours: 1, keepAlive: true, retain: false });
   await store.put('c/1', '2', await store.get('c/1'));
   assert.equal((await store.commit({ compare: absent, success: [op.get('c/1')] })).results.length, 1);
   await store.commit({ success: [{ prefix: 'x' }, { prefix: 'y', limit: undefined }].map(op.delete) });

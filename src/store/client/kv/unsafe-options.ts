@@ -60,7 +60,12 @@ export function refuseRestrictions(call: string, options: object, known: KnownNa
     if (isRange && BOUNDS.some((bound) => bound.test(plain))) throw unsupported(call, `"${name}"`, BOUNDS_ADVICE);
     if (intended !== null && isRestriction(plainName(intended), value))
       throw unsupported(call, `"${name}"`, `did you mean "${intended}"?`);
-    if (isRestriction(plain, value)) throw unsupported(call, `"${name}"`, `leave it out, or, ${CONDITION_ADVICE}`);
+    if (isRestriction(plain, value))
+      throw unsupported(
+        call,
+        `"${name}"`,
+        plain === 'dryrun' ? 'there is no dry run; read the keys to see what would change' : CONDITION_ADVICE,
+      );
   }
 }
 
@@ -75,10 +80,11 @@ export function givenUnknownNames(options: object, known: KnownNames): string[] 
 export function refuseLongerRetention(call: string, options: object, known: KnownNames, keptSeconds: number): void {
   for (const name of givenUnknownNames(options, known)) {
     const plain = plainName(name);
-    if (!/^(keep|retention|retain|maxage|ttl)/.test(plain)) continue;
+    if (!/^(keep(?!alive)|retention|retain|maxage|days|hours|ttl)/.test(plain)) continue;
     const value: unknown = Reflect.get(options, name);
     const [, unitSeconds = 1] = Object.entries(UNIT_SECONDS).find(([unit]) => plain.endsWith(unit)) ?? [];
-    if (typeof value === 'number' && value > 0 && value * unitSeconds <= keptSeconds) continue;
+    const seconds = value === true ? Number.POSITIVE_INFINITY : Number(value) * unitSeconds;
+    if (value === false || (seconds > 0 && seconds <= keptSeconds)) continue;
     throw unsupported(call, `"${name}"`, `data is deleted after ${keptSeconds} seconds unless you pass "keepSeconds"`);
   }
 }
