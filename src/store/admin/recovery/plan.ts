@@ -104,8 +104,9 @@ export function planRecovery(responses: readonly NodeState[]): RecoveryPlan {
     const source = sourceOf(group);
     const replicas = (byGroup.get(group) ?? []).filter((replica) => replica === source || !replica.isQuarantined);
     assert(source !== undefined, () => `group ${group} must have a surviving replica`);
+    const voting = replicas.filter(({ votesFromPlan = 0 }) => source.plan >= votesFromPlan);
     const isQuorum = (voters: readonly NodeId[]): boolean =>
-      2 * replicas.filter(({ node }) => voters.includes(node)).length > voters.length;
+      2 * voting.filter(({ node }) => voters.includes(node)).length > voters.length;
     const hasQuorum = !source.isQuarantined && source.voterSets.every(isQuorum);
     const mayLackKeys = group !== CORE && lacksKeys(source, hasQuorum, map);
     return { group, contents: describeGroup(group, map), hasQuorum, source, replicas, mayLackKeys };

@@ -101,7 +101,7 @@ class Recovery {
       findDifferences({ ...plan, isResumed: true }, confirmationOf(this.#plan)).length > 0
     )
       throw new AdminError(
-        "the recovery has stopped, because it found more lost nodes, groups or quarantines than its plan showed: run 'coterie recover' to see the new plan",
+        "the recovery has stopped, because it found more lost nodes or groups than its plan showed, or a new quarantine: run 'coterie recover' to see the new plan",
       );
     const version = plan.highestMapVersion + COUNTER_MARGIN;
     const hosts = chooseHosts(plan);

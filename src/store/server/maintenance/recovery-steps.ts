@@ -101,6 +101,8 @@ export interface ReplicaState {
   readonly learners: readonly NodeId[];
   /** Version of the shard map whose move the membership follows. */
   readonly plan: number;
+  /** A replica that follows a removed one votes only once `plan` has reached this version; see `ReplicaAgent`. */
+  readonly votesFromPlan?: number;
   /** Last revision that the replica has executed. For the core, the highest that it knows to be reserved. */
   readonly revision: number;
   readonly shard: Shard;
@@ -191,7 +193,8 @@ function inspectNode(host: AdminHost): NodeState {
         .map((replica) => {
           const { splitState, state, participant } = replica.machine;
           const prepared = Array.from(participant.prepared.values(), ({ vote }) => vote.number);
-          return inspectReplica(replica, splitState, state.revision, prepared);
+          const votesFromPlan = replica.agent.predecessor?.version ?? 0;
+          return { ...inspectReplica(replica, splitState, state.revision, prepared), votesFromPlan };
         }),
     ],
   };
