@@ -141,7 +141,7 @@ const RUNS: Readonly<Record<string, (run: Run, bug: Bug) => void>> = {
     bug(() => {
       const { versions } = member;
       const compactAt = versions.compactAt.bind(versions);
-      versions.compactAt = (at, row) => compactAt(at, row, false);
+      versions.compactAt = (row) => compactAt(row, false);
     });
     run.put(5, member);
     run.execute(remove(Buffer.from('k1')), member);
