@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { setImmediate } from 'node:timers';
+import { RealIoDetector } from './io/real-io.ts';
 import { outsidePrograms } from './program.ts';
-import { RealIoDetector } from './real-io.ts';
 
 const realSetImmediate = setImmediate;
 

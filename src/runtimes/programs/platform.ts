@@ -1,15 +1,15 @@
 /** Replaces the parts of Node that depend on the real world, for as long as any simulation runs in this process. */
 import { syncBuiltinESMExports } from 'node:module';
-import { withoutFakeTimers } from './fake-timers.ts';
+import { replaceThreadPool } from './io/thread-pool.ts';
+import { replaceUnsupported } from './io/unsupported.ts';
 import { replaceModules } from './modules/loader.ts';
-import { replaceNetwork } from './network/replace.ts';
+import { replaceNetwork } from './node-internals/network/replace.ts';
 import { replaceOutput } from './output.ts';
 import { replaceProcess } from './process.ts';
 import { replaceRandomness } from './randomness.ts';
 import { Replacements } from './replacements.ts';
-import { replaceThreadPool } from './thread-pool.ts';
-import { replaceTime } from './time.ts';
-import { replaceUnsupported } from './unsupported.ts';
+import { withoutFakeTimers } from './time/fake-timers.ts';
+import { replaceTime } from './time/time.ts';
 import { replaceInContexts } from './vm-contexts.ts';
 
 const PARTS: readonly ((replacements: Replacements) => void)[] = [

@@ -8,9 +8,9 @@ import os from 'node:os';
 import realProcess from 'node:process';
 import { Readable } from 'node:stream';
 import { parseEnv } from 'node:util';
+import { refuseOrWarn } from './io/real-call.ts';
 import { streamsOf } from './output.ts';
 import { currentProgram, outsidePrograms, type Program, type ProgramFile, perProgram } from './program.ts';
-import { refuseOrWarn } from './real-call.ts';
 import type { Replacements } from './replacements.ts';
 
 /** A process that a signal ends has this exit code plus the signal's number. */

@@ -9,9 +9,9 @@ import { types } from 'node:util';
 import type { Random } from '../../kernel/random.ts';
 import { bytesOf } from './bytes-of.ts';
 import { complete } from './completion.ts';
-import { withoutWarnings } from './node-binding.ts';
+import { warnOnce } from './io/real-call.ts';
+import { withoutWarnings } from './node-internals/binding.ts';
 import { currentProgram, outsidePrograms, type Program } from './program.ts';
-import { warnOnce } from './real-call.ts';
 import type { ReplacedCall, Replacements } from './replacements.ts';
 import { replaceResourceUsage } from './resource-usage.ts';
 

@@ -2,7 +2,7 @@
 import { Script } from 'node:vm';
 import { replaceMathRandom } from './randomness.ts';
 import type { Replacements } from './replacements.ts';
-import { replaceDate } from './time.ts';
+import { replaceDate } from './time/time.ts';
 
 const GLOBAL_OBJECT = new Script('this');
 

@@ -1,9 +1,9 @@
 /** The module instances of one program. Nothing else refers to them, so they are collected with the program. */
 import { dirname, extname } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { type CommonJsLoader, createCommonJsLoader, requireShared } from '../node-internals/commonjs.ts';
 import { continueUnwinding, processOf } from '../process.ts';
 import { outsidePrograms, type Program } from '../program.ts';
-import { type CommonJsLoader, createCommonJsLoader, requireShared } from './commonjs.ts';
 import { type CompiledModule, compileModule, type DynamicImport, parseJson } from './compile.ts';
 import { codedError } from './errors.ts';
 import { Evaluator } from './evaluate.ts';

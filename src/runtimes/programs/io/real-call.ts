@@ -1,0 +1,28 @@
+import { captureStack, describeCallSite, refusal } from '../call-site.ts';
+import { outsidePrograms, type Program } from '../program.ts';
+import { doReally, isInRealCall } from './real-io.ts';
+
+/**
+ * Handles a call that depends on the real world. A program that starts from a file is refused. One that starts from a
+ * function gets a warning, and the call happens; the run fails only if it calls back.
+ * @param advice  what to do instead
+ * @param isQuiet  whether to omit the warning
+ */
+export function refuseOrWarn<R>(program: Program, name: string, advice: string, call: () => R, isQuiet = false): R {
+  if (isInRealCall()) return call();
+  if (program.file !== null || !program.isAlive) return program.refuse(name, advice);
+  const captured = captureStack();
+  if (!isQuiet) warnOnce(program, name, `it really happens, so the run may not repeat; ${advice}`, captured);
+  return doReally(() => refusal(program.host.name, name, advice, captured), call);
+}
+
+const warnedOf = new Set<string>();
+
+/** Emits a process warning, once for each call site in the life of the process. */
+export function warnOnce(program: Program, name: string, consequence: string, captured: Error = captureStack()): void {
+  const site = describeCallSite(captured);
+  if (warnedOf.has(name + site)) return;
+  warnedOf.add(name + site);
+  const message = `${name} cannot be simulated, and "${program.host.name}" called it${site}: ${consequence}`;
+  outsidePrograms(() => process.emitWarning(message, 'Coterie'));
+}

@@ -1,0 +1,86 @@
+/** Reports the calls that would make a run depend on the real world, before they have any effect. */
+import childProcess from 'node:child_process';
+import cluster from 'node:cluster';
+import fs from 'node:fs';
+import v8 from 'node:v8';
+import workerThreads from 'node:worker_threads';
+import { nodeBinding, withoutWarnings } from '../node-internals/binding.ts';
+import { currentProgram, type Program } from '../program.ts';
+import type { Replacements } from '../replacements.ts';
+import { openBroadcastChannel, replaceBroadcastChannel } from './broadcast-channel.ts';
+import { replaceFileWrites } from './file-writes.ts';
+import { refuseOrWarn } from './real-call.ts';
+
+const PROCESS_ADVICE = 'start the other program on a machine of its own, or replace it with a fake';
+const THREAD_ADVICE = 'do the work on the main thread';
+const CHANNEL_ADVICE = 'use an EventEmitter or setImmediate';
+const WATCH_ADVICE = 'turn off file watching, because no file changes during a run';
+const FAKE_ADVICE = 'replace it with a fake in this test';
+
+export function replaceUnsupported(replacements: Replacements): void {
+  const functions = (owner: object, prefix: string, keys: readonly string[], advice: string): void => {
+    for (const key of keys) {
+      replacements.method(owner, key, ({ program, real }) => refuseOrWarn(program, `${prefix}.${key}`, advice, real));
+    }
+  };
+  const spawners = ['exec', 'execFile', 'execFileSync', 'execSync', 'fork', 'spawn', 'spawnSync'];
+  functions(childProcess, 'child_process', spawners, PROCESS_ADVICE);
+  // These two are reached by the functions that a library captured before the simulation began.
+  functions(Reflect.get(childProcess, 'ChildProcess').prototype, 'child_process', ['spawn'], PROCESS_ADVICE);
+  functions(nodeBinding('spawn_sync'), 'child_process', ['spawn'], PROCESS_ADVICE);
+  functions(cluster, 'cluster', ['fork'], PROCESS_ADVICE);
+  functions(process, 'process', ['execve'], PROCESS_ADVICE);
+  functions(process, 'process', ['chdir'], 'use absolute paths, because all machines share one working directory');
+  functions(process, 'process', ['dlopen'], 'use a JavaScript or WebAssembly package instead of a native addon');
+  functions(fs, 'fs', ['watch', 'watchFile'], WATCH_ADVICE);
+  functions(fs.promises, 'fs.promises', ['watch'], WATCH_ADVICE);
+  functions(v8, 'v8', ['writeHeapSnapshot'], FAKE_ADVICE);
+  functions(process.report, 'process.report', ['writeReport'], FAKE_ADVICE);
+  functions(loadIfAvailable('node:inspector') ?? {}, 'inspector', ['open'], FAKE_ADVICE);
+  functions(Reflect.get(workerThreads, 'locks') ?? {}, 'navigator.locks', ['query', 'request'], FAKE_ADVICE);
+  functions(Atomics, 'Atomics', ['wait', 'waitAsync'], 'wait with a timer');
+
+  replaceClass(replacements, workerThreads, 'Worker', refusing('worker_threads.Worker', THREAD_ADVICE));
+  const channels: Record<string, Construction> = {
+    MessageChannel: refusing('MessageChannel', CHANNEL_ADVICE),
+    // Machines that start from functions share their modules, and so may share a real channel.
+    BroadcastChannel: (program, real) =>
+      (program.file === null ? refusing('BroadcastChannel', CHANNEL_ADVICE) : openBroadcastChannel)(program, real),
+  };
+  for (const [key, construct] of Object.entries(channels)) {
+    replacements.value(globalThis, key, replaceClass(replacements, workerThreads, key, construct));
+  }
+  replaceBroadcastChannel(replacements);
+  const sqlite = loadIfAvailable('node:sqlite');
+  if (sqlite !== undefined) replaceClass(replacements, sqlite, 'DatabaseSync', refusing('node:sqlite', FAKE_ADVICE));
+  replaceFileWrites(replacements);
+}
+
+/** What `new` does in a program. `real` calls the real constructor. */
+type Construction = (program: Program, real: () => object) => object;
+
+function refusing(name: string, advice: string): Construction {
+  return (program, real) => refuseOrWarn(program, name, advice, real);
+}
+
+/** Returns the replacement. */
+function replaceClass(replacements: Replacements, owner: object, key: string, construct: Construction): object {
+  const replacement: ObjectConstructor = new Proxy(Reflect.get(owner, key) as ObjectConstructor, {
+    construct(target, args, newTarget) {
+      const program = currentProgram();
+      const real = (): object => Reflect.construct(target, args, newTarget === replacement ? target : newTarget);
+      return program === undefined ? real() : construct(program, real);
+    },
+  });
+  replacements.value(owner, key, replacement);
+  return replacement;
+}
+
+/** Returns undefined if Node was built or started without the module. */
+function loadIfAvailable(name: string): object | undefined {
+  try {
+    return withoutWarnings(() => process.getBuiltinModule(name));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * Name lookup. A machine's name resolves to its address, `localhost` to loopback, and nothing else resolves. The native
+ * functions are replaced, so Node's own code checks the arguments and builds the results and errors.
+ */
+import dns from 'node:dns';
+import os from 'node:os';
+import { canonical, isLoopback } from '../../network/addresses.ts';
+import { currentProgram, type Program } from '../../program.ts';
+import type { Replacements } from '../../replacements.ts';
+import { nodeBinding } from '../binding.ts';
+import { completeLater } from './handle.ts';
+import { errno } from './internals.ts';
+
+const TTL_SECONDS = 60;
+
+interface Request {
+  readonly hostname: string;
+  readonly family: number;
+  readonly port: number;
+  resolve(result: unknown): void;
+  oncomplete(error: number | string | null, ...results: unknown[]): void;
+}
+
+const cares =
+  nodeBinding<Record<'ChannelWrap' | 'GetAddrInfoReqWrap' | 'GetNameInfoReqWrap', { prototype: object }>>('cares_wrap');
+
+function addressOf({ host }: Program, hostname: string, family: number): string | undefined {
+  const name = hostname.toLowerCase().replace(/\.$/, '');
+  if (name === 'localhost' || name.endsWith('.localhost')) return family === 6 ? '::1' : '127.0.0.1';
+  const machine = host.network.host.machines().find((candidate) => candidate.toLowerCase() === name);
+  return machine === undefined || family === 6 ? undefined : host.network.addressOf(machine);
+}
+
+function nameOf({ host }: Program, address: string): string | undefined {
+  return isLoopback(canonical(address)) ? 'localhost' : host.network.machineAt(canonical(address));
+}
+
+function getAddressInfo(program: Program, request: Request): void {
+  const address = addressOf(program, request.hostname, request.family);
+  if (address === undefined) completeLater(program, () => request.oncomplete(errno('EAI_NONAME')));
+  else completeLater(program, () => request.oncomplete(0, [address]));
+}
+
+function getNameInfo(program: Program, request: Request): void {
+  const name = nameOf(program, request.hostname);
+  if (name === undefined) completeLater(program, () => request.oncomplete(errno('EAI_NONAME')));
+  else completeLater(program, () => request.oncomplete(0, name, String(request.port)));
+}
+
+/** Returns the arguments for the completion of a `Resolver`'s query. Machines have only A records. */
+function answer(program: Program, query: string, name: string): Parameters<Request['oncomplete']> {
+  if (query === 'getHostByAddr') {
+    const found = nameOf(program, name);
+    return found === undefined ? ['ENOTFOUND'] : [0, [found]];
+  }
+  const address = addressOf(program, name, 4);
+  if (address === undefined) return ['ENOTFOUND'];
+  if (query === 'queryA') return [0, [address], [TTL_SECONDS]];
+  return query === 'queryAny' ? [0, [{ address, ttl: TTL_SECONDS, type: 'A' }]] : ['ENODATA'];
+}
+
+/**
+ * `node:dns/promises` keeps its own references to the native functions. Its last step before it calls one is to store
+ * `reject` in the request, inside a promise's executor. So a setter resolves that promise with the simulated answer, and
+ * then throws to skip the native call. A resolved promise ignores the exception.
+ */
+function interceptPromises(replacements: Replacements, prototype: object, simulate: typeof getAddressInfo): void {
+  replacements.define(prototype, 'reject', {
+    set(this: Request, realReject: unknown) {
+      const store = (value: unknown) => Object.defineProperty(this, 'reject', { value, writable: true });
+      const program = currentProgram();
+      if (program === undefined) return void store(realReject);
+      const resolveOriginal = this.resolve;
+      resolveOriginal(
+        new Promise((resolve, reject) => {
+          this.resolve = resolve;
+          store(reject);
+          simulate(program, this);
+        }),
+      );
+      throw new Error('the simulation answers this lookup');
+    },
+  });
+}
+
+function networkInterfaces({ host }: Program): ReturnType<typeof os.networkInterfaces> {
+  const { address } = host.network;
+  const loopback = { mac: '00:00:00:00:00:00', internal: true };
+  const mac = `02:42:${Buffer.from(address.split('.').map(Number)).toString('hex').replace(/..\B/g, '$&:')}`;
+  const ipv6Mask = 'ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff';
+  return {
+    lo: [
+      { address: '127.0.0.1', netmask: '255.0.0.0', family: 'IPv4', ...loopback, cidr: '127.0.0.1/8' },
+      { address: '::1', netmask: ipv6Mask, family: 'IPv6', ...loopback, cidr: '::1/128', scopeid: 0 },
+    ],
+    eth0: [{ address, netmask: '255.255.0.0', family: 'IPv4', mac, internal: false, cidr: `${address}/16` }],
+  };
+}
+
+export function replaceNames(replacements: Replacements): void {
+  const lookups = [
+    ['getaddrinfo', cares.GetAddrInfoReqWrap, getAddressInfo],
+    ['getnameinfo', cares.GetNameInfoReqWrap, getNameInfo],
+  ] as const;
+  for (const [name, { prototype }, simulate] of lookups) {
+    interceptPromises(replacements, prototype, simulate);
+    replacements.method(cares, name, ({ program, args }) => {
+      simulate(program, args[0] as Request);
+      return 0;
+    });
+  }
+
+  const channel = cares.ChannelWrap.prototype;
+  for (const query of Object.getOwnPropertyNames(channel)) {
+    if (!query.startsWith('query') && query !== 'getHostByAddr') continue;
+    replacements.method(channel, query, ({ program, args }) => {
+      const [request, name] = args as [Request, string];
+      completeLater(program, () => request.oncomplete(...answer(program, query, name)));
+      return 0;
+    });
+  }
+
+  // These settings would outlast the program, and cannot change an answer.
+  for (const module of [dns, dns.promises]) {
+    replacements.method(module, 'setServers', () => undefined);
+    replacements.method(module, 'setDefaultResultOrder', () => undefined);
+  }
+  replacements.method(os, 'networkInterfaces', ({ program }) => networkInterfaces(program));
+}
