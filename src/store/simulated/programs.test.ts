@@ -326,9 +326,12 @@ describe('the faults of a simulation', () => {
   });
 
   it('skip what is past for a machine of any name', async () => {
-    await simulate({ seeds: 3, members: 0, trace }, async ({ run }) => {
+    await simulate({ seeds: 3, members: 0, faultsUntilMs: 20_000, trace }, async ({ run, simulation }) => {
+      await sleep(21_000);
+      for (const name of ['given', 'members', 'programs']) await assert.doesNotReject(run(name, async () => {}));
       await sleep(20_000);
-      for (const name of ['given', 'members', 'programs']) await run(name, async () => {});
+      const { crashes, pauses } = simulation.statistics;
+      assert.deepEqual({ crashes, pauses }, { crashes: 0, pauses: 0 });
     });
   });
 

@@ -30,8 +30,8 @@ const REFUSED: Record<string, string> = {
   'fs.createWriteStream': 'fs.createWriteStream(out)',
   'fs.openSync for writing': `fs.openSync(out, 'a')`,
   'fs.open for writing': `fs.open(out, 'r+', () => {})`,
-  'fs.readFileSync of /dev/urandom': `fs.readFileSync('/dev/urandom')`,
-  'fs.watch': 'fs.watch(__dirname)',
+  'fs.readFileSync of /dev/urandom': `fs.readFileSync('/dev/urandom', 'no encoding')`, // a real read would never end
+  'fs.watch': 'fs.watch(__dirname).close()',
   'node:sqlite': `new (require('node:sqlite').DatabaseSync)(out)`,
   'process.chdir': 'process.chdir(__dirname)',
   'Atomics.wait': 'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1)',

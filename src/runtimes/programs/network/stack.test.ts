@@ -26,8 +26,11 @@ function connected() {
     return stack;
   };
   const deliver = (): void => {
-    for (let next = inFlight.shift(); next; next = inFlight.shift())
-      stacks.get(next.to)?.receive(next.from, next.packet);
+    for (const { from, to, packet } of inFlight) {
+      assert.ok(inFlight.length < 100, 'the two ends answer each other for ever');
+      stacks.get(to)?.receive(from, packet);
+    }
+    inFlight.length = 0;
   };
   const remote = { address: boot('server').address, port: 80 };
   const client = boot('client').connect('server', { address: '10.0.0.1', port: 40_000 }, remote);

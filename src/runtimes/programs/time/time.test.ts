@@ -117,7 +117,9 @@ describe('time in a simulated program', () => {
       const startMs = performance.now();
       for (let step = 0; step < 500; step += 1) await timers.setImmediate();
       assert.equal(performance.now(), startMs);
+      let spins = 0;
       let immediate = setImmediate(function spin() {
+        assert.ok(++spins < 100_000, 'time stands still in a chain of immediates');
         immediate = setImmediate(spin);
       });
       await sleep(5);
@@ -126,7 +128,7 @@ describe('time in a simulated program', () => {
       await sleep(5);
       assert.equal(immediate, last);
       const endMs = Date.now() + 20;
-      while (Date.now() < endMs);
+      for (let reads = 0; Date.now() < endMs; reads += 1) assert.ok(reads < 1e6, 'time stands still in a busy wait');
     });
   });
 

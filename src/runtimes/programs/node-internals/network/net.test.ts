@@ -253,8 +253,9 @@ test('a broadcast reaches every machine, and a multicast only the members of its
   });
 });
 
-test('TLS, HTTP/2 and real sockets are refused by name', async () => {
+test('TLS, HTTP/2 and real sockets are refused by name', async (t) => {
   const [real, peer] = await pair();
+  t.after(() => [real.destroy(), peer.destroy()]);
   for (const [name, call] of [
     [/tls\.connect/, () => tls.connect(443, 'observer')],
     [/tls\.connect to pay:443 \(TLS or HTTPS\)/, () => fetch('https://pay/').catch(() => {})],
