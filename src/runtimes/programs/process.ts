@@ -9,6 +9,8 @@ import realProcess from 'node:process';
 import { Readable } from 'node:stream';
 import { parseEnv } from 'node:util';
 import { refuseOrWarn } from './io/real-call.ts';
+import { NATIVE_EXIT } from './node-internals/aliases.ts';
+import { propertiesWithoutListeners } from './node-internals/emitter.ts';
 import { streamsOf } from './output.ts';
 import { currentProgram, outsidePrograms, type Program, type ProgramFile, perProgram } from './program.ts';
 import type { Replacements } from './replacements.ts';
@@ -32,8 +34,7 @@ export function processOf(program: Program): NodeJS.Process {
 
 const ownProcess = perProgram((program): NodeJS.Process => {
   const { path, args, env } = program.file as ProgramFile;
-  const { _events, _eventsCount, send, connected, channel, disconnect, mainModule, ...shared } =
-    Object.getOwnPropertyDescriptors(realProcess as object as Record<string, unknown>);
+  const { send, connected, channel, disconnect, mainModule, ...shared } = propertiesWithoutListeners(realProcess);
   const own = Object.getOwnPropertyDescriptors({
     ...streamsOf(program),
     stdin: Object.assign(Readable.from([]), { fd: 0 }),
@@ -203,7 +204,7 @@ function replaceExits(replacements: Replacements): void {
     unwindings.set(program, error);
     throw error;
   };
-  for (const name of ['exit', 'reallyExit']) {
+  for (const name of ['exit', NATIVE_EXIT]) {
     replacements.method(realProcess, name, ({ program, args: [code] }) =>
       exitNow(program, Number(code ?? (program.file && ownProcess(program).exitCode) ?? 0)),
     );

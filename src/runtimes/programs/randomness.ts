@@ -10,22 +10,14 @@ import type { Random } from '../../kernel/random.ts';
 import { bytesOf } from './bytes-of.ts';
 import { complete } from './completion.ts';
 import { warnOnce } from './io/real-call.ts';
+import { RANDOM_BYTES_ALIASES } from './node-internals/aliases.ts';
 import { withoutWarnings } from './node-internals/binding.ts';
+import { unseededUseOf } from './node-internals/resource-types.ts';
 import { currentProgram, outsidePrograms, type Program } from './program.ts';
 import type { ReplacedCall, Replacements } from './replacements.ts';
 import { replaceResourceUsage } from './resource-usage.ts';
 
 const { randomBytes, randomFillSync, randomInt } = crypto;
-
-/** Uses of OpenSSL's own generator, which cannot be seeded, by the type of their async resource. */
-const UNSEEDED: ReadonlyMap<string, readonly [name: string, advice: string]> = new Map([
-  ['KEYPAIRGENREQUEST', ['generating a key pair', 'use a fixed key']],
-  ['RANDOMPRIMEREQUEST', ['generating a prime', 'use a fixed prime']],
-  [
-    'RANDOMBYTESREQUEST',
-    ['a random function of node:crypto that was captured before the simulation began', 'start the machine from a file'],
-  ],
-]);
 
 // Node's glob library draws random numbers as it loads. In a program, that would shift the values of only the first run.
 withoutWarnings(() => matchesGlob('a', '*'));
@@ -55,7 +47,7 @@ function warnOfUnseededValues(replacements: Replacements): void {
   const hook = createHook({
     trackPromises: false,
     init(_id, type) {
-      const unseeded = UNSEEDED.get(type);
+      const unseeded = unseededUseOf(type);
       const program = unseeded && currentProgram();
       if (unseeded !== undefined && program !== undefined) warn(program, ...unseeded);
     },
@@ -67,7 +59,7 @@ function replaceBytes(replacements: Replacements): void {
   replacements.method(crypto, 'randomBytes', (call) =>
     withOptionalCallback(call, (args) => fill(call.program, unseeded(randomBytes, args) as Buffer)),
   );
-  for (const alias of ['prng', 'pseudoRandomBytes', 'rng']) replacements.value(crypto, alias, crypto.randomBytes);
+  for (const alias of RANDOM_BYTES_ALIASES) replacements.value(crypto, alias, crypto.randomBytes);
 
   const fillPart = (program: Program, args: unknown[]): unknown => {
     const target = unseeded(randomFillSync, args) as NodeJS.TypedArray | ArrayBuffer;

@@ -1,12 +1,9 @@
 /** Reports changes to the real file system and reads of real devices. Writes to descriptors 1 and 2 are output. */
 import fs from 'node:fs';
-import { bytesOf } from '../bytes-of.ts';
-import { complete, completed } from '../completion.ts';
-import { nodeBinding } from '../node-internals/binding.ts';
+import { replaceNativeFileCalls, skipNativeCall } from '../node-internals/files.ts';
 import { outsidePrograms, type Program } from '../program.ts';
 import type { ReplacedCall, Replacements } from '../replacements.ts';
 import { refuseOrWarn } from './real-call.ts';
-import { isFileRequest } from './thread-pool.ts';
 
 const WRITE_ADVICE = 'keep the data in memory or in the store, or write it in the test';
 const DEVICE_ADVICE = 'use node:crypto for random bytes, and pass input in arguments or the environment';
@@ -47,41 +44,19 @@ export function replaceFileWrites(replacements: Replacements): void {
     return isSink(target) ? call.real() : write(call, label);
   });
 
-  const binding = nodeBinding('fs');
-  const replaceNative = (names: readonly string[], simulate: (call: Call, label: string) => unknown): void => {
-    for (const name of names) replacements.method(binding, name, (call) => simulate(call, `fs.${name}`));
-  };
-  replaceNative([...CHANGES, 'rmSync', 'cpSyncCopyDir', 'cpSyncOverrideFile'], write);
-  replaceNative(['open', 'openFileHandle'], (call) => open(call, 'fs.open', call.args[1]));
-  replaceNative(['read', 'readBuffers', 'readFileUtf8'], (call) => read(call, 'fs.read'));
-  const writers: Record<string, (args: unknown[]) => Buffer> = {
-    writeBuffer: ([, view, offset, length]) =>
-      bytesOf(view)
-        .subarray(Number(offset ?? 0))
-        .subarray(0, (length ?? undefined) as number | undefined),
-    writeBuffers: ([, views]) => Buffer.concat((views as unknown[]).map(bytesOf)),
-    writeString: ([, text, , encoding]) => Buffer.from(String(text), encoding as BufferEncoding),
-    writeFileUtf8: ([, text]) => Buffer.from(String(text)),
-  };
-  for (const [name, dataOf] of Object.entries(writers)) {
-    replaceNative([name], (call) => {
+  replaceNativeFileCalls(replacements, CHANGES, {
+    change: write,
+    open: (call, flags) => open(call, 'fs.open', flags),
+    read: (call) => read(call, 'fs.read'),
+    write(call, readData) {
       const [target] = call.args;
       if (!isSink(target) && !isNullDevice(target)) return write(call, 'fs.write');
-      const data = dataOf(call.args);
+      const data = readData();
       if (isOutput(target)) print(call.program, target, data);
-      return succeed(call, data.length);
-    });
-  }
-  replaceNative(['close', 'fdatasync', 'fsync'], (call) => (isOutput(call.args[0]) ? succeed(call) : call.real()));
-
-  /** Finishes a native call without making it, in the form in which it was made. */
-  function succeed({ program, args }: Call, result?: number): unknown {
-    if (args.includes(binding['kUsePromises'])) return completed(program, Promise.resolve(result));
-    const request = args.find(isFileRequest);
-    if (request === undefined) return result;
-    program.loop.realIo.allow(request.getAsyncId());
-    return complete(program, null, () => request.oncomplete(null, result));
-  }
+      return skipNativeCall(call, data.length);
+    },
+    syncOrClose: (call) => (isOutput(call.args[0]) ? skipNativeCall(call) : call.real()),
+  });
 }
 
 function write({ program, real }: Call, label: string): unknown {

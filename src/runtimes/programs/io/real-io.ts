@@ -1,17 +1,7 @@
 import { AsyncLocalStorage, AsyncResource, createHook } from 'node:async_hooks';
 import { captureStack, describeCallSite, errorAt } from '../call-site.ts';
+import { isHarmless, isThreadPoolWork } from '../node-internals/resource-types.ts';
 import { currentProgram } from '../program.ts';
-
-/** Async resources that wait only for the next turn of the event loop, for console output or for a simulated socket. */
-const HARMLESS: ReadonlySet<string> = new Set([
-  ...['BLOBREADER', 'Immediate', 'Microtask', 'PROMISE', 'TickObject', 'Timeout'],
-  ...['PIPEWRAP', 'SIGNALWRAP', 'TTYWRAP', 'WRITEWRAP'],
-  ...['HTTPCLIENTREQUEST', 'HTTPINCOMINGMESSAGE', 'JSSTREAM', 'SHUTDOWNWRAP', 'TLSWRAP'],
-  ...['HTTP2PING', 'HTTP2SESSION', 'HTTP2SETTINGS', 'HTTP2STREAM'],
-]);
-
-/** Async resources that `thread-pool.ts` always controls, except in a call of `doReally`. */
-const THREAD_POOL = /^(?:DIRHANDLE|FILEHANDLE|FILEHANDLECLOSEREQ|FSREQPROMISE|ZLIB|[A-Z0-9]+REQUEST)$/;
 
 /** Creates the error that reports an operation. Formatting a stack is slow, and most are never reported. */
 type Report = () => Error;
@@ -38,10 +28,10 @@ export class RealIoDetector implements Disposable {
   readonly #hook = createHook({
     trackPromises: false,
     init: (id, type, _triggerId, resource) => {
-      if (HARMLESS.has(type) || resource instanceof AsyncResource || this.#scope.getStore() !== this) return;
+      if (isHarmless(type) || resource instanceof AsyncResource || this.#scope.getStore() !== this) return;
       const program = currentProgram();
       if (program === undefined) return;
-      const report = realCall.getStore() ?? (THREAD_POOL.test(type) ? null : reportOf(program.host.name, type));
+      const report = realCall.getStore() ?? (isThreadPoolWork(type) ? null : reportOf(program.host.name, type));
       if (report !== null) this.#started.set(id, report);
     },
     before: (id) => {

@@ -4,7 +4,8 @@ import cluster from 'node:cluster';
 import fs from 'node:fs';
 import v8 from 'node:v8';
 import workerThreads from 'node:worker_threads';
-import { nodeBinding, withoutWarnings } from '../node-internals/binding.ts';
+import { internalSpawners } from '../node-internals/aliases.ts';
+import { withoutWarnings } from '../node-internals/binding.ts';
 import { currentProgram, type Program } from '../program.ts';
 import type { Replacements } from '../replacements.ts';
 import { openBroadcastChannel, replaceBroadcastChannel } from './broadcast-channel.ts';
@@ -25,9 +26,7 @@ export function replaceUnsupported(replacements: Replacements): void {
   };
   const spawners = ['exec', 'execFile', 'execFileSync', 'execSync', 'fork', 'spawn', 'spawnSync'];
   functions(childProcess, 'child_process', spawners, PROCESS_ADVICE);
-  // These two are reached by the functions that a library captured before the simulation began.
-  functions(Reflect.get(childProcess, 'ChildProcess').prototype, 'child_process', ['spawn'], PROCESS_ADVICE);
-  functions(nodeBinding('spawn_sync'), 'child_process', ['spawn'], PROCESS_ADVICE);
+  for (const owner of internalSpawners()) functions(owner, 'child_process', ['spawn'], PROCESS_ADVICE);
   functions(cluster, 'cluster', ['fork'], PROCESS_ADVICE);
   functions(process, 'process', ['execve'], PROCESS_ADVICE);
   functions(process, 'process', ['chdir'], 'use absolute paths, because all machines share one working directory');

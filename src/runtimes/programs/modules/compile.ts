@@ -7,6 +7,8 @@ import Module from 'node:module';
 import { basename, dirname, extname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { compileFunction } from 'node:vm';
+import { withoutWarnings } from '../node-internals/binding.ts';
+import { isModuleSyntax } from '../node-internals/loader.ts';
 import { outsidePrograms } from '../program.ts';
 import { codedError } from './errors.ts';
 import {
@@ -46,8 +48,6 @@ export type Compiled = CompiledCommonJs | CompiledModule | { readonly format: 'j
 
 const SCOPE = ['globalThis', 'global', DYNAMIC_IMPORT];
 const COMMONJS_VARIABLES = ['exports', 'require', 'module', '__filename', '__dirname'];
-/** V8's messages for syntax that only an ES module may have. */
-const MODULE_SYNTAX = /import statement outside|token 'export'|'import\.meta' outside/;
 
 const cache = new Map<string, { readonly version: string; readonly compiled: Compiled }>();
 
@@ -78,7 +78,7 @@ function compileText(text: string, path: string): Compiled {
     try {
       return compileModule(source, url);
     } catch (moduleError) {
-      throw MODULE_SYNTAX.test(error.message) ? moduleError : error;
+      throw isModuleSyntax(error) ? moduleError : error;
     }
   }
 }
@@ -114,16 +114,12 @@ function stripTypes(source: string, path: string): string {
     throw codedError('ERR_UNSUPPORTED_NODE_MODULES_TYPE_STRIPPING', message);
   }
   // Node calls this function experimental, but strips the types of the files that it loads without a warning.
-  const { emitWarning } = process;
-  process.emitWarning = () => {};
-  try {
+  return withoutWarnings(() => {
     const mode = process.features.typescript === 'transform' ? 'transform' : 'strip';
     const stripped = Module.stripTypeScriptTypes(source, { mode, sourceUrl: pathToFileURL(path).href });
     // Only syntax errors need the URL. With this comment, V8 would ignore `lineOffset`.
     return stripped.replace(/\/\/# sourceURL=.*$/, '');
-  } finally {
-    process.emitWarning = emitWarning;
-  }
+  });
 }
 
 function withoutHashbang(source: string): string {

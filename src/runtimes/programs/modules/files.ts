@@ -2,9 +2,10 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { type Requirer, resolveRequire } from '../node-internals/loader.ts';
 import { outsidePrograms } from '../program.ts';
 import { type Compiled, compileFile } from './compile.ts';
-import { type Requirer, resolveImport, resolveRequire } from './resolve.ts';
+import { resolveImport } from './resolve.ts';
 
 /** By importer and specifier. Resolving costs more than running a compiled module, so all simulations share these. */
 const resolutions = new Map<string, Map<string, string>>();

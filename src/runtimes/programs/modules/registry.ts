@@ -1,7 +1,8 @@
 /** The module instances of one program. Nothing else refers to them, so they are collected with the program. */
 import { dirname, extname } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { type CommonJsLoader, createCommonJsLoader, requireShared } from '../node-internals/commonjs.ts';
+import { type CommonJsLoader, createCommonJsLoader, loadCommonJs, requireShared } from '../node-internals/commonjs.ts';
+import { lookupPaths, missingUrlOf, resolveRequire } from '../node-internals/loader.ts';
 import { continueUnwinding, processOf } from '../process.ts';
 import { outsidePrograms, type Program } from '../program.ts';
 import { type CompiledModule, compileModule, type DynamicImport, parseJson } from './compile.ts';
@@ -11,7 +12,7 @@ import type { ModuleFiles } from './files.ts';
 import { viewOf } from './globals.ts';
 import { isolatePatches } from './patches.ts';
 import { link, type ModuleRecord, SourceRecord, SyntheticRecord } from './record.ts';
-import { isShared, lookupPaths, resolveRequire } from './resolve.ts';
+import { isShared } from './resolve.ts';
 import { type ModuleRequest, withHelpers } from './rewrite.ts';
 
 /** Built-in modules that programs also reach as globals or as properties, and that must be the same object there. */
@@ -45,7 +46,7 @@ export class Registry {
     const path = resolveRequire(entry, null, true);
     this.#mainUrl = pathToFileURL(path).href;
     if (extname(path) === '.node' || this.files.compile(path).format !== 'module')
-      this.commonJs._load(path, null, true);
+      loadCommonJs(this.commonJs, path, null, true);
     else await this.#import(this.#recordAt(this.#mainUrl));
   }
 
@@ -142,7 +143,7 @@ export class Registry {
     const names = compiled.format === 'json' ? ['default'] : [...this.#scanExports(path, new Set()), ...WHOLE_EXPORTS];
     const values = new Map<string, unknown>();
     const execute = (): void => {
-      const exports = this.commonJs._load(path);
+      const exports = loadCommonJs(this.commonJs, path);
       for (const name of names) values.set(name, WHOLE_EXPORTS.includes(name) ? exports : ownValue(exports, name));
     };
     return new SyntheticRecord(url, names, (name) => values.get(name), execute);
@@ -153,8 +154,8 @@ export class Registry {
       try {
         return this.files.resolveImport(`${specifier}`, url);
       } catch (error) {
-        // The file need not exist.
-        if (error instanceof Error && 'url' in error && error.url) return `${error.url}`;
+        const missing = missingUrlOf(error); // the file need not exist
+        if (missing !== null) return missing;
         throw error;
       }
     };

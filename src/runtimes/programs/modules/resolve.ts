@@ -4,34 +4,12 @@ import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { outsidePrograms } from '../program.ts';
 
-/** What the CommonJS resolver reads from the requiring module. */
-export interface Requirer {
-  readonly id: string;
-  readonly filename: string | null;
-  readonly paths: readonly string[];
-}
-
-/** The undocumented functions of `node:module`, which tools have long relied on. */
-interface ModuleInternals {
-  _resolveFilename(request: string, parent: Requirer | null, isMain?: boolean, options?: unknown): string;
-  _nodeModulePaths(folder: string): string[];
-}
-
-const internals = Module as typeof Module & ModuleInternals;
 /** Coterie's `src/` or `dist/`. */
 const OWN_FOLDER = join(fileURLToPath(import.meta.url), '../../../..') + sep;
 
 /** Whether a file is one of Coterie's modules, which programs share with the test. */
 export function isShared(path: string): boolean {
   return path.startsWith(OWN_FOLDER) && !path.includes('fixture', OWN_FOLDER.length);
-}
-
-export function lookupPaths(folder: string): string[] {
-  return internals._nodeModulePaths(folder);
-}
-
-export function resolveRequire(request: string, parent: Requirer | null, isMain?: boolean, options?: unknown): string {
-  return outsidePrograms(() => internals._resolveFilename(request, parent, isMain, options));
 }
 
 /**

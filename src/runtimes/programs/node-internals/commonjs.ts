@@ -9,8 +9,9 @@ import { type CompiledCommonJs, compileCommonJs, parseJson } from '../modules/co
 import { codedError } from '../modules/errors.ts';
 import { isolatePatches } from '../modules/patches.ts';
 import type { Registry } from '../modules/registry.ts';
-import { isShared, lookupPaths, resolveRequire } from '../modules/resolve.ts';
+import { isShared } from '../modules/resolve.ts';
 import { outsidePrograms } from '../program.ts';
+import { lookupPaths, resolveRequire } from './loader.ts';
 
 const { createRequire } = NodeModule;
 const realRequire = createRequire(import.meta.url);
@@ -37,6 +38,11 @@ export interface CommonJsLoader {
   new (id?: string, parent?: CommonJsModule | null): CommonJsModule;
   _load(request: string, parent?: CommonJsModule | null, isMain?: boolean): unknown;
   createRequire(filename: string | URL): unknown;
+}
+
+/** Loads a file through any wrapper that the program has installed. */
+export function loadCommonJs(loader: CommonJsLoader, ...args: Parameters<CommonJsLoader['_load']>): unknown {
+  return loader._load(...args);
 }
 
 function checkRequest(name: string, request: unknown): void {

@@ -6,11 +6,12 @@
  *   2. It unlinks the object from Node's list of timers, before the real event loop can fire it.
  *   3. It fires the timer as `listOnTimeout` in Node's lib/internal/timers.js does, and then releases the object.
  */
-import { AsyncResource } from 'node:async_hooks';
+import { AsyncResource, createHook } from 'node:async_hooks';
 import { clearTimeout } from 'node:timers';
-import { EventQueue } from '../../../kernel/event-queue.ts';
-import { type Program, perProgram } from '../program.ts';
-import { clockOf, toMicroseconds } from '../time/clock.ts';
+import { currentProgram, type Program } from '../program.ts';
+import type { Replacements } from '../replacements.ts';
+import { type Deadline, scheduleOf } from '../time/schedule.ts';
+import { adoptImmediate, type NodeImmediate } from './immediates.ts';
 
 const realClearTimeout = clearTimeout;
 
@@ -20,7 +21,7 @@ interface Link {
 }
 
 /** A timer with the fields that Node keeps in it. */
-export interface NodeTimeout extends NodeJS.Timeout, Link {
+interface NodeTimeout extends NodeJS.Timeout, Link {
   /** The delay, or -1 once the timer has been cleared. */
   _idleTimeout: number;
   /** Null until the timer is first scheduled. Node assigns it each time that it schedules the timer. */
@@ -30,15 +31,31 @@ export interface NodeTimeout extends NodeJS.Timeout, Link {
   _destroyed: boolean;
 }
 
-/** One scheduled firing. It is obsolete once it is no longer its timer's `deadline`. */
-interface Deadline {
-  readonly timer: AdoptedTimer;
-}
-
 const adopted = new WeakSet<NodeTimeout>();
 
+/** Gives each timeout and immediate to the program that creates it. */
+export function adoptTimers(replacements: Replacements): void {
+  const hook = createHook({
+    trackPromises: false,
+    init(_id, type, _triggerId, resource) {
+      if (type !== 'Timeout' && type !== 'Immediate') return;
+      const program = currentProgram();
+      if (program === undefined) return;
+      if ('_onImmediate' in resource) adoptImmediate(program, resource as NodeImmediate);
+      else if ('_idleStart' in resource && !resetsHttpDate(resource)) adoptTimeout(program, resource as NodeTimeout);
+    },
+  }).enable();
+  replacements.onRestore(() => hook.disable());
+}
+
+/** Node caches the `Date` header for the whole process. The timer that expires it must outlive any program. */
+function resetsHttpDate(timeout: object): boolean {
+  const { _onTimeout, _idleTimeout } = timeout as NodeTimeout;
+  return _onTimeout?.name === 'resetCache' && _idleTimeout <= 1_000 && String(_onTimeout).includes('utcCache');
+}
+
 /** Call it while Node initializes the timer: at its creation, or when it is refreshed after it has fired. */
-export function adoptTimeout(program: Program, timeout: NodeTimeout): void {
+function adoptTimeout(program: Program, timeout: NodeTimeout): void {
   if (adopted.has(timeout)) return;
   const timer = new AdoptedTimer(program, timeout);
   if (timeout._idleStart !== null) timer.onScheduled();
@@ -130,52 +147,4 @@ function unlink(link: Link): void {
   if (link._idlePrev !== null) link._idlePrev._idleNext = link._idleNext;
   link._idleNext = null;
   link._idlePrev = null;
-}
-
-/** The deadlines of a program's timers. They share one timer of the machine, so that those due together fire in order. */
-class Schedule {
-  readonly #program: Program;
-  /** By microseconds on the machine's clock. */
-  readonly #deadlines = new EventQueue<Deadline>();
-  #wakesAtUs = Number.POSITIVE_INFINITY;
-  #cancelWake: (() => void) | null = null;
-
-  constructor(program: Program) {
-    this.#program = program;
-    program.onEnd(() => this.#cancelWake?.());
-  }
-
-  add(deadline: Deadline, delayMs: number): void {
-    this.#deadlines.push(clockOf(this.#program).nowUs + toMicroseconds(delayMs), deadline);
-    this.#sleep();
-  }
-
-  #sleep(): void {
-    const deadlines = this.#deadlines;
-    while (deadlines.next !== undefined && !isCurrent(deadlines.next)) deadlines.pop();
-    if (deadlines.nextAt >= this.#wakesAtUs) return;
-    const { host } = this.#program;
-    this.#cancelWake?.();
-    this.#wakesAtUs = deadlines.nextAt;
-    const delayUs = Math.max(1, this.#wakesAtUs - toMicroseconds(host.now()));
-    this.#cancelWake = host.setTimer(delayUs / 1_000, () => this.#wake());
-  }
-
-  #wake(): void {
-    const program = this.#program;
-    this.#wakesAtUs = Number.POSITIVE_INFINITY;
-    this.#cancelWake = null;
-    while (this.#deadlines.nextAt <= toMicroseconds(program.host.now())) {
-      const deadline = this.#deadlines.pop();
-      if (deadline === undefined || !isCurrent(deadline)) continue;
-      program.enqueue(() => isCurrent(deadline) && deadline.timer.fire());
-    }
-    this.#sleep();
-  }
-}
-
-const scheduleOf = perProgram((program) => new Schedule(program));
-
-function isCurrent(deadline: Deadline): boolean {
-  return deadline.timer.deadline === deadline;
 }

@@ -1,11 +1,10 @@
 /** Gives programs the timers and clocks of their machines. */
-import { createHook } from 'node:async_hooks';
 import buffer from 'node:buffer';
 import os from 'node:os';
 import { performance } from 'node:perf_hooks';
 import timers, { clearImmediate, setTimeout } from 'node:timers';
-import { adoptImmediate, cancelDelayedImmediate, type NodeImmediate } from '../node-internals/immediates.ts';
-import { adoptTimeout, type NodeTimeout } from '../node-internals/timeouts.ts';
+import { cancelDelayedImmediate } from '../node-internals/immediates.ts';
+import { adoptTimers } from '../node-internals/timeouts.ts';
 import { currentProgram, type Program } from '../program.ts';
 import type { Replacements } from '../replacements.ts';
 import { replaceArrayFromAsync } from './array-from-async.ts';
@@ -35,18 +34,7 @@ export function replaceTime(replacements: Replacements): void {
 }
 
 function replaceTimers(replacements: Replacements): void {
-  const hook = createHook({
-    trackPromises: false,
-    init(_id, type, _triggerId, resource) {
-      if (type !== 'Timeout' && type !== 'Immediate') return;
-      const program = currentProgram();
-      if (program === undefined) return;
-      if ('_onImmediate' in resource) adoptImmediate(program, resource as NodeImmediate);
-      else if ('_idleStart' in resource && !resetsHttpDate(resource)) adoptTimeout(program, resource as NodeTimeout);
-    },
-  }).enable();
-  replacements.onRestore(() => hook.disable());
-
+  adoptTimers(replacements);
   for (const owner of [globalThis, timers]) {
     showToPrograms(replacements, owner, 'clearImmediate', (immediate: NodeJS.Immediate | undefined) => {
       cancelDelayedImmediate(immediate);
@@ -62,12 +50,6 @@ function replaceTimers(replacements: Replacements): void {
     realSetTimeout(abort, delayMs).unref();
     return controller.signal;
   });
-}
-
-/** Node caches the `Date` header for the whole process. The timer that expires it must outlive any program. */
-function resetsHttpDate(timeout: object): boolean {
-  const { _onTimeout, _idleTimeout } = timeout as NodeTimeout;
-  return _onTimeout?.name === 'resetCache' && _idleTimeout <= 1_000 && String(_onTimeout).includes('utcCache');
 }
 
 /**

@@ -13,9 +13,9 @@ import type { Datagram } from '../../network/packet.ts';
 import type { DatagramReceiver } from '../../network/stack.ts';
 import { currentProgram, type Program } from '../../program.ts';
 import type { Replacements } from '../../replacements.ts';
-import { nodeBinding } from '../binding.ts';
+import { nodeBinding, symbolOf } from '../binding.ts';
+import { errno } from './errno.ts';
 import { Handle } from './handle.ts';
-import { errno, symbolOf } from './internals.ts';
 import { join } from './stream-handle.ts';
 
 const DATAGRAM_BYTES_MAX = 65_507;

@@ -1,15 +1,12 @@
-/**
- * Name lookup. A machine's name resolves to its address, `localhost` to loopback, and nothing else resolves. The native
- * functions are replaced, so Node's own code checks the arguments and builds the results and errors.
- */
+/** Replaces the native functions of name lookup, so Node's own code checks the arguments and builds results and errors. */
 import dns from 'node:dns';
 import os from 'node:os';
-import { canonical, isLoopback } from '../../network/addresses.ts';
+import { addressOf, nameOf, networkInterfaces } from '../../network/names.ts';
 import { currentProgram, type Program } from '../../program.ts';
 import type { Replacements } from '../../replacements.ts';
 import { nodeBinding } from '../binding.ts';
+import { errno } from './errno.ts';
 import { completeLater } from './handle.ts';
-import { errno } from './internals.ts';
 
 const TTL_SECONDS = 60;
 
@@ -23,17 +20,6 @@ interface Request {
 
 const cares =
   nodeBinding<Record<'ChannelWrap' | 'GetAddrInfoReqWrap' | 'GetNameInfoReqWrap', { prototype: object }>>('cares_wrap');
-
-function addressOf({ host }: Program, hostname: string, family: number): string | undefined {
-  const name = hostname.toLowerCase().replace(/\.$/, '');
-  if (name === 'localhost' || name.endsWith('.localhost')) return family === 6 ? '::1' : '127.0.0.1';
-  const machine = host.network.host.machines().find((candidate) => candidate.toLowerCase() === name);
-  return machine === undefined || family === 6 ? undefined : host.network.addressOf(machine);
-}
-
-function nameOf({ host }: Program, address: string): string | undefined {
-  return isLoopback(canonical(address)) ? 'localhost' : host.network.machineAt(canonical(address));
-}
 
 function getAddressInfo(program: Program, request: Request): void {
   const address = addressOf(program, request.hostname, request.family);
@@ -81,20 +67,6 @@ function interceptPromises(replacements: Replacements, prototype: object, simula
       throw new Error('the simulation answers this lookup');
     },
   });
-}
-
-function networkInterfaces({ host }: Program): ReturnType<typeof os.networkInterfaces> {
-  const { address } = host.network;
-  const loopback = { mac: '00:00:00:00:00:00', internal: true };
-  const mac = `02:42:${Buffer.from(address.split('.').map(Number)).toString('hex').replace(/..\B/g, '$&:')}`;
-  const ipv6Mask = 'ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff';
-  return {
-    lo: [
-      { address: '127.0.0.1', netmask: '255.0.0.0', family: 'IPv4', ...loopback, cidr: '127.0.0.1/8' },
-      { address: '::1', netmask: ipv6Mask, family: 'IPv6', ...loopback, cidr: '::1/128', scopeid: 0 },
-    ],
-    eth0: [{ address, netmask: '255.255.0.0', family: 'IPv4', mac, internal: false, cidr: `${address}/16` }],
-  };
 }
 
 export function replaceNames(replacements: Replacements): void {

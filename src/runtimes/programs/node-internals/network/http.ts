@@ -3,8 +3,8 @@ import http from 'node:http';
 import { createRequire } from 'node:module';
 import { currentProgram, outsidePrograms, type Program, perProgram } from '../../program.ts';
 import type { Replacements } from '../../replacements.ts';
+import { symbolOf } from '../binding.ts';
 import { ConnectionList } from './http-connections.ts';
-import { symbolOf } from './internals.ts';
 import { USE_HTTP } from './refusals.ts';
 
 type Callback = (...args: unknown[]) => unknown;

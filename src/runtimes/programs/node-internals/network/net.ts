@@ -2,8 +2,7 @@
 import net from 'node:net';
 import tls from 'node:tls';
 import type { Replacements } from '../../replacements.ts';
-import { nodeBinding } from '../binding.ts';
-import { symbolOf } from './internals.ts';
+import { nodeBinding, symbolOf } from '../binding.ts';
 import { USE_HTTP } from './refusals.ts';
 import { ServerHandle } from './server-handle.ts';
 import { StreamHandle } from './stream-handle.ts';

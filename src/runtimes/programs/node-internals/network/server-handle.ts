@@ -3,8 +3,8 @@ import type { Binding } from '../../network/ports.ts';
 import type { Listener } from '../../network/stack.ts';
 import type { TcpConnection } from '../../network/tcp.ts';
 import type { Program } from '../../program.ts';
+import { errno } from './errno.ts';
 import { Handle } from './handle.ts';
-import { errno } from './internals.ts';
 import { StreamHandle } from './stream-handle.ts';
 
 /** A listening TCP or Unix socket. */

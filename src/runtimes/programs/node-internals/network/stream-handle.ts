@@ -3,8 +3,8 @@ import { canonical, describeEndpoint, destination, type Endpoint } from '../../n
 import { type KeepAlive, SEGMENT_BYTES_MAX, type TcpConnection } from '../../network/tcp.ts';
 import type { Program } from '../../program.ts';
 import { nodeBinding } from '../binding.ts';
+import { errno } from './errno.ts';
 import { captureContext, completeLater, Handle } from './handle.ts';
-import { errno } from './internals.ts';
 
 /** Probability that a read returns only a part of the data that has arrived. */
 const SPLIT_PROBABILITY = 0.25;

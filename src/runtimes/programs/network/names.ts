@@ -1,0 +1,29 @@
+/** A machine's name resolves to its address, `localhost` to loopback, and nothing else resolves. */
+import type os from 'node:os';
+import type { Program } from '../program.ts';
+import { canonical, isLoopback } from './addresses.ts';
+
+export function addressOf({ host }: Program, hostname: string, family: number): string | undefined {
+  const name = hostname.toLowerCase().replace(/\.$/, '');
+  if (name === 'localhost' || name.endsWith('.localhost')) return family === 6 ? '::1' : '127.0.0.1';
+  const machine = host.network.host.machines().find((candidate) => candidate.toLowerCase() === name);
+  return machine === undefined || family === 6 ? undefined : host.network.addressOf(machine);
+}
+
+export function nameOf({ host }: Program, address: string): string | undefined {
+  return isLoopback(canonical(address)) ? 'localhost' : host.network.machineAt(canonical(address));
+}
+
+export function networkInterfaces({ host }: Program): ReturnType<typeof os.networkInterfaces> {
+  const { address } = host.network;
+  const loopback = { mac: '00:00:00:00:00:00', internal: true };
+  const mac = `02:42:${Buffer.from(address.split('.').map(Number)).toString('hex').replace(/..\B/g, '$&:')}`;
+  const ipv6Mask = 'ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff';
+  return {
+    lo: [
+      { address: '127.0.0.1', netmask: '255.0.0.0', family: 'IPv4', ...loopback, cidr: '127.0.0.1/8' },
+      { address: '::1', netmask: ipv6Mask, family: 'IPv6', ...loopback, cidr: '::1/128', scopeid: 0 },
+    ],
+    eth0: [{ address, netmask: '255.255.0.0', family: 'IPv4', mac, internal: false, cidr: `${address}/16` }],
+  };
+}

@@ -1,0 +1,11 @@
+/** The undocumented ways to do what a public function does. They must be replaced along with it. */
+import { ChildProcess } from 'node:child_process';
+import { nodeBinding } from './binding.ts';
+
+export const RANDOM_BYTES_ALIASES: readonly string[] = ['prng', 'pseudoRandomBytes', 'rng'];
+export const NATIVE_EXIT = 'reallyExit';
+
+/** Returns the objects whose `spawn` starts every process, even for a function captured before the simulation began. */
+export function internalSpawners(): object[] {
+  return [ChildProcess.prototype, nodeBinding('spawn_sync')];
+}

@@ -1,0 +1,127 @@
+/** Replaces the native functions that use the thread pool. Each serves an operation's callback, promise and stream forms. */
+import { createHook } from 'node:async_hooks';
+import { complete, completed } from '../completion.ts';
+import { isInRealCall } from '../io/real-io.ts';
+import { currentProgram, type Program } from '../program.ts';
+import type { ReplacedCall, Replacements } from '../replacements.ts';
+import { nodeBinding } from './binding.ts';
+
+type Callback = (...results: unknown[]) => void;
+
+/** A native request, which calls one of its own properties when it is done. */
+interface Request {
+  oncomplete?: Callback;
+  ondone?: Callback;
+  getAsyncId(): number;
+}
+
+interface ZlibHandle {
+  onerror: Callback;
+  writeSync(...args: unknown[]): void;
+}
+
+/** The asynchronous functions of the file system's binding. Those that write never get here: see `file-writes.ts`. */
+const FILE_OPERATIONS = [
+  ...['access', 'close', 'open', 'openFileHandle', 'read', 'readBuffers', 'readdir', 'readlink', 'realpath'],
+  ...['fdatasync', 'fstat', 'fsync', 'lstat', 'stat', 'statfs'],
+];
+/** Callbacks of the requests that Node passes to native functions which cannot be replaced. */
+const UNSEEN_REQUESTS: ReadonlySet<string> = new Set(['readFileAfterRead', 'readFileAfterClose', 'opendirCallback']);
+
+export function orderNativeCompletions(replacements: Replacements): void {
+  const binding = nodeBinding('fs');
+  for (const name of FILE_OPERATIONS) replacements.method(binding, name, fileOperation);
+  replacements.method((binding['FileHandle'] as ObjectConstructor).prototype, 'close', fileOperation);
+  replaceNativeClasses(replacements);
+}
+
+/** Node does not export these classes, so each is replaced when its first instance is created. */
+function replaceNativeClasses(replacements: Replacements): void {
+  const replaced = new Set<object>();
+  const hook = createHook({
+    trackPromises: false,
+    init(_id, type, _triggerId, resource) {
+      if (type === 'FSREQCALLBACK') return watchForUnseenRequest(resource as Request);
+      if (type !== 'ZLIB' && type !== 'DIRHANDLE' && !type.endsWith('REQUEST')) return;
+      const prototype: object = Object.getPrototypeOf(resource);
+      if (replaced.has(prototype)) return;
+      replaced.add(prototype);
+      if (type === 'ZLIB') replaceZlib(replacements, prototype as ZlibHandle);
+      else if (type !== 'DIRHANDLE') replacements.method(prototype as Request, 'run', cryptoJob);
+      else for (const name of ['read', 'close']) replacements.method(prototype, name, fileOperation);
+    },
+  }).enable();
+  replacements.onRestore(() => hook.disable());
+}
+
+/** A native file function is asynchronous if it is given a request or returns a promise. */
+function fileOperation({ program, args, real }: ReplacedCall<object>): unknown {
+  const result = real();
+  if (isInRealCall()) return result;
+  if (result instanceof Promise) return completed(program, result);
+  const request = args.find(isFileRequest);
+  if (request !== undefined) holdCallback(program, request, 'oncomplete');
+  return result;
+}
+
+export function isFileRequest(value: unknown): value is Request & { oncomplete: Callback } {
+  return typeof value === 'object' && value !== null && 'oncomplete' in value;
+}
+
+function watchForUnseenRequest(request: Request): void {
+  const program = currentProgram();
+  if (program === undefined || isInRealCall()) return;
+  Object.defineProperty(request, 'oncomplete', {
+    configurable: true,
+    set(callback: Callback) {
+      Object.defineProperty(request, 'oncomplete', { value: callback, writable: true });
+      if (UNSEEN_REQUESTS.has(callback.name)) holdCallback(program, request, 'oncomplete');
+    },
+  });
+}
+
+function cryptoJob({ program, self, real }: ReplacedCall<Request>): unknown {
+  const result = real();
+  if (result instanceof Promise) return completed(program, result);
+  holdCallback(program, self, 'ondone');
+  return result;
+}
+
+const heldRequests = new WeakSet<Request>();
+
+/** Holds back the callback of a request that has been started, if it has one. */
+function holdCallback(program: Program, request: Request, key: 'oncomplete' | 'ondone'): void {
+  const callback = request[key];
+  if (callback === undefined || heldRequests.has(request)) return;
+  heldRequests.add(request);
+  program.loop.realIo.allow(request.getAsyncId());
+  const work = new Promise<unknown[]>((resolve) => {
+    request[key] = (...results) => resolve(results.map(copyIfShared));
+  });
+  complete(program, work, (results) => callback.apply(request, results));
+}
+
+/** Node passes the result of every `stat` in the same array. */
+function copyIfShared(result: unknown): unknown {
+  return result instanceof Float64Array || result instanceof BigInt64Array ? result.slice() : result;
+}
+
+function replaceZlib(replacements: Replacements, prototype: ZlibHandle): void {
+  const callbacks = new WeakMap<ZlibHandle, Callback>();
+  replacements.method(prototype, 'init', ({ self, args, real }) => {
+    callbacks.set(self, args.find((arg) => typeof arg === 'function') as Callback);
+    return real();
+  });
+  replacements.method(prototype, 'write', ({ program, self, args, real }) => {
+    const callback = callbacks.get(self);
+    if (callback === undefined) return real(); // the stream belongs to no program
+    const { onerror } = self;
+    let finish = (): void => callback.call(self);
+    self.onerror = (...error) => {
+      finish = () => onerror.apply(self, error);
+    };
+    self.writeSync(...args);
+    self.onerror = onerror;
+    return complete(program, null, () => finish());
+  });
+}
