@@ -1,5 +1,5 @@
 import { Random } from '../../../kernel/random.ts';
-import { catchFailure } from '../../../lab/scenarios/trial.ts';
+import { catchFailure, type Resumable } from '../../../lab/scenarios/trial.ts';
 import { grouped } from '../../../runtimes/check/counted.ts';
 import { type GroupId, LEASES } from '../../api/shard.ts';
 import { CORE } from '../../sharding/map.ts';
@@ -30,7 +30,8 @@ const TRANSACTION_MS = 10;
 
 /**
  * Simulates a sharded store through a year of cluster failures. Only the periods around failures are simulated, and the
- * quiet time between them is skipped.
+ * quiet time between them is skipped. It is no `Trial`, whose nodes and requests are fixed before the run: here new
+ * nodes replace lost disks, and probes go to the groups that the live shard map shows a failure to have hit.
  */
 export class Year {
   readonly scenario: YearScenario;
@@ -68,7 +69,7 @@ export class Year {
   /**
    * Runs the year and yields progress after each phase. Pass false to `next` to stop early; the final audit still runs.
    */
-  *run(): Generator<string, YearSummary, boolean> {
+  *run(): Resumable<YearSummary> {
     const { clients, cluster, scenario } = this;
     let shouldContinue = true;
     this.#enableSharding();
